@@ -16,9 +16,9 @@ import {
   type DirtySnapshot,
   EVERYTHING,
   type FileChange,
-  type InodeKey,
   type MutationListener,
 } from "./dirty-set.ts";
+import type { InodeKey } from "./inode-set.ts";
 
 /** Names a durable point: attachment (random, so of one history and epoch) and sequence in it. */
 export type PointId = string;
@@ -26,7 +26,7 @@ export type PointId = string;
 export const pointOf = (attachmentId: string, sequence: number): PointId =>
   `${attachmentId}:${sequence}`;
 
-/** About 200 MiB of memory at the very worst; beyond it everything has to be compared. */
+/** Some 40 MB when it is full of small files; beyond it everything has to be compared. */
 export const RECORD_LIMITS: DirtyLimits = {
   ...DIRTY_LIMITS,
   entriesMax: 131_072,

@@ -46,12 +46,22 @@ describe("dirty set", () => {
   });
 
   test("knows each file that was changed under a name, also after it was put back", () => {
-    const set = new DirtySet({ ...DIRTY_LIMITS, inodesMax: 3 });
+    const set = new DirtySet({ ...DIRTY_LIMITS, inodesMax: 2 });
     for (const inode of [7, 8n, 7]) set.changedFile(0, bytes("a"), { inode, lengthBytes: 0 });
     set.add(set.take());
     expect(set.take().entries[0]?.inodes).toEqual([7, 8n]);
     for (const inode of [1, 2, 3, 4]) set.changedFile(0, bytes("a"), { inode, lengthBytes: 0 });
     expect(set.isEverything).toBe(true);
+  });
+
+  test("gives a path back as it was, however long, with its tree", () => {
+    const set = new DirtySet();
+    const paths = [0, 1024, 1025, 200_000].map((length) =>
+      Uint8Array.from({ length }, (_, at) => at),
+    );
+    const places = paths.flatMap((path) => [0, 47].map((tree) => ({ tree, path })));
+    for (const { tree, path } of places) set.changedDirectory(tree, path);
+    expect(set.take().entries.map(({ tree, path }) => ({ tree, path }))).toEqual(places);
   });
 
   test("keeps its own copy of a path", () => {

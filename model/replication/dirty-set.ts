@@ -23,6 +23,8 @@
  * Bounds, so that a storm of changes cannot fill the memory of the thread that serves the mount.
  */
 
+import { type InodeKey, InodeSet } from "./inode-set.ts";
+
 /** Whom the FUSE server tells; paths are relative to the tree's root, bytes, `""` for the root. */
 export interface MutationListener {
   changedFile(tree: number, path: Uint8Array, change: FileChange): void;
@@ -39,9 +41,6 @@ export interface MutationListener {
   /** Something changed and nobody can say where. */
   changedEverything(): void;
 }
-
-/** A file's number in its tree, whatever its names are: a bigint where a number is not exact. */
-export type InodeKey = number | bigint;
 
 /**
  * The file's attributes changed, and its content from `offsetBytes` (0) for `lengthBytes`. Without a
@@ -95,7 +94,10 @@ export type DirtyLimits = {
   readonly pathBytesMax: number;
   /** Ranges of one file; beyond it they are rounded to larger and larger blocks. */
   readonly rangesMax: number;
-  /** Files that one name may have led to; beyond it everything is dirty. */
+  /**
+   * Files that were changed under a name that another one had before, of all names together; beyond it
+   * everything is dirty. Who writes `new` and renames it, again and again, makes one each time.
+   */
   readonly inodesMax: number;
   /** Files to be looked for by their number; beyond it everything is dirty. */
   readonly soughtMax: number;
@@ -105,25 +107,28 @@ export type DirtyLimits = {
   readonly grainBytes: number;
 };
 
-/** About 20 MiB of memory at worst: paths count twice (bytes and key), and each range 100 bytes. */
+/** An entry takes some 250 bytes and its path, each further range 50. */
 export const DIRTY_LIMITS: DirtyLimits = {
   entriesMax: 32_768,
   pathBytesMax: 4 * 1024 * 1024,
   rangesMax: 256,
-  inodesMax: 16,
+  inodesMax: 32_768,
   soughtMax: 4096,
   movesMax: 1024,
   grainBytes: 16 * 1024,
 };
 
+/** Kept small, as there may be very many: an array of bytes alone would take as much as all of it. */
 type Entry = {
-  readonly tree: number;
-  readonly path: Uint8Array;
+  /** Its tree and path: see `keyOf`. */
+  readonly key: string;
   listing: boolean;
   subtree: boolean;
   grainBytes: number;
-  readonly ranges: ByteRange[];
-  readonly inodes: InodeKey[];
+  ranges: ByteRange[];
+  /** The first file that was changed under this name, and the later ones. */
+  inode: InodeKey | null;
+  laterInodes: Set<InodeKey> | null;
 };
 
 /** Collects reports until `take`. One thread's own; copies the paths that it keeps. */
@@ -133,7 +138,8 @@ export class DirtySet implements MutationListener {
   /** Who writes a file writes on: a comparison costs less than the key of its path. */
   #last: Entry | null = null;
   /** Every file that was reported under some name. */
-  #inodes = new Set<string>();
+  #inodes = new InodeSet();
+  #laterInodeCount = 0;
   #sought = new Map<string, SoughtFile>();
   #moves: Move[] = [];
   #pathBytes = 0;
@@ -158,7 +164,7 @@ export class DirtySet implements MutationListener {
 
   /** Was that file reported, under whatever name? */
   knows(tree: number, inode: InodeKey): boolean {
-    return this.#inodes.has(`${tree}/${inode}`);
+    return this.#inodes.has(tree, inode);
   }
 
   changedFile(tree: number, path: Uint8Array, change: FileChange): void {
@@ -201,8 +207,16 @@ export class DirtySet implements MutationListener {
   /** All that was reported; stays in the set. */
   snapshot(): DirtySnapshot {
     const entries = [...this.#entries.values()].map((entry): DirtyEntry => {
-      const { tree, path, listing, subtree, ranges, inodes } = entry;
-      return { tree, path, listing, subtree, ranges: [...ranges], inodes: [...inodes] };
+      const { key, listing, subtree, ranges, inode, laterInodes } = entry;
+      const inodes = inode === null ? [] : [inode, ...(laterInodes ?? [])];
+      return {
+        tree: treeOf(key),
+        path: pathOf(key),
+        listing,
+        subtree,
+        ranges: [...ranges],
+        inodes,
+      };
     });
     const [sought, moves] = [[...this.#sought.values()], [...this.#moves]];
     return { everything: this.#everything, entries, sought, moves };
@@ -233,7 +247,8 @@ export class DirtySet implements MutationListener {
     this.#everything = false;
     this.#entries = new Map();
     this.#last = null;
-    this.#inodes = new Set();
+    this.#inodes = new InodeSet();
+    this.#laterInodeCount = 0;
     this.#sought = new Map();
     this.#moves = [];
     this.#pathBytes = 0;
@@ -242,7 +257,7 @@ export class DirtySet implements MutationListener {
   /** Null when everything is dirty anyway, also when this report was the one too many. */
   #entry(tree: number, path: Uint8Array): Entry | null {
     if (this.#everything) return null;
-    if (this.#last?.tree === tree && isSame(this.#last.path, path)) return this.#last;
+    if (this.#last !== null && isKeyOf(this.#last.key, tree, path)) return this.#last;
     const key = keyOf(tree, path);
     const known = this.#entries.get(key);
     if (known !== undefined) {
@@ -255,13 +270,13 @@ export class DirtySet implements MutationListener {
       return null;
     }
     const entry: Entry = {
-      tree,
-      path: Uint8Array.from(path),
+      key,
       listing: false,
       subtree: false,
       grainBytes: this.#limits.grainBytes,
       ranges: [],
-      inodes: [],
+      inode: null,
+      laterInodes: null,
     };
     this.#entries.set(key, entry);
     this.#last = entry;
@@ -270,16 +285,25 @@ export class DirtySet implements MutationListener {
   }
 
   /** False when everything is dirty now. */
-  #addInode({ tree, inodes }: Entry, inode: InodeKey): boolean {
-    if (inodes.includes(inode)) return true;
-    inodes.push(inode);
-    this.#inodes.add(`${tree}/${inode}`);
-    if (inodes.length > this.#limits.inodesMax) this.changedEverything();
+  #addInode(entry: Entry, inode: InodeKey): boolean {
+    if (entry.inode === inode || entry.laterInodes?.has(inode) === true) return true;
+    this.#inodes.add(treeOf(entry.key), inode);
+    if (entry.inode === null) {
+      entry.inode = inode;
+      return true;
+    }
+    entry.laterInodes ??= new Set();
+    entry.laterInodes.add(inode);
+    this.#laterInodeCount += 1;
+    if (this.#laterInodeCount > this.#limits.inodesMax) this.changedEverything();
     return !this.#everything;
   }
 
   #addRange(entry: Entry, range: ByteRange): void {
-    addRange(entry.ranges, roundedOut(range, entry.grainBytes));
+    const rounded = roundedOut(range, entry.grainBytes);
+    // Most have one, and an array that grows takes room for seventeen.
+    if (entry.ranges.length === 0) entry.ranges = [rounded];
+    else addRange(entry.ranges, rounded);
     while (entry.ranges.length > this.#limits.rangesMax) {
       entry.grainBytes *= 2;
       for (const old of entry.ranges.splice(0)) {
@@ -289,13 +313,27 @@ export class DirtySet implements MutationListener {
   }
 }
 
-/** Latin-1 of the bytes: each byte is one character, so different paths have different keys. */
+/** As many arguments as any call takes. */
+const CHARACTERS_AT_ONCE = 1024;
+
+/** One character for the tree and one for each byte, so different paths have different keys. */
 function keyOf(tree: number, path: Uint8Array): string {
-  let key = `${tree}/`;
-  for (let at = 0; at < path.length; at += 1024) {
-    key += String.fromCharCode(...path.subarray(at, at + 1024));
-  }
-  return key;
+  if (path.length <= CHARACTERS_AT_ONCE) return String.fromCharCode(tree, ...path);
+  return path.reduce((key, byte) => key + String.fromCharCode(byte), String.fromCharCode(tree));
+}
+
+const treeOf = (key: string): number => key.charCodeAt(0);
+
+function pathOf(key: string): Uint8Array {
+  const path = new Uint8Array(key.length - 1);
+  for (let at = 0; at < path.length; at += 1) path[at] = key.charCodeAt(at + 1);
+  return path;
+}
+
+function isKeyOf(key: string, tree: number, path: Uint8Array): boolean {
+  if (key.length !== path.length + 1 || treeOf(key) !== tree) return false;
+  for (let at = path.length; at > 0; at -= 1) if (key.charCodeAt(at) !== path[at - 1]) return false;
+  return true;
 }
 
 function roundedOut({ startBytes, endBytes }: ByteRange, grainBytes: number): ByteRange {
@@ -326,10 +364,4 @@ function addRange(ranges: ByteRange[], added: ByteRange): void {
     endBytes = Math.max(endBytes, range.endBytes);
   }
   ranges.splice(low, after - low, { startBytes, endBytes });
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false;
-  for (let at = a.length - 1; at >= 0; at -= 1) if (a[at] !== b[at]) return false;
-  return true;
 }

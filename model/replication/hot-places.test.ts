@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { DirtySnapshot } from "./dirty-set.ts";
-import { EXTENT_BYTES, HotPlaces, type Touch } from "./hot-places.ts";
+import { BORN_LEAST, EXTENT_BYTES, HotPlaces, type Touch } from "./hot-places.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));
 const END = Number.POSITIVE_INFINITY;
@@ -28,6 +28,20 @@ const shown = (changes: DirtySnapshot): string[] =>
   });
 
 describe("hot places", () => {
+  test("of very many young files the first are announced like old ones, not so their directory", () => {
+    const hot = new HotPlaces();
+    hot.isStrict = true;
+    hot.born(0, 1);
+    const last = 3 * BORN_LEAST;
+    for (let inode = 2; inode <= last; inode += 1) {
+      hot.touch(name(1, `young/${inode}`));
+      hot.born(0, inode);
+    }
+    expect(hot.touch(write(last, `young/${last}`))).toBe(0);
+    expect(hot.touch(write(2, "young/2"))).toBe(1);
+    expect(shown(hot.snapshot())).toEqual(["young/2 0-1"]);
+  });
+
   test("a place is written down once, and each of its parts", () => {
     const hot = new HotPlaces();
     expect(hot.touch(write(7, "a"))).toBe(1);

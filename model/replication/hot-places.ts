@@ -16,11 +16,14 @@
  *   is written all the same, without a flush: an agent that is restarted (its OS lives) finds it.
  */
 
-import type { ByteRange, DirtyEntry, DirtySnapshot, InodeKey, SoughtFile } from "./dirty-set.ts";
+import type { ByteRange, DirtyEntry, DirtySnapshot, SoughtFile } from "./dirty-set.ts";
+import { type InodeKey, InodeSet, RecentInodes } from "./inode-set.ts";
 
 export const EXTENT_BYTES = 4 * 1024 * 1024;
 /** Hot extents of one file; beyond it the whole file is. */
 const EXTENTS_MAX = 4096;
+/** Young files that are remembered as such; one that is forgotten is announced like an old one. */
+export const BORN_LEAST = 16_384;
 /** Everything at or beyond a point of a file. */
 const END = Number.POSITIVE_INFINITY;
 
@@ -96,11 +99,11 @@ export type Fresh = DirtySnapshot & {
 export class HotPlaces {
   #places = new Set<Hot>();
   /** By what was touched; forgotten when a path may have changed, which leaves the place hot. */
-  #known = new Map<string, Hot>();
+  readonly #known = new Map<string, Hot>();
   /** Files that were touched by themselves, under whatever name. */
-  #inodes = new Set<string>();
+  #inodes = new InodeSet();
   /** Files born since the last point began, in a name that is in the log. */
-  #born = new Set<string>();
+  #born = new RecentInodes(BORN_LEAST);
   #sought = new Map<string, SoughtFile & { readonly stamp: number }>();
   #stamp = 0;
   #lastTicket = 0;
@@ -132,15 +135,15 @@ export class HotPlaces {
       this.#forgetPath(touch.tree, touch.inode, touch.isDirectory);
       return 0;
     }
+    if (this.#born.has(touch.tree, touch.inode)) return 0;
     const key = `${touch.tree}/${touch.inode}`;
-    if (this.#born.has(key)) return 0;
     if (touch.kind === "content") return this.#touchContent(key, touch);
     return this.#touchPlain(`${touch.kind}/${key}`, touch);
   }
 
   /** A file came to be under a name that was touched, or in a directory born so itself. */
   born(tree: number, inode: InodeKey): void {
-    this.#born.add(`${tree}/${inode}`);
+    this.#born.add(tree, inode);
   }
 
   /** Announcements since the last call, as one. */
@@ -159,7 +162,7 @@ export class HotPlaces {
 
   /** Whoever was told of a place knows it no more: each is announced again at its next touch. */
   forgetAnnounced(): void {
-    this.#born.clear();
+    this.#born = new RecentInodes(BORN_LEAST);
     this.#known.clear();
   }
 
@@ -175,8 +178,7 @@ export class HotPlaces {
   /** Starts with what a log held, or what is known otherwise. */
   restore(changes: DirtySnapshot): void {
     this.#places = new Set();
-    this.#known = new Map();
-    this.#born = new Set();
+    this.forgetAnnounced();
     this.#sought = new Map();
     for (const { tree, inode } of changes.sought) {
       this.#sought.set(`${tree}/${inode}`, { tree, inode, stamp: this.#stamp });
@@ -197,9 +199,9 @@ export class HotPlaces {
   }
 
   #findInodes(): void {
-    this.#inodes = new Set();
+    this.#inodes = new InodeSet();
     for (const { entry } of this.#places) {
-      for (const inode of entry.inodes) this.#inodes.add(`${entry.tree}/${inode}`);
+      for (const inode of entry.inodes) this.#inodes.add(entry.tree, inode);
     }
   }
 
@@ -221,9 +223,8 @@ export class HotPlaces {
   }
 
   #loseName({ tree, inode, path }: Extract<Touch, { kind: "lostName" }>): number {
-    const key = `${tree}/${inode}`;
-    if (!this.#inodes.has(key)) return 0;
-    this.#sought.set(key, { tree, inode, stamp: this.#stamp });
+    if (!this.#inodes.has(tree, inode)) return 0;
+    this.#sought.set(`${tree}/${inode}`, { tree, inode, stamp: this.#stamp });
     const fresh = this.#append();
     fresh.sought.push({ tree, inode });
     const lost = path();
@@ -234,7 +235,7 @@ export class HotPlaces {
   }
 
   #touchName(touch: Extract<Touch, { kind: "name" }>): number {
-    if (this.#born.has(`${touch.tree}/${touch.directory}`)) return 0;
+    if (this.#born.has(touch.tree, touch.directory)) return 0;
     let key = `name/${touch.tree}/${touch.directory}/`;
     for (const byte of touch.name) key += String.fromCharCode(byte);
     const ticket = this.#touchPlain(key, touch);
@@ -286,7 +287,7 @@ export class HotPlaces {
     hot.ticket = this.#lastTicket;
     this.#places.add(hot);
     this.#known.set(key, hot);
-    for (const inode of entry.inodes) this.#inodes.add(`${entry.tree}/${inode}`);
+    for (const inode of entry.inodes) this.#inodes.add(entry.tree, inode);
     return hot.ticket;
   }
 

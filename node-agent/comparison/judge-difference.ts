@@ -13,13 +13,9 @@
  * secondary had all of it: if it still differs, the copies differ. What was touched is looked at once
  * more, the last times with the application held for a moment.
  */
-import type {
-  ByteRange,
-  DirtyEntry,
-  DirtySnapshot,
-  InodeKey,
-} from "#model/replication/dirty-set.ts";
+import type { ByteRange, DirtyEntry, DirtySnapshot } from "#model/replication/dirty-set.ts";
 import { DIRTY_LIMITS } from "#model/replication/dirty-set.ts";
+import type { InodeKey } from "#model/replication/inode-set.ts";
 import { isWithin, splitPath } from "../resync/tree.ts";
 
 /** `missing`, `extra`: only the primary has it, only the secondary. */

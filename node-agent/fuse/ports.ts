@@ -3,8 +3,9 @@
  * polls `FuseServer.device` (and `BlockingPool.descriptor`), calls `handleReadable`, and carries
  * the operations that come out at the `OperationSink` (node-agent/replication/operation.ts).
  */
-import type { InodeKey, MutationListener } from "#model/replication/dirty-set.ts";
+import type { MutationListener } from "#model/replication/dirty-set.ts";
 import type { Touch } from "#model/replication/hot-places.ts";
+import type { InodeKey } from "#model/replication/inode-set.ts";
 import type { FileId, OperationSink } from "../replication/operation.ts";
 import type { ReplyPipe, Unique } from "./reply-pipe.ts";
 

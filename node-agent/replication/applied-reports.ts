@@ -4,7 +4,8 @@
  * that failed: it may have happened in part.
  */
 
-import type { InodeKey, MutationListener } from "#model/replication/dirty-set.ts";
+import type { MutationListener } from "#model/replication/dirty-set.ts";
+import type { InodeKey } from "#model/replication/inode-set.ts";
 import {
   AT_FDCWD,
   close,
@@ -27,6 +28,8 @@ const RENAME_EXCHANGE = 2;
 const FALLOCATE_MOVES = 0x08 | 0x20;
 const END = Number.POSITIVE_INFINITY;
 const LINK_BYTES_MAX = 4096;
+/** Paths that are remembered; the primary's kernel may know a million files. */
+const FOUND_MAX = 8192;
 const SLASH = 47;
 const DELETED = Buffer.from(" (deleted)");
 
@@ -46,7 +49,6 @@ export class AppliedReports {
   listener: MutationListener | null = null;
   readonly #files: FileTable;
   readonly #roots: readonly number[];
-  readonly #trees = new Map<FileId, number>();
   readonly #found = new Map<FileId, Found>();
   readonly #prefixes: (Buffer | null)[];
   readonly #stat = new Stat();
@@ -61,7 +63,6 @@ export class AppliedReports {
   }
 
   reset(): void {
-    this.#trees.clear();
     this.#found.clear();
   }
 
@@ -94,7 +95,6 @@ export class AppliedReports {
         this.#announced(o);
         return;
       case "forget":
-        this.#trees.delete(o.id);
         this.#found.delete(o.id);
         return;
       default:
@@ -109,7 +109,7 @@ export class AppliedReports {
     if (directory === null || directory.path === null) return;
     const path = joinPath(directory.path, name);
     const { tree } = directory;
-    this.#found.set(id, { tree, inode, isDirectory: false, path, names: this.#names.file });
+    this.#remember(id, { tree, inode, isDirectory: false, path, names: this.#names.file });
   }
 
   #namesOf(o: Operation): void {
@@ -117,15 +117,15 @@ export class AppliedReports {
       case "create":
       case "mkdir":
       case "symlink":
-        this.#belongs(o.id, o.parent);
+        this.#files.place(o.id, o.parent);
         this.#added(o.parent, o.name);
         return;
       case "bind":
-        this.#belongs(o.id, o.parent);
+        this.#files.place(o.id, o.parent);
         return;
       case "link":
         this.#names.file += 1;
-        this.#belongs(o.id, o.parent);
+        this.#files.place(o.id, o.parent);
         this.#file(o.id, 0, 0);
         this.#added(o.parent, o.name);
         return;
@@ -144,15 +144,6 @@ export class AppliedReports {
         return;
       default:
     }
-  }
-
-  #belongs(id: FileId, parent: FileId): void {
-    const tree = this.#treeOf(parent);
-    if (tree !== undefined) this.#trees.set(id, tree);
-  }
-
-  #treeOf(id: FileId): number | undefined {
-    return id <= this.#roots.length ? id - 1 : this.#trees.get(id);
   }
 
   #file(id: FileId, offsetBytes: number, lengthBytes: number): void {
@@ -214,9 +205,9 @@ export class AppliedReports {
   }
 
   #losesName(parent: FileId, name: Uint8Array): void {
-    const tree = this.#treeOf(parent);
+    const tree = this.#files.treeOf(parent);
     const fd = this.#files.descriptor(parent);
-    if (tree === undefined || fd < 0 || this.#stat.at(fd, withNul(name)) < 0) return;
+    if (tree === null || fd < 0 || this.#stat.at(fd, withNul(name)) < 0) return;
     const { linkCount, type, inodeKey } = this.#stat;
     if (type !== S_IFDIR && linkCount > 1) this.listener?.lostName(tree, inodeKey);
   }
@@ -225,10 +216,10 @@ export class AppliedReports {
   #find(id: FileId): Found | null {
     const known = this.#found.get(id);
     if (known !== undefined && known.names === this.#namesFor(known.isDirectory)) return known;
-    const tree = this.#treeOf(id);
+    const tree = this.#files.treeOf(id);
     const fd = this.#files.descriptor(id);
     // A file born without a name belongs to no tree until it is linked into one.
-    if (tree === undefined) return null;
+    if (tree === null) return null;
     if (fd < 0 || this.#stat.of(fd) < 0) {
       this.listener?.changedEverything();
       return null;
@@ -238,8 +229,14 @@ export class AppliedReports {
     const isDirectory = type === S_IFDIR;
     const path = id <= this.#roots.length ? new Uint8Array(0) : this.#pathOf(fd, tree);
     const found = { tree, inode: inodeKey, isDirectory, path, names: this.#namesFor(isDirectory) };
-    this.#found.set(id, found);
+    this.#remember(id, found);
     return found;
+  }
+
+  #remember(id: FileId, found: Found): void {
+    // Those that are still in use are found again, by two calls each.
+    if (this.#found.size >= FOUND_MAX) this.#found.clear();
+    this.#found.set(id, found);
   }
 
   #namesFor(isDirectory: boolean): number {

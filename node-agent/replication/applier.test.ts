@@ -18,7 +18,8 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { DirtySet } from "#model/replication/dirty-set.ts";
 import { ERRNO } from "../adapters/linux/errno.ts";
 import { Applier } from "./applier.ts";
 import type { Operation } from "./operation.ts";
@@ -271,6 +272,25 @@ describe("an applier", () => {
       expect(statSync(at("d4")).mode & 0o777).toBe(0o700);
       expect(applier.apply({ ...create(101, "f"), parent: 3 })).toBe(-ERRNO.ESTALE);
       expect(applier.files.pathCount).toBeLessThanOrEqual(PATHS_MAX + 1);
+    });
+
+    test("still knows in which of two trees of one file system a file lies", () => {
+      mkdirSync(join(folder, "second"));
+      writeFileSync(join(folder, "second", "a"), "");
+      writeFileSync(join(folder, "second", "b"), "");
+      const second = openSync(join(folder, "second"), "r");
+      onTestFinished(() => closeSync(second));
+      applier = new Applier([root, second], { pathsMax: PATHS_MAX });
+      apply({ kind: "bind", id: 100, parent: 2, name: name("a") });
+      apply({ kind: "bind", id: 101, parent: 2, name: name("b") });
+      for (let id = 3; id < count; id += 1) {
+        apply({ kind: "mkdir", id, parent: 1, name: name(`d${id}`), birth: birth(0o040755) });
+      }
+      const touched = new DirtySet();
+      applier.mutations = touched;
+      apply(write(100, "late"));
+      expect(touched.take().entries).toMatchObject([{ tree: 1, path: Uint8Array.from(name("a")) }]);
+      apply({ kind: "unlink", parent: 2, name: name("b") }, write(101, "ghost"));
     });
 
     test("a file that loses its last name can be written on, however it is lost", () => {

@@ -10,8 +10,9 @@
  */
 
 import { ChangeRecord, type PointId } from "#model/replication/change-record.ts";
-import { type ByteRange, type InodeKey, NOTHING } from "#model/replication/dirty-set.ts";
+import { type ByteRange, NOTHING } from "#model/replication/dirty-set.ts";
 import { type Fresh, HotPlaces, type Touch } from "#model/replication/hot-places.ts";
+import type { InodeKey } from "#model/replication/inode-set.ts";
 import { errnoName } from "../adapters/linux/errno.ts";
 import type { ChangeGuard } from "../fuse/ports.ts";
 import type { LogAppend, LogStart } from "./change-log-format.ts";

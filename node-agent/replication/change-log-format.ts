@@ -22,9 +22,9 @@ import {
   type DirtyEntry,
   DirtySet,
   type DirtySnapshot,
-  type InodeKey,
   NOTHING,
 } from "#model/replication/dirty-set.ts";
+import type { InodeKey } from "#model/replication/inode-set.ts";
 import { WireReader, WireWriter } from "./wire.ts";
 
 export const LOG_BLOCK_BYTES = 4096;

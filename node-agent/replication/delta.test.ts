@@ -47,27 +47,48 @@ describe.skipIf(!canMount)(`a node that returns ${NEEDS}`, { timeout: 60_000 }, 
     await file.close();
   }
 
-  test("gets what was written while it was away, and nothing else is looked at", async () => {
-    await pair.open(OPTIONS);
-    await pair.attach();
-    expect(lastResync(pair.a).kind).toBe("full");
+  /** A works alone, with a trap in B's copy; then B returns. */
+  async function whileAway(work: () => Promise<void>): Promise<void> {
     pair.relay.cut({ refuse: true });
     await pair.a.saw("detached");
     await must(pair.a.engine.acknowledgeAlone(1));
     setTrap(pair.b.real());
-    await write(pair.a, 5_000_000, "alone");
-    await fs.mkdir(join(pair.a.tree(), "new/below"), { recursive: true });
-    await fs.writeFile(join(pair.a.tree(), "new/below/file"), "alone");
-    await fs.rename(join(pair.a.tree(), "untouched/8"), join(pair.a.tree(), "new/8"));
+    await work();
     pair.relay.heal();
     pair.a.events.length = 0;
     await must(pair.a.engine.startResync({ epoch: 1 }));
     await pair.a.saw("attached");
+  }
+
+  test("gets what was written while it was away, and nothing else is looked at", async () => {
+    await pair.open(OPTIONS);
+    await pair.attach();
+    expect(lastResync(pair.a).kind).toBe("full");
+    await whileAway(async () => {
+      await write(pair.a, 5_000_000, "alone");
+      await fs.mkdir(join(pair.a.tree(), "new/below"), { recursive: true });
+      await fs.writeFile(join(pair.a.tree(), "new/below/file"), "alone");
+      await fs.rename(join(pair.a.tree(), "untouched/8"), join(pair.a.tree(), "new/8"));
+    });
     const { kind, bytesSent } = lastResync(pair.a);
     expect(kind).toBe("delta");
     expect(bytesSent).toBeLessThan(60_000);
     expect(trapOf(pair.b)).toBe("trap");
     expect(readFileSync(join(pair.b.real(), "new/below/file"), "utf8")).toBe("alone");
+    expect(pair.differences().filter((one) => !one.includes("untouched/7"))).toEqual([]);
+  });
+
+  test("is not compared in full because many files were written under one name and renamed", async () => {
+    await pair.open(OPTIONS);
+    await pair.attach();
+    await whileAway(async () => {
+      for (let number = 0; number < 100; number += 1) {
+        await fs.writeFile(join(pair.a.tree(), "incoming"), `letter ${number}`);
+        await fs.rename(join(pair.a.tree(), "incoming"), join(pair.a.tree(), `letter-${number}`));
+      }
+    });
+    expect(lastResync(pair.a).kind).toBe("delta");
+    expect(trapOf(pair.b)).toBe("trap");
     expect(pair.differences().filter((one) => !one.includes("untouched/7"))).toEqual([]);
   });
 

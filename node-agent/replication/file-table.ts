@@ -51,6 +51,8 @@ type Entry = {
   /** Calls in helper threads that use `open`: it may not be closed meanwhile. */
   users: number;
   isForgotten: boolean;
+  /** Null: born without a name, it belongs to none until it is linked into one. */
+  tree: number | null;
 };
 
 const stat = new Stat();
@@ -97,6 +99,18 @@ export class FileTable {
     return this.#roots[id - 1] !== undefined || this.#entries.has(id) || this.#parked.has(id);
   }
 
+  /** The tree that `id` lies in, from 0; null when it is not known, or has never had a name. */
+  treeOf(id: FileId): number | null {
+    if (this.#roots[id - 1] !== undefined) return id - 1;
+    return this.#entries.get(id)?.tree ?? this.#parked.treeOf(id);
+  }
+
+  /** `id`, which was just used, has a name in the directory `parent`. */
+  place(id: FileId, parent: FileId): void {
+    const entry = this.#entries.get(id);
+    if (entry !== undefined) entry.tree = this.treeOf(parent) ?? entry.tree;
+  }
+
   /** Closes what is too much. Between two operations only: descriptors given out end here. */
   trim(): void {
     if (this.#paths.size <= this.#pathsMax) return;
@@ -107,8 +121,9 @@ export class FileTable {
       this.#paths.delete(id);
       const entry = this.#entries.get(id);
       if (entry === undefined || entry.path < 0) continue;
-      const isIdle = entry.users === 0 && entry.open < 0;
-      if (isIdle && this.#parked.park(id, entry.path)) this.#entries.delete(id);
+      const { users, open, tree, path } = entry;
+      const isIdle = users === 0 && open < 0;
+      if (isIdle && tree !== null && this.#parked.park(id, tree, path)) this.#entries.delete(id);
       else this.#paths.add(id);
     }
   }
@@ -122,14 +137,14 @@ export class FileTable {
   /** Takes over an O_PATH descriptor. */
   addPath(id: FileId, path: number): void {
     assert(!this.has(id), "an id is introduced once");
-    this.#entries.set(id, { path, open: -1, users: 0, isForgotten: false });
+    this.#entries.set(id, { path, open: -1, users: 0, isForgotten: false, tree: null });
     this.#paths.add(id);
   }
 
   /** Takes over a descriptor opened for reading and writing. */
   addOpen(id: FileId, open: number): void {
     assert(!this.has(id), "an id is introduced once");
-    this.#entries.set(id, { path: -1, open, users: 0, isForgotten: false });
+    this.#entries.set(id, { path: -1, open, users: 0, isForgotten: false, tree: null });
     this.#noteOpened(id);
   }
 
@@ -199,9 +214,10 @@ export class FileTable {
   #entry(id: FileId): Entry | number {
     const known = this.#entries.get(id);
     if (known !== undefined) return known;
+    const tree = this.#parked.treeOf(id);
     const path = this.#parked.wake(id, PATH_FLAGS);
     if (path < 0) return path;
-    const entry: Entry = { path, open: -1, users: 0, isForgotten: false };
+    const entry: Entry = { path, open: -1, users: 0, isForgotten: false, tree };
     this.#entries.set(id, entry);
     this.#paths.add(id);
     return entry;

@@ -33,17 +33,23 @@ export class ParkedFiles {
     return this.#rootOf(id) !== undefined;
   }
 
-  /** Takes over and closes an O_PATH descriptor; false when it must stay open. */
-  park(id: FileId, fd: number): boolean {
+  /** The tree that it was parked in; null when it is not parked. */
+  treeOf(id: FileId): number | null {
+    const tree = this.#roots.findIndex(({ files }) => files.hasFirst(id));
+    return tree < 0 ? null : tree;
+  }
+
+  /** Takes over and closes an O_PATH descriptor of a file in `tree`; false when it must stay open. */
+  park(id: FileId, tree: number, fd: number): boolean {
     if (this.#canWake === false || this.#stat.of(fd) < 0) return false;
     const { linkCount, device, inodeKey } = this.#stat;
     // Without a name it lives by this descriptor alone.
     if (linkCount === 0 || typeof inodeKey === "bigint") return false;
-    const root = this.#roots.find((one) => one.device === device);
-    const handle = root === undefined ? null : handleOf(fd);
+    const root = this.#roots[tree];
+    const handle = root?.device === device ? handleOf(fd) : null;
     if (root === undefined || handle === null || !this.#isWakeable(root, handle)) return false;
     // Two ids of one file, of which the first is not needed any more and not forgotten yet.
-    if (root.files.firstOf(inodeKey) >= 0) return false;
+    if (this.#idOf(device, inodeKey) !== 0) return false;
     root.files.add(id, inodeKey, handle);
     close(fd);
     return true;
@@ -81,8 +87,16 @@ export class ParkedFiles {
     if (this.size === 0 || this.#stat.at(directory, name) < 0) return 0;
     const { linkCount, device, inodeKey, type } = this.#stat;
     if ((linkCount > 1 && type !== S_IFDIR) || typeof inodeKey === "bigint") return 0;
-    const root = this.#roots.find((one) => one.device === device);
-    return Math.max(0, root?.files.firstOf(inodeKey) ?? 0);
+    return this.#idOf(device, inodeKey);
+  }
+
+  /** 0 when none. Several trees may lie in one file system. */
+  #idOf(device: number, inode: number): FileId {
+    for (const root of this.#roots) {
+      const id = root.device === device ? root.files.firstOf(inode) : -1;
+      if (id >= 0) return id;
+    }
+    return 0;
   }
 
   #rootOf(id: FileId): Root | undefined {

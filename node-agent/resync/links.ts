@@ -12,7 +12,7 @@
  * gone by the time the report is looked at, or leads to another file, the change is still to be
  * found under the other names: `suspect` finds the group by the inode.
  */
-import type { InodeKey } from "#model/replication/dirty-set.ts";
+import type { InodeKey } from "#model/replication/inode-set.ts";
 import { pathKey } from "./tree.ts";
 
 /** Names of one inode in one tree. */

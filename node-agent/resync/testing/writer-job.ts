@@ -1,6 +1,7 @@
 /** What an application thread (writer-worker.ts) and its starter (writer.ts) tell each other. */
 import type { MessagePort } from "node:worker_threads";
-import type { FileChange, InodeKey } from "#model/replication/dirty-set.ts";
+import type { FileChange } from "#model/replication/dirty-set.ts";
+import type { InodeKey } from "#model/replication/inode-set.ts";
 
 export type WriterJob = {
   readonly root: string;
