@@ -1,5 +1,8 @@
-/** The files of an `InodeTable` that nobody uses at present, each in some 80 bytes. */
+/** The files of an `InodeTable` that nobody uses at present, each in some 45 bytes and its name. */
+import { S_IFMT } from "../adapters/linux/file.ts";
+import { HANDLE_BYTES_MAX } from "../adapters/linux/file-handle.ts";
 import { PackedRecords } from "./packed-records.ts";
+import { VARINT_BYTES_MAX, VarintCursor } from "./varint.ts";
 
 /** What is kept of a node; inode-table.ts says what it means. */
 export type IdleNode = {
@@ -17,56 +20,53 @@ export type IdleNode = {
   readonly name: Uint8Array | null;
 };
 
-/** Both ids, the attachment and the lookups; type and flags; the handle's length, the handle, the name. */
-const HEAD_BYTES = 8 + 8 + 4 + 4 + 1 + 1 + 1;
-const TYPE_SHIFT = 12;
+/** Brings the four bits of a type (S_IFMT) next to the flags: one byte holds both. */
+const TYPE_SHIFT = 9;
 const FLAG = { isLocal: 1, hasLostName: 2, hasTrustedPages: 4 } as const;
-/** A name of 255 bytes and its NUL, and the longest handle there is (MAX_HANDLE_SZ). */
-const BYTES_MAX = HEAD_BYTES + 256 + 8 + 128;
+/** Seven numbers, the handle, and a name of 255 bytes, " (deleted)" and NUL. */
+const BYTES_MAX = 7 * VARINT_BYTES_MAX + HANDLE_BYTES_MAX + 266;
+const NONE = new Uint8Array(0);
 
 export class PackedNodes {
   readonly #records = new PackedRecords();
-  readonly #bytes = new Uint8Array(BYTES_MAX);
-  readonly #view = new DataView(this.#bytes.buffer);
+  readonly #cursor = new VarintCursor(new Uint8Array(BYTES_MAX));
 
   get size(): number {
     return this.#records.size;
   }
 
   add(key: number, node: Omit<IdleNode, "key">): void {
-    const view = this.#view;
-    const handle = node.handle ?? new Uint8Array(0);
-    const name = node.name ?? new Uint8Array(0);
-    view.setFloat64(0, node.parentId);
-    view.setFloat64(8, node.fileId);
-    view.setUint32(16, node.attachment);
-    view.setUint32(20, node.lookups);
-    view.setUint8(24, node.type >>> TYPE_SHIFT);
-    view.setUint8(25, flagsOf(node));
-    view.setUint8(26, handle.length);
-    this.#bytes.set(handle, HEAD_BYTES);
-    this.#bytes.set(name, HEAD_BYTES + handle.length);
-    const length = HEAD_BYTES + handle.length + name.length;
-    this.#records.add(node.id, key, this.#bytes.subarray(0, length));
+    const to = this.#cursor;
+    to.at = 0;
+    to.write((node.type >>> TYPE_SHIFT) | flagsOf(node));
+    to.write(node.parentId);
+    to.write(node.fileId);
+    to.write(node.attachment);
+    to.write(node.lookups);
+    to.writeBytes(node.handle ?? NONE);
+    to.writeBytes(node.name ?? NONE);
+    this.#records.add(node.id, key, to.bytes.subarray(0, to.at));
   }
 
   /** Takes it out. */
   take(id: number): IdleNode | null {
     const record = this.#records.findFirst(id);
     if (record === null) return null;
-    const bytes = record.payload.slice();
-    const view = new DataView(bytes.buffer);
-    const flags = view.getUint8(25);
-    const nameAt = HEAD_BYTES + view.getUint8(26);
+    const from = new VarintCursor(record.payload);
+    const flags = from.read();
     const node: IdleNode = {
-      ...{ id, key: record.second, type: view.getUint8(24) << TYPE_SHIFT },
-      ...{ parentId: view.getFloat64(0), fileId: view.getFloat64(8) },
-      ...{ attachment: view.getUint32(16), lookups: view.getUint32(20) },
+      id,
+      key: record.second,
+      type: (flags << TYPE_SHIFT) & S_IFMT,
+      parentId: from.read(),
+      fileId: from.read(),
+      attachment: from.read(),
+      lookups: from.read(),
       isLocal: (flags & FLAG.isLocal) !== 0,
       hasLostName: (flags & FLAG.hasLostName) !== 0,
       hasTrustedPages: (flags & FLAG.hasTrustedPages) !== 0,
-      handle: nameAt === HEAD_BYTES ? null : bytes.subarray(HEAD_BYTES, nameAt),
-      name: nameAt === bytes.length ? null : bytes.subarray(nameAt),
+      handle: copyOf(from.readBytes()),
+      name: copyOf(from.readBytes()),
     };
     this.#records.removeFirst(id);
     return node;
@@ -81,6 +81,9 @@ export class PackedNodes {
     this.#records.clear();
   }
 }
+
+const copyOf = (bytes: Uint8Array): Uint8Array | null =>
+  bytes.length === 0 ? null : bytes.slice();
 
 const flagsOf = (node: Omit<IdleNode, "key">): number =>
   (node.isLocal ? FLAG.isLocal : 0) |

@@ -61,3 +61,26 @@ test("moves what is left of chunks that are half empty, and goes on with their p
     -1,
   ]);
 });
+
+test("takes no more memory when records come and go one by one", () => {
+  const records = new PackedRecords();
+  const comeAndGo = (id: number): void => {
+    records.add(id, id, new Uint8Array(200));
+    records.removeFirst(id);
+  };
+  comeAndGo(0);
+  const { sizeBytes } = records;
+  for (let id = 1; id < 10_000; id += 1) comeAndGo(id);
+  expect(records.sizeBytes).toBe(sizeBytes);
+});
+
+test("of a record that went and came again only the later one moves on", () => {
+  const records = new PackedRecords();
+  records.add(0, 7, Uint8Array.of(1));
+  records.removeFirst(0);
+  for (let id = 1; id < 5_000; id += 1) records.add(id, 100 + id, new Uint8Array(200));
+  records.add(0, 8, Uint8Array.of(2));
+  for (let id = 1; id < 5_000; id += 1) records.removeFirst(id);
+  expect(records.findFirst(0)).toEqual({ first: 0, second: 8, payload: Uint8Array.of(2) });
+  expect(records.firstOf(7)).toBe(-1);
+});

@@ -1,25 +1,25 @@
 /**
  * Records of a few bytes, each found by either of two numbers: for what a node may have to know a
  * million of. An object with its places in two maps takes some 700 bytes; here a record takes its
- * bytes and about 35 more. They lie one after the other in chunks outside V8's heap, so the collector
+ * bytes and about 25 more. They lie one after the other in chunks outside V8's heap, so the collector
  * has nothing to look at; a chunk that is half empty is given up, and what is left of it moves on. No
- * single call works on more than one chunk or one table of an index, so none takes a millisecond.
+ * single call works on more than one chunk or one table of an index, so none holds the thread up.
  */
 import { NumberIndex } from "./number-index.ts";
+import { VARINT_BYTES_MAX, VarintCursor } from "./varint.ts";
 
 const CHUNK_BYTES = 1 << 18;
-/** Records begin at multiples of 8 bytes, so that so many places in a chunk are enough. */
-const CHUNK_PLACES = CHUNK_BYTES / 8;
-/** Both numbers, the payload's length, and whether the record still counts. */
-const HEAD_BYTES = 18;
-export const PAYLOAD_BYTES_MAX = 1024;
+/** Records begin at multiples of this, so that the 32 bits of a place reach 16 GiB. */
+const PLACE_BYTES = 4;
+const CHUNK_PLACES = CHUNK_BYTES / PLACE_BYTES;
+/** Both numbers and the payload's length. */
+const HEAD_BYTES_MAX = 3 * VARINT_BYTES_MAX;
+const PAYLOAD_BYTES_MAX = 1024;
 
 class Chunk {
-  readonly bytes = new Uint8Array(CHUNK_BYTES);
-  readonly numbers = new Float64Array(this.bytes.buffer);
-  readonly lengths = new Uint16Array(this.bytes.buffer);
-  usedBytes = 0;
-  liveBytes = 0;
+  readonly cursor = new VarintCursor(new Uint8Array(CHUNK_BYTES));
+  usedPlaces = 0;
+  livePlaces = 0;
 }
 
 /** `payload` is only valid until the next call. */
@@ -29,7 +29,9 @@ export type PackedRecord = {
   readonly payload: Uint8Array;
 };
 
-const sizeOf = (payloadBytes: number): number => (HEAD_BYTES + payloadBytes + 7) & ~7;
+/** How many places the record at `place` takes, at whose end the cursor stands. */
+const placesFrom = (place: number, cursor: VarintCursor): number =>
+  Math.ceil(cursor.at / PLACE_BYTES) - (place % CHUNK_PLACES);
 
 export class PackedRecords {
   readonly #chunks = new Map<number, Chunk>();
@@ -41,6 +43,11 @@ export class PackedRecords {
 
   get size(): number {
     return this.#size;
+  }
+
+  /** What its chunks take, used or not. */
+  get sizeBytes(): number {
+    return this.#chunks.size * CHUNK_BYTES;
   }
 
   /** Both numbers are safe integers from 0, and neither is here yet. */
@@ -90,65 +97,73 @@ export class PackedRecords {
     return chunk;
   }
 
+  #cursorAt(place: number): VarintCursor {
+    const { cursor } = this.#chunkOf(place);
+    cursor.at = (place % CHUNK_PLACES) * PLACE_BYTES;
+    return cursor;
+  }
+
   #numberAt(place: number, which: 0 | 1): number {
-    return this.#chunkOf(place).numbers[(place % CHUNK_PLACES) + which] ?? -1;
+    const cursor = this.#cursorAt(place);
+    const first = cursor.read();
+    return which === 0 ? first : cursor.read();
   }
 
   #read(place: number): PackedRecord {
-    const { bytes, numbers, lengths } = this.#chunkOf(place);
-    const at = place % CHUNK_PLACES;
-    const start = at * 8 + HEAD_BYTES;
-    const length = (lengths[at * 4 + 8] ?? 0) >>> 1;
-    return {
-      first: numbers[at] ?? -1,
-      second: numbers[at + 1] ?? -1,
-      payload: bytes.subarray(start, start + length),
-    };
+    const cursor = this.#cursorAt(place);
+    return { first: cursor.read(), second: cursor.read(), payload: cursor.readBytes() };
+  }
+
+  #placesOf(place: number): number {
+    this.#read(place);
+    return placesFrom(place, this.#chunkOf(place).cursor);
   }
 
   /** Where it was written. */
   #write(first: number, second: number, payload: Uint8Array): number {
     if (payload.length > PAYLOAD_BYTES_MAX) throw new Error("a record is too long");
-    const size = sizeOf(payload.length);
+    const bytesMax = HEAD_BYTES_MAX + payload.length;
     let chunk = this.#chunks.get(this.#current);
-    if (chunk === undefined || chunk.usedBytes + size > CHUNK_BYTES) {
+    if (chunk === undefined || chunk.usedPlaces * PLACE_BYTES + bytesMax > CHUNK_BYTES) {
+      // No later removal would give up one that was emptied while it was being filled.
+      if (chunk?.livePlaces === 0) this.#free(this.#current);
       chunk = new Chunk();
       this.#current = this.#freeNumbers.pop() ?? this.#chunks.size;
       this.#chunks.set(this.#current, chunk);
     }
-    const at = chunk.usedBytes / 8;
-    chunk.numbers[at] = first;
-    chunk.numbers[at + 1] = second;
-    // The lowest bit: it counts.
-    chunk.lengths[at * 4 + 8] = (payload.length << 1) | 1;
-    chunk.bytes.set(payload, at * 8 + HEAD_BYTES);
-    chunk.usedBytes += size;
-    chunk.liveBytes += size;
-    return this.#current * CHUNK_PLACES + at;
+    const place = this.#current * CHUNK_PLACES + chunk.usedPlaces;
+    const cursor = this.#cursorAt(place);
+    cursor.write(first);
+    cursor.write(second);
+    cursor.writeBytes(payload);
+    const places = placesFrom(place, cursor);
+    chunk.usedPlaces += places;
+    chunk.livePlaces += places;
+    return place;
   }
 
   #release(place: number): void {
     const chunk = this.#chunkOf(place);
-    const at = (place % CHUNK_PLACES) * 4 + 8;
-    const length = (chunk.lengths[at] ?? 0) >>> 1;
-    chunk.lengths[at] = length << 1;
-    chunk.liveBytes -= sizeOf(length);
+    chunk.livePlaces -= this.#placesOf(place);
     const number = Math.floor(place / CHUNK_PLACES);
-    if (number !== this.#current && chunk.liveBytes < CHUNK_BYTES / 2) this.#giveUp(number, chunk);
+    if (number !== this.#current && chunk.livePlaces < CHUNK_PLACES / 2)
+      this.#giveUp(number, chunk);
   }
 
-  /** Moves what still counts to the current chunk. */
+  /** Moves what still counts, which is what the index leads to, to the current chunk. */
   #giveUp(number: number, chunk: Chunk): void {
-    for (let at = 0; at * 8 < chunk.usedBytes; ) {
-      const word = chunk.lengths[at * 4 + 8] ?? 0;
-      if ((word & 1) === 1) {
-        const { first, second, payload } = this.#read(number * CHUNK_PLACES + at);
-        const place = this.#write(first, second, payload);
-        this.#byFirst.move(first, place);
-        this.#bySecond.move(second, place);
-      }
-      at += sizeOf(word >>> 1) / 8;
+    const start = number * CHUNK_PLACES;
+    for (let old = start; old < start + chunk.usedPlaces; old += this.#placesOf(old)) {
+      const { first, second, payload } = this.#read(old);
+      if (this.#byFirst.find(first) !== old) continue;
+      const place = this.#write(first, second, payload);
+      this.#byFirst.move(first, place);
+      this.#bySecond.move(second, place);
     }
+    this.#free(number);
+  }
+
+  #free(number: number): void {
     this.#chunks.delete(number);
     this.#freeNumbers.push(number);
   }

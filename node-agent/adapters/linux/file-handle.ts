@@ -11,23 +11,34 @@ const openByHandleAt = systemCall<[mount: number, handle: Uint8Array, flags: num
   "int open_by_handle_at(int, const void *, int)",
 );
 
+/** struct file_handle: its length and its type, 32 bits each, then the file system's own bytes. */
 const HEAD_BYTES = 8;
 /** MAX_HANDLE_SZ in linux/fs.h. */
-const HANDLE_BYTES_MAX = 128;
+const OWN_BYTES_MAX = 128;
+const TYPE_MAX = 0xff;
+/** A handle as it is kept here, a million times over: one byte for the type, then those bytes. */
+export const HANDLE_BYTES_MAX = 1 + OWN_BYTES_MAX;
 const AT_EMPTY_PATH = 0x1000;
 const EMPTY = new Uint8Array(1);
 
-const scratch = new Uint8Array(HEAD_BYTES + HANDLE_BYTES_MAX);
+const scratch = new Uint8Array(HEAD_BYTES + OWN_BYTES_MAX);
 const scratchWords = new Uint32Array(scratch.buffer);
 const mountId = new Uint8Array(4);
 
 /** The handle of a descriptor's file (O_PATH will do); null where the file system has none. */
 export function handleOf(fd: number): Uint8Array | null {
-  scratchWords[0] = HANDLE_BYTES_MAX;
+  scratchWords[0] = OWN_BYTES_MAX;
   if (nameToHandleAt(fd, EMPTY, scratch, mountId, AT_EMPTY_PATH) < 0) return null;
-  return scratch.slice(0, HEAD_BYTES + (scratchWords[0] ?? 0));
+  const type = scratchWords[1] ?? 0;
+  if (type > TYPE_MAX) return null;
+  scratch[HEAD_BYTES - 1] = type;
+  return scratch.slice(HEAD_BYTES - 1, HEAD_BYTES + (scratchWords[0] ?? 0));
 }
 
 /** Opens a handle's file; `mount` is any descriptor of its file system. -ESTALE once it is gone. */
-export const openHandle = (mount: number, handle: Uint8Array, flags: number): number =>
-  openByHandleAt(mount, handle, flags);
+export function openHandle(mount: number, handle: Uint8Array, flags: number): number {
+  scratch.set(handle, HEAD_BYTES - 1);
+  scratchWords[0] = handle.length - 1;
+  scratchWords[1] = handle[0] ?? 0;
+  return openByHandleAt(mount, scratch, flags);
+}
