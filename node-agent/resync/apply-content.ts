@@ -25,6 +25,9 @@ export function applyRanges(
     if (hash !== null) {
       const bytes = block.subarray(0, lengthBytes);
       const length = readAt(fd, bytes, offsetBytes, place);
+      // A hole reads as zeros that were written do, and has no room on the disk as they have.
+      const isHole = bytes[0] === 0 && !hasData(fd, offsetBytes, lengthBytes);
+      if (length === 0 || isHole) return VERDICT.empty;
       const isEqual = length === lengthBytes && Buffer.compare(hashOf(bytes), hash) === 0;
       return isEqual ? VERDICT.equal : VERDICT.differs;
     }

@@ -53,7 +53,7 @@ export type Extent = {
 
 /**
  * The parts of `[startBytes, endBytes)`, data and holes in order, as lseek(2) tells them
- * (SEEK_DATA, SEEK_HOLE). Data is cut at multiples of `BLOCK_BYTES`. On a file system that cannot
+ * (SEEK_DATA, SEEK_HOLE). Data is cut at multiples of `blockBytes`. On a file system that cannot
  * tell, all is data. The file may change meanwhile: then it is dirty and is looked at again.
  */
 export function* extentsOf(
@@ -61,12 +61,13 @@ export function* extentsOf(
   startBytes: number,
   endBytes: number,
   place: ResyncPlace,
+  blockBytes = BLOCK_BYTES,
 ): Generator<Extent> {
   let at = startBytes;
   while (at < endBytes) {
     const seekData = file.lseek(fd, at, SEEK_DATA);
     if (seekData === -ERRNO.EINVAL || seekData === -ERRNO.EOPNOTSUPP) {
-      yield* blocks(at, endBytes);
+      yield* blocks(at, endBytes, blockBytes);
       return;
     }
     // ENXIO: nothing but a hole up to the end.
@@ -79,15 +80,15 @@ export function* extentsOf(
     if (dataStart >= endBytes) return;
     const hole = file.lseek(fd, dataStart, SEEK_HOLE);
     const dataEnd = hole < 0 ? endBytes : Math.min(hole, endBytes);
-    yield* blocks(dataStart, dataEnd);
+    yield* blocks(dataStart, dataEnd, blockBytes);
     // A file cut short between the two calls could otherwise keep us here for ever.
     at = Math.max(dataEnd, dataStart + 1);
   }
 }
 
-function* blocks(startBytes: number, endBytes: number): Generator<Extent> {
+function* blocks(startBytes: number, endBytes: number, blockBytes: number): Generator<Extent> {
   for (let at = startBytes; at < endBytes; ) {
-    const next = Math.min((Math.floor(at / BLOCK_BYTES) + 1) * BLOCK_BYTES, endBytes);
+    const next = Math.min((Math.floor(at / blockBytes) + 1) * blockBytes, endBytes);
     yield { offsetBytes: at, lengthBytes: next - at, isHole: false };
     at = next;
   }

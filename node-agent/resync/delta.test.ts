@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
@@ -86,6 +87,53 @@ describe("a resync of what changed", () => {
       }),
       { numRuns: cases(20) },
     );
+  });
+
+  describe("where the record says more than what changed", () => {
+    const PAGE_BYTES = 4096;
+    const FILE_BYTES = 16 * 1024 * 1024;
+
+    /** Bytes sent after `change`, when all of the file is in doubt, as after a primary's death. */
+    async function sentAfter(change: (fd: number) => void): Promise<number> {
+      const path = join(pair.source, "table");
+      fs.writeFileSync(path, randomBytes(FILE_BYTES));
+      await pair.run();
+      const fd = fs.openSync(path, "r+");
+      change(fd);
+      fs.closeSync(fd);
+      const record = recordOf();
+      record.changedFile(0, Buffer.from("table"), { inode: fs.statSync(path).ino });
+      const { source } = await resync(record);
+      expect(pair.differences()).toEqual([]);
+      return source.ok ? source.value.bytesSent : Number.NaN;
+    }
+
+    test("sends the pages that differ, and hashes for those beside them", async () => {
+      const pages = 100;
+      const sent = await sentAfter((fd) => {
+        for (let page = 0; page < pages; page += 1) {
+          fs.writeSync(fd, randomBytes(PAGE_BYTES), 0, PAGE_BYTES, page * 37 * PAGE_BYTES);
+        }
+      });
+      expect(sent / (pages * PAGE_BYTES)).toBeLessThan(1.5);
+    });
+
+    test("sends little more than all of a file that was written anew", async () => {
+      const sent = await sentAfter((fd) => fs.writeSync(fd, randomBytes(FILE_BYTES - 1000)));
+      expect(sent / FILE_BYTES).toBeLessThan(1.02);
+    });
+
+    test("leaves no hole where zeros were appended", async () => {
+      const tail = Buffer.alloc(50 * PAGE_BYTES);
+      await sentAfter((fd) => fs.ftruncateSync(fd, FILE_BYTES - PAGE_BYTES));
+      fs.appendFileSync(join(pair.source, "table"), tail);
+      const record = recordOf();
+      record.changedSubtree(0, Buffer.from("table"));
+      await resync(record);
+      const { blocks, size } = fs.statSync(join(pair.target, "table"));
+      expect(size).toBe(FILE_BYTES - PAGE_BYTES + tail.length);
+      expect(blocks * 512).toBeGreaterThanOrEqual(size);
+    });
   });
 
   test("takes back what the returning node did and nobody else knows", async () => {

@@ -18,6 +18,10 @@ import { BLOCK_BYTES, RANGES_MAX, type RangeItem, VERDICT } from "./wire.ts";
 
 /** Content hashed for one question: what a cancelled or paused run waits for at most. */
 const QUESTION_BYTES_MAX = 16 * 1024 * 1024;
+/** What a block that differs is cut into for a second look: the least that databases write. */
+const PAGE_BYTES = 4096;
+/** Second looks that may wait, each for the blocks of one question; beyond it they are sent whole. */
+const WAITING_FILES_MAX = 4096;
 const stat = new Stat();
 const block = new Uint8Array(BLOCK_BYTES);
 
@@ -44,7 +48,8 @@ export function sendSmall(run: SourceRun, tree: Tree, source: SourceEntry): void
 
 /** Asks about a bigger file's ranges, sends those that differ, then its size and attributes. */
 export function sendRanges(run: SourceRun, pending: PendingFile): void {
-  const { tree, source, isEmpty } = pending;
+  const { tree, source, isEmpty, isSecondLook = false } = pending;
+  const blockBytes = isSecondLook ? PAGE_BYTES : BLOCK_BYTES;
   const { path } = source;
   const place = { tree: tree.index, path };
   const fd = openListed(run, tree, source, stat);
@@ -64,9 +69,10 @@ export function sendRanges(run: SourceRun, pending: PendingFile): void {
   for (const { startBytes, endBytes } of pending.ranges ?? [
     { startBytes: 0, endBytes: sizeBytes },
   ]) {
-    for (const extent of extentsOf(fd, startBytes, Math.min(endBytes, sizeBytes), place)) {
+    const end = Math.min(endBytes, sizeBytes);
+    for (const extent of extentsOf(fd, startBytes, end, place, blockBytes)) {
       const { offsetBytes, lengthBytes, isHole } = extent;
-      run.progress.bytesChecked += lengthBytes;
+      if (!isSecondLook) run.progress.bytesChecked += lengthBytes;
       run.progress.tick();
       // A file without content needs no questions, and its holes are there already.
       if (isEmpty && isHole) continue;
@@ -107,10 +113,14 @@ function sendBlock(run: SourceRun, tree: Tree, path: Uint8Array, fd: number, spa
   run.outbox.post({ kind: "data", ...place, offsetBytes, bytes: bytes.subarray(0, length) });
 }
 
-/** `Handling.compared` of a resync: sends what the target lacks. */
+/**
+ * `Handling.compared` of a resync: sends what the target lacks. A record says more than what changed
+ * (4 MiB for each page that a primary wrote before it died), so in the first pass of a delta a block
+ * that differs is asked about again, page by page. Later passes race the application, and do not.
+ */
 export function sendWanted(
   run: SourceRun,
-  { tree, source: { path }, fd }: OpenSource,
+  { tree, source, fd }: OpenSource,
   asked: readonly RangeItem[],
   answer: Answer,
 ): void {
@@ -120,9 +130,33 @@ export function sendWanted(
     run.again.changedEverything();
     return;
   }
+  const mayLookAgain =
+    run.progress.pass === 1 && !run.isWholePass && run.files.length < WAITING_FILES_MAX;
+  const wanted: Span[] = [];
+  const doubtful: Span[] = [];
   asked.forEach((item, at) => {
-    if (verdicts[at] !== VERDICT.equal && item.hash !== null) sendBlock(run, tree, path, fd, item);
+    if (verdicts[at] === VERDICT.equal || item.hash === null) return;
+    const mayShare = verdicts[at] === VERDICT.differs && item.lengthBytes > PAGE_BYTES;
+    append(mayLookAgain && mayShare ? doubtful : wanted, item);
   });
+  for (const span of wanted) sendBlock(run, tree, source.path, fd, span);
+  if (doubtful.length === 0) return;
+  const ranges = doubtful.map(({ offsetBytes, lengthBytes }) => ({
+    startBytes: offsetBytes,
+    endBytes: offsetBytes + lengthBytes,
+  }));
+  run.files.push({ tree, source, ranges, isEmpty: false, isSecondLook: true });
+}
+
+/** Neighbours become one, up to the size of a block. */
+function append(spans: Span[], next: Span): void {
+  const last = spans.at(-1);
+  const lengthBytes = (last?.lengthBytes ?? 0) + next.lengthBytes;
+  const isNeighbour =
+    last !== undefined && last.offsetBytes + last.lengthBytes === next.offsetBytes;
+  if (isNeighbour && lengthBytes <= BLOCK_BYTES) {
+    spans[spans.length - 1] = { offsetBytes: last.offsetBytes, lengthBytes };
+  } else spans.push(next);
 }
 
 /** One verdict for each thing asked, or null when the target has no such directory or file. */

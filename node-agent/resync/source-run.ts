@@ -34,6 +34,8 @@ export type PendingFile = {
   /** Null: all of it. */
   readonly ranges: readonly { readonly startBytes: number; readonly endBytes: number }[] | null;
   readonly isEmpty: boolean;
+  /** The ranges are blocks that differ: which of their pages do is asked now. */
+  readonly isSecondLook?: true;
 };
 
 export type PlacedPath = { readonly tree: Tree; readonly path: Uint8Array };
@@ -66,7 +68,7 @@ export class SourceRun {
   readonly links = new Links();
   /** Found out too late in this pass: for the next one. */
   readonly again = new DirtySet();
-  /** Work that answers brought up. Bounded by the questions under way, so it is done soon. */
+  /** Work that answers brought up. Bounded by the questions under way and by `sendWanted`. */
   readonly files: PendingFile[] = [];
   readonly strangers: PlacedPath[] = [];
   /** Groups whose other names must be linked anew in this pass. */

@@ -49,7 +49,7 @@ export type Compare = (typeof COMPARE)[keyof typeof COMPARE];
 
 /**
  * The target's word on one entry of a `list` or one range of `ranges`. `attributes` is told by a
- * comparison only: a resync makes them equal by itself.
+ * comparison only: a resync makes them equal by itself. `empty`: it has nothing there to compare.
  */
 export const VERDICT = { equal: 0, differs: 1, empty: 2, attributes: 3 } as const;
 export type Verdict = (typeof VERDICT)[keyof typeof VERDICT];
