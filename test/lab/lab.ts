@@ -36,6 +36,8 @@ export type LabOptions = {
   readonly id?: string;
   readonly folder?: string;
   readonly diskMiB?: number;
+  /** Files that a disk can hold; by default one for each 16 KiB. */
+  readonly diskInodes?: number;
   /** The nodes' data lies on a disk of its own, which can be made to fail. */
   readonly dataDiskMiB?: number;
 };
@@ -67,6 +69,7 @@ export class Lab {
           labId: this.id,
           network,
           diskMiB: options.diskMiB ?? 512,
+          diskInodes: options.diskInodes,
           dataDiskMiB: name.startsWith("node") ? options.dataDiskMiB : undefined,
         }),
     );

@@ -23,6 +23,7 @@ export type MachineOptions = {
   readonly labId: string;
   readonly network: LabNetwork;
   readonly diskMiB: number;
+  readonly diskInodes?: number | undefined;
   /** A second disk for /srv/data, which can be made to fail. @default none */
   readonly dataDiskMiB?: number | undefined;
 };
@@ -105,15 +106,16 @@ export class VirtualMachine {
   }
 
   async createDisk(): Promise<void> {
-    await must("truncate", ["-s", `${this.#options.diskMiB}M`, this.#image]);
+    const { diskMiB, diskInodes, dataDiskMiB } = this.#options;
+    await must("truncate", ["-s", `${diskMiB}M`, this.#image]);
     await must("mkfs.ext4", [
       "-q",
       "-F",
+      ...(diskInodes === undefined ? [] : ["-N", String(diskInodes)]),
       "-E",
       "lazy_itable_init=0,lazy_journal_init=0",
       this.#image,
     ]);
-    const { dataDiskMiB } = this.#options;
     if (dataDiskMiB !== undefined) await this.dataDisk?.create(dataDiskMiB);
   }
 

@@ -15,8 +15,9 @@ import { type NodeName, TARGETS, type TargetName } from "./targets.ts";
 const NODES: readonly NodeName[] = ["node1", "node2"];
 /** Of the short workloads' files, and of the databases on five targets. */
 const DISK_MIB = 8 * 1024;
-/** Ext4 has an inode for each 16 KiB of disk. */
-const DISK_BYTES_PER_FILE = 20 * 1024;
+const DISK_INODES = 500_000;
+/** A block, an inode and a name. */
+const DISK_BYTES_PER_FILE = 4608;
 const PREWRITE_MS_MAX = 600_000;
 
 export class BenchLab {
@@ -42,7 +43,7 @@ export class BenchLab {
     const { options, say } = setting;
     const diskMiB = DISK_MIB + Math.ceil((options.files * DISK_BYTES_PER_FILE) / 1024 / 1024);
     say(`making the lab, with disks of ${Math.round(diskMiB / 1024)} GiB`);
-    const lab = await Lab.up({ diskMiB });
+    const lab = await Lab.up({ diskMiB, diskInodes: DISK_INODES + options.files });
     try {
       const folder = join(lab.folder, "source");
       mkdirSync(folder);

@@ -10,7 +10,7 @@ import { goalsMissed, type JudgedRow, judgeRows, resultRow } from "./result.ts";
 import { type Failure, runRounds } from "./runner.ts";
 import { TARGETS, type TargetName } from "./targets.ts";
 import type { Workload } from "./workload.ts";
-import { footprint, Idle } from "./workloads/footprint.ts";
+import { Idle } from "./workloads/footprint.ts";
 import { workloadsOf } from "./workloads.ts";
 
 export type ReplicationReport = {
@@ -35,7 +35,7 @@ export const REPLICATION_HELP = `npm run bench -- replication [options]
   --seconds N        of each short measure (2); given, pgbench takes as long, otherwise 60
   --peer glusterfs   beside GlusterFS replica 2 too (Debian's glusterfs-server)
   --workloads A,B    only these
-  --files N          small files that a returning node finds unchanged (100000)
+  --files N          small files that a returning node finds unchanged (${MANY_FILES})
   --json             the result as JSON on standard output
 
 targets:
@@ -77,7 +77,7 @@ export async function benchReplication(
   try {
     const wanted = new Set(workloads.flatMap(({ targets }) => targets));
     const targets = await bench.startTargets(wanted, async () => {
-      idle.figures = footprint(bench, "idle");
+      if (workloads.some(({ name }) => name === "idle")) await idle.look(bench);
     });
     const { measures, failures } = await runRounds(bench, workloads, targets);
     const rows = rowsOf(workloads, targets, measures, options);

@@ -5,6 +5,8 @@ import { packModule } from "../../setup/module-archive.ts";
 
 const MODULE = `${import.meta.dirname}/module`;
 const SETTLED_MS = 90_000;
+/** A million files that are all new take their time. */
+export const RESYNC_MS_MAX = 1_800_000;
 const INSTALLED_MS = 30_000;
 
 type Settings = { readonly name: string; readonly folder: string; readonly sync: string };
@@ -21,7 +23,7 @@ export async function startFirstMirror(
   return cluster;
 }
 
-/** One more module in the same two agents. */
+/** One more module in the same two agents, with whatever lies in node1's folder already. */
 export async function addMirror(lab: Lab, { name, folder, sync }: Settings): Promise<LabCluster> {
   const cluster = await LabCluster.connect(lab, name);
   const archive = await packModule(MODULE, { DATA: folder, SYNC: sync });
@@ -29,7 +31,7 @@ export async function addMirror(lab: Lab, { name, folder, sync }: Settings): Pro
   if (!uploaded.ok) throw new Error(`upload of ${name}: ${uploaded.status} ${uploaded.text}`);
   await cluster.waitForStates({ node1: "STOP", node2: "STOP" }, INSTALLED_MS);
   await cluster.command({ kind: "start" });
-  await settle(cluster);
+  await settle(cluster, RESYNC_MS_MAX);
   return cluster;
 }
 

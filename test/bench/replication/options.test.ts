@@ -5,7 +5,7 @@ const KNOWN = ["fsync-1", "pgbench"];
 
 test("takes 5 rounds, and a minute of pgbench, unless told otherwise", () => {
   expect(readOptions({}, KNOWN)).toEqual({
-    ...{ rounds: 5, seconds: 2, pgbenchSeconds: 60, peer: null, workloads: null, files: 100_000 },
+    ...{ rounds: 5, seconds: 2, pgbenchSeconds: 60, peer: null, workloads: null, files: 1_000_000 },
   });
   expect(readOptions({ seconds: "7" }, KNOWN)).toMatchObject({ seconds: 7, pgbenchSeconds: 7 });
   expect(readOptions({ workloads: "pgbench", peer: "glusterfs" }, KNOWN)).toMatchObject({

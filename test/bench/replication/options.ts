@@ -1,4 +1,5 @@
 /** What a run is asked to do. */
+import { MANY_FILES } from "./goals.ts";
 
 export type BenchOptions = {
   readonly rounds: number;
@@ -22,7 +23,6 @@ type Words = {
 
 const PGBENCH_SECONDS = 60;
 const SHORT_SECONDS = 2;
-const FILES = 100_000;
 
 /** The options, or why they are refused. */
 export function readOptions(words: Words, known: readonly string[]): BenchOptions | string {
@@ -34,7 +34,7 @@ export function readOptions(words: Words, known: readonly string[]): BenchOption
   };
   const rounds = number("rounds", 5, 100);
   const seconds = number("seconds", SHORT_SECONDS, 600);
-  const files = number("files", FILES, 2_000_000);
+  const files = number("files", MANY_FILES, 2_000_000);
   for (const one of [rounds, seconds, files]) if (typeof one === "string") return one;
   if (words.peer !== undefined && words.peer !== "glusterfs") {
     return `--peer ${words.peer}: the one peer there is is glusterfs`;

@@ -16,3 +16,13 @@ test("each round measures all targets of a workload side by side, another one fi
     ...["2 a write", "2 a native"],
   ]);
 });
+
+test("what disturbs the others comes after all of their rounds", () => {
+  const steps = stepsOf([{ ...workload("a", 5), isLast: true }, workload("b", 5)], ["write"], 2);
+  expect(steps.map(({ round, workload: { name } }) => `${round}${name}`)).toEqual([
+    "1b",
+    "2b",
+    "1a",
+    "2a",
+  ]);
+});

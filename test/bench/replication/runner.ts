@@ -49,7 +49,8 @@ export function stepsOf(
       }
     }
   }
-  return steps;
+  const rank = ({ workload }: Step): number => (workload.isLast === true ? 1 : 0);
+  return steps.toSorted((a, b) => rank(a) - rank(b));
 }
 
 export async function runRounds(

@@ -20,6 +20,8 @@ export type Workload = {
   readonly targets: readonly TargetName[];
   /** Measured in the first so many rounds only: what hardly varies, or takes long. */
   readonly roundsMax?: number;
+  /** Measured after all rounds of the others, which what it leaves behind would disturb. */
+  readonly isLast?: true;
   /** Before a target's first measure. */
   prepare?(target: Target, bench: BenchLab): Promise<void>;
   /** Throws when it cannot be measured: the round then has no value here, and the reason is told. */

@@ -1,5 +1,6 @@
 /** What the product takes of a node: memory and descriptors, when idle and with many files known. */
 import { readdirSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { agentProcessId, dataProcessIds, guardProcessId } from "../../../lab/agent-process.ts";
 import type { BenchLab } from "../bench-lab.ts";
 import { memoryOf, smapsOf } from "../memory-of.ts";
@@ -15,7 +16,7 @@ const rowsOf = (when: string, title: string): readonly Row[] => [
 type Taken = { readonly memory: number; readonly open: number };
 
 /** Guard, agent and the largest module's data process together; the larger of both nodes. */
-export function footprint(bench: BenchLab, when: string): Figures {
+function footprint(bench: BenchLab, when: string): Figures {
   const nodes = (["node1", "node2"] as const).map((node) => {
     const machine = bench.machine(node);
     const always = [guardProcessId(machine), agentProcessId(machine)].filter((id) => id !== null);
@@ -39,16 +40,24 @@ function takenBy(processIds: readonly number[]): Taken {
   };
 }
 
-/** Taken when the first module has just settled, before anything else runs. */
+/** Until what the start and the first resync needed has been given back. */
+const REST_MS = 25_000;
+
+/** Taken when the first module has settled, before anything else runs. */
 export class Idle {
-  figures: Figures | null = null;
+  #figures: Figures | null = null;
+
+  async look(bench: BenchLab): Promise<void> {
+    await sleep(REST_MS);
+    this.#figures = footprint(bench, "idle");
+  }
 
   workload(): Workload {
     return {
       ...{ name: "idle", rows: rowsOf("idle", "idle"), targets: ["write"], roundsMax: 1 },
       measure: async () => {
-        if (this.figures === null) throw new Error("nobody looked while the agent was idle");
-        return this.figures;
+        if (this.#figures === null) throw new Error("nobody looked while the agent was idle");
+        return this.#figures;
       },
     };
   }
@@ -58,6 +67,7 @@ export class Idle {
 export const WITH_FILES: Workload = {
   ...{ name: "files", rows: rowsOf("files", "with the many files known"), targets: ["write"] },
   roundsMax: 1,
+  isLast: true,
   measure: async (_target, bench) => {
     const place = new Place(bench.machine("node1"), MANY_FILES_FOLDER);
     await place.shell('find "$1" -size +0 > /dev/null', place.folder);

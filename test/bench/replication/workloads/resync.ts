@@ -6,7 +6,7 @@
 import type { LabCluster } from "../../../lab/cluster.ts";
 import { must, waitFor } from "../../../lab/command.ts";
 import type { BenchLab } from "../bench-lab.ts";
-import { settle } from "../mirrors.ts";
+import { RESYNC_MS_MAX, settle } from "../mirrors.ts";
 import { Place } from "../place.ts";
 import type { Target } from "../targets.ts";
 import type { Figures, Row, Workload } from "../workload.ts";
@@ -19,8 +19,6 @@ const SIZE_BYTES = SIZE_MIB * 1024 * 1024;
 /** One per cent, as a database would change it: in pieces all over the file. */
 const PIECE_BYTES = 64 * 1024;
 const PIECES = Math.ceil(SIZE_BYTES / 100 / PIECE_BYTES);
-/** A million files that are all new take their time. */
-const RESYNC_MS_MAX = 1_800_000;
 /** Each within the time that a program may take. */
 const FILES_AT_ONCE = 100_000;
 
@@ -154,19 +152,18 @@ async function resyncDelta(_target: Target, bench: BenchLab): Promise<Figures> {
   return { "resync-delta-time": seconds, "resync-delta-sent": sent / changed };
 }
 
+/** Before the module is there: its first resync brings them, which is quicker than one by one. */
 async function makeFiles(_target: Target, bench: BenchLab): Promise<void> {
-  const cluster = await bench.mirror(FILES.module, FILES.folder);
   const place = placeOn(bench, "node1", FILES.folder);
-  // Made while it is alone: a resync brings them, which is quicker than one by one.
-  await stopNode2(cluster);
   const { files } = bench.options;
   for (let made = 0; made < files; made += FILES_AT_ONCE) {
     bench.say(`    making ${files} files: ${made} are there`);
     const to = Math.min(files, made + FILES_AT_ONCE);
     await place.program("make-files", place.path("many"), made, to);
   }
-  const { seconds } = await comeBack(bench, cluster);
-  bench.say(`    the other node got them in ${seconds.toFixed(1)} s`);
+  const startMs = performance.now();
+  await bench.mirror(FILES.module, FILES.folder);
+  bench.say(`    the other node got them in ${Math.round((performance.now() - startMs) / 1000)} s`);
 }
 
 async function resyncUnchanged(_target: Target, bench: BenchLab): Promise<Figures> {
@@ -185,7 +182,7 @@ export const RESYNC: readonly Workload[] = [
   { name: "resync-delta", rows: DELTA, targets: ["write"], measure: resyncDelta },
   {
     ...{ name: "resync-unchanged", rows: UNCHANGED, targets: ["write"] },
-    ...{ prepare: makeFiles, measure: resyncUnchanged },
+    ...{ isLast: true, prepare: makeFiles, measure: resyncUnchanged },
   },
 ];
 
