@@ -11,6 +11,7 @@ import type { ClusterNode, NodeConfiguration } from "#model/contract/configurati
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import { bootMs } from "./adapters/linux/clock.ts";
+import { keepReturningFreedMemory } from "./adapters/linux/freed-memory.ts";
 import { systemTimers } from "./adapters/timers.ts";
 import { Agent, type AgentParts } from "./agent.ts";
 import { openAnnouncedEvents } from "./announcements/find-cloud.ts";
@@ -317,6 +318,7 @@ async function run(agent: Agent, { settings, identity, stopping }: Made): Promis
   });
   await agent.start();
   flushCompileCache();
+  keepReturningFreedMemory();
 }
 
 process.on("uncaughtException", (error) => die(error.stack ?? error.message));

@@ -5,12 +5,13 @@
  */
 import { randomUUID } from "node:crypto";
 import { chmodSync, rmSync } from "node:fs";
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { join } from "node:path";
 import { CommandRequest, type CommandResult } from "#model/contract/commands.ts";
 import { ModuleName } from "#model/contract/common.ts";
 import type { NodeReport } from "#model/contract/report.ts";
 import type { ClusterId, ModuleId, NodeId } from "#model/shared/ids.ts";
+import { createServer } from "./adapters/http.ts";
 import type { VerbAnswer, VerbRequest } from "./modules/safekit-verbs.ts";
 import { VerbRequestSchema } from "./modules/verb-schema.ts";
 

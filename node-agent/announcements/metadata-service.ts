@@ -1,4 +1,4 @@
-import { request } from "node:http";
+import { request } from "../adapters/http.ts";
 
 /** All clouds have it there, reachable from the machine alone. */
 export const METADATA_URL = "http://169.254.169.254";

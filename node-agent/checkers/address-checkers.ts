@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
-import { get } from "node:http";
 import { networkInterfaces } from "node:os";
 import type { IntfCheck, IpCheck, ModuleCheck, PingCheck } from "#model/module/config.ts";
+import { get } from "../adapters/http.ts";
 import { interfaceOfSubnet, type NetworkView } from "../vip/interfaces.ts";
 import { type CheckResult, down, type PolledChecker, unknown, up } from "./checker.ts";
 

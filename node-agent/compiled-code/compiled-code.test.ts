@@ -8,6 +8,9 @@ const AGENT = join(import.meta.dirname, "..");
 /** Node's own program that strips types; it is loaded when it is first needed, and stays. */
 const STRIPPER = "NativeModule internal/deps/amaro/dist/index";
 
+/** All of Node's `fetch`, which an import of node:http brings along: see adapters/http.ts. */
+const FETCH = "NativeModule internal/deps/undici/undici";
+
 const STEPS_MS_MAX = 120_000;
 
 test("what stays finds all of its code compiled", { timeout: STEPS_MS_MAX }, () => {
@@ -28,4 +31,17 @@ test("what stays finds all of its code compiled", { timeout: STEPS_MS_MAX }, () 
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+});
+
+test("the agent does not load Node's fetch", { timeout: STEPS_MS_MAX }, () => {
+  const isLoadedBy = (...modules: string[]): boolean => {
+    const imports = modules.map((module) => `await import(${JSON.stringify(module)});`).join("");
+    const program = `${imports}console.log(process.moduleLoadList.join("\\n"))`;
+    return execFileSync(process.execPath, ["--input-type=module", "--eval", program]).includes(
+      FETCH,
+    );
+  };
+  const parts = ["agent.ts", "settings.ts", "local-api.ts", "probe/probe-server.ts"];
+  expect(isLoadedBy(...parts.map((part) => join(AGENT, part)))).toBe(false);
+  expect(isLoadedBy("node:http")).toBe(true);
 });

@@ -20,6 +20,9 @@ const COMPILE_MS_MAX = 30_000;
  */
 const YOUNG_MB = 1;
 
+/** Whether this process knows where the compiled code is. */
+export const hasCompiledCode = (): boolean => process.env[VARIABLE] !== undefined;
+
 /** Null where there can be none: the agent itself says what is wrong with its directory. */
 function codeFolder(stateDirectory: string): string | null {
   try {
@@ -33,7 +36,7 @@ function codeFolder(stateDirectory: string): string | null {
 
 /** For a process that was started without: what it loads from here on, and its threads and children. */
 export function takeCompiledCode(stateDirectory: string): void {
-  const folder = process.env[VARIABLE] === undefined ? codeFolder(stateDirectory) : null;
+  const folder = hasCompiledCode() ? null : codeFolder(stateDirectory);
   if (folder === null) return;
   process.env[VARIABLE] = folder;
   enableCompileCache(folder);
@@ -45,7 +48,7 @@ export function takeCompiledCode(stateDirectory: string): void {
  * already, or where it cannot.
  */
 export function restartCompiled(stateDirectory: string): void {
-  const folder = process.env[VARIABLE] === undefined ? codeFolder(stateDirectory) : null;
+  const folder = hasCompiledCode() ? null : codeFolder(stateDirectory);
   if (folder === null) return;
   const options = `--max-semi-space-size=${YOUNG_MB} ${process.env["NODE_OPTIONS"] ?? ""}`.trim();
   // The same options for both: V8 takes no code that was compiled under others.
@@ -57,7 +60,7 @@ export function restartCompiled(stateDirectory: string): void {
 
 /** Compiles what was changed since; resolves when that is done, or has taken too long. */
 export function compileAgain(): Promise<void> {
-  if (process.env[VARIABLE] === undefined) return Promise.resolve();
+  if (!hasCompiledCode()) return Promise.resolve();
   const child = spawn(process.execPath, [PROGRAM], { stdio: "ignore", timeout: COMPILE_MS_MAX });
   return new Promise((resolve) => {
     child.once("exit", () => resolve());

@@ -1,5 +1,6 @@
 /** `node data-process-main.ts SOCKET`, started by remote-engine.ts; see protocol.ts. */
 import { Socket } from "node:net";
+import { keepReturningFreedMemory } from "../adapters/linux/freed-memory.ts";
 import { newReplicationEngine } from "../replication/replication-engine.ts";
 import { DataHost } from "./host.ts";
 
@@ -33,4 +34,5 @@ const host = new DataHost({
 // Whoever stops all of the product asks each process: this one is closed by its agent, in order.
 for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => host.endWithAgent());
 process.on("SIGHUP", () => undefined);
+keepReturningFreedMemory();
 host.serveFirst(new Socket({ fd: AGENT_DESCRIPTOR, readable: true, writable: true }));

@@ -6,8 +6,9 @@
  *
  * It needs no login and tells nothing else; whoever can reach the port learns one bit per module.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { createServer } from "../adapters/http.ts";
 
 /**
  * `fenced`: this node would serve, but no grant is live. `draining`: a farm's node that serves whom it

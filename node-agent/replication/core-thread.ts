@@ -35,14 +35,15 @@ const DESCRIPTORS_WANTED = 1 << 20;
 /** They wait for disks, not for processors; more than a few only queue in the disk. */
 const HELPER_THREADS = Math.min(4, availableParallelism());
 
-function run(start: CoreStart): void {
+async function run(start: CoreStart): Promise<void> {
   const post = (message: FromCore): void => start.port.postMessage(message);
   prepareThread();
   const blocking = new BlockingPool({ threads: HELPER_THREADS });
   const core = assemble(start, blocking, post);
   post({ kind: "ready" });
   try {
-    core.run();
+    // V8 gives memory back by tasks of the event loop, which this thread would otherwise never see.
+    await core.run(() => new Promise((resolve) => setImmediate(resolve)));
   } finally {
     blocking.close();
     start.port.close();
@@ -163,4 +164,4 @@ function startResync(
   return new ResyncWorkerLink(port1, words);
 }
 
-run(workerData);
+await run(workerData);

@@ -103,14 +103,15 @@ export class Core {
     return this.#nowMs;
   }
 
-  /** Serves until the `close` command. */
-  run(): void {
+  /** Serves until the `close` command. `rest` is awaited whenever nothing has come for a while. */
+  async run(rest: () => Promise<void>): Promise<void> {
     const { cell, commands } = this.#parts;
     cell.watchDataThread(true);
     while (!commands.isClosed) {
       const timeoutMs = this.prepare();
-      this.#poll.wait(timeoutMs, this.#armed);
+      const ready = this.#poll.wait(timeoutMs, this.#armed);
       this.proceed(timeoutMs);
+      if (ready === 0 && timeoutMs === IDLE_MS) await rest();
     }
     cell.watchDataThread(false);
   }
