@@ -62,6 +62,11 @@ export class ChangeRecord implements MutationListener {
     return this.#generations.length === 0 ? this.#whyNone : null;
   }
 
+  /** Paths that were touched since the newest point. */
+  get newestSize(): number {
+    return this.#last?.size ?? 0;
+  }
+
   /** Whatever is reported from now on came after `point`. */
   begin(point: PointId): void {
     const begun = { point, set: new DirtySet(this.#limits) };

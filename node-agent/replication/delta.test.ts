@@ -2,6 +2,7 @@ import { existsSync, promises as fs, readFileSync, statSync, writeFileSync } fro
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { readRecordNow } from "./change-store.ts";
+import { PATHS_PER_POINT } from "./durable-points.ts";
 import type { EngineEvent } from "./engine.ts";
 import { fullWantedMarker } from "./incomplete-marker.ts";
 import { must, type TestNode, TestPair } from "./testing/pair.ts";
@@ -18,6 +19,11 @@ function lastResync(node: TestNode): { kind: string; why: string; bytesSent: num
   const comparison = last?.progress.comparison;
   if (last === undefined || comparison == null) throw new Error("no resync was reported");
   return { ...comparison, bytesSent: last.progress.bytesSent };
+}
+
+function pointOn(node: TestNode): string {
+  const found = readRecordNow(join(node.folder, "state"), [node.rootFd()]);
+  return found.kind === "record" ? found.point : found.why;
 }
 
 describe.skipIf(!canMount)(`a node that returns ${NEEDS}`, { timeout: 60_000 }, () => {
@@ -146,10 +152,6 @@ describe.skipIf(!canMount)(`a node that returns ${NEEDS}`, { timeout: 60_000 }, 
   test("is not asked about what was on both disks at a durable point", async () => {
     await pair.open({ options: { ...OPTIONS.options, durablePointMs: 100 } });
     await pair.attach();
-    const pointOn = (node: TestNode): string => {
-      const found = readRecordNow(join(node.folder, "state"), [node.rootFd()]);
-      return found.kind === "record" ? found.point : found.why;
-    };
     const first = pointOn(pair.b);
     await write(pair.a, 5_000_000, "before the point");
     // Cold from the third point on: until then it stays in the primary's log.
@@ -176,6 +178,15 @@ describe.skipIf(!canMount)(`a node that returns ${NEEDS}`, { timeout: 60_000 }, 
     const copy = readFileSync(join(pair.a.real(), "database"));
     expect(copy.toString("latin1", 5_000_000, 5_000_016)).toBe("before the point");
     expect(copy.toString("latin1", 2_000_000, 2_000_018)).toBe("by the new primary");
+  });
+
+  test("has a durable point before its time when very many files were touched", async () => {
+    await pair.open({ options: { durablePointMs: 3_600_000 } });
+    await pair.attach();
+    const first = pointOn(pair.b);
+    const names = Array.from({ length: PATHS_PER_POINT }, (_, name) => `${name}`);
+    await Promise.all(names.map((name) => fs.symlink("nowhere", join(pair.a.tree(), name))));
+    await expect.poll(() => pointOn(pair.b), { timeout: 30_000 }).not.toBe(first);
   });
 
   test("is compared wholly when a person asks, or its record is damaged", async () => {

@@ -10,6 +10,12 @@ import type { BlockingCalls } from "../fuse/ports.ts";
 import type { BegunPoint, ChangeKeeper } from "./change-keeper.ts";
 import type { Sender } from "./sender.ts";
 
+/**
+ * So many paths touched make a point due at once. Both nodes keep each of them in memory until the
+ * next point, and on a quick machine ten seconds would be more than a record holds.
+ */
+export const PATHS_PER_POINT = 8192;
+
 type Attempt = {
   readonly begun: BegunPoint;
   readonly sequence: number;
@@ -58,7 +64,9 @@ export class DurablePoints {
     const attachmentId = this.#attachmentId;
     if (attachmentId === null || this.#attempt !== null || !sender.window.isPeerRequired) return;
     const isIdle = sender.operationsSubmitted === this.#operations;
-    if (isIdle || nowMs - this.#lastMs < this.#parts.durablePointMs) return;
+    const isTime = nowMs - this.#lastMs >= this.#parts.durablePointMs;
+    const isMuch = keeper.record.newestSize >= PATHS_PER_POINT;
+    if (isIdle || !(isTime || isMuch)) return;
     this.#lastMs = nowMs;
     this.#operations = sender.operationsSubmitted;
     const sequence = sender.window.lastSequence;
