@@ -64,6 +64,23 @@ describe("dirty set", () => {
     expect(set.take().entries.map(({ tree, path }) => ({ tree, path }))).toEqual(places);
   });
 
+  test("too many ranges of all files become fewer and wider, in those that have most", () => {
+    const set = new DirtySet({ ...DIRTY_LIMITS, allRangesMax: 100, grainBytes: 1 });
+    const offsets = Array.from({ length: 50 }, (_, at) => at * at * 10);
+    const change = (name: string, offsetBytes: number): void =>
+      set.changedFile(0, bytes(name), { ...FILE, offsetBytes, lengthBytes: 1 });
+    change("quiet", 5);
+    for (const name of "abcdef") for (const offset of offsets) change(name, offset);
+    const [quiet, ...busy] = set.take().entries;
+    expect(quiet?.ranges).toEqual([{ startBytes: 5, endBytes: 6 }]);
+    expect(busy.flatMap(({ ranges }) => ranges).length).toBeLessThan(100);
+    for (const { ranges } of busy) {
+      const isHeld = (at: number) =>
+        ranges.some((one) => one.startBytes <= at && at < one.endBytes);
+      expect(offsets.every(isHeld)).toBe(true);
+    }
+  });
+
   test("keeps its own copy of a path", () => {
     const set = new DirtySet();
     const path = bytes("a");

@@ -94,6 +94,8 @@ export type DirtyLimits = {
   readonly pathBytesMax: number;
   /** Ranges of one file; beyond it they are rounded to larger and larger blocks. */
   readonly rangesMax: number;
+  /** Ranges of all files, at least `entriesMax`; beyond it each file may have half as many. */
+  readonly allRangesMax: number;
   /**
    * Files that were changed under a name that another one had before, of all names together; beyond it
    * everything is dirty. Who writes `new` and renames it, again and again, makes one each time.
@@ -112,6 +114,7 @@ export const DIRTY_LIMITS: DirtyLimits = {
   entriesMax: 32_768,
   pathBytesMax: 4 * 1024 * 1024,
   rangesMax: 256,
+  allRangesMax: 262_144,
   inodesMax: 32_768,
   soughtMax: 4096,
   movesMax: 1024,
@@ -143,10 +146,14 @@ export class DirtySet implements MutationListener {
   #sought = new Map<string, SoughtFile>();
   #moves: Move[] = [];
   #pathBytes = 0;
+  #rangeCount = 0;
+  /** Of one file, at present. */
+  #rangesMax: number;
   #everything = false;
 
   constructor(limits: DirtyLimits = DIRTY_LIMITS) {
     this.#limits = limits;
+    this.#rangesMax = limits.rangesMax;
   }
 
   /** Paths held; 0 also when everything is dirty (see `isEverything`). */
@@ -252,6 +259,8 @@ export class DirtySet implements MutationListener {
     this.#sought = new Map();
     this.#moves = [];
     this.#pathBytes = 0;
+    this.#rangeCount = 0;
+    this.#rangesMax = this.#limits.rangesMax;
   }
 
   /** Null when everything is dirty anyway, also when this report was the one too many. */
@@ -301,14 +310,25 @@ export class DirtySet implements MutationListener {
 
   #addRange(entry: Entry, range: ByteRange): void {
     const rounded = roundedOut(range, entry.grainBytes);
+    this.#rangeCount -= entry.ranges.length;
     // Most have one, and an array that grows takes room for seventeen.
     if (entry.ranges.length === 0) entry.ranges = [rounded];
     else addRange(entry.ranges, rounded);
-    while (entry.ranges.length > this.#limits.rangesMax) {
+    this.#rangeCount += entry.ranges.length;
+    this.#coarsen(entry);
+    while (this.#rangeCount > this.#limits.allRangesMax && this.#rangesMax > 1) {
+      this.#rangesMax = Math.floor(this.#rangesMax / 2);
+      for (const one of this.#entries.values()) this.#coarsen(one);
+    }
+  }
+
+  #coarsen(entry: Entry): void {
+    while (entry.ranges.length > this.#rangesMax) {
+      const fine = entry.ranges;
       entry.grainBytes *= 2;
-      for (const old of entry.ranges.splice(0)) {
-        addRange(entry.ranges, roundedOut(old, entry.grainBytes));
-      }
+      entry.ranges = [];
+      for (const old of fine) addRange(entry.ranges, roundedOut(old, entry.grainBytes));
+      this.#rangeCount -= fine.length - entry.ranges.length;
     }
   }
 }

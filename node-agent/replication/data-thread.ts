@@ -14,6 +14,11 @@ const START_MS_MAX = 10_000;
 /** Longer than the longest bound that the data thread sets for itself (core-commands.ts). */
 const COMMAND_MS_MAX = 90_000;
 const CLOSE_MS_MAX = 5000;
+/**
+ * Far more than its tables can take. With a limit of 2 GiB or more, as large machines have by default,
+ * V8 lets garbage grow to three times what lives; below it, to as much as lives.
+ */
+const HEAP_MB_MAX = 1536;
 
 export type DataThreadOptions = {
   readonly start: Omit<CoreStart, "port">;
@@ -45,6 +50,7 @@ export class DataThread {
     this.#worker = new Worker(new URL("./core-thread.ts", import.meta.url), {
       workerData,
       transferList: [port2],
+      resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
     });
     port1.on("message", (message: FromCore) => this.#take(message));
     this.#worker.on("error", (error: unknown) => {
