@@ -35,6 +35,7 @@ export function protocolEventOf(
       return { kind: "dataFaulted", cause: event.cause };
     case "opened":
     case "serving":
+    case "servingEnded":
     case "resyncAsked":
     case "stoodStill":
       return null;

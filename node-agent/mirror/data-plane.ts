@@ -15,6 +15,8 @@ import type {
 export type DataPlaneEvent =
   | { readonly kind: "opened"; readonly port: number; readonly dataIsComplete: boolean }
   | { readonly kind: "serving"; readonly epoch: Epoch }
+  /** Nothing is answered any more; the mounts have yet to go. */
+  | { readonly kind: "servingEnded" }
   | { readonly kind: "attachedAsPrimary"; readonly epoch: Epoch }
   | { readonly kind: "attachedAsSecondary"; readonly epoch: Epoch }
   | { readonly kind: "detached"; readonly cause: string }
@@ -161,7 +163,7 @@ export class DataPlane {
   follow(epoch: Epoch): void {
     this.#then(async () => {
       // Replies that this node held back as primary must never be given.
-      if (this.#mode?.role === "primary") await this.#close(true);
+      if (this.#mode?.role === "primary") await this.#stepDown(true);
       this.#options.cell.serve(null);
       const engine = await this.#opened();
       if (engine === null) return;
@@ -227,7 +229,7 @@ export class DataPlane {
   close(): void {
     const closed = async () => {
       this.#closing += 1;
-      await this.#close(false);
+      await this.#stepDown(false);
       // Also where nothing was open: an agent before this one may have written.
       const isSynced = await this.#options.sync();
       this.#closing -= 1;
@@ -303,6 +305,14 @@ export class DataPlane {
     const { port, dataIsComplete } = opened.value;
     this.#options.onEvent({ kind: "opened", port, dataIsComplete });
     return engine;
+  }
+
+  /** Closes, and says so first: with a million files known the unmount alone takes seconds. */
+  async #stepDown(lazy: boolean): Promise<void> {
+    const wasServing = this.isServing;
+    const closing = this.#close(lazy);
+    if (wasServing) this.#options.onEvent({ kind: "servingEnded" });
+    await closing;
   }
 
   async #close(lazy: boolean): Promise<void> {

@@ -9,6 +9,7 @@ import { moduleConfig } from "../modules/testing/test-config.ts";
 import type { ResyncProgress } from "../replication/engine.ts";
 import { incompleteMarker } from "../replication/incomplete-marker.ts";
 import { HostedMirror } from "./hosted-mirror.ts";
+import { FakeEngine } from "./testing/fake-engine.ts";
 import { QuietNode } from "./testing/quiet-node.ts";
 
 let node: QuietNode;
@@ -154,6 +155,21 @@ describe("a hosted mirror and its guard", () => {
     mirror.module.command({ kind: "stop" });
     await comesTo(() => mirror.isAtRest);
     expect(node.quiet.guarded.at(-1)).toBeNull();
+  });
+
+  // The guard kills an agent whose module it thinks running for a second without a lease.
+  test("says that nothing runs any more before the mounts are off, which may take long", async () => {
+    const mirror = open();
+    await mirror.start();
+    await lead(mirror);
+    const { engine } = mirror.module.data;
+    assert(engine instanceof FakeEngine, "a quiet node has no real engine");
+    const unmounted = engine.hold("close");
+    mirror.module.command({ kind: "stop" });
+    await comesTo(() => !mirror.module.data.isOpen);
+    const guarded = node.quiet.guarded.at(-1);
+    unmounted();
+    expect(guarded).toBeNull();
   });
 
   test("once closed, the guard hears nothing of it any more", async () => {

@@ -423,7 +423,9 @@ export class MirrorModule {
     const told = protocolEventOf(event, this.#peer, this.#options.clock.bootMs());
     if (told !== null) this.#post(told);
     // What the guard would have to take down begins and ends with these.
-    if (["serving", "opened", "closed"].includes(event.kind)) this.#options.onChanged();
+    if (["serving", "servingEnded", "opened", "closed"].includes(event.kind)) {
+      this.#options.onChanged();
+    }
   }
 
   #onService(event: ServiceEvent): void {
