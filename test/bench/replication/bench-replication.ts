@@ -31,7 +31,7 @@ const known = workloadsOf(new Idle().workload()).map(({ name }) => name);
 
 export const REPLICATION_HELP = `npm run bench -- replication [options]
 
-  --rounds N         rounds (5); each measures every target next to the others
+  --rounds N         rounds (5; of git and pgbench 2); each measures every target next to the others
   --seconds N        of each short measure (2); given, pgbench takes as long, otherwise 60
   --peer glusterfs   beside GlusterFS replica 2 too (Debian's glusterfs-server)
   --workloads A,B    only these

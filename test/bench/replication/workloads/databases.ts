@@ -17,7 +17,7 @@ function sqlite(name: string, title: string, journal: "wal" | "delete"): Workloa
 
 const CLIENTS = 8;
 /** A minute on four targets, again and again: by far the longest workload. */
-const PGBENCH_ROUNDS_MAX = 3;
+const PGBENCH_ROUNDS_MAX = 2;
 const SCALE = 10;
 const RUN = "/run/bench-postgresql";
 /** Debian keeps the server's programs out of the PATH, in a folder per version. */

@@ -14,6 +14,9 @@ const GIT_ROWS: readonly Row[] = [
   seconds("git-status", "git status in the clone"),
 ];
 
+/** GlusterFS takes nearly a minute for each. */
+const GIT_ROUNDS_MAX = 2;
+
 const NOW = "date +%s%N";
 
 /** The times between the numbers that a script printed: nanoseconds of the clock, one a line. */
@@ -37,7 +40,7 @@ const untar: Workload = {
 };
 
 const git: Workload = {
-  ...{ name: "git", rows: GIT_ROWS, targets: FILE_SYSTEMS },
+  ...{ name: "git", rows: GIT_ROWS, targets: FILE_SYSTEMS, roundsMax: GIT_ROUNDS_MAX },
   measure: worstPlace(GIT_ROWS, async (place, { source }) => {
     const script = `export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_SYSTEM=/dev/null; rm -rf "$1"
       ${NOW}; git clone -q --no-hardlinks "$2" "$1"; ${NOW}; git -C "$1" status --short; ${NOW}
