@@ -30,7 +30,7 @@ export async function addMirror(lab: Lab, { name, folder, sync }: Settings): Pro
   const uploaded = await cluster.people.upload(name, archive);
   if (!uploaded.ok) throw new Error(`upload of ${name}: ${uploaded.status} ${uploaded.text}`);
   await cluster.waitForStates({ node1: "STOP", node2: "STOP" }, INSTALLED_MS);
-  await cluster.command({ kind: "start" });
+  await cluster.command({ kind: "start", dataFrom: "node1" });
   await settle(cluster, RESYNC_MS_MAX);
   return cluster;
 }
