@@ -21,6 +21,7 @@ import {
 import { ComparisonFacts } from "./comparison.ts";
 import { EventDraft } from "./events.ts";
 import { PreflightFinding } from "./preflight.ts";
+import { NodeProblems } from "./problems.ts";
 
 /** As load balancers know it: that of Google Cloud takes no more. */
 export const FARM_WEIGHT_MAX = 1000;
@@ -158,6 +159,7 @@ export const ModuleReport = z.object({
   /** Farms only. */
   farm: z.optional(FarmFacts),
   warnings: z.optional(z.array(Sentence).check(z.maxLength(20))),
+  problems: z.optional(NodeProblems),
 });
 export type ModuleReport = z.infer<typeof ModuleReport>;
 
@@ -189,6 +191,7 @@ export const NodeReport = z.object({
   modules: z.array(ModuleReport).check(z.maxLength(MODULES_MAX)),
   links: z.array(HeartbeatLink).check(z.maxLength(NODES_MAX * 4)),
   warnings: z.optional(z.array(Sentence).check(z.maxLength(20))),
+  problems: z.optional(NodeProblems),
   events: z.array(EventDraft).check(z.maxLength(EVENTS_PER_REPORT_MAX)),
 });
 export type NodeReport = z.infer<typeof NodeReport>;

@@ -20,6 +20,7 @@ import {
 import type { Service, ServiceEvent } from "../modules/service.ts";
 import type { Heartbeats, HeartbeatView } from "../peer/heartbeats.ts";
 import type { LeaseCell } from "../peer/lease-cell.ts";
+import { ProblemList } from "../reporting/problem-list.ts";
 import { runDataEffect } from "./data-effects.ts";
 import { protocolEventOf } from "./data-events.ts";
 import type { DataPlane, DataPlaneEvent } from "./data-plane.ts";
@@ -73,6 +74,7 @@ export class MirrorModule {
   readonly #loop: QuorumLoop;
   readonly data: DataPlane;
   readonly service: Service;
+  readonly problems = new ProblemList(() => this.#options.onChanged());
   readonly #votes: Votes;
   readonly #pulse: Pulse;
   readonly #fence: Fence;

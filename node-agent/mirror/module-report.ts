@@ -11,6 +11,7 @@ import {
   sentence,
 } from "../modules/report-facts.ts";
 import type { EngineMetrics, ResyncProgress } from "../replication/engine.ts";
+import { reportedProblems } from "../reporting/problem-list.ts";
 import type { MirrorModule } from "./mirror-module.ts";
 
 export type ReportInputs = {
@@ -79,6 +80,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     maintenance: maintenanceFacts(disk.maintenance, inputs.now),
     ...(inputs.preflight === null ? {} : { preflight: [...inputs.preflight] }),
     warnings: inputs.warnings.slice(0, 20).map(sentence),
+    problems: reportedProblems(module.problems.all),
   };
 }
 

@@ -1,0 +1,22 @@
+/** Conditions that a node has detected and that status and doctor show until they end. */
+import * as z from "zod/mini";
+import { Sentence, Word } from "./common.ts";
+
+export const PROBLEMS_MAX = 20;
+
+export const NodeProblem = z.object({
+  /** Stable identifier of the condition, such as `mountFailed`. */
+  code: Word,
+  /**
+   * `service`: this node cannot run the application. `failover`: the application is not affected,
+   * but a failover would be. Either one rules out Protected; `none` does not.
+   */
+  impact: z.enum(["service", "failover", "none"]),
+  /** The cause, with the path, port, process or exit code involved. */
+  text: Sentence,
+  /** The operator's next step. */
+  remedy: z.optional(Sentence),
+});
+export type NodeProblem = z.infer<typeof NodeProblem>;
+
+export const NodeProblems = z.array(NodeProblem).check(z.maxLength(PROBLEMS_MAX));

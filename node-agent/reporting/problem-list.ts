@@ -1,0 +1,38 @@
+import { type NodeProblem, PROBLEMS_MAX } from "#model/contract/problems.ts";
+import { areEqual } from "#model/shared/equal.ts";
+import { sentence } from "../modules/report-facts.ts";
+
+/** The current problems of a module or a node, one per code. Whoever sets a problem clears it. */
+export class ProblemList {
+  readonly #problems = new Map<string, NodeProblem>();
+  readonly #onChanged: () => void;
+
+  constructor(onChanged: () => void) {
+    this.#onChanged = onChanged;
+  }
+
+  /** Returns true if the problem is new or has changed, so that the caller can log it once. */
+  set(problem: NodeProblem): boolean {
+    if (areEqual(this.#problems.get(problem.code), problem)) return false;
+    this.#problems.set(problem.code, problem);
+    this.#onChanged();
+    return true;
+  }
+
+  clear(code: string): void {
+    if (this.#problems.delete(code)) this.#onChanged();
+  }
+
+  get all(): readonly NodeProblem[] {
+    return [...this.#problems.values()];
+  }
+}
+
+/** Truncates problems to the limits of a report, which the control plane would otherwise reject. */
+export function reportedProblems(problems: readonly NodeProblem[]): NodeProblem[] {
+  return problems.slice(0, PROBLEMS_MAX).map((problem) => ({
+    ...problem,
+    text: sentence(problem.text),
+    ...(problem.remedy === undefined ? {} : { remedy: sentence(problem.remedy) }),
+  }));
+}
