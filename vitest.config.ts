@@ -29,6 +29,7 @@ const stage = (name: string, include: string[], testTimeout: number) => ({
  */
 const FILES_AT_ONCE: Readonly<Record<string, number>> = {
   ...{ unit: Math.max(2, availableParallelism() - 1), contract: 2, sim: 2, faults: 2, drivers: 2 },
+  operations: 2,
 };
 
 /** Where test/run.ts wants to read what became of each test. */
@@ -53,6 +54,7 @@ export default defineConfig({
       stage("contract", ["test/{contract,cloud-emulator}/**/*.test.ts"], 60_000),
       stage("lab", ["test/lab/**/*.test.ts"], 300_000),
       stage("faults", ["test/faults/**/*.test.ts"], 300_000),
+      stage("operations", ["test/operations/**/*.test.ts"], 300_000),
       stage("drivers", ["test/drivers/**/*.test.ts"], 300_000),
       stage("systemd", ["test/systemd/**/*.test.ts"], 120_000),
       stage("browser", ["test/browser/**/*.test.ts"], 120_000),

@@ -67,10 +67,11 @@ const STAGES: readonly Stage[] = [
       long: "20 × N (1) kills, with clouds as slow as real ones that fail at random",
     },
   },
+  { name: "operations", minutes: 6, needsRoot: true, shortened: null },
   { name: "systemd", minutes: 1, needsRoot: true, shortened: null },
   { name: "browser", minutes: 3, needsRoot: false, shortened: null },
 ];
-const MINUTES_MAX = 26.5;
+const MINUTES_MAX = 37;
 const ROUNDS_MAX = 10_000;
 /** A stage may overrun its budget on a slow or busy machine; this many times over, something hangs. */
 const OVERRUN_MAX = 5;
