@@ -5,6 +5,7 @@
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/snapshot.ts";
 import { utcText } from "#model/shared/utc-text.ts";
+import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
 
 /** Nodes sign by the control plane's clock, and certificates and people's times rest on their own. */
 const CLOCK_MS_MAX = 30_000;
@@ -31,6 +32,7 @@ export function judgePreflight(source: PreflightSource): readonly PreflightFindi
   const isMirror = module.configuration.mode === "mirror";
   return [
     judgeService(module),
+    ...problemsOf(module.nodes).map(problemFinding),
     ...(isMirror ? standbysOf(module).map(judgeCopy) : []),
     ...nodes.flatMap((node) => [
       judgeReports(node, nowMs),
@@ -51,6 +53,15 @@ const red = (subject: string, text: string, remedy: string): PreflightFinding =>
 const unknown = (subject: string, text: string): PreflightFinding => ({
   ...{ subject, text, outcome: "unknown" },
 });
+
+function problemFinding({ code, nodeId, impact, text, remedy }: LocatedProblem): PreflightFinding {
+  return {
+    subject: `${code} on ${nodeId}`,
+    outcome: impact === "none" ? "green" : "red",
+    text,
+    ...(remedy === undefined ? {} : { remedy }),
+  };
+}
 
 function judgeService({ id, health, why, maintenance }: ModuleView): PreflightFinding {
   const subject = "the service";

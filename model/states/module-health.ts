@@ -6,6 +6,7 @@
 import type { NodeId } from "../shared/ids.ts";
 import { isRunning, isServing } from "./lifecycle.ts";
 import type { NodeStateView, Tone } from "./node-state.ts";
+import type { LocatedProblem } from "./problems.ts";
 
 export const HEALTHS = [
   "Protected",
@@ -46,12 +47,48 @@ export type ModuleView = {
   readonly isWanted: boolean;
   /** A promotion was asked for or granted, and the new primary does not answer yet. */
   readonly isTakeoverUnderWay: boolean;
+  /** Current problems on all nodes, most severe first. */
+  readonly problems?: readonly LocatedProblem[];
 };
 
 export type ModuleHealth = { readonly health: Health; readonly why: string };
 
 /** Health and its why-sentence, for every kind of module. */
 export function moduleHealth(view: ModuleView): ModuleHealth {
+  const problems = (view.problems ?? []).filter(({ impact }) => impact !== "none");
+  const { health, why } = withProblems(view, healthOfStates(view), problems);
+  return { health, why: why.length > WHY_LENGTH_MAX ? `${why.slice(0, WHY_LENGTH_MAX)}…` : why };
+}
+
+/** Leaves room for the maintenance notice within the API's limit of 1000 characters. */
+const WHY_LENGTH_MAX = 800;
+
+function withProblems(
+  view: ModuleView,
+  base: ModuleHealth,
+  problems: readonly LocatedProblem[],
+): ModuleHealth {
+  if (problems.length === 0) return base;
+  const because = (health: Health, summary: string): ModuleHealth => {
+    const causes = problems
+      .filter(({ text }) => !summary.includes(withoutDot(text)))
+      .map(({ nodeId, text }) => `${nodeId}: ${withoutDot(text)}.`);
+    return { health, why: [summary, ...causes].join(" ") };
+  };
+  if (base.health === "Stopped" || base.health === "Down") return because(base.health, base.why);
+  const failed = problems.filter(({ impact }) => impact === "service").map(({ nodeId }) => nodeId);
+  const active = view.nodes.filter((node) => node.isReachable && isServing(node.state));
+  const working = active.filter(({ nodeId }) => !failed.includes(nodeId));
+  const serving = working.filter(({ status }) => status === "Ready");
+  if (serving.length > 0) return because("Unprotected", `Running on ${names(serving)}.`);
+  const isOtherTakingOver = view.isTakeoverUnderWay && !failed.includes(view.primary ?? "");
+  if (failed.length === 0 || working.length > 0 || isOtherTakingOver) {
+    return because(base.health, base.why);
+  }
+  return because("Down", "The service is not up.");
+}
+
+function healthOfStates(view: ModuleView): ModuleHealth {
   const { nodes } = view;
   if (nodes.length === 0) return { health: "Unknown", why: "No node has reported yet." };
   if (nodes.every((node) => !node.isReachable)) {
