@@ -24,6 +24,7 @@ import type { ModulePorts } from "./modules/module-ports.ts";
 import type { Peering } from "./peering.ts";
 import type { ProbeAnswer } from "./probe/probe-server.ts";
 import type { EventOutbox } from "./reporting/event-outbox.ts";
+import { ProblemList, reportedProblems } from "./reporting/problem-list.ts";
 import { Reporter } from "./reporting/reporter.ts";
 import { sleep } from "./sleep.ts";
 
@@ -70,6 +71,7 @@ const LOCAL_MS_MAX = 110_000;
  * protocol of each module, what to do now from people's commands.
  */
 export class Agent {
+  readonly problems = new ProblemList(() => this.#reporter.soon());
   readonly #parts: AgentParts;
   readonly #stopping = new AbortController();
   readonly #modules = new Map<ModuleId, HostedModule>();
@@ -197,6 +199,7 @@ export class Agent {
       ...{ agentVersion: version, bootId, instanceId, sentAtMs: nowUnixMs() },
       ...(machineId === null ? {} : { machine: { cloud, id: machineId } }),
       warnings: [...(this.#announcements?.warnings ?? [])],
+      problems: reportedProblems(this.problems.all),
       ...(clock === null
         ? {}
         : {

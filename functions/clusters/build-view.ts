@@ -12,6 +12,7 @@ import type { WitnessRow } from "#model/contract/votes.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
 import { moduleHealth, type NodeInModule } from "#model/states/module-health.ts";
+import { problemsIn, problemsOf } from "#model/states/problems.ts";
 import { lossOf } from "./loss-view.ts";
 import { maintenanceOf } from "./maintenance-view.ts";
 import type { ClusterRecord, NodePlace, NodeRecord, ReportRecord } from "./records.ts";
@@ -56,6 +57,8 @@ export function keyOf(part: Part): string {
 function nodePart(source: ViewSource, id: string, addresses: Record<string, string>): Part {
   const identity = source.nodes.get(id);
   const report = source.reports.get(id);
+  const silent = report === undefined || isSilent(report, source.nowMs);
+  const problems = silent ? [] : (report.report.problems ?? []);
   return {
     part: "node",
     id,
@@ -66,7 +69,8 @@ function nodePart(source: ViewSource, id: string, addresses: Record<string, stri
     bootId: report?.report.bootId ?? null,
     instanceId: report?.report.instanceId ?? null,
     lastReportAtMs: report?.receivedAtMs ?? null,
-    silent: report === undefined || isSilent(report, source.nowMs),
+    silent,
+    problems: problems.filter(({ moduleId }) => moduleId === undefined),
     clockOffsetMs: report?.offsetMs ?? null,
     links: report?.report.links ?? [],
     warnings: [
@@ -109,6 +113,7 @@ function modulePart(
     primary: witness?.primary ?? null,
     isWanted: isWanted(source, configuration.id, nodes),
     isTakeoverUnderWay: isTakeoverUnderWay(witness, nodes),
+    problems: problemsOf(nodes),
   });
   const since = nodes.map((node) => sinceMs(source, node));
   // A second copy that is another one protects from nothing that is in it.
@@ -159,11 +164,13 @@ function onNode(
 ): ModuleOnNode {
   const record = source.reports.get(nodeId);
   const report = record?.report.modules.find((module) => module.moduleId === moduleId) ?? null;
+  const silent = record === undefined || isSilent(record, source.nowMs);
   return {
     nodeId,
     report,
     receivedAtMs: record?.receivedAtMs ?? null,
-    silent: record === undefined || isSilent(record, source.nowMs),
+    silent,
+    problems: silent ? [] : problemsIn(record.report, moduleId),
     possibleLoss:
       mode === "mirror"
         ? lossOf(

@@ -1,12 +1,14 @@
 /** Conditions that a node has detected and that status and doctor show until they end. */
 import * as z from "zod/mini";
-import { Sentence, Word } from "./common.ts";
+import { ModuleName, Sentence, Word } from "./common.ts";
 
 export const PROBLEMS_MAX = 20;
 
 export const NodeProblem = z.object({
   /** Stable identifier of the condition, such as `mountFailed`. */
   code: Word,
+  /** Limits a node-level problem to one module, such as a module that the node cannot install. */
+  moduleId: z.optional(ModuleName),
   /**
    * `service`: this node cannot run the application. `failover`: the application is not affected,
    * but a failover would be. Either one rules out Protected; `none` does not.

@@ -25,6 +25,7 @@ import {
 import { ClusterSettings, ModuleEntry } from "./configuration.ts";
 import { EventRecord } from "./events.ts";
 import { FailoverSummary } from "./failover.ts";
+import { NodeProblem } from "./problems.ts";
 import { HeartbeatLink, MaintenanceFacts, ModuleReport } from "./report.ts";
 
 export const Health = z.enum(HEALTHS);
@@ -80,6 +81,8 @@ export const ModuleOnNode = z.object({
   receivedAtMs: z.nullable(UnixMs),
   /** True when reports have stopped: the last known state is shown, but never as current. */
   silent: z.boolean(),
+  /** Of the module and of the node itself; empty while `silent`. */
+  problems: z.optional(z.array(NodeProblem)),
   /** Mirrors only. */
   possibleLoss: z.nullable(PossibleLoss),
 });
@@ -118,6 +121,8 @@ export const NodeView = z.object({
   clockOffsetMs: z.nullable(z.int()),
   links: z.array(HeartbeatLink),
   warnings: z.array(Sentence),
+  /** Those that are not limited to one module; empty while `silent`. */
+  problems: z.optional(z.array(NodeProblem)),
 });
 export type NodeView = z.infer<typeof NodeView>;
 

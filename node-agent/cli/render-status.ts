@@ -1,8 +1,10 @@
+import type { NodeProblem } from "#model/contract/problems.ts";
 import type { ModuleReport } from "#model/contract/report.ts";
 import type { ClusterSnapshot, ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
 import { trafficShares } from "#model/farm/traffic-shares.ts";
 import { HEALTH_LOOKS } from "#model/states/module-health.ts";
 import { describeNodeState, type StateLook } from "#model/states/node-state.ts";
+import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
 import { HEALTH_EXIT } from "./exit.ts";
 import { age, plain, table, toned } from "./terminal.ts";
 
@@ -49,6 +51,23 @@ function moduleRow(module: ModuleView, nowMs: number): readonly string[] {
   return [module.id, health, age(module.sinceMs, nowMs), where, plain(module.why)];
 }
 
+/** A problem and its remedy. `where` names the node, the module, or both. */
+export function problemLine(where: string, { impact, text, remedy }: NodeProblem): string {
+  const next = remedy === undefined ? "" : ` -> ${plain(remedy)}`;
+  return `${toned(impact === "service" ? "error" : "warning", where)}: ${plain(text)}${next}`;
+}
+
+/** Leaves out node-level problems, which are printed once for the node. */
+function moduleProblemLines({ modules, nodes }: ClusterSnapshot): string[] {
+  const isOfNode = ({ nodeId, text }: LocatedProblem): boolean =>
+    nodes.some(({ id, problems }) => id === nodeId && problems?.some((one) => one.text === text));
+  return modules.flatMap((module) =>
+    problemsOf(module.nodes)
+      .filter((problem) => !isOfNode(problem))
+      .map((problem) => problemLine(`${module.id}@${problem.nodeId}`, problem)),
+  );
+}
+
 /** A cluster for people: modules with their health and why, then every module on every node. */
 export function renderStatus(snapshot: ClusterSnapshot): string {
   const { modules, nodes, serverTimeMs: nowMs, clusterId } = snapshot;
@@ -57,7 +76,8 @@ export function renderStatus(snapshot: ClusterSnapshot): string {
   const lines = [
     `${clusterId}: ${online}${silent.length > 0 ? `; silent: ${silent.join(", ")}` : ""}`,
   ];
-  for (const { id, warnings } of nodes) {
+  for (const { id, warnings, problems = [] } of nodes) {
+    for (const problem of problems) lines.push(problemLine(id, problem));
     for (const text of warnings) lines.push(toned("warning", `${id}: ${plain(text)}`));
   }
   if (modules.length === 0) {
@@ -71,7 +91,10 @@ export function renderStatus(snapshot: ClusterSnapshot): string {
     const shares = trafficShares(module.nodes);
     return module.nodes.map((one) => nodeRow(module.id, one, nowMs, shares.get(one.nodeId)));
   });
-  return [...lines, "", table(NODE_HEADER, onNodes)].join("\n");
+  lines.push("", table(NODE_HEADER, onNodes));
+  const problems = moduleProblemLines(snapshot);
+  if (problems.length > 0) lines.push("", "PROBLEMS", ...problems);
+  return lines.join("\n");
 }
 
 /** `status --exit-code`: how bad the worst module is. A module that a person stopped is no alarm. */

@@ -5,7 +5,7 @@ import type { Api } from "./api.ts";
 import { CommandEnd, EXIT } from "./exit.ts";
 import { pause } from "./pause.ts";
 import type { Session } from "./program.ts";
-import { healthExit, NODE_HEADER, nodeRow, renderStatus } from "./render-status.ts";
+import { healthExit, NODE_HEADER, nodeRow, problemLine, renderStatus } from "./render-status.ts";
 import { parseDuration, plain, table, timeText } from "./terminal.ts";
 
 const WATCH_MS = 1_000;
@@ -50,6 +50,12 @@ async function localStatus(session: Session): Promise<void> {
   });
   for (const text of status.report.warnings ?? []) terminal.out(plain(text));
   terminal.out(rows.length === 0 ? "No modules on this node." : table(NODE_HEADER, rows));
+  for (const problem of status.report.problems ?? []) {
+    terminal.out(problemLine(problem.moduleId ?? status.nodeId, problem));
+  }
+  for (const { moduleId, problems = [] } of status.report.modules) {
+    for (const problem of problems) terminal.out(problemLine(moduleId, problem));
+  }
 }
 
 async function clusterStatus(

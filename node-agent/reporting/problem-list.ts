@@ -2,6 +2,8 @@ import { type NodeProblem, PROBLEMS_MAX } from "#model/contract/problems.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { sentence } from "../modules/report-facts.ts";
 
+const keyOf = (code: string, moduleId = ""): string => `${moduleId}/${code}`;
+
 /** The current problems of a module or a node, one per code. Whoever sets a problem clears it. */
 export class ProblemList {
   readonly #problems = new Map<string, NodeProblem>();
@@ -13,14 +15,15 @@ export class ProblemList {
 
   /** Returns true if the problem is new or has changed, so that the caller can log it once. */
   set(problem: NodeProblem): boolean {
-    if (areEqual(this.#problems.get(problem.code), problem)) return false;
-    this.#problems.set(problem.code, problem);
+    const key = keyOf(problem.code, problem.moduleId);
+    if (areEqual(this.#problems.get(key), problem)) return false;
+    this.#problems.set(key, problem);
     this.#onChanged();
     return true;
   }
 
-  clear(code: string): void {
-    if (this.#problems.delete(code)) this.#onChanged();
+  clear(code: string, moduleId?: string): void {
+    if (this.#problems.delete(keyOf(code, moduleId))) this.#onChanged();
   }
 
   get all(): readonly NodeProblem[] {
