@@ -96,6 +96,7 @@ export class SimHeartbeats implements Heartbeats {
   readonly #options: HeartbeatOptions;
   readonly #core: HeartbeatCore;
   readonly #progress = new MainProgress();
+  readonly #inbox: CoreCommand[] = [];
   readonly #pending = new Map<number, (answer: PromiseAnswer) => void>();
   readonly #onPeerState: ((message: PeerStateMessage) => void)[] = [];
   readonly #onView: ((view: HeartbeatView) => void)[] = [];
@@ -194,10 +195,14 @@ export class SimHeartbeats implements Heartbeats {
 
   #tell(command: CoreCommand): void {
     const { machine, life } = this.#options;
+    this.#inbox.push(command);
     machine.after(life, "heartbeat", "work", HAND_OVER_MS, () => {
       if (this.#isClosed) return;
-      if (this.#core.take(command)) this.#beatSoon();
-      if (command.kind === "guard") this.#options.onGuardReport(this.#core.guardReport());
+      // A MessagePort keeps its order, even if a pause has delayed an earlier delivery.
+      for (const next of this.#inbox.splice(0, this.#inbox.indexOf(command) + 1)) {
+        if (this.#core.take(next)) this.#beatSoon();
+        if (next.kind === "guard") this.#options.onGuardReport(this.#core.guardReport());
+      }
     });
   }
 

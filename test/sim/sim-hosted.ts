@@ -21,6 +21,7 @@ export class SimHosted {
   readonly #agent: SimAgent;
   readonly #deaths: (() => void)[] = [];
   #ids = 0;
+  #engines = 0;
   #hasReportPlanned = false;
 
   constructor(agent: SimAgent, part: SimPart) {
@@ -162,9 +163,12 @@ export class SimHosted {
     const { part } = this;
     const { node, module, disk } = part;
     const { world, machine } = node;
+    this.#engines += 1;
     return {
       ...{ machine, life: this.#agent.life, disk, sockets: world.sockets },
-      ...{ oracle: module.oracle, prng: this.#chance("engine") },
+      oracle: module.oracle,
+      // One random stream per engine: attachment ids name durable points and must never repeat.
+      prng: this.#chance(`engine ${this.#engines}`),
       resyncFileMs: module.resyncFileMs,
       onIssued: (op) => module.onIssued(part, op),
       onReply: (call, answer, isDone) => module.onReply(part, call, answer, isDone),
