@@ -77,7 +77,7 @@ const ROUNDS_MAX = 10_000;
 const OVERRUN_MAX = 5;
 const LONG_OVERRUN_MAX = 60;
 /** A run that has taken so long already repeats nothing. */
-const REPEAT_MINUTES_MAX = 32;
+const REPEAT_MINUTES_MAX = 42;
 
 const HELP = `npm test [-- STAGE ...]                        all stages, or those named
 npm run test:long -- [STAGE ...] [--rounds N]  the same cases with full counts and durations
@@ -157,7 +157,7 @@ async function runOnce({ name, minutes }: Stage, asked: Asked): Promise<Repeated
   return together(report, await runProject(name, environment, limitMs, files));
 }
 
-/** CI gives it all 40 minutes: what is still to come needs the rest. */
+/** CI gives it all 50 minutes: what is still to come needs the rest. */
 const mayRepeat = (): boolean => process.uptime() < REPEAT_MINUTES_MAX * 60;
 
 async function runStage(stage: Stage, asked: Asked): Promise<StageEnd> {

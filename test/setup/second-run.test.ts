@@ -2,9 +2,10 @@ import { expect, test } from "vitest";
 import { filesToRepeat, together } from "./second-run.ts";
 import type { StageReport } from "./stage-report.ts";
 
+const errors = ["waited 30000 ms in vain for the control plane to answer"];
 const failures = [
-  { name: "one", file: "a.test.ts" },
-  { name: "two", file: "a.test.ts" },
+  { name: "one", file: "a.test.ts", errors },
+  { name: "two", file: "a.test.ts", errors },
 ];
 const first: StageReport = { passed: 9, failed: 2, failures, skipped: ["s"], running: [] };
 const good: StageReport = { passed: 5, failed: 0, failures: [], skipped: [], running: [] };
@@ -15,10 +16,26 @@ test("a file is repeated once, however many of its tests failed", () => {
 });
 
 test("nothing is repeated where much failed, or a stage ended otherwise than by its tests", () => {
-  const many = Array.from({ length: 5 }, (_, n) => ({ name: `${n}`, file: `${n}.test.ts` }));
+  const many = Array.from({ length: 5 }, (_, n) => ({
+    name: `${n}`,
+    file: `${n}.test.ts`,
+    errors,
+  }));
   expect(filesToRepeat({ ...first, failed: 5, failures: many })).toEqual([]);
   expect(filesToRepeat({ ...first, failed: 3 })).toEqual([]);
   expect(filesToRepeat({ ...first, running: ["hangs"] })).toEqual([]);
+});
+
+test.each([
+  ["test/lab/postgresql.test.ts", ["expected [ 17 ] to deeply equal []"], false],
+  ["test/faults/nodes.test.ts", [...errors, "3 acknowledged lines are missing"], false],
+  ["test/browser/playground.test.ts", ["expected 12 to be 13"], false],
+  ["test/soak/soak.test.ts", errors, false],
+  ["test/posix/suite.test.ts", [], false],
+  ["test/browser/pages.test.ts", ["expected 12 to be 13"], true],
+])("%s with the errors %j is repeated: %s", (file, messages, isRepeated) => {
+  const report = { ...first, failed: 1, failures: [{ name: "one", file, errors: messages }] };
+  expect(filesToRepeat(report)).toEqual(isRepeated ? [file] : []);
 });
 
 test("what passes the second time is counted, and named", () => {

@@ -1,19 +1,30 @@
 /**
- * A test that failed may have met a bug, or a machine that was too busy for its bounds. Its file is run
- * once more, alone. What passes then does not end the work of others, and is not forgotten either: the
- * closing lines name it, and its first failure stands in the output.
+ * A test that timed out may have met a bug or a busy machine, so its file is run once more, alone, and
+ * reported as UNSTEADY if it passes. A failed assertion about data or quorum is final: a loss that
+ * occurs in one run of two is still a loss.
  */
-import type { StageReport } from "./stage-report.ts";
+import type { Failure, StageReport } from "./stage-report.ts";
 
 /** More than so many files do not fail by chance. */
 const FILES_MAX = 4;
+
+/** The messages of `waitFor`, Vitest and Playwright. */
+const TIMEOUT = /^(Error: )?waited \d+ ms in vain|^(Test|Hook) timed out|Timeout \d+ms exceeded/;
+/** These tests replicate no data and cast no votes. */
+const WITHOUT_DATA = /^(console|infra|test\/cloud-emulator)\/|^test\/browser\/(?!playground)/;
+
+function isRepeatable({ file, errors }: Failure): boolean {
+  // In the soak test, a service that does not return is itself the finding.
+  if (file.startsWith("test/soak/")) return false;
+  return WITHOUT_DATA.test(file) || (errors.length > 0 && errors.every((one) => TIMEOUT.test(one)));
+}
 
 /** The files that are worth another run; none: what failed has failed. */
 export function filesToRepeat({ failed, failures, running }: StageReport): readonly string[] {
   const files = [...new Set(failures.map(({ file }) => file))];
   // A stage that was stopped, or failed outside of its tests, has more to tell than they do.
   const isTold = running.length === 0 && failures.length === failed;
-  return isTold && files.length <= FILES_MAX ? files : [];
+  return isTold && failures.every(isRepeatable) && files.length <= FILES_MAX ? files : [];
 }
 
 export type Repeated = StageReport & {

@@ -22,7 +22,7 @@ test("of a stage that was stopped it is known what had passed, and what was runn
   say("failed", "b.test.ts");
   expect(readReport(path)).toEqual({
     ...{ passed: 1, failed: 1, skipped: ["three (needs root)"] },
-    failures: [{ name: "b.test.ts", file: "b.test.ts" }],
+    failures: [{ name: "b.test.ts", file: "b.test.ts", errors: [] }],
     running: ["a.test.ts", "two"],
   });
 });

@@ -11,11 +11,17 @@ const Line = z.object({
   name: z.string(),
   /** Of a failure: where it is. */
   file: z.optional(z.string()),
+  errors: z.optional(z.array(z.string())),
 });
 type Line = z.infer<typeof Line>;
 
 /** A test, or a file that could not be loaded. */
-export type Failure = { readonly name: string; readonly file: string };
+export type Failure = {
+  readonly name: string;
+  readonly file: string;
+  /** The first line of each error message. */
+  readonly errors: readonly string[];
+};
 
 export type StageReport = {
   readonly passed: number;
@@ -26,6 +32,9 @@ export type StageReport = {
   /** Tests and files that began and never ended. */
   readonly running: readonly string[];
 };
+
+const firstLine = ({ message }: { readonly message: string }): string =>
+  message.split("\n", 1).join("");
 
 /** Beside Vitest's own reporter, which is for people. */
 export class StageReporter implements Reporter {
@@ -49,8 +58,11 @@ export class StageReporter implements Reporter {
   }
 
   onTestCaseResult(test: TestCase): void {
-    const { state } = test.result();
-    const file = state === "failed" ? { file: test.module.relativeModuleId } : {};
+    const { state, errors = [] } = test.result();
+    const file =
+      state === "failed"
+        ? { file: test.module.relativeModuleId, errors: errors.map(firstLine) }
+        : {};
     if (state !== "pending") this.#write({ what: state, name: test.fullName, ...file });
   }
 
@@ -59,7 +71,7 @@ export class StageReporter implements Reporter {
     const suites = [...module.children.allSuites()];
     const errors = [module, ...suites].flatMap((one) => one.errors());
     const what = errors.length > 0 ? "failed" : "fileEnded";
-    this.#write({ what, name: module.relativeModuleId });
+    this.#write({ what, name: module.relativeModuleId, errors: errors.map(firstLine) });
   }
 }
 
@@ -79,7 +91,7 @@ export function readReport(path: string): StageReport {
     failed: failed.length,
     failures: lines
       .filter(({ what }) => what === "failed")
-      .map(({ name, file }) => ({ name, file: file ?? name })),
+      .map(({ name, file, errors = [] }) => ({ name, file: file ?? name, errors })),
     skipped,
     running: names("began").filter((name) => !ended.has(name)),
   };
