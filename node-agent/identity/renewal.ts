@@ -1,14 +1,20 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EnrolAnswer } from "#model/contract/enrolment.ts";
+import type { NodeProblem } from "#model/contract/problems.ts";
+import { describeError } from "#model/shared/describe-error.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
-import type { Result } from "#model/shared/result.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
+import { Backoff } from "../backoff.ts";
+import type { ProblemList } from "../reporting/problem-list.ts";
 import { createCertificateRequest } from "./certificate-request.ts";
 import { type NodeIdentity, storeIdentity } from "./identity-store.ts";
 
-/** A renewal that failed is tried again after this long: days are left when the first one is due. */
-const RETRY_MS = 60_000;
-/** Longest sleep: a timer of days is cut by a suspended machine or a stepped clock. */
-const SLEEP_MS_MAX = 600_000;
+const RETRY_MS_FIRST = 1_000;
+const RETRY_MS_MAX = 60_000;
+/** Timers miss a suspend or a clock step, so the wall clock is polled at this interval. */
+const CHECK_MS = 10_000;
+const EXPIRED = "certificateExpired";
+const RENEWAL_FAILED = "certificateRenewalFailed";
 
 /** A certificate is renewed at half of its life, so that a week-long outage can still be healed. */
 export const renewalDueMs = ({ notBeforeMs, notAfterMs }: NodeIdentity): UnixMs =>
@@ -18,19 +24,21 @@ export type RenewalPorts = {
   readonly nowMs: () => UnixMs;
   readonly stateDirectory: string;
   readonly renew: (csr: string) => Promise<Result<EnrolAnswer, unknown>>;
-  /** The new identity is on the disk: use it for connections from now on. */
+  /** Use this identity for connections from now on. */
   readonly onRenewed: (identity: NodeIdentity) => void;
+  readonly problems?: Pick<ProblemList, "set" | "clear">;
+  readonly log?: (text: string) => void;
   readonly signal: AbortSignal;
 };
 
-/** One renewal with the same key. Null: it failed, and the present certificate stays. */
+/** One renewal with the same key. */
 async function renewOnce(
   identity: NodeIdentity,
-  ports: Pick<RenewalPorts, "stateDirectory" | "renew">,
-): Promise<NodeIdentity | null> {
+  ports: RenewalPorts,
+): Promise<Result<NodeIdentity, unknown>> {
   const csr = await createCertificateRequest(identity.keyPem, identity.nodeId);
   const answered = await ports.renew(csr);
-  if (!answered.ok) return null;
+  if (!answered.ok) return answered;
   const { certificate, caCertificate, notBeforeMs, notAfterMs } = answered.value;
   const renewed: NodeIdentity = {
     ...identity,
@@ -39,8 +47,22 @@ async function renewOnce(
     notBeforeMs,
     notAfterMs,
   };
-  await storeIdentity(ports.stateDirectory, renewed);
-  return renewed;
+  // The key is unchanged, so the certificate is usable even if the disk is full.
+  await storeIdentity(ports.stateDirectory, renewed).catch((cause: unknown) => {
+    ports.log?.(`E agent cannot store the renewed certificate: ${describeError(cause)}`);
+  });
+  return ok(renewed);
+}
+
+function renewalProblem({ notAfterMs }: NodeIdentity, nowMs: UnixMs, cause: string): NodeProblem {
+  const isExpired = nowMs >= notAfterMs;
+  const expiry = `${isExpired ? "expired" : "expires"} ${new Date(notAfterMs).toISOString()}`;
+  return {
+    code: isExpired ? EXPIRED : RENEWAL_FAILED,
+    impact: isExpired ? "failover" : "none",
+    text: `TLS certificate ${expiry} and cannot be renewed: ${cause}`,
+    remedy: "check this node's clock and its connection to the control plane",
+  };
 }
 
 /** Keeps this node's certificate fresh until `signal` ends. Never rejects. */
@@ -49,18 +71,33 @@ export async function keepCertificateFresh(
   ports: RenewalPorts,
 ): Promise<void> {
   let present = identity;
-  while (!ports.signal.aborted) {
-    const waitMs = Math.min(SLEEP_MS_MAX, renewalDueMs(present) - ports.nowMs());
-    if (waitMs > 0) {
-      await sleep(waitMs, undefined, { signal: ports.signal, ref: false }).catch(() => {});
+  const { nowMs, problems, signal } = ports;
+  const backoff = new Backoff(RETRY_MS_FIRST, RETRY_MS_MAX);
+  const pause = (ms: number) => sleep(ms, undefined, { signal, ref: false }).catch(() => {});
+  while (!signal.aborted) {
+    if (nowMs() < renewalDueMs(present)) {
+      backoff.reset();
+      problems?.clear(EXPIRED);
+      problems?.clear(RENEWAL_FAILED);
+      await pause(CHECK_MS);
       continue;
     }
-    const renewed = await renewOnce(present, ports).catch(() => null);
-    if (renewed === null) {
-      await sleep(RETRY_MS, undefined, { signal: ports.signal, ref: false }).catch(() => {});
-      continue;
+    const renewed = await renewOnce(present, ports).catch(err);
+    if (renewed.ok) {
+      present = renewed.value;
+      ports.onRenewed(present);
+      if (nowMs() < renewalDueMs(present)) continue;
     }
-    present = renewed;
-    ports.onRenewed(renewed);
+    const cause = renewed.ok
+      ? "this node's clock is days ahead of the control plane's"
+      : describeError(renewed.error);
+    const problem = renewalProblem(present, nowMs(), cause);
+    const isExpired = problem.code === EXPIRED;
+    problems?.clear(isExpired ? RENEWAL_FAILED : EXPIRED);
+    problems?.set(problem);
+    const delayMs = backoff.next();
+    if (backoff.shouldLog) ports.log?.(`E agent ${problem.text}`);
+    // The peer link cannot connect until an expired certificate is replaced.
+    await pause(isExpired && !renewed.ok ? Math.min(delayMs, CHECK_MS) : delayMs);
   }
 }

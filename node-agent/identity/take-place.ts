@@ -5,11 +5,10 @@ import type { Predecessor } from "#model/contract/enrolment.ts";
 import { copiedDisk, freshDisk } from "#model/quorum/disk.ts";
 import type { AgentRun } from "#model/quorum/incumbent.ts";
 import type { NodeId } from "#model/shared/ids.ts";
+import { controlPlaneBackoff } from "../backoff.ts";
 import { type ControlPlaneClient, describeFailure } from "../control-plane/client.ts";
 import { thisMachine } from "../mirror/machine.ts";
 import { sleep } from "../sleep.ts";
-
-const AGAIN_MS = 2_000;
 
 export type TakePlaceOptions = {
   readonly client: Pick<ControlPlaneClient, "takeOver">;
@@ -26,6 +25,7 @@ export type TakePlaceOptions = {
  */
 export async function takePlace(options: TakePlaceOptions): Promise<number | null> {
   const { client, run, signal, onWaiting } = options;
+  const backoff = controlPlaneBackoff();
   let told = "";
   while (!signal.aborted) {
     const answer = await client.takeOver(run);
@@ -35,7 +35,7 @@ export async function takePlace(options: TakePlaceOptions): Promise<number | nul
     const isNews = why.replace(HEARD, "") !== told;
     told = why.replace(HEARD, "");
     if (isNews) onWaiting(why);
-    await sleep(AGAIN_MS, signal);
+    await sleep(backoff.next(), signal);
   }
   return null;
 }

@@ -1,6 +1,9 @@
 import { randomBytes, randomInt, X509Certificate } from "node:crypto";
 import { connect, createServer, type Server, type TLSSocket } from "node:tls";
+import type { NodeProblem } from "#model/contract/problems.ts";
 import type { ClusterId, NodeId } from "#model/shared/ids.ts";
+import { Backoff } from "../backoff.ts";
+import type { ProblemList } from "../reporting/problem-list.ts";
 import type {
   LinkIdentity,
   LinkMessage,
@@ -9,6 +12,7 @@ import type {
   PeerPlace,
   SessionUpListener,
 } from "./link.ts";
+import { connectProblem, LINK_PROBLEM_CODES, listenProblem, tlsProblem } from "./link-problems.ts";
 import { LinkSession } from "./link-session.ts";
 import { isRevoked, type RevokedKeys, strangerReason } from "./peer-certificate.ts";
 import { KEY_BYTES, SESSION_ID_BYTES, type SessionKeys } from "./session-keys.ts";
@@ -22,6 +26,7 @@ const ALPN = "mirrorfarm-link/1";
 const CONNECT_MS_MAX = 2_000;
 const BACKOFF_MS_FIRST = 100;
 const BACKOFF_MS_MAX = 2_000;
+const LISTEN_BACKOFF_MS_MAX = 5_000;
 const CONNECTIONS_MAX = 32;
 /** Refused strangers and failed attempts are logged at most this often. */
 const TROUBLE_LOG_MS = 10_000;
@@ -53,10 +58,12 @@ export type LinkOptions = {
   readonly peerPort: number;
   /** Keys that prove nothing. */
   readonly revokedKeys?: RevokedKeys;
+  /** Holds the last error while the link is down. */
+  readonly problems?: Pick<ProblemList, "set" | "clear">;
   readonly log: (line: string) => void;
 };
 
-/** Starts the link; it connects, and connects again, by itself. Rejects when it cannot listen. */
+/** Starts the link; it retries listening and connecting by itself, with backoff. */
 export async function startLink(options: LinkOptions): Promise<PeerLink> {
   const link = new TlsLink(options);
   await link.start();
@@ -70,6 +77,7 @@ class TlsLink implements PeerLink {
   readonly #downListeners: ((reason: string) => void)[] = [];
   readonly #duplicateListeners: ((refused: string, live: string) => void)[] = [];
   readonly #sockets = new Set<TLSSocket>();
+  readonly #listenRetries = new Map<Server, NodeJS.Timeout>();
   #identity: LinkIdentity;
   #peer: PeerPlace;
   /** What the peer proved itself by last: its session's keys stay good for others when it ends. */
@@ -135,6 +143,7 @@ class TlsLink implements PeerLink {
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#retry !== null) clearTimeout(this.#retry);
+    for (const retry of this.#listenRetries.values()) clearTimeout(retry);
     this.#session?.end("this agent stops");
     const closing = this.#servers.map((server) => {
       const { promise, resolve } = Promise.withResolvers<void>();
@@ -150,6 +159,7 @@ class TlsLink implements PeerLink {
     return { key: keyPem, cert: certificatePem, ca: caPem, minVersion: "TLSv1.3" } as const;
   }
 
+  /** Resolves after the first attempt: the address may reach its interface later than the agent. */
   #listen({ host, port }: LinkAddress): Promise<void> {
     const server = createServer({
       ...this.#credentials(),
@@ -161,17 +171,28 @@ class TlsLink implements PeerLink {
     server.maxConnections = CONNECTIONS_MAX;
     server.on("secureConnection", (socket) => this.#begin(socket));
     server.on("tlsClientError", (cause, socket) => {
-      this.#logTrouble(cause.message);
+      // A rejected certificate is reported as "socket hang up"; the socket has the real cause.
+      const rejection = socket.authorizationError;
+      if (rejection) this.#fail(tlsProblem(this.#options.peerId, `peer certificate: ${rejection}`));
+      else this.#logTrouble(`link to ${this.#options.peerId}: ${cause.message}`);
       socket.destroy();
     });
     this.#servers.push(server);
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
-    server.once("error", reject);
-    server.listen({ host, port }, () => {
-      server.removeListener("error", reject);
-      server.on("error", (cause) => this.#options.log(`link listener: ${cause.message}`));
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const backoff = new Backoff(BACKOFF_MS_FIRST, LISTEN_BACKOFF_MS_MAX);
+    const listen = (): void => void server.listen({ host, port });
+    server.on("error", (cause) => {
+      this.#fail(listenProblem(port, cause.message));
+      if (!server.listening && !this.#isClosed) {
+        this.#listenRetries.set(server, setTimeout(listen, backoff.next()));
+      }
       resolve();
     });
+    server.on("listening", () => {
+      this.#options.problems?.clear("peerLinkListen");
+      resolve();
+    });
+    listen();
     return promise;
   }
 
@@ -192,13 +213,20 @@ class TlsLink implements PeerLink {
       checkServerIdentity: () => undefined,
     });
     this.#sockets.add(socket);
-    const timer = setTimeout(() => socket.destroy(), CONNECT_MS_MAX);
+    const timeOut = () => socket.destroy(new Error(`connection to ${host}:${port} timed out`));
+    const timer = setTimeout(timeOut, CONNECT_MS_MAX);
     let hasBegun = false;
     socket.once("secureConnect", () => {
       clearTimeout(timer);
       hasBegun = this.#begin(socket);
     });
-    socket.on("error", (cause) => this.#logTrouble(cause.message));
+    socket.on("error", (cause: NodeJS.ErrnoException) => {
+      if (hasBegun) return;
+      const isTls =
+        Boolean(socket.authorizationError) || cause.code?.startsWith("ERR_SSL") === true;
+      const { message } = cause;
+      this.#fail(isTls ? tlsProblem(peerId, message) : connectProblem(peerId, port, message));
+    });
     socket.once("close", () => {
       clearTimeout(timer);
       this.#sockets.delete(socket);
@@ -228,7 +256,7 @@ class TlsLink implements PeerLink {
     const expected = { clusterId, peerId };
     const stranger = strangerReason(socket, certificate, expected, this.#peer.revokedKeys);
     if (stranger !== null || this.#isClosed) {
-      this.#logTrouble(stranger ?? "this agent stops");
+      if (stranger !== null) this.#fail(tlsProblem(peerId, stranger));
       socket.on("error", () => {});
       socket.destroy();
       return false;
@@ -260,23 +288,36 @@ class TlsLink implements PeerLink {
     this.#session = session;
     this.#shownPem = session.certificatePem;
     this.#attempt = 0;
+    for (const code of LINK_PROBLEM_CODES) this.#options.problems?.clear(code);
     was?.end("a newer connection has replaced it");
     for (const listener of this.#upListeners) listener(session.keys, peer, session.certificatePem);
   }
 
   #down(session: LinkSession, reason: string): void {
-    if (reason.startsWith("refused: ")) this.#logTrouble(reason);
     if (session === this.#session) {
       this.#session = null;
       for (const listener of this.#downListeners) listener(reason);
     }
+    if (reason.startsWith("refused: ") || session.peer === null) {
+      this.#fail(tlsProblem(this.#options.peerId, reason));
+    }
     if (this.#session === null) this.#connectLater();
   }
 
-  #logTrouble(reason: string): void {
+  /** While a session is up, another connection's failure is only logged. */
+  #fail(problem: NodeProblem): void {
+    if (this.#isClosed) return;
+    this.#logTrouble(problem.text);
+    if (this.isUp) return;
+    const { problems } = this.#options;
+    for (const code of LINK_PROBLEM_CODES) if (code !== problem.code) problems?.clear(code);
+    problems?.set(problem);
+  }
+
+  #logTrouble(text: string): void {
     const nowMs = performance.now();
     if (nowMs - this.#troubleLoggedAtMs < TROUBLE_LOG_MS) return;
     this.#troubleLoggedAtMs = nowMs;
-    this.#options.log(`link to ${this.#options.peerId}: ${reason}`);
+    this.#options.log(text);
   }
 }
