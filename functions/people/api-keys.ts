@@ -3,7 +3,7 @@
  * account may open at this moment: when its owner goes or loses a role, so does the key.
  */
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { areWithin, commonGrants, type Grants } from "#model/contract/grants.ts";
+import { areWithin, commonGrants, type Grants, roleIn } from "#model/contract/grants.ts";
 import type { KeyView } from "#model/contract/people.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Versioned } from "../clusters/collection.ts";
@@ -36,6 +36,20 @@ export class ApiKeys {
     const found = await this.#parts.records.keys.list(EVERYWHERE);
     const own = found.filter(({ value }) => accountId === null || value.accountId === accountId);
     return own.map(({ value }) => viewOf(value));
+  }
+
+  /**
+   * The keys that a caller may list and revoke. An admin of every cluster manages all keys, and a
+   * user their own. A key manages itself and those of its owner's keys that its grants cover.
+   */
+  async managedBy({ id, grants, credential }: Person): Promise<readonly KeyView[]> {
+    if (roleIn(grants, null) === "admin") return this.list(null);
+    if (credential.kind !== "key") return this.list(id);
+    const found = await this.#parts.records.keys.list(EVERYWHERE);
+    return found
+      .filter(({ value }) => value.accountId === id)
+      .filter(({ id: hash, value }) => hash === credential.hash || areWithin(value.grants, grants))
+      .map(({ value }) => viewOf(value));
   }
 
   /** Not more than its maker may do, and not longer than the key that it is made with. */

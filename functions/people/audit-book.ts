@@ -46,7 +46,7 @@ export class AuditBook {
   /** Before something is changed. Throws when it cannot be kept: then nothing may be changed. */
   async announce(change: Announcement): Promise<void> {
     const { requestId, actor, address, command } = change;
-    this.#logger.log("I", `audit ${requestId} ${actor} from ${address}: ${command}`);
+    this.#logger.log("I", `audit ${requestId} ${actor} from ${address}: ${command} (requested)`);
     const atMs = this.#clock.nowMs();
     const draft = AuditDraft.parse({ ...change, outcome: "unknown", changes: [], atMs });
     try {
@@ -57,8 +57,13 @@ export class AuditBook {
     }
   }
 
-  /** Nothing was changed after all. */
-  async withdraw(requestId: string): Promise<void> {
+  /** An announced change was refused. */
+  async withdraw(requestId: string, reason = "nothing was changed"): Promise<void> {
+    this.#logger.log("I", `audit ${requestId} refused: ${reason}`);
+    await this.#forget(requestId);
+  }
+
+  async #forget(requestId: string): Promise<void> {
     try {
       await this.#begun.remove(LOG, requestId, 1);
     } catch (thrown) {
@@ -69,6 +74,8 @@ export class AuditBook {
 
   /** Answers once the entry is durable. A request has one at most. */
   async append(entry: NewAuditEntry): Promise<void> {
+    const { requestId, actor, address, command, outcome } = entry;
+    this.#logger.log("I", `audit ${requestId} ${actor} from ${address}: ${command} (${outcome})`);
     await this.#store(AuditDraft.parse({ ...entry, atMs: this.#clock.nowMs() }));
   }
 
@@ -79,7 +86,7 @@ export class AuditBook {
     await this.#log.append(LOG, [
       { text: isTooLong ? JSON.stringify(short) : text, dedupeKey: draft.requestId },
     ]);
-    await this.withdraw(draft.requestId);
+    await this.#forget(draft.requestId);
   }
 
   /** Entries for what was begun by a process that has died since. */

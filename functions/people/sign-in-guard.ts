@@ -59,7 +59,9 @@ export async function beginAttempt(
     const taken = await parts.records.failures.change(EVERYWHERE, recordOf(counted), (was) => {
       const nowMs = parts.clock.nowMs();
       if (was === null || was.sinceMs + WINDOW_MS <= nowMs) return ok({ count: 1, sinceMs: nowMs });
-      if (was.count >= FAILURES_MAX[counted[0]]) return err(HELD_BACK);
+      if (was.count >= FAILURES_MAX[counted[0]]) {
+        return err({ ...HELD_BACK, retryAfterMs: was.sinceMs + WINDOW_MS - nowMs });
+      }
       return ok({ ...was, count: was.count + 1 });
     });
     if (!taken.ok) return taken;

@@ -1,8 +1,11 @@
 import type { Command } from "commander";
+import { Address } from "#model/contract/common.ts";
+import { CommandEnd, EXIT } from "./exit.ts";
 import { addJoinCommand, collectAddress } from "./join-command.ts";
 import { addKeyCommands, addMachineCommands } from "./machine-commands.ts";
 import { durationOption } from "./module-commands.ts";
 import type { Session } from "./program.ts";
+import { plain } from "./terminal.ts";
 
 /** `token create`, `join` and what stands below `node`. */
 export function addNodeCommands(program: Command, session: Session): void {
@@ -29,6 +32,39 @@ export function addNodeCommands(program: Command, session: Session): void {
   const node = program.command("node").description("the machines behind the cluster's nodes");
   addMachineCommands(node, session);
   addKeyCommands(node, session);
+  node
+    .command("set-address")
+    .description("change a node's IP address; the node keeps its key and data")
+    .argument("<node>", "the node's name")
+    .argument("<address...>", "NETWORK=ADDRESS, or just ADDRESS if the cluster has one network")
+    .action((name: string, addresses: string[]) => setAddress(session, name, addresses));
+}
+
+async function setAddress(
+  session: Session,
+  node: string,
+  values: readonly string[],
+): Promise<void> {
+  const api = session.api();
+  const { networks } = (await api.snapshot()).cluster.settings;
+  const changes = new Map<string, string>();
+  for (const value of values) {
+    const at = value.lastIndexOf("=");
+    const network = at >= 0 ? value.slice(0, at) : networks.length === 1 ? networks[0] : undefined;
+    const address = value.slice(at + 1);
+    if (network === undefined || changes.has(network) || !Address.safeParse(address).success) {
+      const remedy = `give one NETWORK=IP per network, without a prefix length; networks: ${networks.join(", ")}`;
+      throw new CommandEnd(EXIT.usage, plain(`cannot use address "${value}"`), plain(remedy));
+    }
+    changes.set(network, address);
+  }
+  const addresses = await api.setAddresses(node, Object.fromEntries(changes));
+  const pairs = Object.entries(addresses).map((pair) => pair.join("="));
+  const { terminal } = session;
+  terminal.out(
+    session.json ? JSON.stringify({ addresses }) : plain(`${node}: ${pairs.join(", ")}`),
+  );
+  terminal.err(`${node} uses the address once its machine has it; check with mirrorfarm doctor`);
 }
 
 type TokenOptions = {
