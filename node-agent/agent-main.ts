@@ -7,9 +7,9 @@ import { readFileSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { flushCompileCache } from "node:module";
 import { join } from "node:path";
-import type { ClusterNode, NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/configuration.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
-import type { NodeId } from "#model/shared/ids.ts";
+import { err } from "#model/shared/result.ts";
 import { bootMs } from "./adapters/linux/clock.ts";
 import { keepReturningFreedMemory } from "./adapters/linux/freed-memory.ts";
 import { systemTimers } from "./adapters/timers.ts";
@@ -18,7 +18,7 @@ import { openAnnouncedEvents } from "./announcements/find-cloud.ts";
 import type { NodeClock } from "./clock.ts";
 import { ConfigurationStore } from "./configuration/configuration-store.ts";
 import { ModuleStore } from "./configuration/module-store.ts";
-import { ControlPlaneClient } from "./control-plane/client.ts";
+import { ControlPlaneClient, describeFailure } from "./control-plane/client.ts";
 import { DataProcesses } from "./data-process/survivor.ts";
 import { FarmHeartbeats } from "./farm/farm-heartbeats.ts";
 import { loadIdentity, type NodeIdentity } from "./identity/identity-store.ts";
@@ -26,17 +26,21 @@ import { readMachineId } from "./identity/machine-place.ts";
 import { signingKey, signText } from "./identity/node-signature.ts";
 import { keepCertificateFresh } from "./identity/renewal.ts";
 import { openLocalApi } from "./local-api.ts";
+import { logLine as log } from "./log-line.ts";
 import { thisMachine } from "./mirror/machine.ts";
 import type { MirrorPortsBase } from "./mirror/open-mirror.ts";
 import type { Witness } from "./mirror/witness.ts";
 import { writeCommandDirectory } from "./modules/command-directory.ts";
 import type { ModulePorts } from "./modules/module-ports.ts";
 import { becomeNode } from "./one-machine.ts";
+import { AddressWatch, isLocalAddress } from "./peer/address-watch.ts";
+import { endpointsOf } from "./peer/endpoints.ts";
 import { startHeartbeats } from "./peer/start-heartbeats.ts";
 import { startLink } from "./peer/tls-link.ts";
 import { Peering } from "./peering.ts";
 import { startProbe } from "./probe/probe-server.ts";
 import { EventOutbox } from "./reporting/event-outbox.ts";
+import type { ProblemList } from "./reporting/problem-list.ts";
 import { type AgentSettings, REPLICATION_PORTS_MAX, readSettings } from "./settings.ts";
 import { lockState } from "./state-lock.ts";
 
@@ -46,13 +50,9 @@ const VERSION = "0.1.0";
 const COMMANDS = "commands";
 /** Shorter than the guard's patience with an agent that it has asked to make room. */
 const SCRIPTS_MS_MAX = 45_000;
+const ADDRESS_CHECK_MS = 2_000;
 const dataProcesses = new DataProcesses((text) => log(`E ${text}`));
 const clock: NodeClock = { bootMs, unixMs: () => Date.now() };
-
-/** One line on standard error: severity, what, text. Never a secret. */
-const log = (text: string): void => {
-  process.stderr.write(`${new Date().toISOString()} ${text}\n`);
-};
 
 /** Variables that modules may name as `%X%`: not those that may hold something of the agent's. */
 const moduleEnvironment = (): ReadonlyMap<string, string> =>
@@ -73,7 +73,8 @@ function guardDescriptor(): number | null {
 
 type Made = {
   readonly settings: AgentSettings;
-  readonly identity: NodeIdentity;
+  /** Replaced at each renewal: read it when the certificate is needed. */
+  identity: NodeIdentity;
   readonly client: ControlPlaneClient;
   readonly instanceId: string;
   readonly guard: number | null;
@@ -84,11 +85,18 @@ type Made = {
 };
 
 /** With or without a peer: the control plane, and the other nodes of farms, ask for it too. */
-function renewCertificate({ settings, identity, client, stopping, onRenewed }: Made): void {
+function renewCertificate(made: Made, problems: ProblemList): void {
+  const { settings, identity, client, stopping, onRenewed } = made;
   void keepCertificateFresh(identity, {
     ...{ nowMs: clock.unixMs, stateDirectory: settings.stateDirectory },
-    renew: (csr) => client.renewCertificate(csr),
+    problems,
+    log,
+    async renew(csr) {
+      const answer = await client.renewCertificate(csr);
+      return answer.ok ? answer : err(describeFailure(answer.error));
+    },
     onRenewed: (renewed) => {
+      made.identity = renewed;
       for (const use of onRenewed) use(renewed);
       client.setCa(renewed.caPem);
       log("I agent has a new certificate");
@@ -97,40 +105,59 @@ function renewCertificate({ settings, identity, client, stopping, onRenewed }: M
   });
 }
 
-function farmHeartbeats({ settings, identity, instanceId, onRenewed }: Made): FarmHeartbeats {
-  let present = identity;
-  onRenewed.add((renewed) => {
-    present = renewed;
-  });
+function farmHeartbeats(made: Made): FarmHeartbeats {
+  const { settings, instanceId } = made;
   return new FarmHeartbeats({
-    ...{ identity: () => present, instanceId, log, port: settings.farmPort },
+    ...{ identity: () => made.identity, instanceId, log, port: settings.farmPort },
     ...{ bindAddresses: settings.bindAddresses, nowBootMs: bootMs, nowUnixMs: clock.unixMs },
   });
 }
 
-/**
- * The other half of this node's mirrors. Of two nodes each has the other one, before there is any
- * module; of more it is the one that shares a mirror with this node. Farms need none.
- */
-function mirrorPeer({ cluster, modules }: NodeConfiguration, self: NodeId): ClusterNode | null {
-  const others = cluster.nodes.filter((node) => node.id !== self);
-  if (others.length < 2) return others[0] ?? null;
-  const mirrors = modules.filter(({ mode }) => mode === "mirror");
-  return others.find(({ id }) => mirrors.some(({ nodes }) => nodes.includes(id))) ?? null;
+/** The configuration store, observed for changes of this node's addresses. */
+function watchedConfigurations(made: Made, agent: () => Agent): AgentParts["configurations"] {
+  const { stateDirectory, bindAddresses } = made.settings;
+  const { nodeId } = made.identity;
+  const store = new ConfigurationStore(stateDirectory);
+  const watch = new AddressWatch({
+    nodeId,
+    log,
+    isLocal: isLocalAddress,
+    get problems() {
+      return agent().problems;
+    },
+    reload() {
+      const text = "this node's addresses have changed";
+      const remedy = "restart the agent: it runs without a guard and cannot reload itself";
+      log(`S agent ${text}: ${made.guard === null ? remedy : "reloading"}`);
+      if (made.guard === null) {
+        agent().problems.set({ code: "nodeAddressChanged", impact: "failover", text, remedy });
+      } else if (!made.stopping.signal.aborted) process.emit("SIGHUP", "SIGHUP");
+    },
+  });
+  setInterval(() => void watch.check(), ADDRESS_CHECK_MS).unref();
+  const follow = (stored: NodeConfiguration | null): NodeConfiguration | null => {
+    if (stored !== null) void watch.follow(endpointsOf(stored, nodeId, bindAddresses));
+    return stored;
+  };
+  return {
+    read: () => follow(store.read()),
+    write(configuration) {
+      store.write(configuration);
+      follow(configuration);
+    },
+  };
 }
 
-async function openPeering(made: Made, configuration: NodeConfiguration): Promise<Peering | null> {
+async function openPeering(
+  made: Made,
+  configuration: NodeConfiguration,
+  problems: ProblemList,
+): Promise<Peering | null> {
   const { identity, settings, instanceId } = made;
   const { cluster } = configuration;
-  const self = cluster.nodes.find((node) => node.id === identity.nodeId);
-  const peer = mirrorPeer(configuration, identity.nodeId);
-  if (self === undefined || peer === null) return null;
-  const networks = cluster.networks.flatMap((name) => {
-    const localAddress = settings.bindAddresses.get(name) ?? self.addresses[name];
-    const peerAddress = peer.addresses[name];
-    if (localAddress === undefined || peerAddress === undefined) return [];
-    return [{ name, localAddress, peerAddress }];
-  });
+  const endpoints = endpointsOf(configuration, identity.nodeId, settings.bindAddresses);
+  const { peerId, shared: networks } = endpoints;
+  if (peerId === null) return null;
   const { heartbeatMs, hangAfterMs, detectAfterMs } = TIMER_PROFILES[cluster.timers];
   const heartbeats = await startHeartbeats({
     ...{ nodeId: identity.nodeId, instanceId, bootId: BOOT_ID, heartbeatMs, hangAfterMs },
@@ -148,23 +175,26 @@ async function openPeering(made: Made, configuration: NodeConfiguration): Promis
   heartbeats.onNetworkFailed((network, detail) => log(`E network ${network}: ${detail}`));
   const link = await startLink({
     clusterId: identity.clusterId,
-    peerId: peer.id,
+    peerId,
     self: { nodeId: identity.nodeId, instanceId, bootId: BOOT_ID, agentVersion: VERSION },
-    identity,
+    identity: made.identity,
+    problems,
     listen: networks.map(({ localAddress }) => ({ host: localAddress, port: settings.linkPort })),
     ...{ peerHosts: networks.map(({ peerAddress }) => peerAddress), peerPort: settings.linkPort },
     revokedKeys: configuration.revokedKeys ?? [],
-    log,
+    log: (text) => log(`E agent ${text}`),
   });
   link.onDuplicatePeer((refused, live) => {
-    log(`C a second ${peer.id} was refused: agent ${refused}, while ${live} is alive`);
+    log(`C a second ${peerId} was refused: agent ${refused}, while ${live} is alive`);
   });
+  // A renewal may have finished while the link was starting.
+  link.replaceIdentity(made.identity);
   made.onRenewed.add((renewed) => link.replaceIdentity(renewed));
   const peerAddresses = Object.fromEntries(
     networks.map(({ name, peerAddress }) => [name, peerAddress]),
   );
   return new Peering({
-    ...{ peerId: peer.id, peerAddresses, link, heartbeats, detectAfterMs, nowBootMs: bootMs },
+    ...{ peerId, peerAddresses, link, heartbeats, detectAfterMs, nowBootMs: bootMs },
   });
 }
 
@@ -265,22 +295,22 @@ async function main(): Promise<void> {
     stopping: new AbortController(),
     onRenewed: new Set(),
   };
-  renewCertificate(made);
   const parts: AgentParts = {
     ...{ client, instanceId, log, version: VERSION, bootId: BOOT_ID, nowUnixMs: clock.unixMs },
     random: Math.random,
     nodeId: identity.value.nodeId,
-    configurations: new ConfigurationStore(stateDirectory),
+    configurations: watchedConfigurations(made, () => agent),
     modules: new ModuleStore(stateDirectory, moduleEnvironment()),
     events: new EventOutbox(instanceId, clock.unixMs),
     announced: openAnnouncedEvents(settings.value.platform),
     modulePorts: modulePorts(made),
     farmHeartbeats: farmHeartbeats(made),
-    openPeering: (configuration) => openPeering(made, configuration),
+    openPeering: (configuration) => openPeering(made, configuration, agent.problems),
     mirrorPorts: (peering, configuration, slot) => mirrorPorts(made, peering, configuration, slot),
   };
   const agent = new Agent(parts);
   actAs(agent);
+  renewCertificate(made, agent.problems);
   await run(agent, made);
 }
 

@@ -41,7 +41,7 @@ export type AgentParts = {
   readonly bootId: string;
   readonly instanceId: string;
   readonly client: AgentClient;
-  readonly configurations: ConfigurationStore;
+  readonly configurations: Pick<ConfigurationStore, "read" | "write">;
   readonly modules: ModuleStore;
   readonly events: EventOutbox;
   /** What the platform says of this machine; null: nobody is asked. */

@@ -1,6 +1,7 @@
 import type { CommandResult, NodeCommand } from "#model/contract/commands.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
+import { controlPlaneBackoff } from "./backoff.ts";
 import type { AnswerWatch } from "./control-plane/answer-watch.ts";
 import { type ControlPlaneClient, describeFailure } from "./control-plane/client.ts";
 import { type HostedModule, refused } from "./modules/hosted-module.ts";
@@ -42,15 +43,18 @@ export class CommandTaker {
   /** Until the signal. */
   async follow(): Promise<void> {
     const { client, signal, sleep, spread, watch, log } = this.#options;
+    const backoff = controlPlaneBackoff();
     while (!signal.aborted) {
       const answer = await client.commands([...this.#known.keys()], POLL_WAIT_MS, signal);
       if (signal.aborted) return;
       if (!answer.ok) {
-        log(`D commands: ${describeFailure(answer.error)}`);
+        const delayMs = backoff.next();
+        if (backoff.shouldLog) log(`D commands: ${describeFailure(answer.error)}`);
         watch.unanswered(answer.error);
-        await sleep(spread(POLL_AGAIN_MS), signal);
+        await sleep(spread(delayMs), signal);
         continue;
       }
+      backoff.reset();
       for (const command of answer.value.commands) this.#take(command);
     }
   }

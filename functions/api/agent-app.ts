@@ -4,7 +4,7 @@ import { failure } from "#model/contract/errors.ts";
 import type { ControlPlane } from "../clusters/control-plane.ts";
 import type { Incumbents } from "../identity/incumbents.ts";
 import type { SignatureJudge } from "../identity/request-signature.ts";
-import { buildApp } from "./app.ts";
+import { type AppOptions, buildApp } from "./app.ts";
 import { authenticateNodes } from "./authenticate.ts";
 import type { Route } from "./route.ts";
 
@@ -13,6 +13,7 @@ export const buildAgentApp = (
   routes: readonly Route[],
   judge: SignatureJudge,
   incumbents: Incumbents,
+  addressOf: AppOptions["addressOf"] = () => "",
 ): Hono =>
   buildApp({
     routes,
@@ -22,7 +23,7 @@ export const buildAgentApp = (
       header("origin") === undefined ? null : failure("originRefused", "this is for agents"),
     headers: () => ({ "x-content-type-options": "nosniff" }),
     audit: null,
-    addressOf: () => "",
+    addressOf,
     random,
     logger,
   });

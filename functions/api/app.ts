@@ -8,8 +8,9 @@ import { type ApiError, type ApiFailure, ERROR_STATUS, failure } from "#model/co
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { type Logger, type Random, StoreTrouble } from "../ports.ts";
 import type { Audit } from "./audited.ts";
-import { type Caller, mayUse } from "./caller.ts";
+import { actorOf, type Caller, mayUse } from "./caller.ts";
 import { readBody } from "./read-body.ts";
+import { RefusalLog } from "./refusal-log.ts";
 import type { Route } from "./route.ts";
 
 export interface IncomingCall {
@@ -38,9 +39,23 @@ export interface AppOptions {
   readonly logger: Logger;
 }
 
+/** `Retry-After` of a 429 whose cause has no known end. */
+const RETRY_AFTER_MS = 5_000;
+
+/** Logs a refusal and returns its response. */
+type Refuse = (c: Context, refusal: ApiFailure, trace?: RequestTrace) => Response;
+/** `actor` is set once the caller is authenticated. */
+type RequestTrace = { readonly requestId: string; actor?: string };
+
 /** Builds the application. Routes are matched in the order of the table. */
 export function buildApp(options: AppOptions): Hono {
   const app = new Hono();
+  const refusals = new RefusalLog(options.logger);
+  const refuse: Refuse = (c, refusal, trace = { requestId: options.random.id("req") }) => {
+    const { method, path } = c.req;
+    refusals.add({ ...trace, method, path, address: options.addressOf(c) }, refusal);
+    return answerFailure(refusal, trace.requestId);
+  };
   app.use(async (c, next) => {
     await next();
     for (const [name, value] of Object.entries(options.headers((one) => c.req.header(one)))) {
@@ -49,17 +64,22 @@ export function buildApp(options: AppOptions): Hono {
   });
   app.use(async (c, next) => {
     const refusal = options.judgeHeaders(headOf(c));
-    if (refusal !== null) return answerFailure(refusal, options.random.id("req"));
+    if (refusal !== null) return refuse(c, refusal);
     return await next();
   });
   for (const route of options.routes) {
-    app.on(route.method, route.path, (c) => serveRoute(c, route, options));
+    app.on(route.method, route.path, (c) => serveRoute(c, route, options, refuse));
   }
-  app.all("/v1/*", () =>
-    answerFailure(failure("notFound", "no such route"), options.random.id("req")),
-  );
+  app.all("/v1/*", (c) => refuse(c, failure("notFound", "no such route")));
   const { files } = options;
-  if (files !== undefined) app.get("*", files);
+  if (files !== undefined) {
+    app.get("*", async (c) => {
+      const response = await files(c);
+      // Only logged: a browser gets the plain-text response.
+      if (response.status === 401) refuse(c, WRONG_URL_SECRET);
+      return response;
+    });
+  }
   app.onError((error) => {
     const requestId = options.random.id("req");
     // The cause stays in the log: an error text may hold what the caller must not see.
@@ -70,6 +90,11 @@ export function buildApp(options: AppOptions): Hono {
   Object.freeze(app.routes);
   return app;
 }
+
+const WRONG_URL_SECRET: ApiFailure = {
+  ...failure("notSignedIn", "invalid secret in the URL"),
+  logNote: "sign-in failed",
+};
 
 const INTERNAL = failure(
   "internal",
@@ -82,11 +107,17 @@ const troubled = ({ isDone }: StoreTrouble): ApiFailure =>
     ? failure("unavailable", "the store is not ready: nothing was changed", "try again")
     : failure("unavailable", "nobody can tell whether this was done", "look, then ask again");
 
-async function serveRoute(c: Context, route: Route, options: AppOptions): Promise<Response> {
+async function serveRoute(
+  c: Context,
+  route: Route,
+  options: AppOptions,
+  refuse: Refuse,
+): Promise<Response> {
   const requestId = options.random.id("req");
   try {
-    const answer = await judgeAndRun(c, route, options, requestId);
-    return answer.ok ? answer.value : answerFailure(answer.error, requestId);
+    const trace: RequestTrace = { requestId };
+    const answer = await judgeAndRun(c, route, options, trace);
+    return answer.ok ? answer.value : refuse(c, answer.error, trace);
   } catch (thrown) {
     const text = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
     options.logger.log("E", `${requestId} ${route.method} ${route.path}: ${text}`);
@@ -98,7 +129,7 @@ async function judgeAndRun(
   c: Context,
   route: Route,
   options: AppOptions,
-  requestId: string,
+  trace: RequestTrace,
 ): Promise<Result<Response, ApiFailure>> {
   const head = headOf(c);
   let reading: ReturnType<typeof readBody> | null = null;
@@ -108,6 +139,7 @@ async function judgeAndRun(
   };
   const caller = await options.authenticate({ ...head, body: read });
   if (!caller.ok) return caller;
+  if (caller.value.kind !== "nobody") trace.actor = actorOf(caller.value);
   const params = c.req.param();
   if (!mayUse(caller.value, route, params)) return err(notAllowed(caller.value, route));
   const body = await read();
@@ -120,7 +152,7 @@ async function judgeAndRun(
     caller: caller.value,
     address: options.addressOf(c),
     audit: options.audit,
-    requestId,
+    requestId: trace.requestId,
     header: head.header,
     signal: c.req.raw.signal,
   });
@@ -157,8 +189,11 @@ function answerFailure(refusal: ApiFailure, requestId: string): Response {
     ...(serverTimeMs === undefined ? {} : { serverTimeMs }),
     ...(details === undefined ? {} : { details: [...details] }),
   };
-  return new Response(JSON.stringify(body), {
-    status: ERROR_STATUS[code],
-    headers: { "content-type": "application/json", "cache-control": "no-store" },
-  });
+  const status = ERROR_STATUS[code];
+  const headers = new Headers({ "content-type": "application/json", "cache-control": "no-store" });
+  if (status === 429) {
+    const seconds = Math.ceil((refusal.retryAfterMs ?? RETRY_AFTER_MS) / 1000);
+    headers.set("retry-after", `${Math.max(1, seconds)}`);
+  }
+  return new Response(JSON.stringify(body), { status, headers });
 }

@@ -33,7 +33,7 @@ interface AuditedCall<P, Q, B> extends Asked<P, Q, B> {
 
 const NOBODY: Actor = { id: "nobody", name: "nobody" };
 
-/** Refusals change nothing, so they are not told. */
+/** A refusal changes nothing: it gets a log line, but no audit entry. */
 export async function audited<P, Q, B, A>(
   audit: Audit | null,
   change: ChangeContract<P, Q, B, A> | null,
@@ -52,20 +52,20 @@ export async function audited<P, Q, B, A>(
   // Whoever signs in is nobody yet: anyone could fill the log with that.
   const isAnnounced = known !== NOBODY;
   if (isAnnounced) await audit.announce(about(known));
-  const tellNothing = async () => {
-    if (isAnnounced) await audit.withdraw(requestId);
+  const tellNothing = async (reason: string) => {
+    if (isAnnounced) await audit.withdraw(requestId, reason);
   };
   let answer: Result<A, ApiFailure>;
   try {
     answer = await run();
   } catch (thrown) {
     const isUndone = thrown instanceof StoreTrouble && thrown.isDone === "no";
-    if (isUndone) await tellNothing();
+    if (isUndone) await tellNothing("the store is unavailable");
     else await audit.append({ ...about(known), outcome: "unknown", changes: [] });
     throw thrown;
   }
   if (!answer.ok) {
-    await tellNothing();
+    await tellNothing(answer.error.message);
     return answer;
   }
   const actor = change.actor?.(call, answer.value) ?? known;

@@ -24,7 +24,8 @@ export const cloudEventRoutes = (parts: ApiParts): readonly Route[] => [
     async handle({ body, caller }) {
       const nodes = await parts.hints.take(body, actorOf(caller));
       if (nodes !== null) return ok({ nodes: [...nodes] });
-      return err(failure("tooMany", "too many events in this minute", "send them again later"));
+      const refusal = failure("tooMany", "too many events in this minute", "send them again later");
+      return err({ ...refusal, retryAfterMs: 60_000 });
     },
   }),
 ];

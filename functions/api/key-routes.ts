@@ -1,16 +1,12 @@
 /** Keys for programs and the command line: everybody's own, and for admins of everything all. */
 import { failure } from "#model/contract/errors.ts";
 import { grantsText } from "#model/contract/grants.ts";
-import { KeyList, KeyWithSecret, NewKey } from "#model/contract/people.ts";
+import { KeyList, type KeyView, KeyWithSecret, NewKey } from "#model/contract/people.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { type ApiParts, IdParams } from "./api-parts.ts";
-import { asPerson, type Caller, mayCall } from "./caller.ts";
+import { asPerson } from "./caller.ts";
 import { line, time, word } from "./command-lines.ts";
 import { json, jsonBody, NoParams, NoQuery, Nothing, noBody, type Route, route } from "./route.ts";
-
-/** Whose keys a caller may see and revoke; null: everybody's. */
-const reachOf = (caller: Caller): string | null =>
-  mayCall(caller, "admin", null) ? null : asPerson(caller).id;
 
 /** Routes of `/v1/keys`. */
 export const keyRoutes = ({ people }: ApiParts): readonly Route[] => [
@@ -24,7 +20,8 @@ export const keyRoutes = ({ people }: ApiParts): readonly Route[] => [
     query: NoQuery,
     body: noBody,
     answer: json(KeyList),
-    handle: async ({ caller }) => ok({ keys: [...(await people.keys.list(reachOf(caller)))] }),
+    handle: async ({ caller }) =>
+      ok({ keys: [...(await people.keys.managedBy(asPerson(caller)))] }),
   }),
   route({
     method: "POST",
@@ -63,7 +60,14 @@ export const keyRoutes = ({ people }: ApiParts): readonly Route[] => [
     body: noBody,
     answer: json(Nothing),
     async handle({ params, caller }) {
-      if (await people.keys.revoke(params.id, reachOf(caller))) return ok({});
+      const person = asPerson(caller);
+      const isAmong = (keys: readonly KeyView[]) => keys.some(({ id }) => id === params.id);
+      if (isAmong(await people.keys.managedBy(person))) {
+        if (await people.keys.revoke(params.id, null)) return ok({});
+      } else if (isAmong(await people.keys.list(person.id))) {
+        const message = `key ${params.id} has rights that the calling key lacks`;
+        return err(failure("forbidden", message, "sign in, or use a key with those rights"));
+      }
       return err(failure("notFound", "there is no such key, or it is not yours"));
     },
   }),

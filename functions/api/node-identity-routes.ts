@@ -1,9 +1,15 @@
 /** What people say of the machine behind a node's name. */
 import * as z from "zod/mini";
 import { ClusterName, NodeName } from "#model/contract/common.ts";
-import { ReplaceRequest, RevokeRequest, TokenAnswer } from "#model/contract/enrolment.ts";
+import {
+  AddressChange,
+  ReplaceRequest,
+  RevokeRequest,
+  TokenAnswer,
+} from "#model/contract/enrolment.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok } from "#model/shared/result.ts";
+import { setNodeAddresses } from "../identity/node-addresses.ts";
 import { replaceNode } from "../identity/replacement.ts";
 import { revokeNode } from "../identity/revocation.ts";
 import { type ApiParts, findCluster } from "./api-parts.ts";
@@ -16,8 +22,9 @@ const NodeParams = z.object({ c: ClusterName, n: NodeName });
 const identityOf = async ({ cp }: Pick<ApiParts, "cp">, { c, n }: z.infer<typeof NodeParams>) =>
   (await cp.nodes.read(c, n))?.value ?? null;
 
-/** Routes of `/v1/clusters/:c/nodes/:n` that end its machine's key. */
+/** Routes of `/v1/clusters/:c/nodes/:n` that change its addresses or end its machine's key. */
 export const nodeIdentityRoutes = (parts: ApiParts): readonly Route[] => [
+  addressesRoute(parts),
   route({
     method: "POST",
     path: "/v1/clusters/:c/nodes/:n/revocation",
@@ -67,6 +74,35 @@ export const nodeIdentityRoutes = (parts: ApiParts): readonly Route[] => [
     },
   }),
 ];
+
+const addressesRoute = (parts: ApiParts): Route =>
+  route({
+    method: "PUT",
+    path: "/v1/clusters/:c/nodes/:n/addresses",
+    role: "admin",
+    summary: "Changes the node's address on the given networks; it keeps its key and data.",
+    change: {
+      command: ({ params: { c, n }, body }) => {
+        const pairs = Object.entries(body.addresses).map((pair) => word(pair.join("=")));
+        return line(c, "node", "set-address", n, ...pairs);
+      },
+      async look({ params: { c, n } }) {
+        const cluster = await findCluster(parts, c);
+        return cluster.ok ? cluster.value.settings.nodes.find(({ id }) => id === n) : null;
+      },
+    },
+    params: NodeParams,
+    query: NoQuery,
+    body: jsonBody(AddressChange),
+    answer: json(AddressChange),
+    async handle({ params: { c, n }, body, caller }) {
+      const changed = await setNodeAddresses(parts.cp, c, n, body.addresses, actorOf(caller));
+      if (!changed.ok) return changed;
+      // A load balancer or proxy may still send to the previous address.
+      await parts.looks.sweep(c);
+      return ok({ addresses: changed.value });
+    },
+  });
 
 async function judge(
   parts: ApiParts,

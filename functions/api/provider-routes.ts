@@ -74,7 +74,7 @@ const finishRoute = (parts: ApiParts): Route =>
       const { people, cookies, audit } = parts;
       const kept = cookies.read(header, "provider");
       const id = await people.provider.finish(redirectUrl(header), body.query, kept);
-      if (!id.ok) return id;
+      if (!id.ok) return err({ ...id.error, logNote: "sign-in failed (identity provider)" });
       const opened = await openSession(parts, header, id.value, null);
       if (!opened.ok) return opened;
       const name = (await people.accounts.find(id.value))?.name ?? "";

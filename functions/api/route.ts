@@ -6,6 +6,7 @@
 import * as z from "zod/mini";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { assert } from "#model/shared/assert.ts";
+import { isNestedTooDeeply, JSON_DEPTH_MAX } from "#model/shared/json-depth.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { type Audit, audited, type ChangeContract } from "./audited.ts";
 import type { Caller, RouteRole, RouteScope } from "./caller.ts";
@@ -74,6 +75,11 @@ export const jsonBody = <B>(
     }
     const parsed = parseJson(bytes);
     if (!parsed.ok) return parsed;
+    if (isNestedTooDeeply(parsed.value)) {
+      return err(
+        failure("badRequest", `body: JSON is nested more than ${JSON_DEPTH_MAX} levels deep`),
+      );
+    }
     const checked = schema.safeParse(parsed.value);
     if (checked.success) return ok(checked.data);
     return err(failure("badRequest", `body: ${firstIssue(checked.error)}`));

@@ -134,7 +134,10 @@ const signInRoute = (parts: ApiParts): Route =>
       const browser = parts.cookies.read(header, "browser");
       const asked = { ...body, address, browser };
       const signedIn = await signInWithPassword(parts.people.parts, asked);
-      if (!signedIn.ok) return signedIn;
+      if (!signedIn.ok) {
+        const logNote = `sign-in failed for ${JSON.stringify(body.name)}`;
+        return err({ ...signedIn.error, logNote });
+      }
       return openSession(parts, header, signedIn.value.accountId, signedIn.value.browser);
     },
   });

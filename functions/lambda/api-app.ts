@@ -75,7 +75,9 @@ export async function openApiApp(parts: CloudParts, settings: ApiSettings): Prom
     addressOf: (c) => frontDoor.addressOf(c),
   });
   const judge = new SignatureJudge(findNodeKey(cp), cp.clock.nowMs, nonces);
-  const ofNodes = buildAgentApp(cp, tables.agents, judge, api.incumbents);
+  const ofNodes = buildAgentApp(cp, tables.agents, judge, api.incumbents, (c) =>
+    frontDoor.addressOf(c),
+  );
   const app = new Hono();
   app.all("*", ({ req: { raw, path }, env }) => {
     // A function has one request at a time, and only names that are its own lead to it.
@@ -95,7 +97,7 @@ export async function openApiApp(parts: CloudParts, settings: ApiSettings): Prom
       await audit.announce(about);
       const made = await people.keys.make({ ...MACHINE, credential: { kind: "machine" } }, key);
       if (!made.ok) {
-        await audit.withdraw(about.requestId);
+        await audit.withdraw(about.requestId, made.error.message);
         throw new Error(made.error.message);
       }
       await audit.append({ ...about, outcome: "done", changes: [] });

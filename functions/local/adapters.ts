@@ -1,5 +1,6 @@
 /** Clock, timers, chance and log of a plain Node process. */
 import { randomBytes } from "node:crypto";
+import { escapeControls } from "#model/shared/escape-controls.ts";
 import type { Clock, Logger, Random, Timers } from "../ports.ts";
 
 export const systemClock: Clock = { nowMs: () => Date.now() };
@@ -23,6 +24,7 @@ export const systemRandom: Random = {
 /** To standard error, one line each; standard output is for programs that read the start-up line. */
 export const stderrLogger: Logger = {
   log(severity, text) {
-    process.stderr.write(`${new Date().toISOString()} ${severity} ${text.slice(0, 4000)}\n`);
+    const line = escapeControls(text.slice(0, 4000));
+    process.stderr.write(`${new Date().toISOString()} ${severity} ${line}\n`);
   },
 };

@@ -19,8 +19,8 @@ const LIMITS = {
   maxHeaderSize: 16_384,
 } as const;
 const CONNECTIONS_MAX = 2_000;
-/** The listener's certificate is renewed at half of its seven days. */
-const RENEW_MS = 3.5 * 24 * 3_600_000;
+/** Timers miss a suspend or a clock step, so the certificate is checked against the wall clock. */
+const CERTIFICATE_CHECK_MS = 5_000;
 
 /**
  * Where a request came from. A proxy on this machine names the caller last in `X-Forwarded-For`; from
@@ -76,28 +76,33 @@ export async function listenForAgents(
     readonly logger: Logger;
   },
 ): Promise<Listener> {
-  const context = async () => {
-    const issued = await parts.ca.issueForListener(parts.names);
+  let issued = await parts.ca.issueForListener(parts.names);
+  const context = () => {
     // The CA comes along, so that a node can compare it with its token at the first contact.
     return { key: issued.keyPem, cert: `${issued.certificatePem}\n${parts.ca.certificatePem}` };
   };
-  const serverOptions = { ...LIMITS, ...(await context()), minVersion: "TLSv1.3" as const };
+  const serverOptions = { ...LIMITS, ...context(), minVersion: "TLSv1.3" as const };
   const server = asServer(
     createAdaptorServer({ fetch: app.fetch, createServer: createHttps, serverOptions }),
   );
   let timer: Timer | null = null;
+  const renewIfDue = async () => {
+    const { notBeforeMs, notAfterMs } = issued;
+    const nowMs = Date.now();
+    if (nowMs >= notBeforeMs && nowMs < (notBeforeMs + notAfterMs) / 2) return;
+    issued = await parts.ca.issueForListener(parts.names);
+    if ("setSecureContext" in server) server.setSecureContext({ ...serverOptions, ...context() });
+  };
   const renewLater = () => {
-    timer = parts.timers.after(RENEW_MS, () => {
-      context()
-        .then((fresh) => {
-          if ("setSecureContext" in server) server.setSecureContext(fresh);
-        })
+    if (!server.listening) return;
+    timer = parts.timers.after(CERTIFICATE_CHECK_MS, () => {
+      renewIfDue()
         .catch((error) => parts.logger.log("E", `certificate of the listener: ${String(error)}`))
         .finally(renewLater);
     });
   };
-  renewLater();
   const listener = await open(server, place);
+  renewLater();
   return {
     ...listener,
     close() {

@@ -195,7 +195,7 @@ async function openDoors(parts: ApiParts, options: ServeOptions, nonces: Nonces)
     addressOf,
   });
   const judge = new SignatureJudge(findNodeKey(cp), cp.clock.nowMs, nonces);
-  const agentApp = buildAgentApp(cp, tables.agents, judge, parts.incumbents);
+  const agentApp = buildAgentApp(cp, tables.agents, judge, parts.incumbents, addressOf);
   const agentDoor = await listenForAgents(agentApp, options.agents, {
     ca,
     names: [...new Set([options.agents.host, "localhost", "127.0.0.1", ...options.names])],

@@ -44,6 +44,9 @@ export const NodeAddresses = z
   .check(z.refine((addresses) => Object.keys(addresses).length <= 8, "more than 8 networks"));
 export type NodeAddresses = z.infer<typeof NodeAddresses>;
 
+/** Request and response of `PUT /v1/clusters/:c/nodes/:n/addresses`. */
+export const AddressChange = z.object({ addresses: NodeAddresses });
+
 export const TokenRequest = z.object({
   node: NodeName,
   /** Declares the node in the cluster when it is not there yet. */

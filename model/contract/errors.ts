@@ -61,6 +61,10 @@ export interface ApiFailure {
   readonly remedy?: string;
   readonly serverTimeMs?: number;
   readonly details?: readonly string[];
+  /** With `tooMany`: when a retry can succeed, if known. Sent as `Retry-After`. */
+  readonly retryAfterMs?: number;
+  /** Describes a failed sign-in in the log; never sent to the caller. */
+  readonly logNote?: string;
 }
 
 /** Shorthand that keeps refusals on one line. */

@@ -2,6 +2,7 @@ import type { Command } from "commander";
 import * as z from "zod/mini";
 import { grantsText } from "#model/contract/grants.ts";
 import { type AuditEntry, AuditPage, Me } from "#model/contract/people.ts";
+import { isNestedTooDeeply, JSON_DEPTH_MAX } from "#model/shared/json-depth.ts";
 import { Api } from "./api.ts";
 import { forgetContext, keepContext } from "./context.ts";
 import { CommandEnd, EXIT } from "./exit.ts";
@@ -109,6 +110,12 @@ async function callApi(
     body = text === undefined ? undefined : z.looseObject({}).parse(JSON.parse(text));
   } catch {
     throw new CommandEnd(EXIT.usage, "--data: want a JSON object");
+  }
+  if (isNestedTooDeeply(body)) {
+    throw new CommandEnd(
+      EXIT.usage,
+      `--data: JSON is nested more than ${JSON_DEPTH_MAX} levels deep`,
+    );
   }
   const answer = await session.api().call(method.toUpperCase(), path, body, z.unknown());
   session.terminal.out(JSON.stringify(answer, null, session.json ? 0 : 2));

@@ -10,7 +10,13 @@ import {
   PIECE_BYTES_MAX,
   PieceAnswer,
 } from "#model/contract/configuration.ts";
-import { type ReplaceRequest, TokenAnswer, type TokenRequest } from "#model/contract/enrolment.ts";
+import {
+  AddressChange,
+  type NodeAddresses,
+  type ReplaceRequest,
+  TokenAnswer,
+  type TokenRequest,
+} from "#model/contract/enrolment.ts";
 import { EventRecord } from "#model/contract/events.ts";
 import { Preflight } from "#model/contract/preflight.ts";
 import {
@@ -111,6 +117,12 @@ export class Api {
   async allowMachines(node: string, request: NodeMachines): Promise<NodeMachines> {
     const path = `${await this.#nodePath(node)}/machines`;
     return this.call("PUT", path, request, NodeMachines);
+  }
+
+  /** Returns all of the node's addresses. */
+  async setAddresses(node: string, addresses: NodeAddresses): Promise<NodeAddresses> {
+    const path = `${await this.#nodePath(node)}/addresses`;
+    return (await this.call("PUT", path, { addresses }, AddressChange)).addresses;
   }
 
   /** Ends the key of that node. */

@@ -1,4 +1,5 @@
 import type { ApiError } from "#model/contract/errors.ts";
+import { escapeControls } from "#model/shared/escape-controls.ts";
 
 /**
  * The command line: `mirrorfarm` speaks to the control plane's API as a person does, or (`--local`)
@@ -62,9 +63,9 @@ const STATUS_OF_CODE: Readonly<Record<string, number>> = {
 
 /** What the server said, as the end of the command. */
 export function endOf({ code, message, remedy, requestId, details }: ApiError): CommandEnd {
-  const lines = details === undefined ? [message] : [message, ...details];
+  const lines = details === undefined ? [escapeControls(message)] : [message, ...details];
   const status = STATUS_OF_CODE[code] ?? EXIT.failed;
   // The id finds the request in the server's log; only a surprise needs it.
   const id = code === "internal" ? ` (request ${requestId})` : "";
-  return new CommandEnd(status, `${lines.join("\n")}${id}`, remedy);
+  return new CommandEnd(status, `${lines.join("\n")}${id}`, escapeControls(remedy));
 }

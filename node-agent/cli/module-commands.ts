@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from "commander";
 import type { CommandKind, CommandRequest } from "#model/contract/commands.ts";
+import { ModuleStateWord } from "#model/contract/report.ts";
 import { MAINTENANCE_MS_DEFAULT, MAINTENANCE_MS_MAX } from "#model/quorum/maintenance.ts";
 import { HEALTHS } from "#model/states/module-health.ts";
 import { type Confirmation, confirmDanger } from "./confirm.ts";
@@ -31,6 +32,17 @@ export function durationOption(text: string): number {
   if (ms === null) throw new InvalidArgumentError("Want 90s, 5m or 1h.");
   return ms;
 }
+
+/** One of the choices, in any letter case. */
+function oneOf(choices: readonly string[], text: string): string {
+  const choice = choices.find((one) => one.toLowerCase() === text.toLowerCase());
+  if (choice === undefined) throw new InvalidArgumentError(`Use one of ${choices.join(", ")}.`);
+  return choice;
+}
+
+/** A path is the global `--state`, which wrappers append to every command and `wait` never reads. */
+const stateOption = (text: string, previous: string | undefined): string =>
+  text.includes("/") ? (previous ?? "") : oneOf(ModuleStateWord.options, text);
 
 /** `start`, `stop`, `restart`, `drain`, `switch`, `force-primary`, `wait` below `module`. */
 export function addActionCommands(module: Command, session: Session): void {
@@ -77,8 +89,12 @@ export function addActionCommands(module: Command, session: Session): void {
     .command("wait <module>")
     .alias("waitstate")
     .description("wait until it is in a state or health; exit 6 when it takes too long")
-    .option("--health <health>", `one of ${HEALTHS.join(", ")}`)
-    .option("--state <state>", "one of STOP, WAIT, ALONE, PRIM, SECOND, UP: on some node, or")
+    .option("--health <health>", `one of ${HEALTHS.join(", ")}`, (text) => oneOf(HEALTHS, text))
+    .option(
+      "--state <state>",
+      "one of STOP, WAIT, ALONE, PRIM, SECOND, UP: on some node, or",
+      stateOption,
+    )
     .option("--node <name>", "on this node")
     .option("--timeout <time>", "give up after this long", durationOption, 120_000)
     .action((moduleId: string, options: WaitOptions) => wait(session, moduleId, options));
@@ -194,13 +210,16 @@ type WaitOptions = {
 
 async function wait(session: Session, moduleId: string, options: WaitOptions): Promise<void> {
   const { terminal } = session;
-  if (options.health === undefined && options.state === undefined) {
+  if (options.health === undefined && !options.state) {
     throw new CommandEnd(EXIT.usage, "say --health HEALTH or --state STATE");
   }
   const api = session.api();
   const deadlineMs = terminal.nowMs() + options.timeout;
   for (;;) {
     const view = await api.module(moduleId);
+    if (options.node !== undefined && !view.nodes.some(({ nodeId }) => nodeId === options.node)) {
+      throw new CommandEnd(EXIT.notFound, `${view.id} has no node "${plain(options.node)}"`);
+    }
     if (isReached(view, options)) {
       terminal.out(session.json ? JSON.stringify(view) : `${view.id}: ${plain(view.why)}`);
       return;
@@ -214,7 +233,7 @@ async function wait(session: Session, moduleId: string, options: WaitOptions): P
 
 function isReached(view: View, { health, state, node }: WaitOptions): boolean {
   if (health !== undefined && view.health.toLowerCase() !== health.toLowerCase()) return false;
-  if (state === undefined) return true;
+  if (!state) return true;
   return view.nodes.some(
     ({ nodeId, report, silent }) =>
       (node === undefined || nodeId === node) &&

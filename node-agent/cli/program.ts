@@ -4,8 +4,10 @@ import { addAddressCommands } from "./address-commands.ts";
 import { Api } from "./api.ts";
 import { type Environment, readContext } from "./context.ts";
 import { addDoctorCommand } from "./doctor-command.ts";
+import { escapedTerminal } from "./escaped-terminal.ts";
 import { CommandEnd, EXIT } from "./exit.ts";
 import { addFileCommands } from "./file-commands.ts";
+import { shareGlobalOptions } from "./global-options.ts";
 import { LocalAgent } from "./local-agent.ts";
 import { addActionCommands } from "./module-commands.ts";
 import { addNodeCommands } from "./node-commands.ts";
@@ -43,7 +45,7 @@ export class Session {
   #status: number = EXIT.done;
 
   constructor(ports: RunPorts, root: Command) {
-    this.terminal = ports.terminal;
+    this.terminal = escapedTerminal(ports.terminal);
     this.environment = ports.environment;
     this.readInput = ports.readInput;
     this.#root = root;
@@ -114,11 +116,11 @@ export type RunPorts = {
   readonly readInput: () => Promise<string>;
 };
 
-/** Runs one command line (without `node` and the file) and resolves with its exit status. */
-export async function run(args: readonly string[], ports: RunPorts): Promise<number> {
-  const { terminal } = ports;
+/** The command tree, and the session that its commands share. */
+export function buildProgram(ports: RunPorts): { program: Command; session: Session } {
   const program = new Command("mirrorfarm");
   const session = new Session(ports, program);
+  const { terminal } = session;
   program
     .description("High availability for any application on two or more ordinary machines.")
     .option("--json", "print the API's JSON")
@@ -143,11 +145,18 @@ export async function run(args: readonly string[], ports: RunPorts): Promise<num
   addPeopleCommands(program, session);
   addProviderCommands(program, session);
   addAccountCommands(program, session);
+  shareGlobalOptions(program);
+  return { program, session };
+}
+
+/** Runs one command line (without `node` and the file) and resolves with its exit status. */
+export async function run(args: readonly string[], ports: RunPorts): Promise<number> {
+  const { program, session } = buildProgram(ports);
   try {
     await program.parseAsync(args, { from: "user" });
     return session.status;
   } catch (cause) {
-    return endStatus(cause, terminal);
+    return endStatus(cause, session.terminal);
   }
 }
 

@@ -1,6 +1,7 @@
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
 import { styleText } from "node:util";
+import { escapeControls } from "#model/shared/escape-controls.ts";
 import type { Tone } from "#model/states/node-state.ts";
 
 /** Where a command writes and whom it asks; tests bring their own. */
@@ -103,12 +104,7 @@ export function timeText(atMs: number, isUtc: boolean): string {
 }
 
 /** Control characters made visible: what a node, module or script calls itself must not steer us. */
-export const plain = (text: string): string =>
-  text.replace(
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
-    /[\u0000-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/g,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
+export const plain = escapeControls;
 
 /** `90s`, `5m`, `1h`, `2d` (a bare number counts seconds) as milliseconds; null when it is none. */
 export function parseDuration(text: string): number | null {

@@ -1,6 +1,7 @@
 /** `node data-process-main.ts SOCKET`, started by remote-engine.ts; see protocol.ts. */
 import { Socket } from "node:net";
 import { keepReturningFreedMemory } from "../adapters/linux/freed-memory.ts";
+import { logLine } from "../log-line.ts";
 import { newReplicationEngine } from "../replication/replication-engine.ts";
 import { DataHost } from "./host.ts";
 
@@ -16,7 +17,7 @@ const [socketPath = ""] = process.argv.slice(2);
  */
 function end(why: string): void {
   if (why === "closed") process.exit(0);
-  process.stderr.write(`${new Date().toISOString()} C data ${why}\n`);
+  logLine(`C data ${why}`);
   process.kill(process.pid, "SIGKILL");
 }
 

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { commonProtocol, tooFarApart } from "#model/contract/protocol.ts";
@@ -34,6 +35,7 @@ export class DataProcesses {
   readonly newMemory = newModuleMemory;
 
   newEngine(): ReplicationEngine {
+    for (const id of this.#spared) if (!existsSync(`/proc/${id}`)) this.#spared.delete(id);
     return new RemoteEngine((id) => this.#spared.add(id));
   }
 
@@ -83,9 +85,12 @@ function memoryOf(processId: number): ModuleMemory | null {
 }
 
 /** Another version of the module, other directories, another address: that is another engine. */
-function whyUnfit({ spoken, options }: Hello, { leaseCell: _, ...open }: OpenOptions) {
+function whyUnfit({ spoken, options, standing }: Hello, { leaseCell: _, ...open }: OpenOptions) {
   if (commonProtocol(spoken) === null) return tooFarApart("the agent that began it", spoken);
-  const isSame = areEqual(options, JSON.parse(JSON.stringify(open)));
+  // Only a secondary accepts connections, and a demoted primary gets a new data process.
+  const { host } = standing.role === "primary" ? options.listen : open.listen;
+  const wanted = { ...open, listen: { ...open.listen, host } };
+  const isSame = areEqual(options, JSON.parse(JSON.stringify(wanted)));
   return isSame ? null : "the module was configured anew";
 }
 

@@ -1,10 +1,9 @@
 import { compileAgain } from "../compiled-code/compiled-code.ts";
+import { logLine } from "../log-line.ts";
 import { Guard, USAGE_STATUS } from "./guard.ts";
 import { lockCode } from "./lock-code.ts";
 
-const log = (line: string): void => {
-  process.stderr.write(`${new Date().toISOString()} guard: ${line}\n`);
-};
+const log = (line: string): void => logLine(`guard: ${line}`);
 
 /** Runs the agent by this command until one of both is asked to stop; sets the exit status. */
 export async function standGuard([file, ...args]: readonly string[]): Promise<void> {

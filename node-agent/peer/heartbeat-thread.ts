@@ -3,6 +3,7 @@ import { Socket } from "node:net";
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "#model/shared/assert.ts";
 import { bootMs } from "../adapters/linux/clock.ts";
+import { Backoff } from "../backoff.ts";
 import type { GuardReport } from "../guard/fence-order.ts";
 import { HeartbeatCore } from "./heartbeat-core.ts";
 import { DatagramSealer } from "./sealed-datagram.ts";
@@ -19,8 +20,9 @@ import type { NetworkEnds, ThreadCommand, ThreadEvent, ThreadOptions } from "./t
 const SOON_MS = 20;
 /** The guard hears at least this often while it has something to take down. */
 const GUARD_FEED_MS = 50;
-/** A socket that cannot be bound (its interface may not be up yet) is tried again this often. */
-const BIND_RETRY_MS = 500;
+/** A socket that cannot be bound (its interface may not be up yet) is retried with backoff. */
+const BIND_RETRY_MS_FIRST = 250;
+const BIND_RETRY_MS_MAX = 2_000;
 /** Unsent bytes to the guard after which a report is skipped: the next one replaces it anyway. */
 const GUARD_BACKLOG_BYTES_MAX = 65_536;
 
@@ -36,6 +38,7 @@ class NetworkSocket {
   #peerAddress: string;
   readonly #onDatagram: (datagram: Buffer) => void;
   #socket: DatagramSocket | null = null;
+  readonly #backoff = new Backoff(BIND_RETRY_MS_FIRST, BIND_RETRY_MS_MAX);
   #hasReported = false;
   #isClosed = false;
 
@@ -74,10 +77,11 @@ class NetworkSocket {
       this.#hasReported = true;
       this.#socket = null;
       socket.close();
-      setTimeout(() => this.#bind(), BIND_RETRY_MS).unref();
+      setTimeout(() => this.#bind(), this.#backoff.next()).unref();
     });
     socket.bind(localPort, localAddress, () => {
       this.#hasReported = false;
+      this.#backoff.reset();
       this.#socket = socket;
     });
   }

@@ -1,4 +1,5 @@
 import type { NodeReport } from "#model/contract/report.ts";
+import { controlPlaneBackoff } from "../backoff.ts";
 import type { AnswerWatch } from "../control-plane/answer-watch.ts";
 import { type ControlPlaneClient, describeFailure } from "../control-plane/client.ts";
 import type { EventOutbox } from "./event-outbox.ts";
@@ -15,7 +16,6 @@ export type ReporterOptions = {
 };
 
 const SOON_MS = 40;
-const AGAIN_MS = 1_000;
 
 /**
  * Tells the control plane how this node is: at once when something has changed, else as often as
@@ -23,6 +23,7 @@ const AGAIN_MS = 1_000;
  */
 export class Reporter {
   readonly #options: ReporterOptions;
+  readonly #backoff = controlPlaneBackoff();
   #timer: NodeJS.Timeout | null = null;
   #dueMs = Number.POSITIVE_INFINITY;
   /** After a report that failed: whatever changes meanwhile, a control plane in need is left alone. */
@@ -54,10 +55,11 @@ export class Reporter {
       if (answer.ok) {
         events.confirm(told.events);
         watch.answered();
+        this.#backoff.reset();
         this.#in(events.hasWaiting ? SOON_MS : answer.value.nextReportMs);
       } else {
-        log(`D report: ${describeFailure(answer.error)}`);
-        const pauseMs = spread(AGAIN_MS);
+        const pauseMs = spread(this.#backoff.next());
+        if (this.#backoff.shouldLog) log(`D report: ${describeFailure(answer.error)}`);
         this.#notBeforeMs = performance.now() + pauseMs;
         watch.unanswered(answer.error);
         this.#in(pauseMs);

@@ -16,6 +16,8 @@ const SOL_SOCKET = 1;
 const SO_REUSEADDR = 2;
 const SO_ERROR = 4;
 const SO_KEEPALIVE = 9;
+const IPPROTO_IP = 0;
+const IP_FREEBIND = 15;
 const IPPROTO_TCP = 6;
 const TCP_NODELAY = 1;
 const TCP_KEEPIDLE = 4;
@@ -69,6 +71,8 @@ export function listenOn(host: string, port: number): number {
   const fd = streamSocket(host);
   if (fd < 0) return fd;
   setOption(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+  // An address that is missing for now is no disk fault. The option covers IPv6 sockets too.
+  setOption(fd, IPPROTO_IP, IP_FREEBIND, 1);
   // Otherwise `::` would take the IPv4 port too, or not, as a sysctl says.
   if (isIPv6(host)) setOption(fd, IPPROTO_IPV6, IPV6_V6ONLY, 1);
   return (
