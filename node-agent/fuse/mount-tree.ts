@@ -20,33 +20,41 @@ import {
   O_RDWR,
   openat,
 } from "../adapters/linux/file.ts";
-import { mountAsUser, unmountAsUser } from "../adapters/linux/fusermount.ts";
+import { mountAsUser } from "../adapters/linux/fusermount.ts";
 import { effectiveGid, effectiveUid } from "../adapters/linux/identity.ts";
 import { cString } from "../adapters/linux/library.ts";
 import {
-  MNT_DETACH,
-  type MountPoint,
+  type Mount,
   MS_NODEV,
   MS_NOEXEC,
   MS_NOSUID,
   MS_RDONLY,
   mount,
-  mountPoints,
-  UMOUNT_NOFOLLOW,
-  umount2,
+  mountIdOf,
+  readMounts,
 } from "../adapters/linux/mount.ts";
 import { setNonBlocking } from "../adapters/linux/poll.ts";
 import { Stat } from "../adapters/linux/stat.ts";
+import {
+  findOwnMount,
+  isVisible,
+  MOUNT_SUBTYPE,
+  MOUNT_TYPE,
+  symlinkSource,
+} from "./mount-table.ts";
 import { READ_AHEAD_BYTES, READ_BYTES_MAX } from "./protocol/opcodes.ts";
+import { resolveDirectory } from "./resolve-directory.ts";
+import { type OwnMount, unmountOwn } from "./unmount.ts";
 
-const TYPE = "fuse.mirrorfarm";
-const SOURCE = "mirrorfarm";
 const STATFS_BYTES = 120;
 const FLAGS_WORD = 20;
 
 /** A mounted tree: what `FuseServer` is constructed with. */
 export type MountedTree = {
+  /** As configured: the directory's name on every node. */
   readonly path: string;
+  /** On this node, with symlinks resolved. */
+  readonly mount: OwnMount;
   /** Of the real directory, readable. Close it after the server. */
   readonly rootFd: number;
   /** /dev/fuse, non-blocking; the server closes it. */
@@ -70,8 +78,9 @@ export type MountError =
   | { readonly kind: "noFuse"; readonly path: string; readonly detail: string }
   | { readonly kind: "mountFailed"; readonly path: string; readonly detail: string };
 
-/** Opens the directory at `path` (absolute, without symlinks or a trailing slash) and mounts. */
-export function mountTree(path: string): Result<MountedTree, MountError> {
+/** Opens `directory` (absolute, without a trailing slash; may contain symlinks) and mounts over it. */
+export function mountTree(directory: string): Result<MountedTree, MountError> {
+  const path = resolveDirectory(directory, readMounts());
   const cleared = clearStale(path);
   if (!cleared.ok) return cleared;
   const flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
@@ -80,14 +89,29 @@ export function mountTree(path: string): Result<MountedTree, MountError> {
     return err({ kind: "notADirectory", path, detail: errnoName(rootFd) });
   }
   if (rootFd < 0) return err({ kind: "unreadable", path, detail: errnoName(rootFd) });
-  const mounted = effectiveUid() === 0 ? mountAsRoot(path, rootFd) : mountWithHelper(path);
-  if (!mounted.ok) close(rootFd);
-  return mounted.ok ? ok({ path, rootFd, ...mounted.value }) : mounted;
+  const source = path === directory ? MOUNT_SUBTYPE : symlinkSource(directory);
+  const mounted =
+    effectiveUid() === 0 ? mountAsRoot(path, source, rootFd) : mountWithHelper(path, source);
+  if (!mounted.ok) {
+    close(rootFd);
+    return mounted;
+  }
+  const parentId = mountIdOf(rootFd);
+  const own = readMounts().find(
+    (entry) => entry.type === MOUNT_TYPE && entry.path === path && entry.parentId === parentId,
+  );
+  if (own === undefined) {
+    close(mounted.value.device);
+    close(rootFd);
+    return err({ kind: "mountFailed", path, detail: "another mount changed the path meanwhile" });
+  }
+  readAhead(own.device);
+  return ok({ path: directory, mount: own, rootFd, ...mounted.value });
 }
 
 type Mounted = { readonly device: number; readonly isForEverybody: boolean };
 
-function mountAsRoot(path: string, rootFd: number): Result<Mounted, MountError> {
+function mountAsRoot(path: string, source: string, rootFd: number): Result<Mounted, MountError> {
   const opening = O_RDWR | O_CLOEXEC | O_NONBLOCK;
   const device = openat(AT_FDCWD, cString("/dev/fuse"), opening, 0);
   if (device < 0) return err({ kind: "noFuse", path, detail: errnoName(device) });
@@ -103,16 +127,13 @@ function mountAsRoot(path: string, rootFd: number): Result<Mounted, MountError> 
     `max_read=${READ_BYTES_MAX}`,
   ].join(",");
   const mounted = mount(
-    cString(SOURCE),
+    cString(source),
     cString(path),
-    cString(TYPE),
+    cString(MOUNT_TYPE),
     inheritedFlags(rootFd),
     cString(options),
   );
-  if (mounted === 0) {
-    readAhead(path);
-    return ok({ device, isForEverybody: true });
-  }
+  if (mounted === 0) return ok({ device, isForEverybody: true });
   close(device);
   return err({ kind: "mountFailed", path, detail: errnoName(mounted) });
 }
@@ -122,8 +143,7 @@ function mountAsRoot(path: string, rootFd: number): Result<Mounted, MountError> 
  * requests are on their way at a time that the disk stands still between them. Where /sys cannot be
  * written it stays so.
  */
-function readAhead(path: string): void {
-  const device = mountPoints().findLast((point) => point.path === asLatin1(path))?.device;
+function readAhead(device: string): void {
   try {
     writeFileSync(`/sys/class/bdi/${device}/read_ahead_kb`, `${READ_AHEAD_BYTES / 1024}`);
   } catch {
@@ -140,8 +160,8 @@ function inheritedFlags(rootFd: number): number {
 }
 
 /** `allow_other` needs `user_allow_other` in /etc/fuse.conf: without it only this user sees it. */
-function mountWithHelper(path: string): Result<Mounted, MountError> {
-  const common = `fsname=${SOURCE},subtype=${SOURCE},default_permissions,max_read=${READ_BYTES_MAX}`;
+function mountWithHelper(path: string, source: string): Result<Mounted, MountError> {
+  const common = `fsname=${source},subtype=${MOUNT_SUBTYPE},default_permissions,max_read=${READ_BYTES_MAX}`;
   const open = mountAsUser(path, `${common},allow_other`);
   const mounted = open.ok ? open : mountAsUser(path, common);
   if (!mounted.ok) return err({ kind: "mountFailed", path, detail: mounted.error });
@@ -157,11 +177,11 @@ function mountWithHelper(path: string): Result<Mounted, MountError> {
 function clearStale(path: string): Result<void, MountError> {
   // Each round takes one dead mount off; a stack of them is short.
   for (let round = 0; round < 8; round += 1) {
-    const points = mountPoints();
-    const ours = points.filter((point) => point.path === asLatin1(path)).at(-1);
-    if (ours?.type !== TYPE) return refuseNested(path, points);
+    const table = readMounts();
+    const ours = table.find((entry) => entry.path === path && isVisible(table, entry));
+    if (ours?.type !== MOUNT_TYPE) return refuseNested(path, table);
     if (isServed(path)) return err({ kind: "alreadyServed", path });
-    const gone = unmountPath(path, true);
+    const gone = unmountOwn(ours, "detach");
     if (gone !== null) return err({ kind: "mountFailed", path, detail: `stale mount: ${gone}` });
   }
   return err({ kind: "alreadyServed", path });
@@ -179,32 +199,23 @@ function isServed(path: string): boolean {
   return answer !== -ERRNO.ENOTCONN;
 }
 
-function refuseNested(path: string, points: readonly MountPoint[]): Result<void, MountError> {
-  const outer = points.find(
-    (point) => point.type === TYPE && asLatin1(path).startsWith(`${point.path}/`),
+function refuseNested(path: string, table: readonly Mount[]): Result<void, MountError> {
+  const outer = table.find(
+    (entry) => entry.type === MOUNT_TYPE && path.startsWith(`${entry.path}/`),
   );
-  if (outer !== undefined) return err({ kind: "insideAnother", path, outer: asUtf8(outer.path) });
-  const below = `${asLatin1(path)}/`;
-  const nested = points.find((point) => point.path.startsWith(below));
+  if (outer !== undefined) return err({ kind: "insideAnother", path, outer: outer.path });
+  const nested = table.find((entry) => entry.path.startsWith(`${path}/`));
   if (nested === undefined) return ok(undefined);
-  return err({ kind: "nestedMount", path, nested: asUtf8(nested.path) });
-}
-
-const asUtf8 = (latin1: string): string => Buffer.from(latin1, "latin1").toString();
-const asLatin1 = (path: string): string => Buffer.from(path).toString("latin1");
-
-/** null, or what went wrong. */
-function unmountPath(path: string, isLazy: boolean): string | null {
-  if (effectiveUid() !== 0) return unmountAsUser(path, isLazy);
-  const result = umount2(cString(path), UMOUNT_NOFOLLOW | (isLazy ? MNT_DETACH : 0));
-  return result < 0 ? errnoName(result) : null;
+  return err({ kind: "nestedMount", path, nested: nested.path });
 }
 
 /**
- * Takes the mount off. Without `lazy` it fails while somebody uses it (`EBUSY`); with it the path
+ * Removes our mount, if any. Without `lazy` it fails while somebody uses it (`EBUSY`); with it the path
  * is free at once, and whoever has files open keeps them until the server closes the device.
  */
 export function unmountTree(path: string, o: { readonly lazy: boolean }): Result<void, string> {
-  const failed = unmountPath(path, o.lazy);
+  const table = readMounts();
+  const own = findOwnMount(table, resolveDirectory(path, table));
+  const failed = own === null ? null : unmountOwn(own, o.lazy ? "detach" : "ifIdle");
   return failed === null ? ok(undefined) : err(failed);
 }

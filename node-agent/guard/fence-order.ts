@@ -31,7 +31,7 @@ const LIST_MAX = 64;
 
 const absolutePath = text((path) => path.startsWith("/") && path.length <= 4096);
 
-const fenceTargets = record({
+const requiredTargets = record({
   /** Virtual addresses that stand on an interface of this machine. */
   addresses: listOf(
     record({
@@ -45,9 +45,29 @@ const fenceTargets = record({
   cgroupPath: orNull(absolutePath),
   /** `NAME=value`, in the environment of each of its processes, where there is no cgroup. */
   processMark: orNull(text((mark) => mark.length >= 3 && mark.length <= 300)),
-  /** Mount points of the replicated trees, in the order in which they were mounted. */
+  /**
+   * Mount points, for a guard or an agent of the previous release. That guard unmounts whatever it
+   * finds there, so paths that are also the mount point of a disk are left out.
+   */
   mounts: listOf(absolutePath, LIST_MAX),
 });
+
+const optionalTargets = record({
+  /** The mounts of the replicated directories, in the order in which they were mounted. */
+  ownMounts: listOf(
+    record({
+      id: integer(0),
+      device: text((device) => /^\d+:\d+$/.test(device)),
+      path: absolutePath,
+    }),
+    LIST_MAX,
+  ),
+});
+
+function fenceTargets(value: unknown): FenceTargets | undefined {
+  const required = requiredTargets(value);
+  return required === undefined ? undefined : { ...required, ...optionalTargets(value) };
+}
 
 const guardedModule = record({
   moduleId: text((name) => /^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$/.test(name)),
@@ -66,7 +86,7 @@ const guardReport = record({
 });
 
 /** What must be taken down when a module's lease ends and its agent did not do it. */
-export type FenceTargets = FormOf<typeof fenceTargets>;
+export type FenceTargets = FormOf<typeof requiredTargets> & Partial<FormOf<typeof optionalTargets>>;
 /** One module as the agent reports it to the guard; the latest report counts. */
 export type GuardedModule = FormOf<typeof guardedModule>;
 /** Everything the agent tells the guard, each time anew. */

@@ -31,7 +31,7 @@ function mountSilence(): { place: string; device: number } {
   const device = openSync("/dev/fuse", "r+");
   cleanUps.push(() => closeSync(device));
   const options = `fd=${device},rootmode=40000,user_id=0,group_id=0`;
-  const type = cString("fuse.silence");
+  const type = cString("fuse.mirrorfarm");
   const result = mount(cString("silence"), cString(place), type, 0, cString(options));
   expect(result).toBe(0);
   cleanUps.push(() => umount2(cString(place), MNT_DETACH));

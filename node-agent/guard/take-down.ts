@@ -1,20 +1,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { errnoName } from "../adapters/linux/errno.ts";
-import { unmountAsUser } from "../adapters/linux/fusermount.ts";
-import { cString } from "../adapters/linux/library.ts";
-import { MNT_DETACH, UMOUNT_NOFOLLOW, umount2 } from "../adapters/linux/mount.ts";
+import { readMounts } from "../adapters/linux/mount.ts";
+import { findOwnMount } from "../fuse/mount-table.ts";
+import { type OwnMount, unmountOwn } from "../fuse/unmount.ts";
 import { hasEnvironmentEntry, processIds } from "../modules/process-table.ts";
 import { addressBytes } from "../vip/interfaces.ts";
 import { interfaceIndex, removeAddress } from "../vip/netlink.ts";
 import type { FenceTargets } from "./fence-order.ts";
-
-/**
- * umount(2) MNT_FORCE: on FUSE it aborts the connection (fs/fuse/inode.c, fuse_umount_begin), which
- * ends every file operation that waits for an agent that does not answer any more. Without it a
- * killed process could sit in such an operation for ever.
- */
-const MNT_FORCE = 1;
 
 /**
  * Makes what a module runs on this node stand still, so that it can go on later: the address first,
@@ -40,7 +33,7 @@ export function takeDown(targets: FenceTargets): readonly string[] {
     // cgroup.kill (cgroups(7), Linux 5.14): SIGKILL for all of the tree, whatever it forks meanwhile.
     writeCgroup(targets.cgroupPath, "cgroup.kill"),
     signalMarked(targets.processMark, "SIGKILL"),
-    ...targets.mounts.toReversed().map(detachMount),
+    ...mountsOf(targets).toReversed().map(abortMount),
   ].filter((problem) => problem !== null);
 }
 
@@ -80,10 +73,12 @@ function signalMarked(mark: string | null, name: "SIGSTOP" | "SIGKILL"): string 
   return problems.find((problem) => problem !== null) ?? null;
 }
 
-function detachMount(path: string): string | null {
-  if (process.geteuid?.() !== 0) return unmountAsUser(path, true);
-  const result = umount2(cString(path), MNT_FORCE | MNT_DETACH | UMOUNT_NOFOLLOW);
-  // EINVAL: not a mount point (any more); ENOENT: the directory itself is gone.
-  const name = result < 0 ? errnoName(result) : null;
-  return name === null || name === "EINVAL" || name === "ENOENT" ? null : `${path}: ${name}`;
+function mountsOf({ ownMounts, mounts }: FenceTargets): readonly OwnMount[] {
+  return ownMounts ?? mounts.flatMap((path) => findOwnMount(readMounts(), path) ?? []);
+}
+
+/** Without the abort, a killed process could wait forever in an unanswered file operation. */
+function abortMount(mount: OwnMount): string | null {
+  const failure = unmountOwn(mount, "abort");
+  return failure === null ? null : `${mount.path}: ${failure}`;
 }

@@ -4,12 +4,13 @@
  * thread hangs with it, and the agent does not. Each user is told as soon as it is found.
  */
 import { parentPort, workerData } from "node:worker_threads";
-import { findMountUsers } from "./mount-users.ts";
+import { findMountUsers, type MountScope } from "./mount-users.ts";
 
-const mountPoints: unknown = workerData;
-if (parentPort !== null && Array.isArray(mountPoints)) {
-  const port = parentPort;
-  const names = mountPoints.filter((item) => typeof item === "string");
-  findMountUsers(names, (user) => port.postMessage(user));
-  port.postMessage("done");
-}
+// Until its reload, an agent of the previous release starts this file with a plain list.
+const { mountPoints, scope }: { mountPoints: readonly string[]; scope: MountScope } = Array.isArray(
+  workerData,
+)
+  ? { mountPoints: workerData, scope: "own" }
+  : workerData;
+findMountUsers(mountPoints, (user) => parentPort?.postMessage(user), scope);
+parentPort?.postMessage("done");

@@ -1,5 +1,5 @@
 import { Worker } from "node:worker_threads";
-import type { MountUser } from "./mount-users.ts";
+import type { MountScope, MountUser } from "./mount-users.ts";
 
 /** What a bounded search found; incomplete when the time ran out first. */
 export type MountUsers = { readonly users: readonly MountUser[]; readonly isComplete: boolean };
@@ -8,11 +8,12 @@ export type MountUsers = { readonly users: readonly MountUser[]; readonly isComp
 export async function scanMountUsers(
   mountPoints: readonly string[],
   waitMsMax: number,
+  scope: MountScope = "any",
 ): Promise<MountUsers> {
   if (mountPoints.length === 0) return { users: [], isComplete: true };
   const users: MountUser[] = [];
   const worker = new Worker(new URL("./mount-users-worker.ts", import.meta.url), {
-    workerData: mountPoints,
+    workerData: { mountPoints, scope },
   });
   worker.unref();
   const isComplete = await new Promise<boolean>((resolve) => {

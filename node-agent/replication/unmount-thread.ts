@@ -4,14 +4,12 @@
  * thread may wait here.
  */
 import { parentPort, workerData } from "node:worker_threads";
-import { unmountTree } from "../fuse/mount-tree.ts";
+import { type OwnMount, unmountOwn } from "../fuse/unmount.ts";
 
-function run(paths: readonly string[]): void {
-  const failures = paths.flatMap((path) => {
-    const unmounted = unmountTree(path, { lazy: false });
-    return unmounted.ok ? [] : [`${path}: ${unmounted.error}`];
-  });
-  parentPort?.postMessage(failures);
+const mounts: readonly (OwnMount | string)[] = workerData;
+for (const mount of mounts) {
+  // A data process of the previous release passes paths, and afterwards unmounts each path itself
+  // without checking: if ours were gone by then, it would unmount the disk beneath.
+  if (typeof mount !== "string") unmountOwn(mount, "detach");
 }
-
-run(workerData);
+parentPort?.postMessage("done");

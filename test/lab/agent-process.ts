@@ -47,13 +47,13 @@ export async function stallThread(
   return endedAtMs - stoppedAtMs;
 }
 
-/** The data thread is the one that waits in poll(2); Node's own event loops wait in epoll_wait(2). */
+/** Threads that the data thread starts can inherit its name; /proc lists them after it. */
 async function dataThreadId(processId: number): Promise<number> {
   return await waitFor(
-    "the data thread to wait in poll(2)",
+    "the data thread to start",
     () => {
-      const found = readdirSync(`/proc/${processId}/task`).find((id) =>
-        readIfThere(`/proc/${processId}/task/${id}/wchan`).startsWith("poll_schedule_timeout"),
+      const found = readdirSync(`/proc/${processId}/task`).find(
+        (id) => readIfThere(`/proc/${processId}/task/${id}/comm`).trim() === "data",
       );
       return found === undefined ? null : Number(found);
     },

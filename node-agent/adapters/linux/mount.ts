@@ -6,6 +6,8 @@ export const MS_RDONLY = 1;
 export const MS_NOSUID = 2;
 export const MS_NODEV = 4;
 export const MS_NOEXEC = 8;
+/** On FUSE, aborts the connection (fuse_umount_begin() in fs/fuse/inode.c). */
+export const MNT_FORCE = 1;
 /** Unmount now for whoever looks; for good when nobody uses it any more. */
 export const MNT_DETACH = 2;
 export const UMOUNT_NOFOLLOW = 8;
@@ -35,13 +37,45 @@ export function mountPoints(): MountPoint[] {
 
 /** The text of mountinfo, read as latin1 so that names keep their bytes. */
 export function parseMountInfo(text: string): MountPoint[] {
-  const found: MountPoint[] = [];
+  return parseMounts(text).map(({ path, type, source, device }) => ({
+    path,
+    type,
+    source,
+    device,
+  }));
+}
+
+/** A mount with its position in the mount tree. Paths are decoded like the parsed text. */
+export type Mount = MountPoint & {
+  readonly id: number;
+  readonly parentId: number;
+  /** The directory of the file system that appears at `path`; not `/` for most bind mounts. */
+  readonly root: string;
+  readonly isReadOnly: boolean;
+};
+
+/** The mount table of this process, with paths decoded as UTF-8. */
+export function readMounts(): Mount[] {
+  return parseMounts(readFileSync("/proc/self/mountinfo", "utf8"));
+}
+
+/** The id of the mount that a descriptor refers to (proc_pid_fdinfo(5)). */
+export function mountIdOf(fd: number): number {
+  return Number(/^mnt_id:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${fd}`, "latin1"))?.[1]);
+}
+
+export function parseMounts(text: string): Mount[] {
+  const found: Mount[] = [];
   for (const line of text.split("\n")) {
     const [head, tail] = line.split(" - ");
     if (head === undefined || tail === undefined) continue;
     const [type = "", source = ""] = tail.split(" ");
     const fields = head.split(" ");
     found.push({
+      id: Number(fields[0]),
+      parentId: Number(fields[1]),
+      root: unescapeOctal(fields[3] ?? ""),
+      isReadOnly: fields[5]?.split(",")[0] === "ro",
       path: unescapeOctal(fields[4] ?? ""),
       type,
       source: unescapeOctal(source),
