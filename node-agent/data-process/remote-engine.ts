@@ -52,6 +52,7 @@ export class RemoteEngine implements ReplicationEngine {
   #cell: LeaseCell | null = null;
   #nextId = 1;
   #isClosing = false;
+  #isTakenOver = false;
 
   constructor(onProcess: (processId: number) => void) {
     this.#onProcess = onProcess;
@@ -64,6 +65,7 @@ export class RemoteEngine implements ReplicationEngine {
     onProcess: (processId: number) => void,
   ): RemoteEngine {
     const engine = new RemoteEngine(onProcess);
+    engine.#isTakenOver = true;
     engine.#use(link, memory);
     return engine;
   }
@@ -173,7 +175,12 @@ export class RemoteEngine implements ReplicationEngine {
     this.#isClosing = true;
     const link = this.#link;
     if (link === null) return;
-    await this.#ask<unknown>({ call: "close", lazy }, null, CLOSE_MS_MAX);
+    // Unless lazy, a process of the previous release unmounts twice: our mount, then the data disk.
+    await this.#ask<unknown>(
+      { call: "close", lazy: lazy || this.#isTakenOver },
+      null,
+      CLOSE_MS_MAX,
+    );
     this.#link = null;
     link.lines.socket.destroy();
     // It ends by itself; one that hangs must not keep its mounts from the next.

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { bootMs } from "../adapters/linux/clock.ts";
+import { leaveDeadMount } from "../fuse/testing/dead-mount.ts";
 import { readCgroupFiles } from "../modules/cgroup.ts";
 import type { Containment } from "../modules/containment.ts";
 import { openContainment } from "../modules/open-containment.ts";
@@ -43,7 +44,7 @@ class Node {
     cleanUps.push(() => void execFileSync("ip", ["netns", "delete", this.namespace]));
     ip(this.namespace, "link", "add", "vip0", "type", "veth", "peer", "name", "vip1");
     ip(this.namespace, "address", "add", "10.9.8.7/32", "dev", "vip0");
-    execFileSync("mount", ["-t", "tmpfs", "guard-test", this.place]);
+    leaveDeadMount(this.place);
     cleanUps.push(() => {
       if (this.isMounted) execFileSync("umount", ["-l", this.place]);
     });

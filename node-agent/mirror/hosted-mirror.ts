@@ -11,6 +11,7 @@ import { isServing } from "#model/states/lifecycle.ts";
 import { ERRNO } from "../adapters/linux/errno.ts";
 import type { AnnouncedTo } from "../announcements/announcement-watch.ts";
 import type { InstalledModule } from "../configuration/module-store.ts";
+import { mountTargets } from "../guard/mount-targets.ts";
 import type { Containment } from "../modules/containment.ts";
 import type { ModuleHappening } from "../modules/happening.ts";
 import { type HostedModule, LEAVE_MS_MAX, type Outcome } from "../modules/hosted-module.ts";
@@ -335,7 +336,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
             addresses: [...service.heldAddresses],
             cgroupPath: this.#mirror.containment.cgroupPath,
             processMark: markOf(this.#mirror.containment),
-            mounts: [...this.#mirror.trees],
+            ...mountTargets(this.#options.ports.machine.readMounts?.() ?? [], this.#mirror.trees),
           }
         : null,
     );

@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync } from "node:fs";
 import type { LastComparison } from "#model/contract/comparison.ts";
 import type { PreflightFinding } from "#model/contract/preflight.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
+import { type Mount, readMounts } from "../adapters/linux/mount.ts";
 import { readCgroupFiles } from "../modules/cgroup.ts";
 import type { ModuleMachine } from "../modules/module-ports.ts";
 import { openContainment } from "../modules/open-containment.ts";
@@ -17,6 +18,8 @@ export interface MirrorMachine extends ModuleMachine {
   openStore(path: string, moduleId: ModuleId, nodeId: NodeId): Pick<QuorumStore, "read" | "write">;
   /** Looks into the directories themselves; makes those that are not there yet. */
   inspectData(trees: readonly string[]): "empty" | "hasData" | "unknown";
+  /** The mount table; absent on a simulated machine. */
+  readMounts?(): readonly Mount[];
   /** Brings the copies to their disks; false when a disk failed, or nobody can tell. */
   syncData(trees: readonly string[]): Promise<boolean>;
   /** A resync into the copies of the module with that folder began and has not ended. */
@@ -54,6 +57,7 @@ export const thisMachine: MirrorMachine = {
       return "unknown";
     }
   },
+  readMounts,
   syncData: syncTrees,
   isHalfWritten: (folder) => incompleteMarker(folder).isSet(),
   wantFullResync: (folder) => fullWantedMarker(folder).set(),

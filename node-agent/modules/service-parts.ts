@@ -8,6 +8,7 @@ import { VirtualAddress, virtualAddressPlans } from "../vip/virtual-address.ts";
 import { Checks } from "./checks.ts";
 import type { Containment } from "./containment.ts";
 import { ModuleFence, unitsOf } from "./fence.ts";
+import { scanMountUsers } from "./scan-mount-users.ts";
 import { type ModuleDirectories, scriptEnvironment } from "./script-environment.ts";
 import { ModuleScripts } from "./script-runner.ts";
 import type { ServiceParts } from "./service.ts";
@@ -47,6 +48,7 @@ export function machineParts(options: MachineParts): ServiceParts {
     fence: new ModuleFence({
       containment,
       mountPoints: () => mountPoints,
+      findMountUsers: (paths, waitMsMax) => scanMountUsers(paths, waitMsMax, "own"),
       units: unitsOf(config),
       systemd,
       sparedProcessIds: options.sparedProcessIds,

@@ -48,6 +48,7 @@ export class DataThread {
     this.#port = port1;
     const workerData: CoreStart = { ...options.start, port: port2 };
     this.#worker = new Worker(new URL("./core-thread.ts", import.meta.url), {
+      name: "data",
       workerData,
       transferList: [port2],
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },

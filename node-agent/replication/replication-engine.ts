@@ -13,7 +13,8 @@ import { errnoName } from "../adapters/linux/errno.ts";
 import { close } from "../adapters/linux/file.ts";
 import { eventfd } from "../adapters/linux/poll.ts";
 import { listenOn, localPort } from "../adapters/linux/socket.ts";
-import { type MountError, type MountedTree, mountTree, unmountTree } from "../fuse/mount-tree.ts";
+import { type MountError, type MountedTree, mountTree } from "../fuse/mount-tree.ts";
+import { type OwnMount, unmountOwn } from "../fuse/unmount.ts";
 import { LeaseCell } from "../peer/lease-cell.ts";
 import type { Command } from "./core-messages.ts";
 import { DataThread } from "./data-thread.ts";
@@ -204,11 +205,11 @@ class MirrorEngine implements LocalEngine {
     const running = this.#running;
     this.#running = null;
     if (running === null) return;
-    const paths = running.trees.map((tree) => tree.path);
+    const mounts = running.trees.map((tree) => tree.mount);
     // In order first; what that leaves (because it is in use, or waits for a dead peer) is
     // detached, and then aborted with the data thread, so that nobody waits for ever.
-    if (!o.lazy) await unmountInOrder(paths);
-    for (const path of paths) unmountTree(path, { lazy: true });
+    if (!o.lazy) await unmountInOrder(mounts);
+    for (const mount of mounts) unmountOwn(mount, "detach");
     running.cell.serve(null);
     await running.thread.close();
     for (const tree of running.trees) close(tree.rootFd);
@@ -300,7 +301,7 @@ function describe(error: MountError): string {
 function dismount(trees: readonly MountedTree[]): void {
   for (const tree of trees) {
     close(tree.device);
-    unmountTree(tree.path, { lazy: true });
+    unmountOwn(tree.mount, "detach");
     close(tree.rootFd);
   }
 }
@@ -318,8 +319,10 @@ function isEmpty(rootFd: number): boolean {
 }
 
 /** Resolves when all are off, or after the bound; what is left is somebody else's to force. */
-async function unmountInOrder(paths: readonly string[]): Promise<void> {
-  const worker = new Worker(new URL("./unmount-thread.ts", import.meta.url), { workerData: paths });
+async function unmountInOrder(mounts: readonly OwnMount[]): Promise<void> {
+  const worker = new Worker(new URL("./unmount-thread.ts", import.meta.url), {
+    workerData: mounts,
+  });
   await new Promise<void>((resolve) => {
     const timer = setTimeout(resolve, UNMOUNT_MS_MAX);
     const done = (): void => {

@@ -10,6 +10,9 @@ const statxCall = systemCall<
   [directory: number, path: Uint8Array, flags: number, mask: number, result: Uint8Array]
 >("int statx(int, const void *, int, uint, void *)");
 
+const AT_STATX_DONT_SYNC = 0x4000;
+const STATX_TYPE = 0x1;
+const STATX_INO = 0x100;
 const STATX_BASIC_STATS = 0x7ff;
 const STATX_BTIME = 0x800;
 const STATX_MNT_ID = 0x1000;
@@ -32,6 +35,11 @@ export class Stat {
   at(directory: number, name: Uint8Array): number {
     const mask = STATX_BASIC_STATS | STATX_BTIME | STATX_MNT_ID;
     return statxCall(directory, name, AT_SYMLINK_NOFOLLOW, mask, this.#bytes);
+  }
+
+  /** Type, inode and device from the kernel's cache: no FUSE or NFS request. Follows symlinks. */
+  cached(directory: number, name: Uint8Array): number {
+    return statxCall(directory, name, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, this.#bytes);
   }
 
   #long(index: number): number {
