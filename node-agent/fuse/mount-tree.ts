@@ -174,7 +174,8 @@ function mountWithHelper(path: string, source: string): Result<Mounted, MountErr
 }
 
 /** Takes off what a killed agent left behind; refuses what is alive or in the way. */
-function clearStale(path: string): Result<void, MountError> {
+export function clearStale(directory: string): Result<void, MountError> {
+  const path = resolveDirectory(directory, readMounts());
   // Each round takes one dead mount off; a stack of them is short.
   for (let round = 0; round < 8; round += 1) {
     const table = readMounts();
