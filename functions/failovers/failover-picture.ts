@@ -35,6 +35,7 @@ export const PICTURE_KINDS: ReadonlySet<string> = new Set([
   "resourceChanged",
   "actionTaken",
   "commandAsked",
+  "commandFinished",
   "nodeSilent",
   "agentStarted",
 ]);
@@ -117,10 +118,10 @@ function isUp(event: EventRecord, change: EventRecord): boolean {
 }
 
 function kindOf(change: EventRecord): FailoverPicture["kind"] {
-  const { cause, fromNode } = data(change);
+  const { cause, fromNode, toNode } = data(change);
   if (cause === "force") return "forced";
   if (cause === "release") return "switchover";
-  return text(fromNode) === null ? "start" : "failover";
+  return text(fromNode) === null || fromNode === toNode ? "start" : "failover";
 }
 
 /** An earlier outage of the same epoch was over when a node said that it serves. */
@@ -132,15 +133,48 @@ function sinceServing(before: readonly EventRecord[]): readonly EventRecord[] {
   return before.slice(before.findLastIndex(isServing) + 1);
 }
 
+/** The latest command or rule action that can move the role and had not already ended. */
+function switchoverCause(
+  before: readonly EventRecord[],
+  change: EventRecord,
+): EventRecord | undefined {
+  const { fromNode } = data(change);
+  const finished = before.filter(({ kind }) => kind === "commandFinished");
+  return before.findLast((event) => {
+    const { command, node, operation, action } = data(event);
+    if (event.kind === "actionTaken") return event.nodeId === fromNode && action !== "restart";
+    if (event.kind !== "commandAsked") return false;
+    const end = finished.find((one) => data(one)["operation"] === operation);
+    if (end !== undefined && data(end)["state"] === "failed") return false;
+    // The primary can finish its stop just before the other node takes over.
+    if (command === "stop") return (node ?? fromNode) === fromNode;
+    return command === "switchover" && end === undefined;
+  });
+}
+
+/** The old primary's decision to leave its role, for a switchover that no command explains. */
+const isHandover = (event: EventRecord, change: EventRecord): boolean =>
+  event.kind === "stateChanged" &&
+  event.nodeId === data(change)["fromNode"] &&
+  data(event)["from"] === "PRIM";
+
 /** The moment from which the service may have been away, and how the others learned of it. */
 function startOf({ change, before: all }: Window): { atMs: number; trigger: EventRecord } {
   const kind = kindOf(change);
   const before = sinceServing(all);
-  const wanted =
+  const faults = [
+    "serviceDown",
+    "actionTaken",
+    "heartbeatLost",
+    "peerLost",
+    "fenced",
+    "nodeSilent",
+  ];
+  const cause =
     kind === "switchover"
-      ? ["commandAsked", "actionTaken"]
-      : ["serviceDown", "actionTaken", "heartbeatLost", "peerLost", "fenced", "nodeSilent"];
-  const trigger = before.find((event) => wanted.includes(event.kind)) ?? change;
+      ? (switchoverCause(before, change) ?? before.find((event) => isHandover(event, change)))
+      : before.find((event) => faults.includes(event.kind));
+  const trigger = cause ?? change;
   const heard = before
     .filter((event) => event.kind === "heartbeatLost" || event.kind === "peerLost")
     .map((event) => data(event)["lastHeardAtMs"])
@@ -164,7 +198,10 @@ function picture(window: Window): FailoverPicture {
   const decidedMs = change.atMs;
   const detectedMs = Math.min(Math.max(judged?.atMs ?? startedAtMs, startedAtMs), decidedMs);
   const shown = [...before, change, ...after].filter(
-    (event) => event.atMs >= startedAtMs && event.atMs <= (up?.atMs ?? Number.MAX_SAFE_INTEGER),
+    (event) =>
+      event.kind !== "commandFinished" &&
+      event.atMs >= startedAtMs &&
+      event.atMs <= (up?.atMs ?? Number.MAX_SAFE_INTEGER),
   );
   const endMs = up?.atMs ?? shown.at(-1)?.atMs ?? decidedMs;
   const module = change.moduleId ?? "unknown";

@@ -5,7 +5,7 @@
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/snapshot.ts";
 import { utcText } from "#model/shared/utc-text.ts";
-import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
+import { breaksPeerLink, type LocatedProblem, problemsOf } from "#model/states/problems.ts";
 
 /** Nodes sign by the control plane's clock, and certificates and people's times rest on their own. */
 const CLOCK_MS_MAX = 30_000;
@@ -30,18 +30,20 @@ export function standbysOf({ witness, nodes }: ModuleView): readonly ModuleOnNod
 export function judgePreflight(source: PreflightSource): readonly PreflightFinding[] {
   const { module, nodes, nowMs } = source;
   const isMirror = module.configuration.mode === "mirror";
-  return [
-    judgeService(module),
-    ...problemsOf(module.nodes).map(problemFinding),
-    ...(isMirror ? standbysOf(module).map(judgeCopy) : []),
+  // Heartbeats have their own findings, one per network.
+  const problems = problemsOf(module.nodes).filter(({ code }) => code !== "heartbeatsLost");
+  const findings = [
+    ...problems.map(problemFinding),
+    ...(isMirror ? standbysOf(module).map((node) => judgeCopy(node, module)) : []),
     ...nodes.flatMap((node) => [
       judgeReports(node, nowMs),
       judgeClock(node),
       judgeCertificate(node, nowMs),
-      ...judgeLinks(node),
+      ...(isMirror ? judgeLinks(node, source) : []),
     ]),
     ...(isMirror ? module.nodes.flatMap(whatNodesFound) : []),
   ];
+  return [judgeService(module, outcomeOf(findings) === "red"), ...findings];
 }
 
 const green = (subject: string, text: string): PreflightFinding => ({
@@ -56,41 +58,49 @@ const unknown = (subject: string, text: string): PreflightFinding => ({
 
 function problemFinding({ code, nodeId, impact, text, remedy }: LocatedProblem): PreflightFinding {
   return {
-    subject: `${code} on ${nodeId}`,
+    subject: `${code.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`).slice(0, 128)} on ${nodeId}`,
     outcome: impact === "none" ? "green" : "red",
     text,
     ...(remedy === undefined ? {} : { remedy }),
   };
 }
 
-function judgeService({ id, health, why, maintenance }: ModuleView): PreflightFinding {
+/** `hasCause`: another finding is red and explains why the module is not Protected. */
+function judgeService(module: ModuleView, hasCause: boolean): PreflightFinding {
+  const { id, health, why, maintenance, starting } = module;
   const subject = "the service";
   if (maintenance !== null) {
     const text = `in maintenance until ${utcText(maintenance.untilMs)}: nobody takes over by itself`;
     return red(subject, text, `mirrorfarm module maintenance off ${id}`);
   }
-  switch (health) {
-    case "Protected":
-    case "Unprotected":
-    case "Recovering":
-      return green(subject, why);
-    case "Stopped":
-    case "Down":
-      return red(subject, why, `mirrorfarm module start ${id}`);
-    default:
-      return unknown(subject, why);
+  if (health === "Protected") return green(subject, why);
+  if (health === "Failing over" || starting === true) {
+    return red(subject, why, "wait until the service is up");
   }
+  if (health === "Unknown") return red(subject, why, "run mirrorfarm --local status on each node");
+  if (health === "Stopped" || health === "Down") {
+    return red(subject, why, hasProblems(module) ? FIX_PROBLEMS : `mirrorfarm module start ${id}`);
+  }
+  return hasCause ? green(subject, why) : { subject, outcome: "red", text: why };
 }
 
-function judgeCopy({ nodeId, report, silent }: ModuleOnNode): PreflightFinding {
+const FIX_PROBLEMS = "fix the reported problems first";
+
+const hasProblems = ({ nodes }: ModuleView): boolean =>
+  problemsOf(nodes).some(({ impact }) => impact !== "none");
+
+function judgeCopy({ nodeId, report, silent }: ModuleOnNode, module: ModuleView): PreflightFinding {
   const subject = `the copy on ${nodeId}`;
   if (report === null || silent) return unknown(subject, `${nodeId} does not report`);
   const isReady = report.state === "SECOND" && report.readiness === "Ready";
   if (isReady && report.replication?.attached === true) {
     return green(subject, "in sync, and ready to take over");
   }
+  if (hasProblems(module)) return red(subject, `not in sync (${report.state})`, FIX_PROBLEMS);
   const isComing = report.replication?.resync != null || report.readiness === "Transient";
-  const remedy = isComing ? "wait until it is in sync" : `look why on ${nodeId}, or start it there`;
+  const remedy = isComing
+    ? "wait until it is in sync"
+    : `check the reason, or run: mirrorfarm module start ${module.id} --node ${nodeId}`;
   return red(subject, `${report.state}: ${report.why}`, remedy);
 }
 
@@ -124,16 +134,25 @@ function judgeCertificate({ id, certificateEndsAtMs }: NodeView, nowMs: number):
 }
 
 /** One line for each network: the last one that is left works, until it is lost too. */
-const judgeLinks = ({ id, links, silent }: NodeView): readonly PreflightFinding[] =>
-  links.map(({ peer, network, up }) => {
+const judgeLinks = (
+  { id, links, silent }: NodeView,
+  source: PreflightSource,
+): readonly PreflightFinding[] =>
+  links.map(({ peer, network, up, lastHeardMs }) => {
     const subject = `heartbeats of ${peer} on ${id} (${network})`;
     if (silent) return unknown(subject, `${id} does not report`);
     if (up) return green(subject, "heard");
-    return red(
-      subject,
-      "not heard",
-      "let the ports between the nodes through, UDP 7402 among them",
-    );
+    const peerNode = source.nodes.find((node) => node.id === peer);
+    if (peerNode === undefined || peerNode.silent) {
+      const remedy = `check that ${peer} and its agent are running`;
+      return red(subject, `not received, and ${peer} does not report either`, remedy);
+    }
+    if (problemsOf(source.module.nodes).some(breaksPeerLink)) {
+      return red(subject, "not received: the peer link is down", FIX_PROBLEMS);
+    }
+    const ports = lastHeardMs === null ? "TCP 7401 and UDP 7402" : "UDP 7402";
+    const remedy = `check the network and firewall between ${peer} and ${id} (${ports} by default)`;
+    return red(subject, `not received, although ${peer} is running`, remedy);
   });
 
 /** What only the machine itself can see: its scripts, its disks. */

@@ -1,9 +1,9 @@
 /**
  * Answers "would a failover work right now?", when a person asks and every hour by itself. It changes
- * nothing; of what it finds only the last answer is kept, so that many who ask cost one look.
+ * nothing.
  */
 import type { Preflight, PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
-import type { ModuleView, NodeView } from "#model/contract/snapshot.ts";
+import type { Change, ModuleView, NodeView } from "#model/contract/snapshot.ts";
 import type { ControlPlane } from "../clusters/control-plane.ts";
 import type { LiveViews } from "../clusters/live-views.ts";
 import type { AddressDriver } from "../reconciler/address-driver.ts";
@@ -24,7 +24,8 @@ export interface PreflightParts {
 }
 
 interface Kept {
-  readonly answer: Promise<Preflight | null>;
+  readonly answer: Promise<readonly PreflightFinding[]>;
+  readonly epoch: number;
   readonly askedAtMs: number;
 }
 
@@ -36,16 +37,19 @@ export class Preflights {
     this.#parts = parts;
   }
 
-  /** Null: there is no such module. */
-  async ask(clusterId: string, moduleId: string): Promise<Preflight | null> {
+  /** Only the cloud's findings are cached, and only within one epoch. */
+  async #cached(
+    key: string,
+    epoch: number,
+    query: () => Promise<readonly PreflightFinding[]>,
+  ): Promise<readonly PreflightFinding[]> {
     const nowMs = this.#parts.cp.clock.nowMs();
-    const key = `${clusterId}/${moduleId}`;
     const kept = this.#kept.get(key);
-    if (kept !== undefined && Math.abs(nowMs - kept.askedAtMs) < ANSWER_AGE_MS_MAX) {
+    if (kept?.epoch === epoch && Math.abs(nowMs - kept.askedAtMs) < ANSWER_AGE_MS_MAX) {
       return await kept.answer;
     }
-    const answer = this.#look(clusterId, moduleId);
-    this.#kept.set(key, { answer, askedAtMs: nowMs });
+    const answer = query();
+    this.#kept.set(key, { answer, epoch, askedAtMs: nowMs });
     try {
       return await answer;
     } catch (thrown) {
@@ -59,7 +63,7 @@ export class Preflights {
     const changes = (await this.#parts.live.changes(clusterId, 0)) ?? [];
     for (const change of changes) {
       if (change.part !== "module" || change.health === "Stopped") continue;
-      const preflight = await this.ask(clusterId, change.id);
+      const preflight = await this.#check(clusterId, change.id, changes);
       if (preflight !== null) await this.#tell(clusterId, preflight);
     }
   }
@@ -80,9 +84,18 @@ export class Preflights {
     });
   }
 
-  async #look(clusterId: string, moduleId: string): Promise<Preflight | null> {
-    const { cp, live } = this.#parts;
-    const changes = (await live.changes(clusterId, 0)) ?? [];
+  /** Null: there is no such module. */
+  async ask(clusterId: string, moduleId: string): Promise<Preflight | null> {
+    const changes = (await this.#parts.live.changes(clusterId, 0)) ?? [];
+    return await this.#check(clusterId, moduleId, changes);
+  }
+
+  async #check(
+    clusterId: string,
+    moduleId: string,
+    changes: readonly Change[],
+  ): Promise<Preflight | null> {
+    const { cp } = this.#parts;
     const module = changes.find((one) => one.part === "module" && one.id === moduleId);
     const cluster = changes.find((one) => one.part === "cluster");
     if (module?.part !== "module" || cluster === undefined) return null;
@@ -90,10 +103,16 @@ export class Preflights {
     const nodes = all.filter(({ id }) => module.configuration.nodes.includes(id));
     const atMs = cp.clock.nowMs();
     const driver = await this.#parts.driverOf(cluster.settings, moduleId);
-    const findings = [
-      ...judgePreflight({ module, nodes, nowMs: atMs }),
-      ...(await this.#askDriver(clusterId, module, nodes, driver)),
-    ].slice(0, FINDINGS_MAX);
+    const ofAddress =
+      driver?.preflight === undefined || module.configuration.mode !== "mirror"
+        ? addressNow(module)
+        : await this.#cached(`${clusterId}/${moduleId}`, module.witness?.epoch ?? 0, () =>
+            this.#askDriver(clusterId, module, nodes, driver),
+          );
+    const findings = [...judgePreflight({ module, nodes, nowMs: atMs }), ...ofAddress].slice(
+      0,
+      FINDINGS_MAX,
+    );
     const text = closingSentence(moduleId, findings);
     return { moduleId, atMs, outcome: outcomeOf(findings), text, findings };
   }
@@ -102,10 +121,8 @@ export class Preflights {
     clusterId: string,
     module: ModuleView,
     nodes: readonly NodeView[],
-    driver: AddressDriver | null,
+    driver: AddressDriver,
   ): Promise<readonly PreflightFinding[]> {
-    const isMirror = module.configuration.mode === "mirror";
-    if (driver?.preflight === undefined || !isMirror) return addressNow(module);
     const { cp } = this.#parts;
     const late = new AbortController();
     const timer = cp.timers.after(CLOUD_MS_MAX, () => late.abort());

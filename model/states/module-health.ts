@@ -47,17 +47,34 @@ export type ModuleView = {
   readonly isWanted: boolean;
   /** A promotion was asked for or granted, and the new primary does not answer yet. */
   readonly isTakeoverUnderWay: boolean;
+  /** The module is starting without a change of primary. */
+  readonly isStarting?: boolean;
+  /** A sentence that rules out Protected whatever the nodes' states are. */
+  readonly missingEvidence?: string | null;
   /** Current problems on all nodes, most severe first. */
   readonly problems?: readonly LocatedProblem[];
 };
 
-export type ModuleHealth = { readonly health: Health; readonly why: string };
+export type ModuleHealth = {
+  readonly health: Health;
+  readonly why: string;
+  /** Refines Recovering: no node serves yet. Older clients would reject a new `Health` value. */
+  readonly starting?: boolean | undefined;
+};
+
+/** The health as the CLI and the console display it. */
+export const healthLabel = ({ health, starting }: Omit<ModuleHealth, "why">): string =>
+  starting === true ? "Starting" : health;
 
 /** Health and its why-sentence, for every kind of module. */
 export function moduleHealth(view: ModuleView): ModuleHealth {
   const problems = (view.problems ?? []).filter(({ impact }) => impact !== "none");
-  const { health, why } = withProblems(view, healthOfStates(view), problems);
-  return { health, why: why.length > WHY_LENGTH_MAX ? `${why.slice(0, WHY_LENGTH_MAX)}…` : why };
+  let result = withProblems(view, healthOfStates(view), problems);
+  if (result.health === "Protected" && view.missingEvidence != null) {
+    result = { health: "Unprotected", why: view.missingEvidence };
+  }
+  if (result.why.length <= WHY_LENGTH_MAX) return result;
+  return { ...result, why: `${result.why.slice(0, WHY_LENGTH_MAX)}…` };
 }
 
 /** Leaves room for the maintenance notice within the API's limit of 1000 characters. */
@@ -75,27 +92,40 @@ function withProblems(
       .map(({ nodeId, text }) => `${nodeId}: ${withoutDot(text)}.`);
     return { health, why: [summary, ...causes].join(" ") };
   };
-  if (base.health === "Stopped" || base.health === "Down") return because(base.health, base.why);
+  const isStopped = base.health === "Stopped" && !problems.some(preventsStopped);
+  if (isStopped) return because("Stopped", base.why);
   const failed = problems.filter(({ impact }) => impact === "service").map(({ nodeId }) => nodeId);
-  const active = view.nodes.filter((node) => node.isReachable && isServing(node.state));
+  const active = view.nodes.filter(
+    (node) => node.isReachable && !node.isFenced && isServing(node.state),
+  );
   const working = active.filter(({ nodeId }) => !failed.includes(nodeId));
   const serving = working.filter(({ status }) => status === "Ready");
+  if (base.health === "Unprotected" && failed.length === 0) return because(base.health, base.why);
   if (serving.length > 0) return because("Unprotected", `Running on ${names(serving)}.`);
   const isOtherTakingOver = view.isTakeoverUnderWay && !failed.includes(view.primary ?? "");
   if (failed.length === 0 || working.length > 0 || isOtherTakingOver) {
-    return because(base.health, base.why);
+    return { ...base, ...because(base.health, base.why) };
   }
-  return because("Down", "The service is not up.");
+  const unreachable = view.nodes.filter(({ isReachable }) => !isReachable).map(whyNoSecond);
+  return because("Down", `${["The service is not up", ...unreachable].join("; ")}.`);
 }
+
+/** Stopped means that an operator stopped the module, not that it failed. */
+const preventsStopped = ({ code }: LocatedProblem): boolean => code === "stoppedByFailure";
 
 function healthOfStates(view: ModuleView): ModuleHealth {
   const { nodes } = view;
   if (nodes.length === 0) return { health: "Unknown", why: "No node has reported yet." };
-  if (nodes.every((node) => !node.isReachable)) {
+  if (nodes.every((node) => !node.isReachable && node.isSuperseded !== true)) {
     return { health: "Unknown", why: `No reports arrive; last known: ${lastKnown(nodes)}.` };
   }
   const live = nodes.filter((node) => node.isReachable);
-  if (!view.isWanted && live.every((node) => node.state === "STOP")) {
+  if (!view.isWanted && live.length > 0 && live.every((node) => node.state === "STOP")) {
+    const unknown = nodes.filter((node) => !node.isReachable && node.state !== "STOP");
+    if (unknown.length > 0) {
+      const why = `Stopped on ${names(live)}; ${unknown.map(whyNoSecond).join("; ")}.`;
+      return { health: "Stopped", why };
+    }
     return { health: "Stopped", why: "A person stopped the module on every node." };
   }
   return view.kind === "mirror" ? mirrorHealth(view, live) : farmHealth(view, live);
@@ -106,6 +136,9 @@ function mirrorHealth(view: ModuleView, live: readonly NodeInModule[]): ModuleHe
   // The last report of one that has just died says that it serves, too: the record knows better.
   const holder = serving.find(({ nodeId }) => nodeId === view.primary) ?? serving[0];
   if (holder === undefined || holder.status === "Transient") return notServing(view, live, holder);
+  if (holder.status === "NotReady") {
+    return { health: "Down", why: `The application is not up on ${holder.nodeId}.` };
+  }
   const others = view.nodes.filter((node) => node.nodeId !== holder.nodeId);
   const joining = others.find((node) => node.isReachable && isJoining(node));
   if (joining !== undefined) {
@@ -129,6 +162,7 @@ function isJoining(node: NodeInModule): boolean {
 }
 
 function whyNoSecond(node: NodeInModule): string {
+  if (node.isSuperseded === true) return `${node.nodeId} has not reported in this epoch`;
   if (!node.isReachable) return `${node.nodeId} is unreachable`;
   const reason = node.reason === "" ? "" : ` (${withoutDot(node.reason)})`;
   return `${node.nodeId} is ${node.state}${reason}`;
@@ -139,6 +173,13 @@ function notServing(
   live: readonly NodeInModule[],
   starting: NodeInModule | undefined,
 ): ModuleHealth {
+  if (view.isStarting === true) {
+    const why =
+      starting === undefined
+        ? "The module is starting."
+        : `${starting.nodeId} is starting the application.`;
+    return { health: "Recovering", why, starting: true };
+  }
   if (starting !== undefined) {
     return { health: "Failing over", why: `${starting.nodeId} is starting the application.` };
   }
@@ -158,10 +199,15 @@ function farmHealth(view: ModuleView, live: readonly NodeInModule[]): ModuleHeal
   const serving = up.filter((node) => node.isDraining !== true);
   const joining = live.filter((node) => isRunning(node.state) && node.status === "Transient");
   const count = `${up.length} of ${view.nodes.length} nodes are UP`;
-  if (serving.length === view.nodes.length) return { health: "Protected", why: `${count}.` };
+  if (serving.length === view.nodes.length) {
+    if (serving.length > 1) return { health: "Protected", why: `${count}.` };
+    const why = `Running on ${names(serving)} only: no other node can take over.`;
+    return { health: "Unprotected", why };
+  }
   if (joining.length > 0) {
     const verb = joining.length === 1 ? "is" : "are";
-    return { health: "Recovering", why: `${count}; ${names(joining)} ${verb} joining.` };
+    const why = `${count}; ${names(joining)} ${verb} joining.`;
+    return { health: "Recovering", why, ...(up.length === 0 ? { starting: true } : {}) };
   }
   if (up.length === 0) return notServing(view, live, undefined);
   const missing = view.nodes.filter((node) => !serving.includes(node));

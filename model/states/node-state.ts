@@ -20,6 +20,10 @@ export type NodeStateView = {
   readonly isFenced: boolean;
   /** False once reports have stayed away for too long: the state is the last known one. */
   readonly isReachable: boolean;
+  /** The report is not current because it belongs to an earlier epoch. */
+  readonly isSuperseded?: boolean;
+  /** The node reports a problem that keeps it from running the application. */
+  readonly hasFailed?: boolean;
   /** Progress of a resynchronisation towards this node, 0..100; null when none runs. */
   readonly resyncPercent: number | null;
   /** A farm's node that takes no new clients. */
@@ -98,10 +102,18 @@ const RESYNC_LOOK = { shape: "◌", tone: "progress", help: RESYNC_HELP } as con
 /** The look of a node in a module, with its sub-status in the word, e.g. `SECOND resyncing 63 %`. */
 export function describeNodeState(view: NodeStateView): StateLook {
   const look = STATE_LOOKS[view.state];
+  if (view.isSuperseded === true) {
+    const help = "This node has not reported since the primary changed.";
+    return { ...UNREACHABLE_LOOK, word: `stale (last ${look.word})`, help };
+  }
   if (!view.isReachable) {
     return { ...UNREACHABLE_LOOK, word: `${UNREACHABLE_LOOK.word} (last ${look.word})` };
   }
   if (view.isFenced) return { ...FENCED_LOOK, word: `${look.word} ${FENCED_LOOK.word}` };
+  if (view.hasFailed === true) {
+    const help = "This node cannot run the application.";
+    return { shape: "!", word: `${look.word} failed`, tone: "error", help };
+  }
   if (view.state === "SECOND" && view.resyncPercent !== null) {
     return { ...RESYNC_LOOK, word: `SECOND resyncing ${Math.floor(view.resyncPercent)} %` };
   }

@@ -1,7 +1,9 @@
 /** Selects the reported problems that apply to a module. */
 import type { NodeProblem } from "../contract/problems.ts";
 import type { NodeReport } from "../contract/report.ts";
+import type { ModuleOnNode } from "../contract/snapshot.ts";
 import type { NodeId } from "../shared/ids.ts";
+import { isRunning } from "./lifecycle.ts";
 
 export type LocatedProblem = NodeProblem & { readonly nodeId: NodeId };
 
@@ -9,12 +11,40 @@ const IMPACT_ORDER = { service: 0, failover: 1, none: 2 } as const;
 
 /** The module's own problems on a node, and the node's problems that concern the module. */
 export function problemsIn(
-  report: Pick<NodeReport, "modules" | "problems">,
+  report: Pick<NodeReport, "modules" | "problems" | "links">,
   moduleId: string,
 ): NodeProblem[] {
-  const own = report.modules.find((module) => module.moduleId === moduleId)?.problems ?? [];
-  const ofNode = report.problems?.filter((problem) => (problem.moduleId ?? moduleId) === moduleId);
-  return [...own, ...(ofNode ?? [])];
+  const module = report.modules.find((one) => one.moduleId === moduleId);
+  const usesPeer = module?.mode === "mirror";
+  const ofNode = (report.problems ?? [])
+    .filter((problem) => (problem.moduleId ?? moduleId) === moduleId)
+    .filter(({ code }) => usesPeer || module === undefined || !code.startsWith("peerLink"));
+  const ofLinks = usesPeer && isRunning(module.state) ? heartbeatProblems(report.links) : [];
+  return [...(module?.problems ?? []), ...ofNode, ...ofLinks];
+}
+
+function heartbeatProblems(links: NodeReport["links"]): NodeProblem[] {
+  const [first] = links;
+  if (first === undefined || links.some(({ up }) => up)) return [];
+  return [{ code: "heartbeatsLost", impact: "failover", text: `no heartbeats from ${first.peer}` }];
+}
+
+/** Heartbeats need the keys of the TLS link, so these problems also stop heartbeats. */
+export const breaksPeerLink = ({ code }: NodeProblem): boolean =>
+  code.startsWith("peerLink") || code === "nodeAddressMissing" || code === "certificateExpired";
+
+/** Drops problems that only follow from another fault, such as a peer that is down or stopped. */
+export function withoutSymptoms(nodes: readonly ModuleOnNode[]): ModuleOnNode[] {
+  const symptoms = new Set<string>();
+  if (nodes.some(({ silent }) => silent)) {
+    symptoms.add("peerLinkUnreachable").add("heartbeatsLost").add("resyncFailing");
+  }
+  if (nodes.some(({ report }) => report?.state === "STOP")) symptoms.add("resyncFailing");
+  if (problemsOf(nodes).some(breaksPeerLink)) symptoms.add("heartbeatsLost");
+  return nodes.map((node) => ({
+    ...node,
+    problems: (node.problems ?? []).filter(({ code }) => !symptoms.has(code)),
+  }));
 }
 
 /** The problems of a module on all of its nodes, most severe first. */

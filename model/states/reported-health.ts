@@ -1,0 +1,140 @@
+/** Derives a module's health from node reports and control plane records. See docs/STATUS.md. */
+import type { FailoverSummary } from "../contract/failover.ts";
+import type { ModuleReport, NodeReport } from "../contract/report.ts";
+import type { AddressView, ModuleOnNode } from "../contract/snapshot.ts";
+import { copiesDiffer } from "./copies-differ.ts";
+import { currentLeadership, type Leadership } from "./freshness.ts";
+import { isServing } from "./lifecycle.ts";
+import { type Health, type ModuleHealth, moduleHealth } from "./module-health.ts";
+import type { NodeStateView } from "./node-state.ts";
+import { problemsIn, problemsOf } from "./problems.ts";
+
+export type HealthEvidence = {
+  readonly mode: ModuleReport["mode"];
+  /** Every configured node, after `markSuperseded`. */
+  readonly nodes: readonly ModuleOnNode[];
+  readonly witness: Leadership | null;
+  readonly address: AddressView;
+  readonly isWanted: boolean;
+  readonly lastFailover: FailoverSummary | null;
+};
+
+export function reportedHealth(evidence: HealthEvidence): ModuleHealth {
+  const { nodes } = evidence;
+  const leadership = currentLeadership(evidence.witness, nodes);
+  const transition = transitionOf(evidence, leadership);
+  const reported = nodes.filter(({ report }) => report !== null);
+  return moduleHealth({
+    kind: evidence.mode,
+    nodes: reported.map((node) => ({
+      ...stateViewOf(node),
+      nodeId: node.nodeId,
+      reason: node.report?.why ?? "",
+    })),
+    inSync: leadership?.inSync ?? null,
+    primary: leadership?.primary ?? null,
+    isWanted: evidence.isWanted,
+    isTakeoverUnderWay: transition === "takeover",
+    isStarting: transition === "start",
+    problems: problemsOf(nodes),
+    missingEvidence: missingEvidence(evidence),
+  });
+}
+
+/** The state of a module on one node, as health, the CLI and the console read it. */
+export function stateViewOf(
+  node: Pick<ModuleOnNode, "report" | "silent" | "superseded" | "problems">,
+): NodeStateView {
+  const { report, silent, superseded = false, problems = report?.problems ?? [] } = node;
+  const resync = report?.replication?.resync ?? null;
+  return {
+    state: report?.state ?? "STOP",
+    status: report?.readiness ?? "NotReady",
+    isFenced: report?.quorum?.fenced ?? false,
+    isReachable: report !== null && !silent,
+    isSuperseded: superseded,
+    hasFailed: problems.some(({ impact }) => impact === "service"),
+    resyncPercent:
+      resync === null
+        ? null
+        : Math.min(100, (100 * resync.doneBytes) / Math.max(1, resync.totalBytes)),
+    isDraining: (report?.farm?.drain ?? null) !== null,
+  };
+}
+
+/** Whether the primary role is moving to another node, or the module is starting where it is. */
+function transitionOf(
+  { nodes, lastFailover: last }: HealthEvidence,
+  leadership: Leadership | null,
+): "takeover" | "start" | null {
+  const primary = leadership?.primary ?? null;
+  const current = nodes.filter(({ silent }) => !silent);
+  const isMoving = current.some(({ nodeId, report }) => {
+    const transition = report?.quorum?.transition;
+    const isSuccessor = primary !== null && nodeId !== primary;
+    return transition === "handingOver" || (transition === "promoting" && isSuccessor);
+  });
+  if (isMoving || nodes.some((node) => node.superseded && node.nodeId === primary)) {
+    return "takeover";
+  }
+  const candidates = current.filter(({ nodeId }) => primary === null || nodeId === primary);
+  const epoch = leadership?.epoch ?? 0;
+  if (!candidates.some(({ report }) => isComingUp(report, epoch))) return null;
+  // The event of a new epoch is written after the witness record.
+  if (last === null || last.epochAfter < epoch) return epoch > 1 ? "takeover" : "start";
+  return last.kind !== "start" && last.serviceDownMs === null ? "takeover" : "start";
+}
+
+function isComingUp(report: ModuleReport | null, epoch: number): boolean {
+  if (report === null || report.state === "STOP") return false;
+  const { readiness, quorum } = report;
+  if (readiness === "Transient") return quorum?.transition !== "stopping";
+  if (quorum === null || quorum.fenced) return false;
+  // Older agents report no transition: theirs shows as an epoch that they have yet to enter.
+  return quorum.transition === undefined ? quorum.epoch < epoch : quorum.transition === "promoting";
+}
+
+/** Why a module is not Protected although every node is in the right state; null if it is. */
+function missingEvidence({ mode, nodes, address }: HealthEvidence): string | null {
+  for (const { nodeId, report } of nodes) {
+    const gap = report === null ? "has not reported the module" : gapIn(report);
+    if (gap !== null) return `${nodeId} ${gap}.`;
+  }
+  const difference = copiesDiffer(nodes)?.text;
+  if (difference !== undefined)
+    return `${difference.charAt(0).toUpperCase()}${difference.slice(1)}.`;
+  // The arp driver only repeats, with a delay, what the reports above have shown.
+  if (address.driver === "arp" || address.driver === "none") return null;
+  if (address.state === "failed") return `The address cannot be moved: ${address.text}`;
+  const primary = nodes.find(({ report }) => report?.state === "PRIM")?.nodeId;
+  const isElsewhere = address.state === "confirmed" && (address.wantedNode ?? primary) !== primary;
+  if (mode !== "mirror" || (address.state !== "requested" && !isElsewhere)) return null;
+  return `The address has not reached the primary yet: ${address.text}`;
+}
+
+function gapIn({ state, quorum, replication, vips, preflight }: ModuleReport): string | null {
+  if (quorum?.outdated || replication?.halfWritten) return "has an outdated copy";
+  if (replication?.attached === false) return "has no replication connection";
+  if (quorum?.transition != null) return "is changing its role";
+  const absent = isServing(state) ? vips.find(({ present }) => !present) : undefined;
+  if (absent !== undefined) return `does not have the virtual address ${absent.address}`;
+  const failed = preflight?.find(
+    ({ subject, outcome }) => outcome === "red" && REQUIRED_CHECKS.includes(subject),
+  );
+  return failed === undefined ? null : `failed the ${failed.subject} check: ${failed.text}`;
+}
+
+/** A node that fails one of these local checks cannot serve. Low disk space is only a warning. */
+const REQUIRED_CHECKS = ["scripts", "virtual address"];
+
+/** Health from one node's report alone, for status without the control plane. */
+export function localHealth(node: NodeReport, report: ModuleReport): Health {
+  const { state, readiness } = report;
+  const impacts = problemsIn(node, report.moduleId).map(({ impact }) => impact);
+  if (state === "STOP") return impacts.includes("service") ? "Down" : "Stopped";
+  if (state === "WAIT") return "Unknown";
+  if (isServing(state) && (readiness !== "Ready" || impacts.includes("service"))) return "Down";
+  const isPaired = (state === "PRIM" || state === "SECOND") && readiness === "Ready";
+  const isSound = gapIn(report) === null && impacts.every((impact) => impact === "none");
+  return isPaired && isSound ? "Protected" : "Unprotected";
+}
