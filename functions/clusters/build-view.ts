@@ -10,13 +10,13 @@ import type { MaintenanceFacts } from "#model/contract/report.ts";
 import type { AddressView, Change, ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
 import type { WitnessRow } from "#model/contract/votes.ts";
 import { utcText } from "#model/shared/utc-text.ts";
-import { copiesDiffer } from "#model/states/copies-differ.ts";
-import { moduleHealth, type NodeInModule } from "#model/states/module-health.ts";
-import { problemsIn, problemsOf } from "#model/states/problems.ts";
+import { markSuperseded } from "#model/states/freshness.ts";
+import { problemsIn, withoutSymptoms } from "#model/states/problems.ts";
+import { reportedHealth } from "#model/states/reported-health.ts";
 import { lossOf } from "./loss-view.ts";
 import { maintenanceOf } from "./maintenance-view.ts";
+import { currentReport } from "./node-silence.ts";
 import type { ClusterRecord, NodePlace, NodeRecord, ReportRecord } from "./records.ts";
-import { isSilent } from "./reports.ts";
 
 /** All that a cluster's view is made of, as of one moment. */
 export interface ViewSource {
@@ -57,8 +57,8 @@ export function keyOf(part: Part): string {
 function nodePart(source: ViewSource, id: string, addresses: Record<string, string>): Part {
   const identity = source.nodes.get(id);
   const report = source.reports.get(id);
-  const silent = report === undefined || isSilent(report, source.nowMs);
-  const problems = silent ? [] : (report.report.problems ?? []);
+  const current = currentReport(source.reports, id, source.nowMs);
+  const problems = current?.problems ?? [];
   return {
     part: "node",
     id,
@@ -69,7 +69,7 @@ function nodePart(source: ViewSource, id: string, addresses: Record<string, stri
     bootId: report?.report.bootId ?? null,
     instanceId: report?.report.instanceId ?? null,
     lastReportAtMs: report?.receivedAtMs ?? null,
-    silent,
+    silent: current === null,
     problems: problems.filter(({ moduleId }) => moduleId === undefined),
     clockOffsetMs: report?.offsetMs ?? null,
     links: report?.report.links ?? [],
@@ -103,27 +103,26 @@ function modulePart(
   source: ViewSource,
   configuration: ModuleEntry,
 ): Omit<ModuleView, "revision" | "part"> {
-  const nodes = configuration.nodes.map((nodeId) => onNode(source, configuration, nodeId));
-  const maintenance = maintenanceOf(configuration.id, source.reports, source.nowMs);
   const witness = source.witness.get(configuration.id) ?? null;
-  const { health, why } = moduleHealth({
-    kind: configuration.mode,
-    nodes: nodes.flatMap((node) => (node.report === null ? [] : [asNodeInModule(node)])),
-    inSync: witness?.inSync ?? null,
-    primary: witness?.primary ?? null,
+  const reported = configuration.nodes.map((nodeId) => onNode(source, configuration, nodeId));
+  const nodes = withoutSymptoms(markSuperseded(witness, reported));
+  const maintenance = maintenanceOf(configuration.id, source.reports, source.nowMs);
+  const address = source.addresses.get(configuration.id) ?? NO_ADDRESS;
+  const lastFailover = source.lastFailovers.get(configuration.id) ?? null;
+  const { why, ...health } = reportedHealth({
+    mode: configuration.mode,
+    nodes,
+    witness,
+    address,
     isWanted: isWanted(source, configuration.id, nodes),
-    isTakeoverUnderWay: isTakeoverUnderWay(witness, nodes),
-    problems: problemsOf(nodes),
+    lastFailover,
   });
   const since = nodes.map((node) => sinceMs(source, node));
-  // A second copy that is another one protects from nothing that is in it.
-  const difference = health === "Protected" ? copiesDiffer(nodes) : null;
-  const whyAtAll = difference === null ? why : sentenceOf(difference.text);
   return {
     id: configuration.id,
     configuration,
-    health: difference === null ? health : "Unprotected",
-    why: maintenance === null ? whyAtAll : `${whyAtAll} ${maintenanceText(maintenance)}`,
+    ...health,
+    why: maintenance === null ? why : `${why} ${maintenanceText(maintenance)}`,
     sinceMs: Math.max(configuration.uploadedAtMs, ...since),
     witness:
       witness === null
@@ -134,15 +133,12 @@ function modulePart(
             inSync: [...witness.inSync],
             grant: witness.grant,
           },
-    address: source.addresses.get(configuration.id) ?? NO_ADDRESS,
+    address,
     nodes,
-    lastFailover: source.lastFailovers.get(configuration.id) ?? null,
+    lastFailover,
     maintenance,
   };
 }
-
-/** As the other sentences of a module: with a capital and a full stop. */
-const sentenceOf = (text: string): string => `${text.slice(0, 1).toUpperCase()}${text.slice(1)}.`;
 
 const NO_ADDRESS: AddressView = {
   driver: "none",
@@ -164,13 +160,13 @@ function onNode(
 ): ModuleOnNode {
   const record = source.reports.get(nodeId);
   const report = record?.report.modules.find((module) => module.moduleId === moduleId) ?? null;
-  const silent = record === undefined || isSilent(record, source.nowMs);
+  const current = currentReport(source.reports, nodeId, source.nowMs);
   return {
     nodeId,
     report,
     receivedAtMs: record?.receivedAtMs ?? null,
-    silent,
-    problems: silent ? [] : problemsIn(record.report, moduleId),
+    silent: current === null,
+    problems: current === null ? [] : problemsIn(current, moduleId),
     possibleLoss:
       mode === "mirror"
         ? lossOf(
@@ -184,39 +180,11 @@ function onNode(
   };
 }
 
-function asNodeInModule({ nodeId, report, silent }: ModuleOnNode): NodeInModule {
-  const resync = report?.replication?.resync ?? null;
-  return {
-    nodeId,
-    state: report?.state ?? "STOP",
-    status: report?.readiness ?? "NotReady",
-    isFenced: report?.quorum?.fenced ?? false,
-    isReachable: report !== null && !silent,
-    resyncPercent: resync === null ? null : percent(resync.doneBytes, resync.totalBytes),
-    isDraining: (report?.farm?.drain ?? null) !== null,
-    reason: report?.why ?? "",
-  };
-}
-
-const percent = (done: number, total: number): number =>
-  total === 0 ? 100 : Math.min(100, (100 * done) / total);
-
 /** Nobody said anything yet: then what runs is wanted. */
 function isWanted(source: ViewSource, moduleId: string, nodes: readonly ModuleOnNode[]): boolean {
   const said = source.wanted.get(moduleId);
   if (said !== undefined) return said;
   return nodes.some(({ report }) => report !== null && report.state !== "STOP");
-}
-
-/** The record names a primary that does not yet say that it leads under that epoch. */
-function isTakeoverUnderWay(witness: WitnessRow | null, nodes: readonly ModuleOnNode[]): boolean {
-  if (witness === null || witness.primary === null) return false;
-  const chosen = nodes.find((node) => node.nodeId === witness.primary);
-  if (chosen === undefined || chosen.silent || chosen.report === null) return false;
-  const { state, readiness, quorum } = chosen.report;
-  if (state === "STOP" || quorum?.fenced === true) return false;
-  const leads = (state === "PRIM" || state === "ALONE") && readiness === "Ready";
-  return !leads || quorum === null || quorum.epoch < witness.epoch;
 }
 
 function sinceMs(source: ViewSource, { nodeId, report }: ModuleOnNode): number {

@@ -61,7 +61,9 @@ export class LiveViews {
       building: null,
     };
     this.#views.set(clusterId, view);
-    if (!(await this.#refresh(clusterId, view))) {
+    // Without signals, a cached view can predate a command that has already returned.
+    const mustRead = afterRevision === 0 && this.#cp.signals.isClosed;
+    if (!(await this.#refresh(clusterId, view, mustRead))) {
       this.#views.delete(clusterId);
       return null;
     }
@@ -69,12 +71,13 @@ export class LiveViews {
     return all.filter((change) => change.revision > afterRevision);
   }
 
-  async #refresh(clusterId: string, view: LiveView): Promise<boolean> {
+  async #refresh(clusterId: string, view: LiveView, mustRead: boolean): Promise<boolean> {
     // A build under way may have read before the last signal: wait for it, then judge again.
     while (view.building !== null) await view.building;
     const generation = this.#cp.signals.generation(clusterTopic(clusterId));
     const ageMs = this.#cp.clock.nowMs() - view.builtAtMs;
-    if (generation === view.generation && ageMs >= 0 && ageMs < VIEW_AGE_MS_MAX) return true;
+    const isCurrent = generation === view.generation && ageMs >= 0 && ageMs < VIEW_AGE_MS_MAX;
+    if (isCurrent && !mustRead) return true;
     view.building = this.#build(clusterId, view).finally(() => {
       view.building = null;
     });

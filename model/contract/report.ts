@@ -41,6 +41,8 @@ export const QuorumFacts = z.object({
   /** Whose promise this node acts on, and how long it still lasts; null when it holds none. */
   grant: z.nullable(z.object({ voters: z.array(Word).check(z.maxLength(8)), remainingMs: Count })),
   fenced: z.boolean(),
+  /** A change of role in progress on this node; absent from older agents. */
+  transition: z.optional(z.nullable(z.enum(["promoting", "handingOver", "stopping"]))),
   /** Set by a person's force: equal epochs with different ids hold divergent data. */
   historyId: z.optional(z.nullable(Id)),
   /** The history that its files belong to; null = none of this module's. */

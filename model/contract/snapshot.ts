@@ -81,6 +81,8 @@ export const ModuleOnNode = z.object({
   receivedAtMs: z.nullable(UnixMs),
   /** True when reports have stopped: the last known state is shown, but never as current. */
   silent: z.boolean(),
+  /** `silent` because the report claims a role in an earlier epoch. */
+  superseded: z.optional(z.boolean()),
   /** Of the module and of the node itself; empty while `silent`. */
   problems: z.optional(z.array(NodeProblem)),
   /** Mirrors only. */
@@ -94,6 +96,8 @@ export const ModuleView = z.object({
   id: ModuleName,
   configuration: ModuleEntry,
   health: Health,
+  /** With Recovering: the module is starting, and no node serves yet. */
+  starting: z.optional(z.boolean()),
   /** One sentence: is it up, is it protected, and if not, why. */
   why: Sentence,
   sinceMs: UnixMs,

@@ -1,44 +1,30 @@
 import type { NodeProblem } from "#model/contract/problems.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
 import type { ClusterSnapshot, ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
 import { trafficShares } from "#model/farm/traffic-shares.ts";
-import { HEALTH_LOOKS } from "#model/states/module-health.ts";
-import { describeNodeState, type StateLook } from "#model/states/node-state.ts";
+import { HEALTH_LOOKS, healthLabel } from "#model/states/module-health.ts";
+import { describeNodeState } from "#model/states/node-state.ts";
 import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
+import { stateViewOf } from "#model/states/reported-health.ts";
 import { HEALTH_EXIT } from "./exit.ts";
 import { age, plain, table, toned } from "./terminal.ts";
-
-/** The words for a module on one node, from its report. */
-function lookOf(report: ModuleReport, isReachable: boolean): StateLook {
-  const resync = report.replication?.resync ?? null;
-  const percent =
-    resync === null || resync.totalBytes === 0
-      ? null
-      : Math.min(100, (100 * resync.doneBytes) / resync.totalBytes);
-  return describeNodeState({
-    state: report.state,
-    status: report.readiness,
-    isFenced: report.quorum?.fenced ?? false,
-    isReachable,
-    resyncPercent: percent,
-    isDraining: (report.farm?.drain ?? null) !== null,
-  });
-}
 
 /** The row of a module on one node: module, node, state, since, epoch, why. */
 export function nodeRow(
   moduleId: string,
-  { nodeId, report, silent }: Pick<ModuleOnNode, "nodeId" | "report" | "silent">,
+  node: Omit<ModuleOnNode, "receivedAtMs" | "possibleLoss">,
   nowMs: number,
   /** Its part of a farm's new clients, 0 to 1. */
   share: number | null = null,
 ): readonly string[] {
-  if (report === null) return [moduleId, nodeId, "no report yet", "", "", ""];
-  const look = lookOf(report, !silent);
+  const { nodeId, report, silent, problems = [] } = node;
+  if (report === null)
+    return [moduleId, nodeId, problems.length > 0 ? "not loaded" : "no report yet", "", "", ""];
+  const look = describeNodeState(stateViewOf(node));
   const epoch = report.quorum === null ? "" : `${report.quorum.epoch}`;
   const percent = share === null || share === 0 ? "" : ` ${Math.round(100 * share)} %`;
   const state = toned(look.tone, `${look.shape} ${look.word}${percent}`);
-  return [moduleId, nodeId, state, age(report.sinceMs, nowMs), epoch, plain(report.why)];
+  const why = silent ? "no current report" : plain(report.why);
+  return [moduleId, nodeId, state, age(report.sinceMs, nowMs), epoch, why];
 }
 
 /** Header of the rows above. */
@@ -46,7 +32,7 @@ export const NODE_HEADER = ["MODULE", "NODE", "STATE", "SINCE", "EPOCH", "WHY"] 
 
 function moduleRow(module: ModuleView, nowMs: number): readonly string[] {
   const { address } = module;
-  const health = toned(HEALTH_LOOKS[module.health].tone, module.health);
+  const health = toned(HEALTH_LOOKS[module.health].tone, healthLabel(module));
   const where = address.state === "none" ? "" : `${address.address ?? ""} ${address.state}`.trim();
   return [module.id, health, age(module.sinceMs, nowMs), where, plain(module.why)];
 }
@@ -98,7 +84,8 @@ export function renderStatus(snapshot: ClusterSnapshot): string {
 }
 
 /** `status --exit-code`: how bad the worst module is. A module that a person stopped is no alarm. */
-export function healthExit(modules: readonly Pick<ModuleView, "health">[]): number {
+export function healthExit(modules: readonly Pick<ModuleView, "health" | "starting">[]): number {
+  if (modules.some(({ starting }) => starting)) return HEALTH_EXIT.down;
   const healths = new Set(modules.map(({ health }) => health));
   if (healths.has("Down") || healths.has("Failing over") || healths.has("Unknown")) {
     return HEALTH_EXIT.down;

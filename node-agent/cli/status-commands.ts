@@ -1,8 +1,11 @@
 import type { Command } from "commander";
 import type { EventRecord } from "#model/contract/events.ts";
+import type { NodeReport } from "#model/contract/report.ts";
 import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import { problemsIn } from "#model/states/problems.ts";
+import { localHealth } from "#model/states/reported-health.ts";
 import type { Api } from "./api.ts";
-import { CommandEnd, EXIT } from "./exit.ts";
+import { CommandEnd, EXIT, HEALTH_EXIT } from "./exit.ts";
 import { pause } from "./pause.ts";
 import type { Session } from "./program.ts";
 import { healthExit, NODE_HEADER, nodeRow, problemLine, renderStatus } from "./render-status.ts";
@@ -22,7 +25,7 @@ export function addStatusCommands(program: Command, session: Session): void {
     .option("-w, --watch", "go on, and show every change")
     .option("--exit-code", "0 all protected, 10 unprotected, 20 down (for monitoring)")
     .action(async (options: { watch?: boolean; exitCode?: boolean }) => {
-      if (session.local) await localStatus(session);
+      if (session.local) await localStatus(session, options);
       else await clusterStatus(session, options);
     });
   program
@@ -37,9 +40,10 @@ export function addStatusCommands(program: Command, session: Session): void {
     .action((options: EventOptions) => showEvents(session, options));
 }
 
-async function localStatus(session: Session): Promise<void> {
+async function localStatus(session: Session, options: { exitCode?: boolean }): Promise<void> {
   const { terminal } = session;
   const status = await session.localAgent().status();
+  if (options.exitCode === true) session.setStatus(localExit(status.report));
   if (session.json) {
     terminal.out(JSON.stringify(status));
     return;
@@ -53,9 +57,15 @@ async function localStatus(session: Session): Promise<void> {
   for (const problem of status.report.problems ?? []) {
     terminal.out(problemLine(problem.moduleId ?? status.nodeId, problem));
   }
-  for (const { moduleId, problems = [] } of status.report.modules) {
+  for (const { moduleId } of status.report.modules) {
+    const problems = problemsIn({ ...status.report, problems: [] }, moduleId);
     for (const problem of problems) terminal.out(problemLine(moduleId, problem));
   }
+}
+
+function localExit(node: NodeReport): number {
+  if (node.problems?.some(({ impact }) => impact === "service")) return HEALTH_EXIT.down;
+  return healthExit(node.modules.map((module) => ({ health: localHealth(node, module) })));
 }
 
 async function clusterStatus(

@@ -188,6 +188,10 @@ export class MirrorModule {
     return this.#why;
   }
 
+  get transition(): QuorumLoop["transition"] {
+    return this.#loop.transition;
+  }
+
   get isFenced(): boolean {
     return this.#fence.isClosed;
   }

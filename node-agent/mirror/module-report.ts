@@ -68,6 +68,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
           ? null
           : { voters: [...grantVoters], remainingMs: Math.max(0, Math.floor(leaseRemainingMs)) },
       fenced: module.isFenced,
+      transition: module.transition,
       historyId: disk.historyId,
       copyHistoryId: disk.copyHistoryId,
       unclean: disk.isUnclean,

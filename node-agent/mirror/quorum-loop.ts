@@ -51,6 +51,18 @@ export class QuorumLoop {
     return "disk" in this.#state;
   }
 
+  /** A change of role in progress, for status. */
+  get transition(): "promoting" | "handingOver" | "stopping" | null {
+    if (!("disk" in this.#state)) return null;
+    const { role } = this.#state;
+    if (role.kind === "candidate") return "promoting";
+    if (role.kind === "released") return "handingOver";
+    if (role.kind === "stopping") return "stopping";
+    if (role.kind !== "leading") return null;
+    if (role.handover !== null) return role.handover.to === null ? "stopping" : "handingOver";
+    return role.hasServed ? null : "promoting";
+  }
+
   get standing(): Standing {
     const state = this.#state;
     return "disk" in state ? standingOf(state, this.#options.nowBootMs()) : NO_STANDING;
