@@ -182,6 +182,7 @@ export class Agent {
       ...(dataFrom === undefined ? {} : { dataFrom }),
       ...(seenEpoch === undefined ? {} : { epoch: seenEpoch }),
       ...(forMs === undefined ? {} : { forMs }),
+      ...(request.aside === undefined ? {} : { aside: request.aside }),
       ...(reason === undefined ? {} : { reason }),
       ...(withoutWitness === undefined ? {} : { withoutWitness }),
     };

@@ -72,6 +72,11 @@ export function lineOfRequest(clusterId: string, m: string, request: CommandRequ
       return say("replication", "verify", m);
     case "verify-cancel":
       return say("replication", "verify", m, "--cancel");
+    case "aside-restore":
+    case "aside-purge": {
+      const which = [...option("set", request.aside?.set), ...option("to", request.aside?.to)];
+      return say("replication", ...kind.split("-"), m, ...option("node", node), ...which, ...sure);
+    }
     case "hold":
       return say("replication", "hold", m, ...option("node", node), ...option("for", lasting));
     case "maintenance-on":

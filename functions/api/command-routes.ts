@@ -115,6 +115,7 @@ async function command(
     ...(dataFrom === undefined ? {} : { dataFrom }),
     ...(record === null ? {} : { epoch: record.epoch }),
     ...(forMs === undefined ? {} : { forMs }),
+    ...(request.aside === undefined ? {} : { aside: request.aside }),
     ...(reason === undefined ? {} : { reason }),
     ...(loss === undefined ? {} : { loss: loss.text }),
   });
@@ -155,6 +156,8 @@ async function seenNow(
   return {
     difference: copiesDiffer(nodes)?.text ?? null,
     isSilent: (nodeId) => isSilent(reports.get(nodeId) ?? NEVER_HEARD, nowMs),
+    reportsAside: (nodeId) =>
+      nodes.some((one) => one.nodeId === nodeId && one.report?.aside !== undefined),
     lossOf: (nodeId) => lossOf(moduleId, nodeId, row, reports, nowMs),
   };
 }

@@ -3,7 +3,9 @@
  * a module is stopped on its secondary first, so that stopping it everywhere is no failover. A step
  * that its node has not begun in time expires: a command must never surprise anyone later.
  */
+
 import { createHash } from "node:crypto";
+import type { AsideRequest } from "#model/contract/aside.ts";
 import type {
   CommandRequest,
   CommandResult,
@@ -36,6 +38,7 @@ export interface Plan {
   readonly dataFrom?: string;
   readonly epoch?: number;
   readonly forMs?: number;
+  readonly aside?: AsideRequest;
   readonly reason?: string;
   readonly loss?: string;
   /** Nodes per phase. */
@@ -145,6 +148,7 @@ function asCommand(operation: Operation, step: OperationStep, nowMs: number): No
     ...(dataFrom === undefined ? {} : { dataFrom }),
     ...(epoch === undefined ? {} : { epoch }),
     ...(forMs === undefined ? {} : { forMs }),
+    ...(operation.aside === undefined ? {} : { aside: operation.aside }),
     ...(reason === undefined ? {} : { reason }),
   };
 }

@@ -22,6 +22,8 @@ export interface CommandPlan {
 /** What is known of the nodes now: for better words, and to ask nobody who cannot answer. */
 export interface Seen {
   isSilent(nodeId: string): boolean;
+  /** False for an agent that is too old to know the `aside` commands. */
+  reportsAside?(nodeId: string): boolean;
   /** What forcing that node may lose. */
   lossOf(nodeId: string): PossibleLoss | null;
   /** What was found when both copies were compared; null: nothing that differs still. */
@@ -70,6 +72,7 @@ export function planCommand(
   if (kind === "maintenance-on" || kind === "maintenance-off") {
     return maintenance(module, request, seen);
   }
+  if (kind === "aside-restore" || kind === "aside-purge") return aside(module, request, seen);
   if (kind === "hold") return hold(primary, request);
   if (kind === "verify" || kind === "verify-cancel") return comparison(module, primary, node);
   if (request.withoutWitness === true) {
@@ -112,6 +115,23 @@ function planFarm(
       return err(failure("refused", text));
     }
   }
+}
+
+function aside(
+  module: ModuleEntry,
+  { kind, node, confirm }: CommandRequest,
+  seen: Seen,
+): Result<CommandPlan, ApiFailure> {
+  if (node === undefined) return err(failure("badRequest", `${kind} needs a node`));
+  if (seen.isSilent(node) || seen.reportsAside?.(node) === false) {
+    const text = `${node} does not report its set-aside files`;
+    return err(failure("refused", text, "start or upgrade its agent"));
+  }
+  if (kind === "aside-purge" && confirm !== module.id) {
+    const remedy = `repeat with the module's name as confirmation: ${module.id}`;
+    return err(failure("refused", "a purge deletes files permanently", remedy));
+  }
+  return ok({ phases: [[node]], node });
 }
 
 /** A secondary's copy stands still, so that it can be read as of one instant. */

@@ -3,8 +3,10 @@
  * step per node that must do something, in phases (a phase starts when the one before is done).
  * Nodes fetch their steps by long poll, dedupe them by id, and report how they went.
  */
+
 import * as z from "zod/mini";
 import { MAINTENANCE_MS_MAX } from "../quorum/maintenance.ts";
+import { AsideRequest } from "./aside.ts";
 import { Count, Epoch, Id, ModuleName, NodeName, Sentence, UnixMs } from "./common.ts";
 
 export const CommandKind = z.enum([
@@ -18,6 +20,8 @@ export const CommandKind = z.enum([
   "verify",
   "verify-cancel",
   "hold",
+  "aside-restore",
+  "aside-purge",
   "maintenance-on",
   "maintenance-off",
 ]);
@@ -38,6 +42,8 @@ export const ROLE_OF_COMMAND: Readonly<Record<CommandKind, "operator" | "admin">
   verify: "operator",
   "verify-cancel": "operator",
   hold: "operator",
+  "aside-restore": "admin",
+  "aside-purge": "admin",
   "maintenance-on": "operator",
   "maintenance-off": "operator",
 };
@@ -59,6 +65,7 @@ export const CommandRequest = z.object({
   reason: z.optional(Sentence),
   /** `maintenance-on`, `hold`: how long. */
   forMs: z.optional(MaintenanceMs),
+  aside: z.optional(AsideRequest),
   /**
    * `force-primary` on a node itself, the control plane being away: the person answers for the
    * other node being off. The control plane refuses it, as it is there.
@@ -86,6 +93,7 @@ export const NodeCommand = z.object({
   /** The epoch it was decided under; a node that knows a newer one refuses. */
   epoch: z.optional(Epoch),
   forMs: z.optional(MaintenanceMs),
+  aside: z.optional(AsideRequest),
   reason: z.optional(Sentence),
   withoutWitness: z.optional(z.boolean()),
   /** Do not begin later than this after receipt: a stale command must never surprise anyone. */
@@ -146,6 +154,7 @@ export const Operation = z.object({
   dataFrom: z.optional(NodeName),
   epoch: z.optional(Epoch),
   forMs: z.optional(MaintenanceMs),
+  aside: z.optional(AsideRequest),
   reason: z.optional(Sentence),
   /** What may be lost by it, as it was known when it was asked for. */
   loss: z.optional(Sentence),

@@ -3,7 +3,9 @@
  * the latest one replaces the one before, so a lost report needs no repair. Only `events` are
  * appended; each has an id, so a report sent twice adds nothing.
  */
+
 import * as z from "zod/mini";
+import { AsideFacts } from "./aside.ts";
 import {
   Address,
   Count,
@@ -158,6 +160,8 @@ export const ModuleReport = z.object({
   maintenance: z.optional(z.nullable(MaintenanceFacts)),
   /** What only this machine can see of whether it could take over; absent until it has looked. */
   preflight: z.optional(z.array(PreflightFinding).check(z.maxLength(100))),
+  /** Mirrors only: files that resyncs have set aside on this node. */
+  aside: z.optional(AsideFacts),
   /** Farms only. */
   farm: z.optional(FarmFacts),
   warnings: z.optional(z.array(Sentence).check(z.maxLength(20))),

@@ -170,7 +170,7 @@ export async function act(
   terminal.out(session.json ? JSON.stringify(last) : plain(last.text));
 }
 
-async function actLocally(
+export async function actLocally(
   session: Session,
   moduleId: string,
   request: CommandRequest,
@@ -194,7 +194,7 @@ async function actLocally(
 const isMaintenance = (kind: CommandKind): boolean =>
   kind === "maintenance-on" || kind === "maintenance-off";
 
-const confirmationOf = ({ yes, confirm }: ActionOptions): Confirmation => ({
+export const confirmationOf = ({ yes, confirm }: ActionOptions): Confirmation => ({
   yes: yes ?? false,
   confirm: confirm ?? null,
 });

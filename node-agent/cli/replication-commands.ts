@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import type { LastComparison, RunningComparison } from "#model/contract/comparison.ts";
 import type { ModuleView } from "#model/contract/snapshot.ts";
+import { addAsideCommands } from "./aside-commands.ts";
 import { CommandEnd, EXIT } from "./exit.ts";
 import { followOperation } from "./follow-operation.ts";
 import { type ActionOptions, act, durationOption, maintenanceTime } from "./module-commands.ts";
@@ -36,6 +37,7 @@ export function addReplicationCommands(program: Command, session: Session): void
     .option("--timeout <time>", "give up waiting after this long", durationOption, 86_400_000)
     .action((moduleId: string, options: VerifyOptions) => verify(session, moduleId, options));
   addHold(replication, session);
+  addAsideCommands(replication, session);
 }
 
 function addHold(replication: Command, session: Session): void {

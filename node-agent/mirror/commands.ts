@@ -3,6 +3,7 @@ import { MAINTENANCE_MS_DEFAULT } from "#model/quorum/maintenance.ts";
 import { isRefusal } from "#model/quorum/node/command.ts";
 import { untilText } from "#model/quorum/node/maintenance.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
+import type { AsideStore } from "../aside/aside-store.ts";
 import {
   done,
   failed,
@@ -20,6 +21,7 @@ export interface CommandTarget {
   /** True when the module takes part, false when it never will. */
   readonly started: Promise<boolean>;
   readonly isAtRest: boolean;
+  readonly aside?: AsideStore | undefined;
   /** The agent ends, and this module with it: what is asked for now is the next agent's. */
   readonly isEnding: boolean;
   readonly heldUntilMs: UnixMs | null;
@@ -54,6 +56,12 @@ async function carryOut(command: NodeCommand, mirror: CommandTarget): Promise<Ou
     return refused(`epoch ${command.epoch} is over: ${known} has begun`);
   }
   if (mirror.isEnding && command.kind !== "stop") return whileEnding(command, mirror);
+  if (command.kind === "aside-restore" && mirror.aside !== undefined) {
+    return await mirror.aside.restore(command.aside ?? {}, mirror.module.data.isServing);
+  }
+  if (command.kind === "aside-purge" && mirror.aside !== undefined) {
+    return await mirror.aside.purge(command.aside ?? {});
+  }
   if (command.kind === "verify") {
     const whyNot = await mirror.compareCopies(command.operationId);
     return whyNot === null ? done("the comparison has begun") : refused(whyNot);

@@ -10,6 +10,7 @@ import { ok, type Result } from "#model/shared/result.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { ERRNO } from "../adapters/linux/errno.ts";
 import type { AnnouncedTo } from "../announcements/announcement-watch.ts";
+import type { AsideStore } from "../aside/aside-store.ts";
 import type { InstalledModule } from "../configuration/module-store.ts";
 import { mountTargets } from "../guard/mount-targets.ts";
 import type { Containment } from "../modules/containment.ts";
@@ -45,6 +46,7 @@ export type HostedOptions = {
 export class HostedMirror implements HostedModule, AnnouncedTo {
   readonly installed: InstalledModule;
   readonly weight = null;
+  readonly aside: AsideStore | undefined;
   readonly #options: HostedOptions;
   readonly #mirror: OpenMirror;
   readonly #lookOut: LookOut;
@@ -67,6 +69,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
     this.installed = options.installed;
     this.#sinceMs = options.nowUnixMs();
     const { ports, config, folder } = options;
+    this.aside = ports.machine.openAside?.(folder, options.onChanged);
     this.#lookOut = new LookOut(ports.timers);
     this.#ahead = new LookAhead(options.nowUnixMs, (trees) => {
       const binDirectory = join(options.installed.folder, "bin");
@@ -286,6 +289,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
       this.#attachedSinceMs !== null && module.data.isOpen && module.target.state !== "ALONE";
     return moduleReport({
       heldUntilMs: this.heldUntilMs,
+      aside: this.aside?.facts() ?? null,
       ...{ module, trees, sinceMs: this.#sinceMs, resync: this.#resync },
       moduleId: this.installed.moduleId,
       nodeId,

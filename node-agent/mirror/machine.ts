@@ -3,6 +3,7 @@ import type { LastComparison } from "#model/contract/comparison.ts";
 import type { PreflightFinding } from "#model/contract/preflight.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { type Mount, readMounts } from "../adapters/linux/mount.ts";
+import { AsideStore } from "../aside/aside-store.ts";
 import { readCgroupFiles } from "../modules/cgroup.ts";
 import type { ModuleMachine } from "../modules/module-ports.ts";
 import { openContainment } from "../modules/open-containment.ts";
@@ -29,6 +30,8 @@ export interface MirrorMachine extends ModuleMachine {
   /** What came of the last comparison of both copies; null: none is known. */
   readComparison(folder: string): LastComparison | null;
   writeComparison(folder: string, last: LastComparison): void;
+  /** Absent on a machine that sets no files aside. */
+  openAside?(folder: string, onChanged: () => void): AsideStore;
   /** The hour of the day, 0 to 23, by this machine's time zone. */
   hourOf(atMs: UnixMs): number;
   /** Whether this machine could take a module over, as far as only it can see that. Never rejects. */
@@ -62,6 +65,7 @@ export const thisMachine: MirrorMachine = {
   isHalfWritten: (folder) => incompleteMarker(folder).isSet(),
   wantFullResync: (folder) => fullWantedMarker(folder).set(),
   ...{ readComparison, writeComparison },
+  openAside: (folder, onChanged) => new AsideStore(folder, onChanged),
   hourOf: (atMs) => new Date(atMs).getHours(),
   serviceParts: machineParts,
   preflight: localPreflight,

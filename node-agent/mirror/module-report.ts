@@ -1,3 +1,4 @@
+import type { AsideFacts } from "#model/contract/aside.ts";
 import type { ComparisonFacts } from "#model/contract/comparison.ts";
 import type { PreflightFinding } from "#model/contract/preflight.ts";
 import type { ModuleReport, ReplicationFacts, ReplicationTraffic } from "#model/contract/report.ts";
@@ -29,6 +30,7 @@ export type ReportInputs = {
   readonly isAttached: boolean;
   /** Its copy stands still until then. */
   readonly heldUntilMs: UnixMs | null;
+  readonly aside?: AsideFacts | null;
   readonly comparison: ComparisonFacts;
   /** Null: not looked at yet. */
   readonly preflight: readonly PreflightFinding[] | null;
@@ -75,6 +77,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
       outdatedSinceMs: disk.outdatedSinceMs,
     },
     replication: replicationFacts(inputs),
+    ...(inputs.aside ? { aside: inputs.aside } : {}),
     vips: addressFacts(module.service, disk.epoch),
     resources: resourceFacts(module.service),
     configurationVersion: inputs.version,

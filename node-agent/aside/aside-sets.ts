@@ -1,0 +1,49 @@
+/** Reads the sets that resync/aside.ts writes. */
+import { createReadStream } from "node:fs";
+import { readdir, readFile, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import type { AsideSet } from "#model/contract/aside.ts";
+
+export type StoredSet = Pick<AsideSet, "id" | "atMs" | "folder">;
+
+/** For `catch`: a missing file gives null, and any other error is thrown. */
+function nullIfMissing(error: NodeJS.ErrnoException): null {
+  if (error.code === "ENOENT" || error.code === "ENOTDIR") return null;
+  throw error;
+}
+
+/** The sets in a module's folder of the state directory, newest first. */
+export async function storedSets(moduleFolder: string): Promise<StoredSet[]> {
+  const root = join(moduleFolder, "aside");
+  const sets: StoredSet[] = [];
+  for (const id of (await readdir(root).catch(nullIfMissing)) ?? []) {
+    const folder = join(root, id);
+    const list = await stat(join(folder, "LIST")).catch(nullIfMissing);
+    if (list !== null) sets.push({ id, folder, atMs: Math.floor(list.mtimeMs) });
+  }
+  return sets.sort((a, b) => b.atMs - a.atMs);
+}
+
+/** The replicated directory that each numbered folder came from; null if the set does not say. */
+export async function originsOf({ folder }: StoredSet): Promise<Map<string, string | null>> {
+  const origins = new Map<string, string | null>();
+  for (const name of await readdir(folder)) {
+    if (!/^\d+$/.test(name)) continue;
+    origins.set(name, await readFile(join(folder, `${name}.path`), "utf8").catch(nullIfMissing));
+  }
+  return origins;
+}
+
+export async function describeSet(set: StoredSet, pathsMax: number): Promise<AsideSet> {
+  const origins = await originsOf(set);
+  const paths: string[] = [];
+  let entries = 0;
+  for await (const line of createInterface(createReadStream(join(set.folder, "LIST")))) {
+    const [, tree, path] = /^\w+ (\d+) (.*)$/s.exec(line) ?? [];
+    if (tree === undefined) continue;
+    entries += 1;
+    if (paths.length < pathsMax) paths.push(`${origins.get(tree) ?? tree}/${path}`);
+  }
+  return { ...set, entries, paths };
+}

@@ -1,0 +1,141 @@
+import { join } from "node:path";
+import type { Command } from "commander";
+import type { AsideFacts, AsideRequest, AsideSet } from "#model/contract/aside.ts";
+import type { CommandRequest } from "#model/contract/commands.ts";
+import { describeSet, storedSets } from "../aside/aside-sets.ts";
+import { confirmDanger } from "./confirm.ts";
+import { CommandEnd, EXIT } from "./exit.ts";
+import { followOperation } from "./follow-operation.ts";
+import {
+  type ActionOptions,
+  actLocally,
+  confirmationOf,
+  durationOption,
+} from "./module-commands.ts";
+import type { Session } from "./program.ts";
+import { plain, timeText } from "./terminal.ts";
+
+type AsideOptions = ActionOptions & AsideRequest;
+/** `aside` is null for a node that has not reported its sets. */
+type NodeSets = { readonly nodeId: string; readonly aside: AsideFacts | null };
+
+/** `replication aside ls|restore|purge`. */
+export function addAsideCommands(replication: Command, session: Session): void {
+  const aside = replication
+    .command("aside")
+    .description("files that a resync kept instead of deleting or overwriting them");
+  aside
+    .command("ls <module>")
+    .description("list the newest sets of each node; with --local, every entry on this node")
+    .option("--node <name>", "only this node")
+    .action((moduleId: string, { node }: AsideOptions) => list(session, moduleId, node));
+  const change = (name: string, description: string): Command =>
+    aside
+      .command(`${name} <module>`)
+      .description(description)
+      .option("--node <name>", "the node that holds the files (default: the only one that has any)")
+      .option("--set <id>", "one set, by the start of its id")
+      .option("--timeout <time>", "give up waiting after this long", durationOption, 600_000);
+  change("restore", "copy a set back; existing files are never overwritten")
+    .option("--to <directory>", "a directory on that node (default: the original paths)")
+    .action((moduleId: string, options: AsideOptions) =>
+      send(session, "aside-restore", moduleId, options),
+    );
+  change("purge", "permanently delete one set, or all sets of a node")
+    .option("-y, --yes", "with --confirm: do not ask")
+    .option("--confirm <name>", "the module's name, instead of typing it")
+    .action((moduleId: string, options: AsideOptions) =>
+      send(session, "aside-purge", moduleId, options),
+    );
+}
+
+async function reportedSets(session: Session, moduleId: string): Promise<NodeSets[]> {
+  const { nodes } = await session.api().module(moduleId);
+  return nodes.map(({ nodeId, silent, report }) => ({
+    nodeId,
+    aside: silent ? null : (report?.aside ?? null),
+  }));
+}
+
+async function localSets(session: Session, moduleId: string): Promise<NodeSets[]> {
+  const { nodeId, report } = await session.localAgent().status();
+  if (!report.modules.some((module) => module.moduleId === moduleId)) {
+    throw new CommandEnd(EXIT.notFound, `module ${moduleId} is not installed on ${nodeId}`);
+  }
+  const newest: AsideSet[] = [];
+  for (const set of await storedSets(join(session.stateDirectory, "modules", moduleId))) {
+    newest.push(await describeSet(set, Number.POSITIVE_INFINITY));
+  }
+  return [{ nodeId, aside: { count: newest.length, newest } }];
+}
+
+async function list(session: Session, moduleId: string, node: string | undefined): Promise<void> {
+  const all = await (session.local ? localSets : reportedSets)(session, moduleId);
+  const nodes = all.filter(({ nodeId }) => node === undefined || nodeId === node);
+  if (nodes.length === 0) {
+    const names = all.map(({ nodeId }) => nodeId).join(", ");
+    throw new CommandEnd(EXIT.notFound, `unknown node "${node}"`, `use ${names}`);
+  }
+  const lines = nodes.flatMap((one) => linesOf(one, session.isUtc)).map(plain);
+  session.terminal.out(session.json ? JSON.stringify(nodes) : lines.join("\n"));
+}
+
+function linesOf({ nodeId, aside }: NodeSets, isUtc: boolean): string[] {
+  if (aside === null) return [`${nodeId}: unknown (not reported)`];
+  if (aside.count === 0) return [`${nodeId}: no files are set aside`];
+  const more = (count: number, what: string): string[] =>
+    count > 0 ? [`  and ${count} more ${what}: run this command with --local on ${nodeId}`] : [];
+  const sets = aside.newest.flatMap(({ id, atMs, folder, entries, paths }) => [
+    `${nodeId}: set ${id.slice(0, 8)} of ${timeText(atMs, isUtc)}, in ${folder}`,
+    ...paths.map((path) => `  ${path}`),
+    ...more(entries - paths.length, "entries"),
+  ]);
+  return [...sets, ...more(aside.count - aside.newest.length, "sets")];
+}
+
+async function onlyHolder(session: Session, moduleId: string): Promise<string> {
+  const holders = (await reportedSets(session, moduleId)).filter(({ aside }) => aside?.count !== 0);
+  const [first] = holders;
+  if (first === undefined) throw new CommandEnd(EXIT.notFound, "no files are set aside");
+  if (holders.length === 1) return first.nodeId;
+  throw new CommandEnd(
+    EXIT.usage,
+    "several nodes may hold set-aside files",
+    "name one with --node",
+  );
+}
+
+async function send(
+  session: Session,
+  kind: "aside-restore" | "aside-purge",
+  moduleId: string,
+  options: AsideOptions,
+): Promise<void> {
+  const { terminal } = session;
+  const { set, to } = options;
+  if (session.local && options.node !== undefined) {
+    throw new CommandEnd(EXIT.usage, "--local acts on this node", "leave out --node");
+  }
+  const node = session.local ? undefined : (options.node ?? (await onlyHolder(session, moduleId)));
+  const isPurge = kind === "aside-purge";
+  if (isPurge) {
+    const what = set === undefined ? "all set-aside files" : `set ${set}`;
+    const consequence = `This deletes ${what} of ${moduleId} on ${node ?? "this node"}, possibly the only copy.`;
+    await confirmDanger(terminal, moduleId, [consequence], confirmationOf(options));
+  }
+  const request: CommandRequest = {
+    kind,
+    node,
+    aside: { set, to },
+    confirm: isPurge ? moduleId : undefined,
+  };
+  if (session.local) return actLocally(session, moduleId, request, options);
+  const api = session.api();
+  const ended = await followOperation(
+    api,
+    await api.command(moduleId, request),
+    terminal,
+    options.timeout,
+  );
+  terminal.out(session.json ? JSON.stringify(ended) : plain(ended.steps[0]?.text ?? ended.text));
+}
