@@ -15,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Host, LabNetwork } from "./network.ts";
-import { VirtualMachine } from "./virtual-machine.ts";
+import { type MachineOptions, VirtualMachine } from "./virtual-machine.ts";
 
 /** 10.77.0.0/24 exists only inside the lab's own namespaces. */
 export const LAB_HOSTS: readonly Host[] = [
@@ -40,6 +40,8 @@ export type LabOptions = {
   readonly diskInodes?: number;
   /** The nodes' data lies on a disk of its own, which can be made to fail. */
   readonly dataDiskMiB?: number;
+  /** @default machines without an init system */
+  readonly createMachine?: (options: MachineOptions) => VirtualMachine;
 };
 
 export class Lab {
@@ -50,7 +52,7 @@ export class Lab {
   readonly #isFolderOurs: boolean;
 
   private constructor(options: LabOptions, network: LabNetwork) {
-    const { hosts = LAB_HOSTS } = options;
+    const { hosts = LAB_HOSTS, createMachine = (machine) => new VirtualMachine(machine) } = options;
     this.id = options.id ?? labId();
     this.#isFolderOurs = options.folder === undefined;
     this.folder = options.folder ?? mkdtempSync(join(tmpdir(), FOLDER_PREFIX));
@@ -61,17 +63,16 @@ export class Lab {
       renameSync(`${owner}.new`, owner);
     }
     this.network = network;
-    this.machines = hosts.map(
-      ({ name }) =>
-        new VirtualMachine({
-          name,
-          folder: join(this.folder, name),
-          labId: this.id,
-          network,
-          diskMiB: options.diskMiB ?? 512,
-          diskInodes: options.diskInodes,
-          dataDiskMiB: name.startsWith("node") ? options.dataDiskMiB : undefined,
-        }),
+    this.machines = hosts.map(({ name }) =>
+      createMachine({
+        name,
+        folder: join(this.folder, name),
+        labId: this.id,
+        network,
+        diskMiB: options.diskMiB ?? 512,
+        diskInodes: options.diskInodes,
+        dataDiskMiB: name.startsWith("node") ? options.dataDiskMiB : undefined,
+      }),
     );
   }
 

@@ -7,7 +7,7 @@
  * seen through /proc/PID/root.
  */
 import { spawn } from "node:child_process";
-import { existsSync, mkdirSync, openSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Finished, must, type RunOptions, run, waitFor } from "./command.ts";
 import { CGROUP_ROOT, removeGroups } from "./control-groups.ts";
@@ -30,6 +30,9 @@ export type MachineOptions = {
 
 /** Where the data disk is mounted: /srv/data is a directory on it, so that others can fill it. */
 export const DATA_DISK = "/srv/disk";
+
+/** The control group that systemd moves itself to, on a machine that it boots. */
+export const INIT_SCOPE = "init.scope";
 
 const mountDataDisk = (loop: string) => `
 mkdir -p ${DATA_DISK} /srv/data
@@ -83,7 +86,7 @@ export class VirtualMachine {
 
   /** The host's number of the machine's first process, or null while it is off. */
   get initPid(): number | null {
-    for (const id of this.processIds()) {
+    for (const id of [...this.processIds(), ...this.processIds(INIT_SCOPE)]) {
       // Its number is 1 in its own process namespace and another one here (proc(5) NSpid).
       if (/^NSpid:\t\d+\t1$/m.test(readIfThere(`/proc/${id}/status`))) return id;
     }
@@ -128,12 +131,10 @@ export class VirtualMachine {
     await this.#options.network.resetHost(this.name);
     await this.#options.network.plug(this.name, true);
     const console = openSync(join(this.#options.folder, "console.log"), "a");
-    const dataLoop = (await this.dataDisk?.loop()) ?? null;
-    const script = initScript(this.#loop, dataLoop, this.name, this.#bootedMark);
     const enter = [
       ...["nsenter", `--net=${this.#options.network.namespacePath(this.name)}`],
       ...["unshare", "--mount", "--pid", "--fork", "--uts"],
-      ...["sh", "-c", script],
+      ...(await this.initCommand(this.#loop, this.#bootedMark)),
     ];
     spawn("sh", ["-c", `echo $$ > ${this.cgroup}/cgroup.procs; exec "$@"`, "sh", ...enter], {
       detached: true,
@@ -144,6 +145,18 @@ export class VirtualMachine {
       () => (existsSync(this.#bootedMark) ? true : null),
       20_000,
     );
+  }
+
+  /** The first process: mounts `loop` at /srv and creates the file `bootedMark`. */
+  protected async initCommand(loop: string, bootedMark: string): Promise<readonly string[]> {
+    const dataLoop = (await this.dataDisk?.loop()) ?? null;
+    return ["sh", "-c", initScript(loop, dataLoop, this.name, bootedMark)];
+  }
+
+  /** Discards unflushed writes on every disk of the frozen machine. */
+  protected cutPower(): void {
+    cutPowerOf(this.path("/srv"));
+    if (this.dataDisk !== null) cutPowerOf(this.path(DATA_DISK));
   }
 
   /** Runs a command inside, as part of the machine: its death ends the command too. */
@@ -179,15 +192,11 @@ export class VirtualMachine {
    * also loses what it was given and not told to flush.
    */
   async kill(options: { power?: boolean; cache?: boolean } = {}): Promise<void> {
-    const pid = this.initPid;
-    if (pid === null) return;
+    if (this.initPid === null) return;
     // Frozen first, so that no process sees the plug or the disk go before its own end.
     writeFileSync(join(this.cgroup, "cgroup.freeze"), "1");
     await this.#options.network.plug(this.name, false);
-    if (options.power === true) {
-      cutPowerOf(`/proc/${pid}/root/srv`);
-      if (this.dataDisk !== null) cutPowerOf(`/proc/${pid}/root${DATA_DISK}`);
-    }
+    if (options.power === true) this.cutPower();
     if (options.cache === true) await this.dataDisk?.order({ kind: "lose" });
     writeFileSync(join(this.cgroup, "cgroup.kill"), "1");
     writeFileSync(join(this.cgroup, "cgroup.freeze"), "0");
@@ -213,9 +222,11 @@ export class VirtualMachine {
         10_000,
       );
     }
-    const loops = await run("losetup", ["-n", "-O", "NAME", "-j", this.#image]);
-    for (const loop of loops.stdout.split("\n").filter((line) => line !== "")) {
-      await run("losetup", ["-d", loop.trim()]);
+    for (const image of globSync(join(this.#options.folder, "*.img"))) {
+      const loops = await run("losetup", ["-n", "-O", "NAME", "-j", image]);
+      for (const loop of loops.stdout.split("\n").filter((line) => line !== "")) {
+        await run("losetup", ["-d", loop.trim()]);
+      }
     }
     this.#loop = null;
     await this.dataDisk?.destroy();
@@ -247,7 +258,9 @@ export class VirtualMachine {
   #inside(args: readonly string[]): string[] {
     const pid = this.initPid;
     if (pid === null) throw new Error(`${this.name} is off`);
-    const enter = ["nsenter", "-t", String(pid), "-m", "-p", "-n", "-u", "--", ...args];
-    return ["sh", "-c", `echo $$ > ${this.cgroup}/cgroup.procs; exec "$@"`, "sh", ...enter];
+    const enter = ["nsenter", "-t", String(pid), "-m", "-p", "-n", "-u", "-i", "-C", "--", ...args];
+    const scope = join(this.cgroup, INIT_SCOPE);
+    const cgroup = existsSync(scope) ? scope : this.cgroup;
+    return ["sh", "-c", `echo $$ > ${cgroup}/cgroup.procs; exec "$@"`, "sh", ...enter];
   }
 }

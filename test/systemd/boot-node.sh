@@ -1,0 +1,72 @@
+#!/bin/sh
+# The initramfs of a SystemdNode; runs as process 1 of new namespaces.
+#   boot-node.sh NAME ROOT-DEVICE BOOTED-MARK AGENT-PACKAGE [MOUNT-POINT DEVICE|missing]...
+set -eu
+[ $$ -eq 1 ] || { echo "boot-node.sh must be started by SystemdNode" >&2; exit 2; }
+name=$1 device=$2 mark=$3 package=$4
+shift 4
+umask 022
+mount --make-rprivate /
+mount -t proc proc /proc
+mount -t ext4 "$device" /srv
+mkdir -p /srv/upper /srv/work /srv/root /srv/srv
+mount -t overlay overlay -o lowerdir=/,upperdir=/srv/upper,workdir=/srv/work /srv/root
+cd /srv/root
+
+# Hides what the host has in a directory.
+empty() { rm -rf "/srv/root$1" && mkdir -p "/srv/root$1"; }
+is_first_boot() { [ ! -e /srv/installed ]; }
+
+if is_first_boot; then
+  for path in /etc/systemd/system /etc/init.d /etc/mirrorfarm /var/lib/mirrorfarm /etc/postgresql; do
+    empty "$path"
+  done
+  rm -rf ./var/log/journal ./etc/fstab ./etc/hostname ./etc/hosts ./etc/machine-id ./etc/resolv.conf
+  echo "$name" > etc/hostname
+  echo "127.0.0.1 localhost $name" > etc/hosts
+  tr -d - < /proc/sys/kernel/random/uuid > etc/machine-id
+  # These would act on the kernel or the consoles, which belong to the host.
+  for unit in getty.target timers.target proc-sys-fs-binfmt_misc.automount systemd-binfmt.service \
+    systemd-sysctl.service systemd-modules-load.service systemd-logind.service \
+    systemd-firstboot.service systemd-journald-audit.socket sys-kernel-config.mount \
+    sys-kernel-debug.mount sys-kernel-tracing.mount; do
+    ln -s /dev/null "etc/systemd/system/$unit"
+  done
+fi
+
+mount --bind /srv/srv srv
+mkdir -p opt/mirrorfarm
+mount --bind -o ro "$package" opt/mirrorfarm
+mount -t proc proc proc
+mount -t sysfs -o ro sysfs sys
+mount -t cgroup2 cgroup2 sys/fs/cgroup
+mount -t tmpfs tmpfs tmp
+for path in run dev; do mount -t tmpfs -o mode=755 tmpfs "$path"; done
+for node in null zero full random urandom tty fuse; do cp -a "/dev/$node" dev/; done
+# systemd raises global limits at boot; only the network settings are this machine's own.
+mount --bind -o ro proc/sys proc/sys
+mount --bind /proc/sys/net proc/sys/net
+cat /proc/sys/kernel/random/uuid > run/boot_id
+mount --bind run/boot_id proc/sys/kernel/random/boot_id
+
+# In a container systemd ignores fstab entries for devices under /dev.
+mkdir run/disks
+while [ $# -gt 0 ]; do
+  disk=/run/disks/$(basename "$1")
+  [ "$2" = missing ] || cp -a "$2" ".$disk"
+  if is_first_boot; then
+    empty "$1"
+    echo "$disk $1 ext4 defaults,nofail 0 0" >> etc/fstab
+  fi
+  shift 2
+done
+
+# The network namespace outlives the machine.
+nft flush ruleset
+touch /srv/installed "$mark"
+pivot_root . mnt
+cd /
+umount --lazy /mnt
+# Outside containers systemd does this itself; sandboxed units depend on it.
+mount --make-rshared /
+exec env -i container=mirrorfarm-test /lib/systemd/systemd --unit=multi-user.target --show-status=false
