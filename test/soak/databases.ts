@@ -1,0 +1,78 @@
+/** Debian's two databases. The only changes to their settings admit the remote client. */
+import { readdirSync } from "node:fs";
+
+export type Database = {
+  /** Also the module's name. */
+  readonly name: string;
+  readonly unit: string;
+  readonly processName: string;
+  readonly address: string;
+  readonly port: number;
+  readonly mountPoint: string;
+  readonly dataDirectory: string;
+  /** A second replicated directory, so that versions can differ in their order. */
+  readonly exportDirectory: string;
+  /** Shell: what the Debian package does on installation, and remote access. */
+  readonly install: string;
+  /** Shell: creates the client's account and database on a running server. */
+  readonly createAccount: string;
+  /** Reads SQL on standard input, prints bare rows and exits at the first error. */
+  readonly client: readonly string[];
+};
+
+function postgresql(): Database {
+  const version = Math.max(...readdirSync("/usr/lib/postgresql").map(Number));
+  const address = "10.77.0.50";
+  return {
+    name: "postgresql",
+    unit: `postgresql@${version}-main`,
+    processName: "postgres",
+    address,
+    port: 5432,
+    mountPoint: "/var/lib/postgresql",
+    dataDirectory: `/var/lib/postgresql/${version}/main`,
+    exportDirectory: "/var/lib/postgresql/exports",
+    install: `chown postgres: /var/lib/postgresql
+      LC_ALL=C.UTF-8 pg_createcluster ${version} main -o 'listen_addresses=*'
+      echo 'host soak soak 10.77.0.20/32 trust' >> /etc/postgresql/${version}/main/pg_hba.conf`,
+    createAccount:
+      "runuser -u postgres -- psql -c 'CREATE USER soak' -c 'CREATE DATABASE soak OWNER soak'",
+    client: [
+      `/usr/lib/postgresql/${version}/bin/psql`,
+      "-XAtq",
+      "--set=ON_ERROR_STOP=1",
+      `host=${address} port=5432 user=soak dbname=soak`,
+    ],
+  };
+}
+
+function mariadb(): Database {
+  const address = "10.77.0.51";
+  return {
+    name: "mariadb",
+    unit: "mariadb",
+    processName: "mariadbd",
+    address,
+    port: 3306,
+    mountPoint: "/var/lib/mysql",
+    dataDirectory: "/var/lib/mysql",
+    exportDirectory: "/srv/mariadb-exports",
+    install: `chown mysql: /var/lib/mysql
+      mariadb-install-db --user=mysql --skip-test-db
+      printf '[mysqld]\\nbind-address = 0.0.0.0\\n' > /etc/mysql/mariadb.conf.d/90-listen.cnf`,
+    createAccount: `mariadb -e "CREATE DATABASE soak; CREATE USER soak@'10.77.0.20'; GRANT ALL ON soak.* TO soak@'10.77.0.20'"`,
+    client: [
+      "mariadb",
+      "--no-defaults",
+      "--batch",
+      "--unbuffered",
+      "--skip-column-names",
+      "--skip-reconnect",
+      `--host=${address}`,
+      "--user=soak",
+      "soak",
+    ],
+  };
+}
+
+export const installedDatabases = (): readonly Database[] => [postgresql(), mariadb()];

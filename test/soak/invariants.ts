@@ -1,0 +1,114 @@
+/** The checks that run after every step, and the monitor that runs during steps. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { revisionFile } from "./module-file.ts";
+import { POLL_MS, type Service, type Site, viewOf } from "./site.ts";
+import { Violation } from "./violation.ts";
+
+/** When both nodes die at once, the control plane learns it only from 15 s without reports. */
+const UNNOTICED_OUTAGE_MS_MAX = 20_000;
+
+export const FAILOVER_METHODS = ["power-cut", "switch"] as const;
+export type FailoverMethod = (typeof FAILOVER_METHODS)[number];
+
+function checkSingleInstance({ nodes }: Site, { name, processName }: Service): void {
+  // Each node twice, so that a handover between two samples does not count as an overlap.
+  if ([...nodes, ...nodes].every((node) => node.isRunning(processName))) {
+    throw new Violation("two instances", `${name} runs on both nodes`);
+  }
+}
+
+/** Runs until the soak test ends; rejects at the first violation. */
+export async function monitor(site: Site, service: Service): Promise<void> {
+  let lastStatus = "";
+  let commits = 0;
+  let truthfulAtMs = performance.now();
+  while (!site.signal.aborted) {
+    if (!service.isStrayExpected) checkSingleInstance(site, service);
+    const { health, why } = await site.view(service);
+    const status = `${service.name} is ${health}: ${why}`;
+    if (status !== lastStatus) site.log(status);
+    lastStatus = status;
+    if (health !== "Protected" || service.sql.commits > commits) truthfulAtMs = performance.now();
+    commits = service.sql.commits;
+    if (performance.now() - truthfulAtMs > UNNOTICED_OUTAGE_MS_MAX) {
+      throw new Violation(
+        "false Protected",
+        `${service.name} accepted no commit for ${UNNOTICED_OUTAGE_MS_MAX / 1000} s (${service.sql.lastError})`,
+      );
+    }
+    await sleep(POLL_MS);
+  }
+}
+
+export function checkDisks({ nodes }: Site, { mountPoint }: Service): void {
+  const node = nodes.find((one) => !one.isDiskMounted(mountPoint));
+  if (node !== undefined)
+    throw new Violation("data safety", `the disk at ${mountPoint} on ${node.name} was unmounted`);
+}
+
+export async function checkNotProtected(
+  site: Site,
+  service: Service,
+  reason: string,
+): Promise<void> {
+  if ((await site.view(service)).health === "Protected") {
+    throw new Violation("false Protected", `${service.name} is Protected although ${reason}`);
+  }
+}
+
+async function checkFiles(site: Site, service: Service): Promise<void> {
+  const { primary } = await site.roles(service);
+  const expected = new Map(service.files).set(revisionFile(service), String(service.revision));
+  for (const [path, content] of expected) {
+    const { stdout, stderr } = await primary.exec(["cat", path]);
+    if (stdout.trim() === content) continue;
+    throw new Violation(
+      service.files.has(path) ? "data safety" : "wrong result",
+      `${path} on ${primary.name}: expected "${content}", found ${JSON.stringify(stdout + stderr)}`,
+    );
+  }
+}
+
+/** Waits for the service to answer, with every commit and file. */
+export async function awaitService(site: Site, service: Service): Promise<void> {
+  await site.until(`${service.name} to answer`, () => service.sql.verify());
+  await checkFiles(site, service);
+}
+
+/** Waits for Protected; each service must then answer at the first attempt. */
+export async function awaitProtected(site: Site): Promise<void> {
+  await site.until("both modules to be Protected", async (snapshot) => {
+    if (snapshot.modules.some(({ health }) => health !== "Protected")) return false;
+    for (const service of site.services) {
+      service.isStrayExpected = false;
+      checkSingleInstance(site, service);
+      checkDisks(site, service);
+      if (await service.sql.verify()) continue;
+      if ((await site.view(service)).sinceMs !== viewOf(snapshot, service).sinceMs) return false;
+      throw new Violation(
+        "false Protected",
+        `${service.name} does not answer (${service.sql.lastError})`,
+      );
+    }
+    return true;
+  });
+  for (const service of site.services) await checkFiles(site, service);
+}
+
+/** Puts Protected to the test: every service must come up complete from its secondary's copy. */
+export async function checkFailover(site: Site, method: FailoverMethod): Promise<void> {
+  if (method === "switch") {
+    await Promise.all(site.services.map(({ name }) => site.cli(`module switch ${name}`)));
+    return await awaitProtected(site);
+  }
+  const roles = await Promise.all(site.services.map((service) => site.roles(service)));
+  for (const node of new Set(roles.map(({ primary }) => primary))) {
+    await site.cutPower(node);
+    for (const service of site.services) {
+      await awaitService(site, service);
+      await checkNotProtected(site, service, `${node.name} is off`);
+    }
+    await site.boot(node);
+    await awaitProtected(site);
+  }
+}

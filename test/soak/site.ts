@@ -1,0 +1,144 @@
+/** The cluster under test, the operator's tools, and what the operator expects to find. */
+import { writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ClusterSnapshot, ModuleView } from "#model/contract/snapshot.ts";
+import { CLI_IN_CONTROL, type LabCluster } from "../lab/cluster.ts";
+import type { Finished } from "../lab/command.ts";
+import type { Lab } from "../lab/lab.ts";
+import { SystemdNode } from "../systemd/systemd-node.ts";
+import type { Client } from "./client.ts";
+import type { Database } from "./databases.ts";
+import { moduleFile, type ScriptOverrides } from "./module-file.ts";
+import { Violation } from "./violation.ts";
+
+export const POLL_MS = 400;
+const WAIT_MS_MAX = 180_000;
+
+export type Service = Database & {
+  readonly sql: Client;
+  /** Contents by path of the operator's own replicated files. */
+  readonly files: Map<string, string>;
+  /** The revision of the module file that must be running. */
+  revision: number;
+  installedRevisions: number;
+  /** The operator has had systemd start a second instance, which the agent has yet to stop. */
+  isStrayExpected: boolean;
+};
+
+export function viewOf(snapshot: ClusterSnapshot, { name }: Database): ModuleView {
+  const view = snapshot.modules.find(({ id }) => id === name);
+  if (view === undefined) throw new Error(`status has no module ${name}`);
+  return view;
+}
+
+export class Site {
+  readonly #lab: Lab;
+  readonly cluster: LabCluster;
+  readonly nodes: readonly SystemdNode[];
+  readonly services: readonly Service[];
+  readonly signal: AbortSignal;
+  readonly log: (line: string) => void;
+
+  constructor(lab: Lab, parts: Pick<Site, "cluster" | "services" | "signal" | "log">) {
+    this.#lab = lab;
+    this.cluster = parts.cluster;
+    this.nodes = lab.machines.filter((machine) => machine instanceof SystemdNode);
+    this.services = parts.services;
+    this.signal = parts.signal;
+    this.log = parts.log;
+  }
+
+  async view(service: Service): Promise<ModuleView> {
+    return viewOf(await this.cluster.snapshot(), service);
+  }
+
+  async roles(service: Service): Promise<{ primary: SystemdNode; secondary: SystemdNode }> {
+    const name = (await this.view(service)).witness?.primary;
+    const primary = this.nodes.find((node) => node.name === name);
+    const secondary = this.nodes.find((node) => node.name !== name);
+    if (!primary || !secondary)
+      throw new Violation("no recovery", `${service.name} has no primary`);
+    return { primary, secondary };
+  }
+
+  /** Unlike the lab's `waitFor`, this ends at the first error or violation. */
+  async until(
+    what: string,
+    isDone: (snapshot: ClusterSnapshot) => boolean | Promise<boolean>,
+  ): Promise<void> {
+    const endMs = performance.now() + WAIT_MS_MAX;
+    while (!(await isDone(await this.cluster.snapshot()))) {
+      if (performance.now() > endMs)
+        throw new Violation("no recovery", `waited ${WAIT_MS_MAX / 1000} s for ${what}`);
+      await sleep(POLL_MS, null, { signal: this.signal });
+    }
+  }
+
+  async tryCli(command: string): Promise<Finished> {
+    this.log(`$ mirrorfarm ${command}`);
+    const control = this.#lab.machine("control");
+    const result = await control.exec(["sh", "-c", `${CLI_IN_CONTROL} ${command}`], {
+      limitMs: WAIT_MS_MAX,
+    });
+    this.log(`exit ${result.code}: ${result.stdout}${result.stderr}`.trim());
+    return result;
+  }
+
+  async cli(command: string): Promise<void> {
+    this.signal.throwIfAborted();
+    const { code, stdout, stderr } = await this.tryCli(command);
+    if (code !== 0)
+      throw new Violation(
+        "wrong result",
+        `mirrorfarm ${command} exited ${code}: ${stdout}${stderr}`,
+      );
+  }
+
+  async shell(node: SystemdNode, script: string): Promise<string> {
+    this.signal.throwIfAborted();
+    this.log(`${node.name}$ ${script}`);
+    return (await node.mustExec(["sh", "-ec", script], { limitMs: WAIT_MS_MAX })).trim();
+  }
+
+  /** Installs the next revision of the module file and returns its number. */
+  async install(service: Service, overrides: ScriptOverrides = {}): Promise<number> {
+    const revision = ++service.installedRevisions;
+    const path = `/srv/${service.name}.safe`;
+    writeFileSync(
+      this.#lab.machine("control").path(path),
+      await moduleFile(service, revision, overrides),
+    );
+    await this.cli(`module install ${path}`);
+    return revision;
+  }
+
+  async writeNotes(service: Service, node: SystemdNode, text: string): Promise<void> {
+    for (const directory of [service.dataDirectory, service.exportDirectory]) {
+      const path = `${directory}/notes.txt`;
+      const content = `${text} in ${directory}`;
+      await this.shell(node, `echo '${content}' > ${path}; sync ${path} ${directory}`);
+      service.files.set(path, content);
+    }
+  }
+
+  async cutPower(node: SystemdNode): Promise<void> {
+    this.log(`${node.name}: power cut`);
+    await node.kill({ power: true });
+  }
+
+  /** Resolves when status describes the new boot. */
+  async boot(node: SystemdNode): Promise<void> {
+    this.signal.throwIfAborted();
+    this.log(`${node.name}: boot`);
+    await node.boot();
+    await this.until(`a report from ${node.name}`, ({ nodes }) =>
+      nodes.some(({ bootId }) => bootId === node.bootId),
+    );
+  }
+
+  async reboot(node: SystemdNode): Promise<void> {
+    this.log(`${node.name}: shutdown`);
+    await node.shutDown();
+    await this.boot(node);
+  }
+}
