@@ -69,6 +69,7 @@ const STAGES: readonly Stage[] = [
   },
   { name: "operations", minutes: 6, needsRoot: true, shortened: null },
   { name: "systemd", minutes: 1, needsRoot: true, shortened: null },
+  { name: "soak", minutes: 4, needsRoot: true, shortened: null },
   { name: "browser", minutes: 3, needsRoot: false, shortened: null },
 ];
 const MINUTES_MAX = 37;

@@ -35,6 +35,7 @@ const DEBIAN = {
     why: "steps the clocks of the lab",
   },
   postgresql: { proof: ["/usr/bin/pg_lsclusters"], why: "the lab's real application" },
+  "mariadb-server": { proof: ["/usr/bin/mariadbd-safe"], why: "a database of the soak test" },
   chromium: { proof: ["/usr/bin/chromium"], why: "looks at the console" },
   systemd: { proof: ["/lib/systemd/systemd"], why: "a machine that systemd runs" },
   dbus: { proof: ["/usr/bin/dbus-daemon"], why: "by which systemctl freezes a service" },
@@ -63,6 +64,20 @@ const PROFILES = {
       ...["fio", "git"],
     ],
     onWord: { glusterfs: ["glusterfs-server"] },
+    console: false,
+  },
+  soak: {
+    debian: [
+      "fuse3",
+      "iproute2",
+      "nftables",
+      "e2fsprogs",
+      "procps",
+      "postgresql",
+      "mariadb-server",
+      "systemd",
+      "dbus",
+    ],
     console: false,
   },
   test: { debian: Object.keys(DEBIAN).filter((name) => !BENCH_ONLY.includes(name)), console: true },
@@ -146,6 +161,15 @@ function installDebianPackages(names) {
     "Debian packages",
   );
   if (!isDone) say(`some Debian packages could not be installed; to try by hand: ${command}`);
+  if (missing.includes("mariadb-server") && isPresent("mariadb-server")) disableMariadb();
+}
+
+/** Debian enables and starts the server on installation; the tests need only its programs. */
+function disableMariadb() {
+  const command = "service mariadb stop && update-rc.d mariadb disable";
+  if (!run("sh", ["-c", `PATH=$PATH:/usr/sbin:/sbin; ${command}`], "no MariaDB on this host")) {
+    say(`MariaDB may still be running on this host; to stop it: ${command}`);
+  }
 }
 
 /** Built again when a source of the console is newer than the last build. */
