@@ -11,6 +11,8 @@ export function buildUser(service: TypedElement): UserConfig | null {
   return {
     niceStopTimeoutMs: user.read(row.nicestoptimeout),
     forceStopTimeoutMs: user.read(row.forcestoptimeout),
+    startTimeoutMs: user.read(row.starttimeout),
+    startFailure: user.read(row.startfailure),
     logging: user.read(row.logging),
     userlogSizeBytes: user.read(row.userlogsize),
     vars: user.childrenOf(VAR).map((variable) => ({

@@ -211,6 +211,10 @@ export type Exclusion =
 export type UserConfig = {
   readonly niceStopTimeoutMs: number;
   readonly forceStopTimeoutMs: number;
+  /** 0 or absent: a start may take any time. */
+  readonly startTimeoutMs?: number;
+  /** Absent: `noaction`. */
+  readonly startFailure?: "noaction" | "stopstart" | "stop";
   readonly logging: "userlog" | "none";
   readonly userlogSizeBytes: number;
   /** Exported to the scripts, in the order of the file. */

@@ -104,10 +104,20 @@ function callsOf(row: string, args: readonly string[]): readonly ScriptCall[] {
     const script = SCRIPT_NAMES.find((name) => name === word.replace(/[*!]$/, ""));
     if (script === undefined) return [];
     const plain = { script, arguments: args, kind: kindOf(script) } as const;
-    const force = { script, arguments: ["force", ...args], kind: "forceStop" } as const;
+    const force = withForce(plain);
     if (word.endsWith("*")) return [plain, force];
     return word.endsWith("!") ? [force] : [plain];
   });
+}
+
+/** The second call of a stop script. */
+export function withForce(call: ScriptCall): ScriptCall {
+  return { script: call.script, arguments: ["force", ...call.arguments], kind: "forceStop" };
+}
+
+/** Whether the application must be gone after the stop scripts of this transition. */
+export function endsApplication(from: ModuleState, to: ModuleState): boolean {
+  return isServing(from) ? !isServing(to) : isRunning(from) && !isRunning(to);
 }
 
 /** Every script of the order table. */

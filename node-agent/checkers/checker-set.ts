@@ -25,6 +25,8 @@ export type CheckerSetOptions = {
 
 /** How long a started application may take before its port must answer. */
 const START_GRACE_MS = 15_000;
+/** Time between process checks before the first regular poll. */
+const EARLY_POLL_MS = 1_000;
 
 /** Runs the checkers that the module's state asks for, and no others. */
 export class CheckerSet {
@@ -33,6 +35,8 @@ export class CheckerSet {
   readonly #running = new Map<string, RunningWatch>();
   #enabledClasses: readonly string[] = [];
   #states: readonly ModuleState[] = ["STOP"];
+  /** The state was reached without scripts: an earlier agent started the application. */
+  #isAdopted = false;
 
   constructor(options: CheckerSetOptions) {
     this.#options = options;
@@ -41,6 +45,7 @@ export class CheckerSet {
 
   /** The module is in this state, its start scripts done. */
   settledIn(state: ModuleState): void {
+    this.#isAdopted = this.#states.every((previous) => previous === "STOP");
     this.#states = [state];
     this.#apply();
   }
@@ -124,18 +129,26 @@ export class CheckerSet {
     }
   }
 
-  /** The first look comes one poll after the start, and `start_after` puts it off further. */
+  /**
+   * A missing process counts from one poll after the start, or later with `start_after`. Earlier
+   * checks only confirm that the application is up.
+   */
   #startProc(proc: ProcConfig, pollMs: number): RunningWatch {
     const { systemd, processes, onResult } = this.#options;
     let isStopped = false;
-    const look = async (): Promise<void> => {
-      for (const [resource, result] of await checkProcesses([proc], processes, systemd)) {
-        if (!isStopped) onResult(resource, result);
-      }
-      if (!isStopped) timer = setTimeout(() => void look(), pollMs);
+    let graceMs = pollMs * Math.max(1, proc.startAfter);
+    const schedule = (): NodeJS.Timeout => {
+      const delayMs = graceMs > 0 ? Math.min(EARLY_POLL_MS, graceMs) : pollMs;
+      graceMs -= delayMs;
+      return setTimeout(() => void poll(), delayMs);
     };
-    const delayMs = pollMs * Math.max(1, proc.startAfter);
-    let timer = setTimeout(() => void look(), delayMs);
+    const poll = async (): Promise<void> => {
+      for (const [resource, result] of await checkProcesses([proc], processes, systemd)) {
+        if (!isStopped) onResult(resource, graceMs > 0 && result.status !== "up" ? null : result);
+      }
+      if (!isStopped) timer = schedule();
+    };
+    let timer = this.#isAdopted ? setTimeout(() => void poll(), 0) : schedule();
     return {
       stop() {
         isStopped = true;

@@ -1,3 +1,4 @@
+import type { CheckerEvidence } from "#model/checking/application-status.ts";
 import {
   type CheckingAction,
   type CheckingDecision,
@@ -104,6 +105,10 @@ export class Checks {
     return this.#known.get(name)?.result.status ?? "init";
   }
 
+  evidence(name: string): CheckerEvidence {
+    return { name, status: this.value(name), detail: this.#known.get(name)?.result.detail ?? "" };
+  }
+
   /** A module's own program says what it found. */
   set(name: string, result: CheckResult): void {
     this.#onResult(name, result);
@@ -163,6 +168,10 @@ export class Checks {
     const was = this.#known.get(resource);
     if (result === null) {
       this.#known.delete(resource);
+      // A process that was seen early in its start has exited: the report must not wait.
+      if (was !== undefined && !this.#isQuiet && !this.#isClosed) {
+        this.#options.onResource(resource, was.result.status, "init", "waiting for the next check");
+      }
       return;
     }
     // A check that was cancelled says nothing: what was known before still holds, if anything.

@@ -1,4 +1,5 @@
 import {
+  endsApplication,
   isRunning,
   isServing,
   type ModuleState,
@@ -7,7 +8,9 @@ import {
   type ScriptAction,
   type ScriptCall,
   transitionCalls,
+  withForce,
 } from "#model/states/lifecycle.ts";
+import { describeFailure } from "./script-failure.ts";
 import type { RunningScript, ScriptOutcome, ScriptRunner } from "./script-runner.ts";
 
 /** Where a module stands, for reports and for the probe. */
@@ -28,13 +31,30 @@ export type LifeCycleRecord = { readonly state: ModuleState; readonly to: Module
 
 export type ScriptEvent =
   | { readonly kind: "scriptStarted"; readonly call: ScriptCall; readonly ulog: string | null }
-  | { readonly kind: "scriptEnded"; readonly call: ScriptCall; readonly outcome: ScriptOutcome };
+  | {
+      readonly kind: "scriptEnded";
+      readonly call: ScriptCall;
+      readonly outcome: ScriptOutcome;
+      /** How the script failed, with its last output. */
+      readonly error?: string;
+    };
+
+type ScriptsResult = "succeeded" | "failed" | "absent";
+
+/** The stop scripts of a role have run. */
+export type StopAttempt = {
+  readonly result: ScriptsResult;
+  /** Runs them again with `force`; null if that has been done. */
+  readonly force: (() => Promise<ScriptsResult>) | null;
+};
 
 /** What happens around the scripts of a move, such as a virtual address that comes and goes. */
 interface LifeCycleHooks {
   /** Before the first script of a move; of a restart in place when both states are the same. */
   before(from: ModuleState, to: ModuleState): Promise<void>;
-  /** After the last one. */
+  /** After the stop scripts that end the application; resolves when the application is gone. */
+  stopped?(from: ModuleState, to: ModuleState, attempt: StopAttempt): Promise<void>;
+  /** After the last script. */
   after(from: ModuleState, to: ModuleState): Promise<void>;
 }
 
@@ -42,6 +62,11 @@ export type LifeCycleOptions = {
   readonly scripts: ScriptRunner;
   readonly initial: LifeCycleRecord;
   readonly hooks: LifeCycleHooks;
+  /** Follows the scripts. A script that was interrupted on purpose has no end here. */
+  readonly observer?: {
+    onScriptStarted(call: ScriptCall, running: RunningScript): void;
+    onScriptEnded(call: ScriptCall, error: string | null): void;
+  };
   /** Called before the first script of a move and after the last; must be quick. */
   save(record: LifeCycleRecord): void;
   onChange(view: LifeCycleView): void;
@@ -111,7 +136,14 @@ export class ModuleLifeCycle {
   restart(services: string | null = null): void {
     if (!isRunning(this.#target)) return;
     this.#restart = { services };
+    if (this.#running?.call.kind === "start") this.#running.script.cut(START_GRACE_MS);
     this.#drive();
+  }
+
+  /** Kills the script of a start that has been given up. */
+  abortStart(): void {
+    const kind = this.#running?.call.kind;
+    if (kind === "start" || kind === "other") this.#running?.script.cut(0);
   }
 
   /**
@@ -181,7 +213,8 @@ export class ModuleLifeCycle {
     this.#shown = to === "STOP" ? "WAIT" : to;
     this.#options.onChange(this.view);
     await hooks.before(from, to);
-    await this.#runAll(transitionCalls(from, to, this.#action));
+    const calls = transitionCalls(from, to, this.#action);
+    await this.#runAll(endsApplication(from, to) ? await this.#stop(to, calls) : calls);
     await hooks.after(from, to);
     this.#state = to;
     this.#shown = to;
@@ -195,28 +228,53 @@ export class ModuleLifeCycle {
     save({ state: this.#state, to: this.#state });
     this.#options.onChange(this.view);
     await hooks.before(this.#state, this.#state);
-    await this.#runAll(restartCalls(this.#state, services));
+    const calls = restartCalls(this.#state, services);
+    // A restart of some services leaves the others running.
+    await this.#runAll(services === null ? await this.#stop(this.#state, calls) : calls);
     await hooks.after(this.#state, this.#state);
     save({ state: this.#state, to: null });
   }
 
-  async #runAll(calls: readonly ScriptCall[]): Promise<void> {
+  /** Runs the stop scripts among `calls`, waits until the application is gone, returns the rest. */
+  async #stop(to: ModuleState, calls: readonly ScriptCall[]): Promise<readonly ScriptCall[]> {
+    const stops = calls.filter(({ kind }) => kind === "stop" || kind === "forceStop");
+    const result = await this.#runAll(stops);
+    const isForced = stops.some(({ kind }) => kind === "forceStop");
+    const force = isForced ? null : () => this.#runAll(stops.map(withForce));
+    await this.#options.hooks.stopped?.(this.#state, to, { result, force });
+    return calls.filter((call) => !stops.includes(call));
+  }
+
+  async #runAll(calls: readonly ScriptCall[]): Promise<ScriptsResult> {
+    let result: ScriptsResult = "absent";
     for (const call of calls) {
       if (this.#held !== null) await this.#held;
       if (call.kind === "start" && this.#isUnwanted()) continue;
-      await this.#runOne(call);
+      const last = await this.#runOne(call);
+      if (result !== "failed" && last !== "absent") result = last;
     }
+    return result;
   }
 
-  async #runOne(call: ScriptCall): Promise<void> {
-    const { scripts, onScript } = this.#options;
+  async #runOne(call: ScriptCall): Promise<ScriptsResult> {
+    const { scripts, onScript, observer } = this.#options;
     const script = scripts.run(call);
     this.#running = { call, script };
+    observer?.onScriptStarted(call, script);
     if (script.ulog !== null) onScript({ kind: "scriptStarted", call, ulog: script.ulog });
     this.#options.onChange(this.view);
     const outcome = await script.done;
     this.#running = null;
-    if (outcome.kind !== "absent") onScript({ kind: "scriptEnded", call, outcome });
+    const failure = describeFailure(call.script, outcome);
+    const output = failure === null ? "" : (script.output?.() ?? "");
+    const error = output === "" ? failure : `${failure}: ${output}`;
+    const isInterrupted = outcome.kind === "timedOut" || this.#held !== null;
+    // A start script that was killed and is still wanted has not started the application.
+    const isSuperseded = this.#held !== null || this.#restart !== null || this.#isUnwanted();
+    if (!(isInterrupted && isSuperseded)) observer?.onScriptEnded(call, error);
+    if (outcome.kind === "absent") return "absent";
+    onScript({ kind: "scriptEnded", call, outcome, ...(error === null ? {} : { error }) });
+    return error === null ? "succeeded" : "failed";
   }
 
   /** Is what is being started something that the target takes away again? */

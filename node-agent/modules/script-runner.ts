@@ -1,13 +1,14 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, lstatSync, openSync } from "node:fs";
+import { closeSync, fstatSync, lstatSync, openSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import type { UserConfig } from "#model/module/config.ts";
 import type { ScriptCall } from "#model/states/lifecycle.ts";
 import type { Containment } from "./containment.ts";
 import { killTree } from "./process-table.ts";
+import { interpreterError, lastOutput } from "./script-failure.ts";
 import { boundUlog, boundUlogs, openUlog, ulogName } from "./ulog.ts";
 
-/** How one run of a script ended. Its exit code is told to people and changes no state. */
+/** How one run of a script ended. */
 export type ScriptOutcome =
   /** The module has no such script, or no `<user>` at all. */
   | { readonly kind: "absent" }
@@ -25,7 +26,12 @@ export interface RunningScript {
   readonly done: Promise<ScriptOutcome>;
   /** Something else is wanted of the module: the script gets this long, then it is killed. */
   cut(graceMs: number): void;
+  /** The last lines of output so far, or why the script cannot run. Absent if it does not exist. */
+  output?(): string;
 }
+
+/** Names the script from which a process descends. */
+export const SCRIPT_VARIABLE = "MIRRORFARM_SCRIPT";
 
 /** Runs a module's scripts. The life cycle calls one at a time. */
 export interface ScriptRunner {
@@ -81,16 +87,21 @@ export class ModuleScripts implements ScriptRunner {
     let output: number | null = null;
     try {
       output = ulog === null ? openSync("/dev/null", "a") : openUlog(logDirectory, ulog);
+      // Two runs within a second share a log.
+      const offset = fstatSync(output).size;
+      const readOutput = (): string =>
+        interpreterError(path) ??
+        (ulog === null ? "" : lastOutput(join(logDirectory, ulog), offset));
       const [program, ...args] = containment.wrap([path, ...call.arguments]);
       const child = spawn(program ?? path, args, {
         // Its own session: a signal to the agent's terminal or group must not reach applications.
         detached: true,
         cwd: binDirectory,
-        env: { ...environment, ...containment.environment },
+        env: { ...environment, ...containment.environment, [SCRIPT_VARIABLE]: call.script },
         stdio: ["ignore", output, output],
       });
-      const timeoutMs = timeoutOf(call.kind, user);
-      const started = new StartedScript(child, ulog, timeoutMs);
+      const timeoutMs = timeoutOf(call, user);
+      const started = new StartedScript(child, ulog, timeoutMs, readOutput);
       if (ulog === null) return started;
       const bound = () => boundUlog(join(logDirectory, ulog), user.userlogSizeBytes);
       // Whatever fails here is the log's upkeep, never the script's outcome.
@@ -114,25 +125,37 @@ export class ModuleScripts implements ScriptRunner {
   }
 }
 
-/** Only stop scripts are timed: a start may have to recover a large database. */
-function timeoutOf(kind: ScriptCall["kind"], user: UserConfig): number | null {
-  if (kind === "stop") return user.niceStopTimeoutMs;
+/** Only the scripts of a stop are timed: a start may have to recover a large database. */
+function timeoutOf(call: Parameters<ScriptRunner["run"]>[0], user: UserConfig): number | null {
+  const { kind, script } = call;
+  const [from, to] = call.arguments;
+  const isStopping = from !== "STOP" && (to === "WAIT" || to === "STOP");
+  const isHook = script === "transition" || script === "poststop";
+  if (kind === "stop" || (isHook && isStopping)) return user.niceStopTimeoutMs;
   return kind === "forceStop" ? user.forceStopTimeoutMs : null;
 }
 
 function ended(outcome: ScriptOutcome): RunningScript {
-  return { ulog: null, done: Promise.resolve(outcome), cut: () => undefined };
+  const script = { ulog: null, done: Promise.resolve(outcome), cut: () => undefined };
+  return outcome.kind === "absent" ? script : { ...script, output: () => "" };
 }
 
 class StartedScript implements RunningScript {
   readonly ulog: string | null;
   readonly done: Promise<ScriptOutcome>;
+  readonly output: () => string;
   readonly #child: ChildProcess;
   readonly #startedAtMs = performance.now();
   #timer: NodeJS.Timeout | null = null;
   #timedOutAfterMs: number | null = null;
 
-  constructor(child: ChildProcess, ulog: string | null, timeoutMs: number | null) {
+  constructor(
+    child: ChildProcess,
+    ulog: string | null,
+    timeoutMs: number | null,
+    output: () => string,
+  ) {
+    this.output = output;
     this.#child = child;
     this.ulog = ulog;
     this.done = new Promise((resolve) => {

@@ -331,6 +331,8 @@ const SCRIPT_CASES: Readonly<Record<string, ElementCase<ModuleConfig>>> = {
     attributes: {
       nicestoptimeout: may("niceStopTimeoutMs", "60", 60_000, 300_000),
       forcestoptimeout: may("forceStopTimeoutMs", "2m", 120_000, 300_000),
+      starttimeout: may("startTimeoutMs", "90", 90_000, 0),
+      startfailure: may("startFailure", "stopstart", "stopstart", "noaction"),
       logging: may("logging", "none", "none", "userlog"),
       userlogsize: may("userlogSizeBytes", "1", 1024, 2_097_152),
     },

@@ -12,6 +12,16 @@ export const USER = element(
   {
     nicestoptimeout: defaulted(duration("s"), "300s", "Time for a stop script."),
     forcestoptimeout: defaulted(duration("s"), "300s", "Time for its second call, with force."),
+    starttimeout: defaulted(
+      duration("s"),
+      "0",
+      "Time for the application to come up before the node gives up its role; 0: no limit.",
+    ),
+    startfailure: defaulted(
+      oneOf("noaction", "stopstart", "stop"),
+      "noaction",
+      "Action when a start fails; stopstart and stop hand the role to the secondary.",
+    ),
     logging: defaulted(oneOf("userlog", "none"), "userlog", "Keep what the scripts print."),
     userlogsize: defaulted(size("KB", 1, 1024 * 1024), "2048", "Size of one such log."),
   },

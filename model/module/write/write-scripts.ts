@@ -9,6 +9,8 @@ export function writeUser(user: UserConfig | null): string | null {
   const attributes = [
     given(row.nicestoptimeout, user.niceStopTimeoutMs),
     given(row.forcestoptimeout, user.forceStopTimeoutMs),
+    given(row.starttimeout, user.startTimeoutMs ?? 0),
+    given(row.startfailure, user.startFailure ?? "noaction"),
     given(row.logging, user.logging),
     given(row.userlogsize, user.userlogSizeBytes),
   ];
