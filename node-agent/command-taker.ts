@@ -4,7 +4,13 @@ import type { ModuleId } from "#model/shared/ids.ts";
 import { controlPlaneBackoff } from "./backoff.ts";
 import type { AnswerWatch } from "./control-plane/answer-watch.ts";
 import { type ControlPlaneClient, describeFailure } from "./control-plane/client.ts";
-import { type HostedModule, refused } from "./modules/hosted-module.ts";
+import {
+  type HostedModule,
+  type Outcome,
+  refused,
+  STEP_MS_MAX,
+  unknown,
+} from "./modules/hosted-module.ts";
 import type { Sleep } from "./sleep.ts";
 
 type CommandTarget = Pick<HostedModule, "command">;
@@ -27,6 +33,9 @@ const ACKNOWLEDGE_TRIES_MAX = 10;
 /** How long a command waits for a module that is being installed. */
 const HOSTED_MS_MAX = 30_000;
 const HOSTED_LOOK_MS = 100;
+/** Commands that wait for scripts, which may take longer than the time allowed to begin a step. */
+const SCRIPTED: readonly NodeCommand["kind"][] = ["start", "stop", "restart", "switchover"];
+const RUNNING_AFTER_MS = 20_000;
 
 /**
  * People's commands, as the control plane hands them out: each is carried out once, however often
@@ -62,7 +71,7 @@ export class CommandTaker {
   #take(command: NodeCommand): void {
     if (this.#known.has(command.id)) return;
     const done = this.#hosted(command)
-      .then((module) => module?.command(command) ?? notHere(command))
+      .then((module) => (module === null ? notHere(command) : this.#run(module, command)))
       .catch((error: unknown) => ({ outcome: "failed", text: describeError(error) }) as const)
       .then(async ({ outcome, text }) => {
         await this.#acknowledge({ id: command.id, outcome, text });
@@ -70,6 +79,27 @@ export class CommandTaker {
         setTimeout(() => this.#known.delete(command.id), POLL_WAIT_MS * 2).unref();
       });
     this.#known.set(command.id, done);
+  }
+
+  async #run(module: CommandTarget, command: NodeCommand): Promise<Outcome> {
+    if (!SCRIPTED.includes(command.kind)) return await module.command(command);
+    // Only a step that an earlier agent reported as running is delivered this late.
+    if (command.remainingMs === 0) return unknown("the agent restarted during this command");
+    const running = {
+      id: command.id,
+      outcome: "running",
+      text: "waiting for the application",
+    } as const;
+    const delayMs = Math.min(RUNNING_AFTER_MS, command.remainingMs / 2);
+    const timer = setTimeout(
+      () => void this.#options.client.acknowledge([running]),
+      delayMs,
+    ).unref();
+    try {
+      return await module.command({ ...command, remainingMs: STEP_MS_MAX });
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   /** Until it has arrived the command stays known here, so that it is not carried out again. */

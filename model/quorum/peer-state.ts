@@ -78,7 +78,12 @@ export type PeerState = {
   readonly isForcedUnheard?: true | undefined;
   /** Left out when nothing is announced. */
   readonly notice?: MachineNotice | undefined;
+  /** As primary. Only commands read it (node-agent/mirror/peer-application.ts). */
+  readonly application?: PublishedApplication | undefined;
 };
+
+export type PublishedApplication = { readonly isUp: boolean; readonly error?: string | undefined };
+export const APPLICATION_ERROR_CHARS_MAX = 300;
 
 /** The epoch below which that node acts, acknowledges and promises nothing. */
 export const boundOf = (p: PeerState): Epoch =>

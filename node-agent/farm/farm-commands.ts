@@ -2,6 +2,8 @@ import type { NodeCommand } from "#model/contract/commands.ts";
 import type { FarmDecision, FarmEvent, FarmPhase } from "#model/farm/farm-state.ts";
 import { MAINTENANCE_MS_DEFAULT, type Maintenance } from "#model/quorum/maintenance.ts";
 import { untilText } from "#model/quorum/node/maintenance.ts";
+import type { ApplicationMonitor } from "../modules/application-monitor.ts";
+import { awaitOutcome, startOutcome } from "../modules/await-outcome.ts";
 import {
   done,
   failed,
@@ -14,6 +16,7 @@ import {
 /** What a command needs of the farm module that it is for (hosted-farm.ts). */
 export interface FarmTarget {
   readonly phase: FarmPhase;
+  readonly application: ApplicationMonitor;
   /** The last decision's sentence. */
   readonly why: string;
   readonly isAtRest: boolean;
@@ -37,6 +40,7 @@ export async function runFarmCommand(command: NodeCommand, farm: FarmTarget): Pr
     case "restart":
       return await run(command.kind, farm, limitMs);
     case "stop": {
+      farm.application.acknowledge();
       farm.post({ kind: "stop" });
       const isStopped = await farm.until(() => farm.isAtRest, limitMs);
       return isStopped ? done("stopped") : unknown(`still stopping: ${farm.why}`);
@@ -53,13 +57,23 @@ export async function runFarmCommand(command: NodeCommand, farm: FarmTarget): Pr
   }
 }
 
-/** Done when it serves, or waits for what a checker names. */
+/** Done only when the application is up. */
 async function run(kind: "start" | "restart", farm: FarmTarget, limitMs: number): Promise<Outcome> {
   const { refusal } = farm.post({ kind });
   if (refusal !== null) return refused(refusal);
-  const isThere = () => farm.phase === "up" || farm.phase === "waiting" || farm.phase === "stopped";
-  if (!(await farm.until(isThere, limitMs))) return unknown(`not yet: ${farm.why}`);
-  return farm.phase === "stopped" ? failed(farm.why) : done(farm.why);
+  const { application } = farm;
+  application.acknowledge();
+  return await awaitOutcome(farm, limitMs, {
+    outcome() {
+      // Until the drain ends, the status is that of the application that is to be restarted.
+      if (farm.phase === "draining") return null;
+      const outcome = startOutcome(application, farm.why);
+      if (outcome?.outcome === "failed" || farm.phase === "up") return outcome;
+      return farm.phase === "stopped" ? failed(farm.why) : null;
+    },
+    progress: () => (farm.phase === "waiting" ? null : application.progress),
+    why: () => farm.why,
+  });
 }
 
 function maintain(command: NodeCommand, farm: FarmTarget): Outcome {

@@ -11,6 +11,7 @@ import {
   sentence,
 } from "../modules/report-facts.ts";
 import type { Service } from "../modules/service.ts";
+import { reportedProblems } from "../reporting/problem-list.ts";
 
 export type FarmReportInputs = {
   readonly installed: InstalledModule;
@@ -47,6 +48,8 @@ export function farmReport(inputs: FarmReportInputs): ModuleReport {
     maintenance: maintenanceFacts(inputs.maintenance, now),
     farm: { weight, drain: drainOf(state, now) },
     warnings: installed.warnings.slice(0, 20).map(sentence),
+    // Not in the readiness, which steers load balancers: an exit code alone moves no clients.
+    problems: reportedProblems(service.application.problems),
   };
 }
 

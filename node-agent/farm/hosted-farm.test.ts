@@ -142,8 +142,9 @@ test("waits for what a checker names, and comes back by itself", async () => {
   module.script("watch", "sleep 600");
   const farm = open({ inside: check });
   await farm.start();
-  const said = await farm.command(command("start"));
-  expect(said.text).toMatch(/^waits: /);
+  const said = await farm.command({ ...command("start"), remainingMs: 500 });
+  expect(said.outcome).toBe("unknown");
+  await expect.poll(() => farm.why).toMatch(/^waits: /);
   const set = (value: string) =>
     farm.verb({
       ...{ moduleId: "web", verb: "set", resource: "custom.db", value, identity: null, words: [] },

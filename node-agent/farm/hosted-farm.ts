@@ -155,6 +155,10 @@ export class HostedFarm implements HostedModule, FarmTarget {
     return this.#state.phase;
   }
 
+  get application(): Service["application"] {
+    return this.#service.application;
+  }
+
   get why(): string {
     return this.#why;
   }

@@ -14,6 +14,7 @@ import {
 } from "../modules/hosted-module.ts";
 import { type MirrorModule, WishNotKept } from "./mirror-module.ts";
 import { heldText } from "./module-report.ts";
+import { restart, start, switchover } from "./start-commands.ts";
 
 /** What a command needs of the module that it is for (hosted-mirror.ts). */
 export interface CommandTarget {
@@ -119,38 +120,12 @@ function whileEnding({ kind }: NodeCommand, { module }: CommandTarget): Outcome 
   return done(`${why}: the module starts with the next one`);
 }
 
-async function start(
-  command: NodeCommand,
-  mirror: CommandTarget,
-  limitMs: number,
-): Promise<Outcome> {
-  const { module } = mirror;
-  module.command({ kind: "start", dataFrom: command.dataFrom ?? null });
-  // A wish that the disk did not take is forgotten with this agent, whatever runs until then.
-  if (!module.isStartWanted) return failed(`not started: ${module.why}`);
-  const isStarted = await mirror.until(
-    () => module.service.view.state !== "STOP" || !module.isStartWanted,
-    limitMs,
-  );
-  if (!module.isStartWanted) return failed("somebody stopped it again meanwhile");
-  return isStarted ? done(`started: ${module.why}`) : unknown(`not begun yet: ${module.why}`);
-}
-
 async function stop(mirror: CommandTarget, limitMs: number): Promise<Outcome> {
   const { module } = mirror;
+  module.service.application.acknowledge();
   module.command({ kind: "stop" });
   const isStopped = await mirror.until(() => mirror.isAtRest, limitMs);
   return isStopped ? done("stopped") : unknown(`still stopping: ${module.why}`);
-}
-
-async function restart(mirror: CommandTarget, limitMs: number): Promise<Outcome> {
-  const { service } = mirror.module;
-  if (service.view.state === "STOP" || service.view.state === "WAIT") {
-    return refused(`nothing runs here: the state is ${service.view.state}`);
-  }
-  service.restart(null);
-  const isDone = await mirror.until(() => !service.view.runsScripts, limitMs);
-  return isDone ? done("the application was restarted") : unknown("its scripts still run");
 }
 
 /** Leaves in order, so that the primary knows, and comes back with a copy that it does not trust. */
@@ -188,20 +163,6 @@ async function hold(
   }
   const { heldUntilMs } = mirror;
   return heldUntilMs === null ? failed("somebody started it again") : done(heldText(heldUntilMs));
-}
-
-async function switchover(mirror: CommandTarget, limitMs: number): Promise<Outcome> {
-  const { module } = mirror;
-  const { epoch, nodeId } = module.disk;
-  const refusal = module.command({ kind: "switchover" }).find(isRefusal);
-  if (refusal !== undefined) return refused(refusal);
-  const hasMoved = () => module.disk.epoch > epoch;
-  if (!(await mirror.until(hasMoved, limitMs))) {
-    return unknown(`not switched over yet: ${module.why}`);
-  }
-  const { primary } = module.disk;
-  if (primary === nodeId) return failed("the other node did not take over: this one leads again");
-  return done(`${primary ?? "nobody"} leads now`);
 }
 
 async function force(

@@ -27,6 +27,7 @@ import type { DataPlane, DataPlaneEvent } from "./data-plane.ts";
 import { Fence } from "./fence.ts";
 import type { LifeCycleWord } from "./life-cycle-word.ts";
 import { MountGate } from "./mount-gate.ts";
+import { PeerApplication } from "./peer-application.ts";
 import { Pulse } from "./pulse.ts";
 import { QuorumLoop } from "./quorum-loop.ts";
 import type { QuorumStore } from "./quorum-store.ts";
@@ -74,6 +75,7 @@ export class MirrorModule {
   readonly #loop: QuorumLoop;
   readonly data: DataPlane;
   readonly service: Service;
+  readonly peerApplication: PeerApplication;
   readonly problems = new ProblemList(() => this.#options.onChanged());
   readonly #votes: Votes;
   readonly #pulse: Pulse;
@@ -115,6 +117,9 @@ export class MirrorModule {
       (event) => this.#onService(event),
       () => this.#gate.passed(),
       () => this.isInMaintenance,
+    );
+    this.peerApplication = new PeerApplication(this.service, (state) =>
+      options.heartbeats.publish(options.moduleId, state),
     );
     this.#fence = new Fence({
       ...{ data: this.data, service: this.service, gate: this.#gate, say: this.#say },
@@ -285,12 +290,14 @@ export class MirrorModule {
   /** News is taken at once; what is only said again, with the next tick. */
   onPeerState(state: PeerState): void {
     this.#pulse.onPeerState(state);
+    if (this.peerApplication.receive(state)) this.#options.onChanged();
   }
 
   /** Ends this module's part of the agent; the protocol's state stays on the disk. */
   async close(): Promise<void> {
     this.#pulse.close();
     this.#loop.close();
+    this.peerApplication.close();
     this.data.fence();
     this.#gate.shut();
     await Promise.all([this.data.end(), this.service.kill("STOP")]);
@@ -348,9 +355,11 @@ export class MirrorModule {
       case "killApplication":
         this.#fence.run(effect);
         return;
+      case "publishPeerState":
+        this.peerApplication.publish(effect.state);
+        return;
       case "promise":
       case "seekPeerGrant":
-      case "publishPeerState":
       case "setWitnessGrant":
       case "setStandingVote":
       case "askWitness":
@@ -435,6 +444,7 @@ export class MirrorModule {
   }
 
   #onService(event: ServiceEvent): void {
+    this.peerApplication.refresh();
     this.#options.onChanged();
     switch (event.kind) {
       case "arrived":

@@ -57,7 +57,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     moduleId: inputs.moduleId,
     mode: "mirror",
     state: view.state,
-    readiness: module.isFenced ? "NotReady" : readiness,
+    readiness: module.isFenced ? "NotReady" : module.service.application.readiness(readiness),
     why: sentence(heldUntilMs === null ? module.why : heldText(heldUntilMs)),
     sinceMs: inputs.sinceMs,
     quorum: {
@@ -84,7 +84,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     maintenance: maintenanceFacts(disk.maintenance, inputs.now),
     ...(inputs.preflight === null ? {} : { preflight: [...inputs.preflight] }),
     warnings: inputs.warnings.slice(0, 20).map(sentence),
-    problems: reportedProblems(module.problems.all),
+    problems: reportedProblems([...module.problems.all, ...module.service.application.problems]),
   };
 }
 

@@ -14,7 +14,6 @@ export type VoteEffect = Extract<
     kind:
       | "promise"
       | "seekPeerGrant"
-      | "publishPeerState"
       | "setWitnessGrant"
       | "setStandingVote"
       | "askWitness"
@@ -58,9 +57,6 @@ export class Votes {
         return;
       case "seekPeerGrant":
         heartbeats.seekGrant(moduleId, effect.epoch);
-        return;
-      case "publishPeerState":
-        heartbeats.publish(moduleId, effect.state);
         return;
       case "setWitnessGrant":
         cell.setWitnessGrant(

@@ -55,7 +55,8 @@ function ofScript(event: ScriptEvent): ModuleHappening {
   }
   const exitCode = event.outcome.kind === "exited" ? event.outcome.code : null;
   const severity = exitCode === 0 ? "S" : "E";
-  const text = `Script ${script} ended: ${event.outcome.kind} ${exitCode ?? ""}`.trim();
+  const result = event.error?.slice(script.length + 1) ?? `${event.outcome.kind} ${exitCode ?? ""}`;
+  const text = `Script ${script} ended: ${result}`.trim();
   return { kind: "scriptEnded", severity, text, data: { script, exitCode } };
 }
 

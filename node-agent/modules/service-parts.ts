@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { systemTimers } from "../adapters/timers.ts";
@@ -5,6 +6,8 @@ import { CheckerSet } from "../checkers/checker-set.ts";
 import { snapshotProcesses } from "../checkers/process-watch.ts";
 import { ServiceGate } from "../vip/service-gate.ts";
 import { VirtualAddress, virtualAddressPlans } from "../vip/virtual-address.ts";
+import { LinuxApplicationProcesses } from "./application-processes.ts";
+import { ApplicationFile } from "./application-store.ts";
 import { Checks } from "./checks.ts";
 import type { Containment } from "./containment.ts";
 import { ModuleFence, unitsOf } from "./fence.ts";
@@ -33,11 +36,13 @@ export function machineParts(options: MachineParts): ServiceParts {
   const { moduleId, config, containment, directories, mountPoints, nowUnixMs } = options;
   const vars = config.user?.vars ?? [];
   const systemd = openSystemd();
+  const environment = scriptEnvironment(moduleId, options.nodeId, directories, vars);
+  const store = new ApplicationFile(join(directories.userVar, "..", "application.json"));
   const scripts = new ModuleScripts({
     user: config.user,
     binDirectory: directories.bin,
     logDirectory: directories.userVar,
-    environment: scriptEnvironment(moduleId, options.nodeId, directories, vars),
+    environment,
     containment,
   });
   const { ports } = config.service;
@@ -45,11 +50,26 @@ export function machineParts(options: MachineParts): ServiceParts {
     newGate: (onProblem) =>
       ports.length === 0 ? null : new ServiceGate(moduleId, ports, onProblem),
     scripts,
+    config,
+    store,
+    timers: systemTimers,
+    processes: new LinuxApplicationProcesses({
+      config,
+      containment,
+      store,
+      systemd,
+      environment,
+      mountPoints,
+      binDirectory: directories.bin,
+      sparedProcessIds: options.sparedProcessIds,
+    }),
     fence: new ModuleFence({
       containment,
       mountPoints: () => mountPoints,
       findMountUsers: (paths, waitMsMax) => scanMountUsers(paths, waitMsMax, "own"),
-      units: unitsOf(config),
+      get units() {
+        return [...new Set([...unitsOf(config), ...store.record.units])];
+      },
       systemd,
       sparedProcessIds: options.sparedProcessIds,
     }),

@@ -32,6 +32,7 @@ export function serviceVerbs(owner: ServiceOwner): VerbTarget {
     act(action, reason, isAutomatic) {
       if (isAutomatic && owner.isInMaintenance) return owner.tell(heldBack(action, reason));
       owner.tell({ kind: "actionTaken", severity: "E", text: reason, data: { action } });
+      if (action === "stop" && isAutomatic) service.application.onAutomaticStop(reason);
       if (action === "restart") service.restart(null);
       // Nothing tells when a wait of a script is over: it starts anew, and its checkers decide.
       else owner.act(action === "wait" ? "stopstart" : action, reason);

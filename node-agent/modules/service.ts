@@ -1,15 +1,22 @@
 import type { CheckingAction } from "#model/checking/decide-checks.ts";
+import type { ModuleConfig } from "#model/module/config.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { isServing, type ModuleState, type ScriptAction } from "#model/states/lifecycle.ts";
+import type { NodeTimers } from "../clock.ts";
 import type { ServiceGate } from "../vip/service-gate.ts";
 import type { HeldAddress, VirtualAddress } from "../vip/virtual-address.ts";
+import { ApplicationMonitor } from "./application-monitor.ts";
+import type { ApplicationProcesses } from "./application-processes.ts";
+import type { ApplicationStore } from "./application-store.ts";
 import type { Checks, ChecksOptions } from "./checks.ts";
+import { ensureStopped } from "./ensure-stopped.ts";
 import type { ModuleFence } from "./fence.ts";
 import {
   type LifeCycleRecord,
   type LifeCycleView,
   ModuleLifeCycle,
   type ScriptEvent,
+  type StopAttempt,
 } from "./life-cycle.ts";
 import type { ScriptRunner } from "./script-runner.ts";
 
@@ -52,6 +59,10 @@ export type CheckReactions = Pick<
 
 /** What a service is made of: the machine's own in an agent (service-parts.ts). */
 export type ServiceParts = {
+  readonly config: ModuleConfig;
+  readonly timers: NodeTimers;
+  readonly store: ApplicationStore;
+  readonly processes: ApplicationProcesses;
   readonly scripts: ScriptRunner;
   readonly fence: Pick<ModuleFence, keyof ModuleFence>;
   readonly addresses: readonly NodeAddress[];
@@ -95,6 +106,8 @@ export class Service {
   readonly #addresses: readonly NodeAddress[];
   readonly #gate: ReturnType<ServiceParts["newGate"]>;
   readonly checks: Checks;
+  readonly application: ApplicationMonitor;
+  #isClosed = false;
   #held: readonly HeldAddress[] = [];
   #isFrozen = false;
   /** Ends when no address is being taken off: one put on meanwhile would be taken off again. */
@@ -108,26 +121,40 @@ export class Service {
     this.#scripts = scripts;
     this.#fence = fence;
     this.#addresses = addresses;
+    const alarm = (text: string) => options.onEvent({ kind: "problem", text, isAlarm: true });
+    this.application = new ApplicationMonitor({
+      config: options.parts.config,
+      timers: options.parts.timers,
+      store: options.parts.store,
+      view: () => this.view,
+      evidence: (resource) => this.checks.evidence(resource),
+      isInMaintenance: () => options.isInMaintenance(),
+      alarm,
+      giveUp: (action, reason) => this.#giveUpStart(action, reason),
+    });
     this.#lifeCycle = new ModuleLifeCycle({
+      observer: this.application,
       scripts: this.#scripts,
       initial: { state: "STOP", to: null },
       hooks: {
         before: (from, to) => this.#beforeMove(from, to),
+        stopped: (from, to, attempt) => this.#ensureStopped(from, to, attempt),
         after: (from, to) => this.#afterMove(from, to),
       },
       save: (record) => options.save(record),
       onChange: (view) => this.#onChange(view),
       onScript: (event) => options.onEvent({ kind: "script", event }),
     });
-    const alarm = (text: string) => options.onEvent({ kind: "problem", text, isAlarm: true });
     if (options.parts.areAddressesOurs) for (const address of addresses) address.watch(alarm);
     this.checks = newChecks({
       isInMaintenance: () => options.isInMaintenance(),
       onHeldBack: (action, reason) => options.onEvent({ kind: "heldBack", action, reason }),
       onAction: (action, reason) => this.#onAction(action, reason),
       onBlocked: (blocker) => options.onEvent({ kind: "blocked", blocker }),
-      onResource: (name, from, to, detail) =>
-        options.onEvent({ kind: "resource", name, from, to, detail }),
+      onResource: (name, from, to, detail) => {
+        this.application.onCheckerResult();
+        options.onEvent({ kind: "resource", name, from, to, detail });
+      },
     });
   }
 
@@ -163,6 +190,7 @@ export class Service {
   /** Takes away what an earlier agent may have left: processes, addresses. */
   async cleanUp(): Promise<void> {
     this.#options.save({ state: "STOP", to: null });
+    this.application.reset();
     await this.#releaseAddresses(true);
     await this.#fence.kill(KILL_MS_MAX);
     await this.#fence.thaw();
@@ -173,6 +201,7 @@ export class Service {
   }
 
   restart(services: string | null): void {
+    this.application.reset();
     this.#lifeCycle.restart(services);
   }
 
@@ -236,12 +265,16 @@ export class Service {
   }
 
   close(): void {
+    this.#isClosed = true;
+    this.application.close();
     this.checks.close();
     this.#scripts.close();
   }
 
   async #beforeMove(from: ModuleState, to: ModuleState): Promise<void> {
     this.checks.moving(from, to);
+    this.application.onTransition(from, to);
+    await this.#options.parts.processes.prepare(from, to);
     if (!isServing(to) || isServing(from)) return;
     // A wait that was given up says nothing about a target that has changed back since.
     while (isServing(this.#lifeCycle.view.target)) {
@@ -251,6 +284,24 @@ export class Service {
       if (isServing(this.#lifeCycle.view.target) && !this.#isFrozen) this.#holdAddresses();
       return;
     }
+  }
+
+  #ensureStopped(from: ModuleState, to: ModuleState, attempt: StopAttempt): Promise<void> {
+    const { timers, processes } = this.#options.parts;
+    return ensureStopped(attempt, {
+      timers,
+      leftovers: () => processes.leftovers(from, to),
+      isClosed: () => this.#isClosed,
+      log: (text) => this.#options.onEvent({ kind: "problem", text }),
+      onBlocked: (names) => this.application.onUnkillable(names),
+    });
+  }
+
+  #giveUpStart(action: "stop" | "stopstart", cause: string): void {
+    const counted =
+      action === "stop" ? { action, reason: cause } : this.checks.count(action, cause);
+    this.#onAction({ kind: counted.action, services: null }, counted.reason);
+    this.#lifeCycle.abortStart();
   }
 
   async #afterMove(from: ModuleState, to: ModuleState): Promise<void> {
@@ -266,6 +317,7 @@ export class Service {
   }
 
   #onAction(action: CheckingAction, reason: string): void {
+    if (action.kind === "stop") this.application.onAutomaticStop(reason);
     switch (action.kind) {
       case "restart":
         this.#options.onEvent({ kind: "acted", action: "restart", reason });

@@ -2,7 +2,7 @@ import * as z from "zod/mini";
 import { Count, Epoch, Id, InSync, ModuleName, NodeName, UnixMs } from "#model/contract/common.ts";
 import { PairDecisionSchema, PairVoteSchema, ReleaseSchema } from "#model/contract/votes.ts";
 import { BY_CHARS_MAX } from "#model/quorum/maintenance.ts";
-import type { PeerState } from "#model/quorum/peer-state.ts";
+import { APPLICATION_ERROR_CHARS_MAX, type PeerState } from "#model/quorum/peer-state.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 
@@ -48,6 +48,12 @@ const PeerStateForm: z.ZodMiniType<PeerState> = z.object({
     }),
   ),
   isForcedUnheard: z.optional(z.literal(true)),
+  application: z.optional(
+    z.object({
+      isUp: z.boolean(),
+      error: z.optional(z.string().check(z.maxLength(APPLICATION_ERROR_CHARS_MAX))),
+    }),
+  ),
   notice: z.optional(z.object({ isGoing: z.boolean(), patienceMs: Count })),
 });
 

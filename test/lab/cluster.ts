@@ -103,7 +103,10 @@ export async function startCluster(lab: Lab, options: ClusterOptions): Promise<L
   if (!uploaded.ok) throw new Error(`upload: ${uploaded.status} ${uploaded.text}`);
   await cluster.waitForStates(Object.fromEntries(nodes.map((name) => [name, "STOP"])), 30_000);
   say(`starting ${module}`);
-  await cluster.command({ kind: "start" });
+  await cluster.command({ kind: "start" }).catch((error: unknown) => {
+    // Nodes that already have data wait for the caller to name the good copy.
+    if (!String(error).includes("--data-from")) throw error;
+  });
   return cluster;
 }
 

@@ -3,6 +3,7 @@ import { ok } from "#model/shared/result.ts";
 import type { ModuleState } from "#model/states/lifecycle.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import type { NodeTimers } from "../../node-agent/clock.ts";
+import { NEW_APPLICATION_RECORD } from "../../node-agent/modules/application-store.ts";
 import { Checks } from "../../node-agent/modules/checks.ts";
 import type {
   RunningScript,
@@ -27,6 +28,12 @@ export class SimApplication {
   /** The virtual address stands on an interface. */
   hasAddress = false;
   starts = 0;
+  /** The application's record in the state directory. */
+  record = NEW_APPLICATION_RECORD;
+
+  update(change: Partial<typeof this.record>): void {
+    this.record = { ...this.record, ...change };
+  }
 
   kill(): void {
     this.isRunning = false;
@@ -55,6 +62,10 @@ const FORCE_MS = 10_000;
 /** A module's programs, fence, address and checkers on a simulated machine. */
 export function simServiceParts(world: ServiceWorld): ServiceParts {
   return {
+    config: world.config,
+    timers: world.timers,
+    store: world.application,
+    processes: processesOf(world),
     scripts: scriptsOf(world),
     newGate: () => null,
     areAddressesOurs: false,
@@ -102,6 +113,17 @@ function scriptsOf(world: ServiceWorld): ScriptRunner {
   function cut(graceMs: number, exited: () => void): void {
     machine.after(life, "main", "work", graceMs, exited);
   }
+}
+
+function processesOf({ application }: ServiceWorld): ServiceParts["processes"] {
+  const kill = async (): Promise<boolean> => {
+    application.kill();
+    return true;
+  };
+  return {
+    prepare: async () => undefined,
+    leftovers: async () => (application.isRunning ? [{ name: "app", kill }] : []),
+  };
 }
 
 function fenceOf(world: ServiceWorld): ServiceParts["fence"] {

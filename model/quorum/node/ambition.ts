@@ -32,6 +32,9 @@ export type Ambition =
   | { readonly kind: "resume"; readonly reason: string }
   | { readonly kind: "wait"; readonly reason: string };
 
+export const NAME_THE_GOOD_COPY =
+  "first start: name the good copy with `module start --data-from NODE`";
+
 const wait = (reason: string): Ambition => ({ kind: "wait", reason });
 
 export const ambition = (s: NodeState, nowMs: BootMs): Ambition =>
@@ -82,7 +85,7 @@ function firstStart(s: NodeState, nowMs: BootMs): Ambition {
   const heard = heardPeers(s, nowMs);
   const isFresh = (peer: PeerState) => peer.data === "empty" && !peer.outdated && peer.epoch === 0;
   if (s.data !== "empty" || !heard.every(isFresh)) {
-    return wait("first start: name the good copy with `module start --data-from NODE`");
+    return wait(NAME_THE_GOOD_COPY);
   }
   const idle = heard.find((peer) => !isWilling(peer));
   if (idle !== undefined) {
