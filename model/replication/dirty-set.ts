@@ -337,7 +337,7 @@ export class DirtySet implements MutationListener {
 const CHARACTERS_AT_ONCE = 1024;
 
 /** One character for the tree and one for each byte, so different paths have different keys. */
-function keyOf(tree: number, path: Uint8Array): string {
+export function keyOf(tree: number, path: Uint8Array): string {
   if (path.length <= CHARACTERS_AT_ONCE) return String.fromCharCode(tree, ...path);
   return path.reduce((key, byte) => key + String.fromCharCode(byte), String.fromCharCode(tree));
 }

@@ -12,6 +12,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
@@ -97,6 +98,10 @@ export function removeRecordNow(stateDirectory: string): void {
   rmSync(path);
   syncDirectory(stateDirectory);
 }
+
+/** When the record was last written; undefined if there is none. */
+export const recordWrittenMs = (stateDirectory: string): number | undefined =>
+  statSync(join(stateDirectory, FILE), { throwIfNoEntry: false })?.mtimeMs;
 
 export function readRecordNow(stateDirectory: string, rootFds: readonly number[]): FoundRecord {
   let bytes: Buffer;

@@ -101,6 +101,7 @@ describe.skipIf(!canMount)(`a node that returns ${NEEDS}`, { timeout: 60_000 }, 
   test("as former primary loses what nobody else has, and gets what was written since", async () => {
     await pair.open(OPTIONS);
     await pair.attach();
+    setTrap(pair.a.real());
     await write(pair.a, 1_000_000, "acknowledged");
     await fs.writeFile(join(pair.a.tree(), "young"), "acknowledged");
     // A dies with operations under way: they are on its disk and on nobody else's.
@@ -116,7 +117,6 @@ describe.skipIf(!canMount)(`a node that returns ${NEEDS}`, { timeout: 60_000 }, 
     await before.close();
     await Promise.all(lost);
     await pair.promote();
-    setTrap(before.tree());
     await write(pair.b, 2_000_000, "by the new primary");
     await pair.comeBack();
     expect(lastResync(pair.b).kind).toBe("delta");

@@ -11,6 +11,7 @@ import type { ResyncPlan, TargetRecord } from "#model/replication/decide-resync.
 import type { DirtySnapshot } from "#model/replication/dirty-set.ts";
 import { write } from "../adapters/linux/file.ts";
 import type { ResyncProgress } from "../resync/resync.ts";
+import type { CopyNotice } from "../uncovered/notice.ts";
 import type { PeerAddress, SessionKey } from "./engine.ts";
 import type { Established } from "./pollable.ts";
 
@@ -47,7 +48,7 @@ export type ResyncSpec = {
   readonly wakeFd: number;
   readonly words: SharedArrayBuffer;
 } & (
-  | ({ readonly role: "source" } & SourceJob)
+  | ({ readonly role: "source"; readonly stateDirectory: string } & SourceJob)
   | {
       readonly role: "target";
       readonly established: Established;
@@ -67,6 +68,7 @@ export type ResyncCall =
   | { readonly kind: "slow"; readonly milliseconds: number };
 export type ResyncReport =
   | { readonly kind: "progress"; readonly progress: ResyncProgress }
+  | { readonly kind: "copyNotice"; readonly notice: CopyNotice }
   | { readonly kind: "compared"; readonly result: ComparisonResult }
   | { readonly kind: "finished"; readonly failure: ResyncFailure | null };
 

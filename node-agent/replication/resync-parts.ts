@@ -1,6 +1,8 @@
 /** What the threads of a resync and of a comparison share. */
+
 import { type MessagePort, parentPort } from "node:worker_threads";
 import { bootMs } from "../adapters/linux/clock.ts";
+import { ERRNO } from "../adapters/linux/errno.ts";
 import type { ResyncClock, ResyncError, ResyncPlace } from "../resync/resync.ts";
 import type { Purpose } from "./hello.ts";
 import { ResyncCoreLink, type ResyncFailure, type ResyncSpec } from "./resync-link.ts";
@@ -66,7 +68,17 @@ export function failureOf(error: ResyncError, own: "sourceFault" | "targetFault"
   return { reason: describe(error), errno: error.kind === own ? error.errno : null };
 }
 
+/** The target has no room for what it must set aside. */
+export function isAsideFull(
+  error: ResyncError,
+): error is ResyncError & { readonly kind: "targetFault" } {
+  return (
+    error.kind === "targetFault" && error.operation === "set aside" && error.errno === ERRNO.ENOSPC
+  );
+}
+
 function describe(error: ResyncError): string {
+  if (isAsideFull(error)) return `no room on the secondary to set aside ${show(error.place)}`;
   switch (error.kind) {
     case "sourceFault":
     case "targetFault":

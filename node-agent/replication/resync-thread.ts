@@ -3,9 +3,14 @@
 import { join } from "node:path";
 import { pointOf } from "#model/replication/change-record.ts";
 import { EVERYTHING } from "#model/replication/dirty-set.ts";
+import { NO_FINDINGS } from "#model/replication/findings.ts";
 import type { OfferedRecord, ResyncCore } from "../resync/resync.ts";
 import { runResyncSource } from "../resync/source.ts";
 import { runResyncTarget } from "../resync/target.ts";
+import { showPath } from "../resync/tree.ts";
+import { clearFindings, readFindings } from "../uncovered/findings-file.ts";
+import type { CopyNotice } from "../uncovered/notice.ts";
+import { beginResyncAttempt, forgetResyncAttempts } from "../uncovered/resync-attempts.ts";
 import { notePointNow, readRecordNow, removeRecordNow } from "./change-store.ts";
 import {
   fullWantedMarker,
@@ -14,7 +19,7 @@ import {
   removeComparison,
 } from "./incomplete-marker.ts";
 import type { ResyncCoreLink, ResyncFailure, ResyncSpec } from "./resync-link.ts";
-import { connectSource, failureOf, runWhenTold, threadClock } from "./resync-parts.ts";
+import { connectSource, failureOf, isAsideFull, runWhenTold, threadClock } from "./resync-parts.ts";
 import { SealedChannel } from "./sealed-channel.ts";
 
 type SourceSpec = Extract<ResyncSpec, { role: "source" }>;
@@ -28,12 +33,15 @@ function runSource(spec: SourceSpec, link: ResyncCoreLink): ResyncFailure | null
     trees: spec.trees,
     channel,
     core: coreOf(link),
+    findings: readFindings(spec.stateDirectory) ?? NO_FINDINGS,
     clock: threadClock,
     bandwidthBytesPerSecond: spec.bytesPerSecond,
     progress: (progress) => link.report({ kind: "progress", progress }),
     isCancelled: () => link.isCancelled,
   });
-  return result.ok ? null : failureOf(result.error, "sourceFault");
+  if (!result.ok) return failureOf(result.error, "sourceFault");
+  clearFindings(spec.stateDirectory);
+  return null;
 }
 
 function coreOf(link: ResyncCoreLink): ResyncCore {
@@ -64,19 +72,32 @@ function runTarget(spec: TargetSpec, link: ResyncCoreLink): ResyncFailure | null
   const isCancelled = (): boolean => link.isCancelled;
   const channel = new SealedChannel(spec.established, isCancelled);
   const joined = joinedMarker(spec.stateDirectory);
+  const asideRoot = join(spec.stateDirectory, "aside");
+  const folder = join(asideRoot, spec.attachmentId);
+  const notify = (notice: CopyNotice): void => link.report({ kind: "copyNotice", notice });
   const result = runResyncTarget({
     trees: spec.trees,
     channel,
     record: offeredRecord(spec, joined.isSet()),
     marker: incompleteMarker(spec.stateDirectory),
-    // A directory that was here before the module was: what is in it may be precious to somebody.
-    setAside: joined.isSet() ? null : join(spec.stateDirectory, "aside", spec.attachmentId),
+    setAside: folder,
+    // No recorded operation accounts for anything in a new copy, or in one of another history.
+    findings: joined.isSet()
+      ? (readFindings(spec.stateDirectory) ?? NO_FINDINGS)
+      : { ...NO_FINDINGS, uncovered: EVERYTHING },
+    earlierAttempts: beginResyncAttempt(spec.stateDirectory),
+    onSetAside: (count, paths) => notify({ kind: "setAside", count, paths }),
     isCancelled,
   });
   channel.close();
-  if (!result.ok) return failureOf(result.error, "targetFault");
-  joined.set();
-  return null;
+  if (result.ok) {
+    joined.set();
+    return null;
+  }
+  if (isAsideFull(result.error)) {
+    notify({ kind: "noRoom", path: showPath(result.error.place.path), folder: asideRoot });
+  }
+  return failureOf(result.error, "targetFault");
 }
 
 /** `isJoined`: this copy is the module's, and of the history that is served. */
@@ -103,6 +124,8 @@ function offeredRecord(
       // Whatever a comparison found to differ has been mended.
       if (isWhole) removeComparison(stateDirectory);
       fullWanted.clear();
+      forgetResyncAttempts(stateDirectory);
+      clearFindings(stateDirectory);
       notePointNow(stateDirectory, rootFds, pointOf(attachmentId, 0));
     },
   };

@@ -72,6 +72,7 @@ export function applyFileEnd(run: TargetRun, tree: Tree, { path, meta }: End): v
     check(stat.of(fd), "statx", place);
   }
   if (makeEqual(fd, stat, meta, place, run.changing)) run.filesChanged += 1;
+  run.policy.endEntry(tree.index, path);
 }
 
 /** Attributes of a directory, after everything in it. */
@@ -83,6 +84,7 @@ export function applyDirectoryEnd(run: TargetRun, tree: Tree, { path, meta }: En
     return true;
   });
   if (done === null) run.dropped += 1;
+  run.policy.endEntry(tree.index, path);
 }
 
 /** A name that the source no longer has. */

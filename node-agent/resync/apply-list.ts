@@ -142,13 +142,23 @@ class EntryApplier {
     if (this.#exists) thaw(this.#directoryFd, this.#name, stat);
     if (this.#exists && stat.type !== this.#type) this.#discard();
     if (this.#type === file.S_IFDIR) return this.#applyDirectory();
+    const verdict = this.#applyFile(compare);
+    const hasMore = verdict === VERDICT.differs || compare === COMPARE.existence;
+    if (!hasMore) this.#run.policy.endEntry(this.#tree.index, this.#path);
+    return verdict;
+  }
+
+  #applyFile(compare: Compare): Verdict {
     if (this.#entry.linkTo !== null) return this.#applyLink(this.#entry.linkTo);
     if (this.#type === file.S_IFREG) return this.#applyRegular(compare);
     return this.#applySpecial();
   }
 
   #applyDirectory(): Verdict {
-    if (this.#exists) return VERDICT.equal;
+    if (this.#exists) {
+      this.#run.policy.beginDirectory(this.#tree.index, this.#path);
+      return VERDICT.equal;
+    }
     this.#run.changing();
     this.#check(file.mkdirat(this.#directoryFd, this.#name, 0o700), "mkdir");
     return VERDICT.empty;
@@ -195,6 +205,7 @@ class EntryApplier {
       if (this.#entry.meta.sizeBytes === 0) this.#makeEqual();
       return VERDICT.empty;
     }
+    this.#run.policy.beginFile(this.#tree.index, this.#path, stat, this.#entry.meta.mtime);
     if (compare === COMPARE.existence) return VERDICT.equal;
     const { hash, meta } = this.#entry;
     // Before holes are made, so that they reach up to the end.
@@ -245,7 +256,7 @@ class EntryApplier {
     if (this.#entry.group !== 0 && stat.of(created) === 0) {
       this.#run.claims.set(`${this.#tree.index}/${stat.inodeKey}`, this.#entry.group);
     }
-    this.#run.ownContent(this.#tree, this.#path);
+    this.#run.policy.release(this.#tree.index, this.#path);
     this.#run.adoptContent(this.#tree, this.#path, created);
     return created;
   }

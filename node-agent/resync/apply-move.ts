@@ -13,7 +13,8 @@ const RENAME_NOREPLACE = 1;
  */
 export function applyMove(run: TargetRun, tree: Tree, from: Uint8Array, to: Uint8Array): void {
   const isLocal = [from, to].some((path) => tree.isExcluded(path) || tree.hasExcludedBelow(path));
-  if (isLocal) return;
+  // What must be set aside is known by its path, so it stays there.
+  if (isLocal || run.asideFor(tree, from) !== null) return;
   run.closeContent();
   const [source, destination] = [splitPath(from), splitPath(to)];
   tree.with(source.directory, OPEN_DIRECTORY, (fromFd) => {

@@ -36,6 +36,6 @@ export function findNames(trees: readonly Tree[], sought: readonly SoughtFile[])
 const isDirectory = (fd: number, name: Uint8Array): boolean =>
   stat.at(fd, withNul(name)) === 0 && stat.type === file.S_IFDIR;
 
-const wholly = (tree: number, path: Uint8Array): DirtyEntry => {
+export const wholly = (tree: number, path: Uint8Array): DirtyEntry => {
   return { tree, path, listing: false, subtree: true, ranges: [], inodes: [] };
 };

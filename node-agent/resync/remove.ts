@@ -4,7 +4,7 @@ import * as file from "../adapters/linux/file.ts";
 import { withNul } from "../adapters/linux/library.ts";
 import { Stat } from "../adapters/linux/stat.ts";
 import { thaw } from "./metadata.ts";
-import { forEachEntry } from "./source-walk.ts";
+import { entriesOf, forEachEntry } from "./source-walk.ts";
 import { makeUsable, type TargetRun } from "./target-run.ts";
 import { check, isGone, joinPath, OPEN_DIRECTORY, splitPath, type Tree } from "./tree.ts";
 
@@ -15,10 +15,24 @@ export function discard(run: TargetRun, tree: Tree, directoryFd: number, path: U
   if (tree.isExcluded(path)) return;
   run.changing();
   run.closeContent();
-  const { aside } = run;
-  // Something local to this node lies below: the rest is removed around it.
-  if (aside !== null && !tree.hasExcludedBelow(path)) aside.move(tree, directoryFd, path);
-  else remove(tree, directoryFd, path);
+  const aside = run.asideFor(tree, path);
+  const name = withNul(splitPath(path).name);
+  if (aside === null || isGone(stat.at(directoryFd, name))) {
+    remove(tree, directoryFd, path);
+  } else if (stat.type === file.S_IFDIR && tree.hasExcludedBelow(path)) {
+    // What is local to this node stays, so the rest is set aside entry by entry.
+    tree.with(path, OPEN_DIRECTORY, (fd) => {
+      const children = Array.from(entriesOf(fd, tree.place(path)), (child) =>
+        joinPath(path, child.name),
+      );
+      for (const child of children) discard(run, tree, fd, child);
+    });
+    removeEmptied(tree, path);
+  } else {
+    thaw(directoryFd, name, stat);
+    aside.move(tree, directoryFd, path);
+  }
+  run.policy.endEntry(tree.index, path);
   run.entriesRemoved += 1;
 }
 

@@ -30,6 +30,7 @@
 
 import type { ResyncPlan, TargetRecord } from "#model/replication/decide-resync.ts";
 import type { DirtySnapshot } from "#model/replication/dirty-set.ts";
+import type { Findings } from "#model/replication/findings.ts";
 import type { Result } from "#model/shared/result.ts";
 
 /** Largest record either side sends; the channel must carry this much in one. */
@@ -159,6 +160,8 @@ export type ResyncSourceOptions = {
   readonly trees: readonly ResyncTree[];
   readonly channel: RecordChannel;
   readonly core: ResyncCore;
+  /** Changes to this copy that bypassed the mount. @default none */
+  readonly findings?: Findings;
   readonly clock: ResyncClock;
   /** Null for no limit. */
   readonly bandwidthBytesPerSecond: number | null;
@@ -190,6 +193,8 @@ export interface OfferedRecord {
   complete(): void;
 }
 
+export type Period = { readonly fromMs: number; readonly untilMs: number };
+
 export type ResyncTargetOptions = {
   readonly trees: readonly ResyncTree[];
   readonly channel: RecordChannel;
@@ -197,10 +202,16 @@ export type ResyncTargetOptions = {
   /** Set before the first change, cleared after syncfs(2) of every tree at the end. */
   readonly marker: IncompleteMarker;
   /**
-   * First resync ever of a directory that was not empty: a folder (created when needed) into which
-   * what would be deleted or overwritten is moved, and listed in its file `LIST`. Null: delete.
+   * A folder (created when needed) for what would be deleted or overwritten although no recorded
+   * operation accounts for it (aside-policy.ts). Null: delete.
    */
   readonly setAside: string | null;
+  /** Changes to this copy that bypassed the mount. Absent: nothing in this copy is accounted for. */
+  readonly findings?: Findings;
+  /** When interrupted resyncs, and nothing else, wrote to this copy. @default null */
+  readonly earlierAttempts?: Period | null;
+  /** Called at the end of a run that set something aside, even a failed one, with the first paths. */
+  readonly onSetAside?: (count: number, paths: readonly string[]) => void;
   readonly isCancelled: () => boolean;
   /**
    * The last pass has been applied, and the primary has opened the live stream: it may be applied

@@ -111,13 +111,18 @@ export function forEachEntry(
   place: ResyncPlace,
   use: (entry: DirectoryEntry) => void,
 ): void {
+  for (const entry of entriesOf(fd, place)) use(entry);
+}
+
+/** Each `name` is valid until the next entry is requested. */
+export function* entriesOf(fd: number, place: ResyncPlace): Generator<DirectoryEntry> {
   const piece = new Uint8Array(PIECE_BYTES);
   for (;;) {
     const filled = getdents64(fd, piece, piece.length);
     // A directory that was removed while it is read ends here (getdents64(2), ENOENT).
     if (filled === 0 || filled === -ERRNO.ENOENT) return;
     check(filled, "getdents64", place);
-    for (const entry of parseEntries(piece, filled)) use(entry);
+    yield* parseEntries(piece, filled);
   }
 }
 

@@ -1,4 +1,5 @@
 /** The primary's side of a resync: its course, from greeting to the live stream (see resync.ts). */
+
 import { isSpoken, SPOKEN, spokenText } from "#model/contract/protocol.ts";
 import type { ResyncPlan, TargetRecord } from "#model/replication/decide-resync.ts";
 import {
@@ -7,6 +8,7 @@ import {
   type DirtySnapshot,
   NOTHING,
 } from "#model/replication/dirty-set.ts";
+import { extendPlan, type Findings, NO_FINDINGS } from "#model/replication/findings.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { Bandwidth } from "./bandwidth.ts";
 import { countTree, isSmallEnough } from "./counting.ts";
@@ -19,6 +21,7 @@ import { type Handling, SourceRun } from "./source-run.ts";
 import { sendListed, sendPendingFiles, walk } from "./source-walk.ts";
 import { outcomeOf, Stop } from "./stop.ts";
 import { Tree } from "./tree.ts";
+import { splitIntoParts, VERSION_WITH_FINDINGS } from "./wire.ts";
 
 /** Then the run fails: it must not go on for ever against a busy application. */
 export const PASSES_MAX = 24;
@@ -64,8 +67,7 @@ class Course {
 
   run(): Result<ResyncSummary, ResyncError> {
     try {
-      this.#greet();
-      const plan = this.#plan();
+      const plan = this.#plan(this.#greet() >= VERSION_WITH_FINDINGS);
       this.#count(plan.places);
       this.#pass(plan.places);
       const caughtUp = this.#catchUp();
@@ -83,24 +85,33 @@ class Course {
     }
   }
 
-  #greet(): void {
+  /** Returns the version that both sides speak. */
+  #greet(): number {
     const { trees, outbox } = this.#run;
-    const hello = { kind: "hello", version: SPOKEN.newest, trees: trees.length } as const;
+    const newest = Math.max(SPOKEN.newest, VERSION_WITH_FINDINGS);
+    const hello = { kind: "hello", version: newest, trees: trees.length } as const;
     const welcome = outbox.settle(hello);
     if (welcome.kind !== "welcome") throw incompatible("the target did not answer the greeting");
     const { version } = welcome;
-    if (!isSpoken(version)) {
+    if (!isSpoken(version) && version !== VERSION_WITH_FINDINGS) {
       throw incompatible(`the target speaks protocol ${version}, not ${spokenText()}`);
     }
     if (welcome.trees !== trees.length) {
       throw incompatible(`the target has ${welcome.trees} directories, not ${trees.length}`);
     }
+    return version;
   }
 
   /** Only where the copies may differ, if both nodes' records can tell. */
-  #plan(): ResyncPlan {
+  #plan(exchangesFindings: boolean): ResyncPlan {
     const { outbox, progress } = this.#run;
-    const plan = this.#options.core.plan(this.#targetRecord());
+    const { core, findings = NO_FINDINGS } = this.#options;
+    const recorded = core.plan(this.#targetRecord());
+    const targetFindings = exchangesFindings ? this.#targetFindings() : NO_FINDINGS;
+    const { plan, unaccounted } = extendPlan(recorded, findings, targetFindings);
+    for (const places of exchangesFindings ? splitIntoParts(unaccounted.entries) : []) {
+      outbox.post({ kind: "unaccounted", everything: unaccounted.everything, places });
+    }
     const { kind, why } = plan;
     progress.comparison = { kind, why };
     outbox.post({ kind: "begin", isDelta: kind === "delta", why });
@@ -108,15 +119,28 @@ class Course {
   }
 
   #targetRecord(): TargetRecord {
+    const { point, why, paths } = this.#askForPaths("recordAsked");
+    return point === "" ? { kind: "none", why } : { kind: "record", point, hot: paths };
+  }
+
+  #targetFindings(): Findings {
+    const uncovered = this.#askForPaths("findingsAsked").paths;
+    const doubtful = this.#askForPaths("findingsAsked").paths;
+    return { uncovered, doubtful };
+  }
+
+  #askForPaths(kind: "recordAsked" | "findingsAsked"): {
+    point: string;
+    why: string;
+    paths: DirtySnapshot;
+  } {
     const entries: DirtyEntry[] = [];
     for (;;) {
-      const part = this.#run.outbox.settle({ kind: "recordAsked" });
+      const part = this.#run.outbox.settle({ kind });
       if (part.kind !== "record") throw new Stop({ kind: "malformed", detail: "no record" });
-      if (part.point === "") return { kind: "none", why: part.why };
       entries.push(...part.places);
-      if (!part.isLast) continue;
-      const hot = { ...NOTHING, everything: part.everything, entries };
-      return { kind: "record", point: part.point, hot };
+      const { point, why, everything, isLast } = part;
+      if (isLast) return { point, why, paths: { ...NOTHING, everything, entries } };
     }
   }
 

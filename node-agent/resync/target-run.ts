@@ -1,9 +1,11 @@
 /** What the parts of the target share during one run. */
+
 import { ERRNO } from "../adapters/linux/errno.ts";
 import * as file from "../adapters/linux/file.ts";
 import { effectiveUid } from "../adapters/linux/identity.ts";
 import { Stat } from "../adapters/linux/stat.ts";
 import type { Aside } from "./aside.ts";
+import type { AsidePolicy } from "./aside-policy.ts";
 import type { IncompleteMarker } from "./resync.ts";
 import { check, isGone, OPEN_ENTRY, OPEN_TO_CHANGE, type Tree } from "./tree.ts";
 
@@ -39,25 +41,29 @@ export class TargetRun {
   readonly trees: readonly Tree[];
   readonly #marker: IncompleteMarker;
   readonly #aside: Aside | null;
+  readonly policy: AsidePolicy;
   /** Inode (`tree/inode`) → the source's link group whose content it holds. */
   readonly claims = new Map<string, number>();
   /** Only what changed is looked at: what is spoilt beside it stays so. */
   isDelta = false;
   listing: OpenListing | null = null;
   #content: OpenContent | null = null;
-  /** The last file whose old content needs no keeping: new, or kept already. */
-  #ownPath: { readonly tree: Tree; readonly path: Uint8Array } | null = null;
-  #pass = 1;
   #isMarked = false;
   /** Parts of this pass that found no place. */
   dropped = 0;
   filesChanged = 0;
   entriesRemoved = 0;
 
-  constructor(trees: readonly Tree[], marker: IncompleteMarker, aside: Aside | null) {
+  constructor(
+    trees: readonly Tree[],
+    marker: IncompleteMarker,
+    aside: Aside | null,
+    policy: AsidePolicy,
+  ) {
     this.trees = trees;
     this.#marker = marker;
     this.#aside = aside;
+    this.policy = policy;
   }
 
   /** Called before every change: the first one is preceded by the durable mark. */
@@ -67,18 +73,15 @@ export class TargetRun {
     this.#isMarked = true;
   };
 
-  /**
-   * Where what was here before is kept, if it is to be. Only in the first pass: what later passes
-   * replace came from the source itself.
-   */
-  get aside(): Aside | null {
-    return this.#pass === 1 ? this.#aside : null;
+  /** Where the entry must be moved instead of being deleted; null if it may be deleted. */
+  asideFor(tree: Tree, path: Uint8Array): Aside | null {
+    return this.policy.keepsEntry(tree.index, path) ? this.#aside : null;
   }
 
   endPass(): number {
     const { dropped } = this;
     this.dropped = 0;
-    this.#pass += 1;
+    this.policy.endPass();
     this.closeContent();
     return dropped;
   }
@@ -125,18 +128,12 @@ export class TargetRun {
     this.#content = { tree, path: Uint8Array.from(path), fd, unsentFrom: 0, unsentTo: 0 };
   }
 
-  /** The file at `path` is new: it holds nothing worth keeping. */
-  ownContent(tree: Tree, path: Uint8Array): void {
-    if (this.aside !== null) this.#ownPath = { tree, path: Uint8Array.from(path) };
-  }
-
   /** Called before a file's content is changed: keeps a copy of what was there before. */
   keepContent(tree: Tree, path: Uint8Array, fd: number): void {
     this.changing();
-    const { aside } = this;
-    const own = this.#ownPath;
-    if (aside === null || (own?.tree === tree && isSamePath(own.path, path))) return;
-    this.#ownPath = { tree, path: Uint8Array.from(path) };
+    const aside = this.#aside;
+    if (aside === null || !this.policy.keepsContent(tree.index, path)) return;
+    this.policy.release(tree.index, path);
     check(stat.of(fd), "statx", tree.place(path));
     if (stat.sizeBytes > 0) aside.keepCopy(tree, path, fd);
   }

@@ -1,8 +1,8 @@
 /** The secondary's side of a resync: answers questions in order, applies what it is sent. */
 
 import { answerTo } from "#model/contract/protocol.ts";
-import type { TargetRecord } from "#model/replication/decide-resync.ts";
-import type { DirtyEntry, DirtySnapshot } from "#model/replication/dirty-set.ts";
+import { type DirtySnapshot, EVERYTHING, NOTHING } from "#model/replication/dirty-set.ts";
+import { NO_FINDINGS, unionOf } from "#model/replication/findings.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import * as file from "../adapters/linux/file.ts";
 import { malformed, SourceAnswerer } from "./answer-source.ts";
@@ -16,6 +16,7 @@ import {
 import { applyList } from "./apply-list.ts";
 import { applyMove } from "./apply-move.ts";
 import { Aside } from "./aside.ts";
+import { AsidePolicy } from "./aside-policy.ts";
 import { findNames } from "./find-names.ts";
 import type {
   ResyncError,
@@ -27,22 +28,27 @@ import { outcomeOf } from "./stop.ts";
 import { TargetRun } from "./target-run.ts";
 import { check, Tree } from "./tree.ts";
 import type { Message } from "./wire.ts";
-import { PLACES_MAX, type TargetMessage } from "./wire.ts";
+import { splitIntoParts, type TargetMessage, VERSION_WITH_FINDINGS } from "./wire.ts";
 
 /** See `RunResyncTarget`. */
 export const runResyncTarget: RunResyncTarget = (options) => {
   const trees = options.trees.map((tree, index) => new Tree(index, tree));
   const aside = options.setAside === null ? null : new Aside(options.setAside);
-  const run = new TargetRun(trees, options.marker, aside);
+  const uncovered = options.findings?.uncovered ?? EVERYTHING;
+  const policy = new AsidePolicy(uncovered, options.earlierAttempts ?? null);
+  const run = new TargetRun(trees, options.marker, aside, policy);
   try {
     return outcomeOf("targetFault", () => new TargetLoop(options, run, aside).run());
   } finally {
     run.closeListing();
     run.closeContent();
     aside?.closeAll();
+    if (aside !== null && aside.entries > 0) options.onSetAside?.(aside.entries, aside.paths);
     options.channel.close();
   }
 };
+
+type RecordPart = Extract<TargetMessage, { kind: "record" }>;
 
 class TargetLoop {
   readonly #options: ResyncTargetOptions;
@@ -51,7 +57,9 @@ class TargetLoop {
   readonly #source: SourceAnswerer;
   #isFinished = false;
   /** Parts of the own record that are still to be sent. */
-  #recordParts: Extract<TargetMessage, { kind: "record" }>[] | null = null;
+  #recordParts: RecordPart[] | null = null;
+  #findingParts: RecordPart[] | null = null;
+  #exchangesFindings = false;
 
   constructor(options: ResyncTargetOptions, run: TargetRun, aside: Aside | null) {
     this.#options = options;
@@ -73,18 +81,24 @@ class TargetLoop {
     const run = this.#run;
     switch (message.kind) {
       case "hello":
-        this.#source.send({
-          kind: "welcome",
-          version: answerTo(message.version),
-          trees: run.trees.length,
-        });
+        this.#welcome(message.version);
         return;
       case "recordAsked":
-        this.#sendRecord();
+        this.#recordParts ??= this.#offerRecord();
+        this.#sendNext(this.#recordParts);
+        return;
+      case "findingsAsked":
+        this.#findingParts ??= this.#findings().flatMap((paths) => partsOf(paths));
+        this.#sendNext(this.#findingParts);
+        return;
+      case "unaccounted":
+        run.policy.protect({ ...NOTHING, everything: message.everything, entries: message.places });
         return;
       case "begin":
         run.isDelta = message.isDelta;
-        if (!message.isDelta) this.#options.record.forget();
+        if (message.isDelta) return;
+        run.policy.beginFullPass();
+        this.#options.record.forget();
         return;
       case "list":
       case "names":
@@ -132,11 +146,29 @@ class TargetLoop {
     this.#isFinished = true;
   }
 
-  #sendRecord(): void {
-    this.#recordParts ??= partsOf(this.#options.record.offer(), (sought) =>
-      findNames(this.#run.trees, sought),
-    );
-    const part = this.#recordParts.shift();
+  #welcome(offered: number): void {
+    this.#exchangesFindings = offered >= VERSION_WITH_FINDINGS;
+    const version = Math.max(answerTo(offered), Math.min(offered, VERSION_WITH_FINDINGS));
+    this.#source.send({ kind: "welcome", version, trees: this.#run.trees.length });
+  }
+
+  #findings(): DirtySnapshot[] {
+    const { uncovered, doubtful } = this.#options.findings ?? NO_FINDINGS;
+    return [uncovered, doubtful];
+  }
+
+  #offerRecord(): RecordPart[] {
+    const offered = this.#options.record.offer();
+    if (offered.kind === "none") return partsOf(NOTHING, "", offered.why);
+    // An older source does not ask for findings, but compares whatever the record names.
+    const hot = this.#exchangesFindings ? offered.hot : unionOf(offered.hot, ...this.#findings());
+    // Inode numbers mean nothing on the other node.
+    const entries = [...hot.entries, ...findNames(this.#run.trees, hot.sought)];
+    return partsOf({ ...hot, entries }, offered.point);
+  }
+
+  #sendNext(parts: RecordPart[]): void {
+    const part = parts.shift();
     if (part === undefined) throw malformed("asked for more of a record than there is");
     this.#source.send(part);
   }
@@ -153,31 +185,8 @@ class TargetLoop {
   }
 }
 
-/** With one more place of the longest kind a part fits into a record of the channel. */
-const PART_BYTES_MAX = 256 * 1024;
-
-/** In parts that fit; files that are known by their number here go by their names. */
-function partsOf(
-  offered: TargetRecord,
-  namesOf: (sought: DirtySnapshot["sought"]) => DirtySnapshot["entries"],
-): Extract<TargetMessage, { kind: "record" }>[] {
-  const isRecord = offered.kind === "record";
-  const head = {
-    kind: "record",
-    point: isRecord ? offered.point : "",
-    why: isRecord ? "" : offered.why,
-    everything: isRecord && offered.hot.everything,
-  } as const;
-  const left = isRecord ? [...offered.hot.entries, ...namesOf(offered.hot.sought)] : [];
-  const parts: Extract<TargetMessage, { kind: "record" }>[] = [];
-  let places: DirtyEntry[] = [];
-  let bytes = 0;
-  for (const place of left) {
-    places.push(place);
-    bytes += 16 + place.path.length + 16 * place.ranges.length;
-    if (places.length < PLACES_MAX && bytes < PART_BYTES_MAX) continue;
-    parts.push({ ...head, isLast: false, places });
-    [places, bytes] = [[], 0];
-  }
-  return [...parts, { ...head, isLast: true, places }];
+function partsOf({ everything, entries }: DirtySnapshot, point = "", why = ""): RecordPart[] {
+  return splitIntoParts(entries).map((places, index, parts) => {
+    return { kind: "record", point, why, everything, isLast: index === parts.length - 1, places };
+  });
 }

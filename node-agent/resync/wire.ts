@@ -22,6 +22,11 @@ import {
   writeMeta,
 } from "./wire-entry.ts";
 
+/**
+ * A greeting with this version offers the messages `findingsAsked` and `unaccounted`. A peer that
+ * does not know them answers with its own, lower version.
+ */
+export const VERSION_WITH_FINDINGS = 3;
 /** Content is hashed and sent in blocks of this size; files up to it are "small". */
 export const BLOCK_BYTES = 128 * 1024;
 /** Relative paths beyond this are refused: 16 times what one system call takes (PATH_MAX). */
@@ -69,6 +74,14 @@ export type SourceMessage =
   | { readonly kind: "hello"; readonly version: number; readonly trees: number }
   /** Asked again until the last part has come. */
   | { readonly kind: "recordAsked" }
+  /** Answered by `record` parts, like `recordAsked`: the uncovered paths, then the doubtful ones. */
+  | { readonly kind: "findingsAsked" }
+  /** Where the target must set its version aside; before any change. */
+  | {
+      readonly kind: "unaccounted";
+      readonly everything: boolean;
+      readonly places: readonly DirtyEntry[];
+    }
   /** What the first pass will look at; before any change. */
   | { readonly kind: "begin"; readonly isDelta: boolean; readonly why: string }
   /** Entries of directory `path`. `begins`..`ends` encloses all of them: others are removed. */
@@ -149,6 +162,8 @@ const KINDS = [
   "move",
   "compared",
   "listed",
+  "findingsAsked",
+  "unaccounted",
 ] as const;
 const OPERATION_BYTES_MAX = 64;
 
@@ -166,10 +181,7 @@ export function writeMessage(writer: RecordWriter, message: Message): void {
       writer.u8(message.trees);
       return;
     case "list":
-      writer.u8((message.begins ? 1 : 0) | (message.ends ? 2 : 0));
-      writer.u8(message.compare);
-      writer.u16(message.entries.length);
-      for (const entry of message.entries) writeEntry(writer, entry);
+      writeList(writer, message);
       return;
     case "names":
       writer.u8((message.begins ? 1 : 0) | (message.ends ? 2 : 0));
@@ -192,10 +204,7 @@ export function writeMessage(writer: RecordWriter, message: Message): void {
       writer.bytes(message.verdicts);
       return;
     case "listed":
-      writer.u8(message.isMissing ? 1 : 0);
-      writer.bytes(message.verdicts);
-      writeNames(writer, message.strangers);
-      writer.u32(message.moreStrangers);
+      writeListed(writer, message);
       return;
     case "compared":
       writer.bytes(Buffer.from(message.result));
@@ -217,6 +226,10 @@ export function writeMessage(writer: RecordWriter, message: Message): void {
     case "record":
       writeRecord(writer, message);
       return;
+    case "unaccounted":
+      writeUnaccounted(writer, message);
+      return;
+    case "findingsAsked":
     case "remove":
     case "passEnd":
     case "finish":
@@ -228,12 +241,53 @@ export function writeMessage(writer: RecordWriter, message: Message): void {
   }
 }
 
+function writeList(writer: RecordWriter, message: Extract<Message, { kind: "list" }>): void {
+  writer.u8((message.begins ? 1 : 0) | (message.ends ? 2 : 0));
+  writer.u8(message.compare);
+  writer.u16(message.entries.length);
+  for (const entry of message.entries) writeEntry(writer, entry);
+}
+
+function writeListed(writer: RecordWriter, message: Extract<Message, { kind: "listed" }>): void {
+  writer.u8(message.isMissing ? 1 : 0);
+  writer.bytes(message.verdicts);
+  writeNames(writer, message.strangers);
+  writer.u32(message.moreStrangers);
+}
+
 function writeRecord(writer: RecordWriter, part: Extract<Message, { kind: "record" }>): void {
   writer.bytes(text(part.point));
   writer.bytes(text(part.why));
   writer.u8((part.everything ? 1 : 0) | (part.isLast ? 2 : 0));
   writer.u16(part.places.length);
   for (const place of part.places) writeDirty(writer, place);
+}
+
+function writeUnaccounted(
+  writer: RecordWriter,
+  part: Extract<Message, { kind: "unaccounted" }>,
+): void {
+  writer.u8(part.everything ? 1 : 0);
+  writer.u16(part.places.length);
+  for (const place of part.places) writeDirty(writer, place);
+}
+
+/** With one more path of the longest kind, a part still fits into a record of the channel. */
+const PART_BYTES_MAX = 256 * 1024;
+
+/** Splits paths into at least one part, each small enough for a message. */
+export function splitIntoParts(entries: readonly DirtyEntry[]): DirtyEntry[][] {
+  const parts: DirtyEntry[][] = [];
+  let part: DirtyEntry[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    part.push(entry);
+    bytes += 16 + entry.path.length + 16 * entry.ranges.length;
+    if (part.length < PLACES_MAX && bytes < PART_BYTES_MAX) continue;
+    parts.push(part);
+    [part, bytes] = [[], 0];
+  }
+  return [...parts, part];
 }
 
 function writeNames(writer: RecordWriter, names: readonly TypedName[]): void {
@@ -303,14 +357,8 @@ function readMessage(reader: RecordReader): Message {
     }
     case "remove":
       return { kind, ...readPlace(reader) };
-    case "move": {
-      const place = readPlace(reader);
-      const to = reader.bytes(PATH_BYTES_MAX);
-      if (to.length === 0 || place.path.length === 0 || !isRelativePath(to)) {
-        throw new Malformed("a move of nothing");
-      }
-      return { kind, ...place, to };
-    }
+    case "move":
+      return readMove(reader);
     case "begin":
       return { kind, isDelta: reader.u8() === 1, why: readText(reader) };
     case "record": {
@@ -318,6 +366,13 @@ function readMessage(reader: RecordReader): Message {
       const places = readMany(reader, PLACES_MAX, readDirty);
       return { kind, point, why, everything: (flags & 1) !== 0, isLast: (flags & 2) !== 0, places };
     }
+    case "unaccounted":
+      return {
+        kind,
+        everything: reader.u8() === 1,
+        places: readMany(reader, PLACES_MAX, readDirty),
+      };
+    case "findingsAsked":
     case "passEnd":
     case "finish":
     case "finished":
@@ -326,6 +381,15 @@ function readMessage(reader: RecordReader): Message {
     default:
       return assertNever(kind);
   }
+}
+
+function readMove(reader: RecordReader): SourceMessage {
+  const place = readPlace(reader);
+  const to = reader.bytes(PATH_BYTES_MAX);
+  if (to.length === 0 || place.path.length === 0 || !isRelativePath(to)) {
+    throw new Malformed("a move of nothing");
+  }
+  return { kind: "move", ...place, to };
 }
 
 function readList(reader: RecordReader, kind: "list" | "names"): SourceMessage {

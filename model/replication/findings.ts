@@ -1,0 +1,44 @@
+/** What the check for uncovered changes found on one node, and how that extends a resync. */
+import { RECORD_LIMITS } from "./change-record.ts";
+import type { ResyncPlan } from "./decide-resync.ts";
+import { DirtySet, type DirtySnapshot, NOTHING } from "./dirty-set.ts";
+import { PathIndex } from "./path-index.ts";
+
+export type Findings = {
+  /** Changed while the directory was not mounted. */
+  readonly uncovered: DirtySnapshot;
+  /** Changed so close to a crash or an unmount that only the change records can tell by whom. */
+  readonly doubtful: DirtySnapshot;
+};
+
+export const NO_FINDINGS: Findings = { uncovered: NOTHING, doubtful: NOTHING };
+
+export function unionOf(...snapshots: readonly DirtySnapshot[]): DirtySnapshot {
+  const union = new DirtySet(RECORD_LIMITS);
+  for (const snapshot of snapshots) union.add(snapshot);
+  return union.snapshot();
+}
+
+export type ExtendedPlan = {
+  readonly plan: ResyncPlan;
+  /** Where the target sets its version aside, in addition to its own uncovered changes. */
+  readonly unaccounted: DirtySnapshot;
+};
+
+/** Adds the findings of both nodes to a plan that was made from their change records. */
+export function extendPlan(recorded: ResyncPlan, source: Findings, target: Findings): ExtendedPlan {
+  const doubtful = unionOf(source.doubtful, target.doubtful);
+  const records = new PathIndex(doubtful.entries.length === 0 ? NOTHING : recorded.places);
+  const unrecorded = doubtful.entries
+    .filter(({ tree, path }) => !records.affects(tree, path))
+    .map((entry) => ({ ...entry, subtree: entry.subtree || !entry.listing }));
+  const unaccounted = unionOf(source.uncovered, { ...NOTHING, entries: unrecorded });
+  const added = unionOf(unaccounted, doubtful, target.uncovered);
+  if (recorded.kind === "full" || (!added.everything && added.entries.length === 0)) {
+    return { plan: recorded, unaccounted };
+  }
+  const places = unionOf(recorded.places, added);
+  if (!places.everything) return { plan: { ...recorded, places }, unaccounted };
+  const why = "a directory may have changed anywhere while it was not mounted";
+  return { plan: { kind: "full", why, places }, unaccounted };
+}
