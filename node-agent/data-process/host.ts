@@ -88,7 +88,7 @@ export class DataHost {
   }
 
   #onEvent(event: EngineEvent): void {
-    this.#agent?.write({ kind: "event", event });
+    this.#agent?.write({ kind: event.kind === "copyNotice" ? "notice" : "event", event });
     // What it had is gone, and must not be taken over by anybody.
     if (event.kind === "threadFailed") this.#endSoon("the data thread failed");
     const isGone = event.kind === "localFault" && event.errno === ERRNO.ENODEV;

@@ -72,7 +72,8 @@ export type FromHost =
   | Hello
   /** `text`: what the engine answered, as JSON. */
   | { readonly kind: "reply"; readonly id: number; readonly text: string }
-  | { readonly kind: "event"; readonly event: EngineEvent };
+  /** An older agent ignores a `notice`, but would fail on an `event` that it does not know. */
+  | { readonly kind: "event" | "notice"; readonly event: EngineEvent };
 
 export const keyText = ({ sessionId, replicationKey, peerId }: SessionKey): KeyText => ({
   sessionId: Buffer.from(sessionId).toString("base64"),

@@ -200,7 +200,9 @@ export class RemoteEngine implements ReplicationEngine {
   }
 
   #take(message: FromHost): void {
-    if (message.kind === "event") this.#emit(message.event);
+    // `open` includes the check of the copy, which may go on for as long as it reports progress.
+    if (message.kind === "notice") for (const { timer } of this.#waiting.values()) timer.refresh();
+    if (message.kind === "event" || message.kind === "notice") this.#emit(message.event);
     if (message.kind !== "reply") return;
     this.#settle(message.id, message.text);
   }

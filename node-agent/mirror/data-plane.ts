@@ -404,6 +404,7 @@ function translate(event: Exclude<EngineEvent, { kind: "attached" }>): DataPlane
       return { kind: "stoodStill", lastedMs: event.gapMs };
     case "caughtUp":
     case "writeRefused":
+    case "copyNotice":
     case "resyncProgress":
     case "comparisonProgress":
     case "comparisonEnded":

@@ -21,6 +21,7 @@ import { runVerb } from "../modules/run-verb.ts";
 import type { VerbAnswer, VerbRequest } from "../modules/safekit-verbs.ts";
 import type { Peering } from "../peering.ts";
 import type { EngineEvent, ResyncProgress } from "../replication/engine.ts";
+import { reportCopyNotices } from "../uncovered/report-notices.ts";
 import { runCommand } from "./commands.ts";
 import { CopyComparisons } from "./copy-comparisons.ts";
 import { LookAhead } from "./look-ahead.ts";
@@ -247,6 +248,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
 
   onEngineEvent(event: EngineEvent): void {
     this.#comparisons.onEngineEvent(event);
+    reportCopyNotices(event, this.installed.moduleId, this.module.problems, this.#options.tell);
     // The guard took the mounts away, as this agent had not been heard of in time. Whatever ran on
     // them is dead; only a new agent starts from a clean ground.
     if (event.kind === "localFault" && event.errno === ERRNO.ENODEV) {

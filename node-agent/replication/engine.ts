@@ -23,6 +23,7 @@ import type { BootMs, Epoch, NodeId } from "#model/shared/ids.ts";
 import type { Result } from "#model/shared/result.ts";
 import type { ModuleMemory } from "../peer/module-memory.ts";
 import type { SessionKeys } from "../peer/session-keys.ts";
+import type { CopyNotice } from "../uncovered/notice.ts";
 import type { SyncMode } from "./sender.ts";
 
 /** One replicated directory; its place in the list is its `FileId` (first = 1) on both nodes. */
@@ -65,6 +66,8 @@ export type Opened = {
   readonly dataIsComplete: boolean;
   /** True when every tree was found without a single entry (a fresh pair may start by itself). */
   readonly dataIsEmpty: boolean;
+  /** `changed`: a directory was modified while not mounted, and no resync has completed since. */
+  readonly uncovered?: "unchanged" | "changed";
 };
 
 /** Where the data thread stands now. */
@@ -154,6 +157,8 @@ export type EngineEvent =
       readonly result: ComparisonResult | null;
       readonly why: string;
     }
+  /** Progress and results of the check for uncovered changes, and what a resync set aside. */
+  | { readonly kind: "copyNotice"; readonly notice: CopyNotice }
   /** The peer could not apply an operation: its copy is no longer in step. */
   | { readonly kind: "peerFault"; readonly errno: number; readonly detail: string }
   /** The peer refused our epoch: it knows `epoch`, which is newer when it exceeds ours. */

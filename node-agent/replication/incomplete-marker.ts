@@ -12,7 +12,7 @@ import type { IncompleteMarker } from "../resync/resync.ts";
 const INCOMPLETE = "resync-incomplete";
 /** A person asked to compare everything at the next resync into this copy. */
 const FULL_WANTED = "resync-full-wanted";
-/** There once this node's copy is part of the module and its history: nothing is set aside then. */
+/** There once this node's copy is part of the module and its history. */
 const JOINED = "copy-joined";
 
 export function incompleteMarker(stateDirectory: string): IncompleteMarker {
@@ -37,7 +37,7 @@ export function removeComparison(stateDirectory: string): void {
   rmSync(comparisonPath(stateDirectory), { force: true });
 }
 
-function markerFile(stateDirectory: string, name: string): IncompleteMarker {
+export function markerFile(stateDirectory: string, name: string): IncompleteMarker {
   const path = join(stateDirectory, name);
   return {
     set: () => {

@@ -305,6 +305,7 @@ export class PrimarySide {
     this.#trees.watch(this.#dirty);
     attachment.worker = this.#context.startResync({
       role: "source",
+      stateDirectory: this.#context.stateDirectory,
       moduleId,
       nodeId,
       address: attachment.address,

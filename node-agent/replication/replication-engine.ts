@@ -16,6 +16,9 @@ import { listenOn, localPort } from "../adapters/linux/socket.ts";
 import { type MountError, type MountedTree, mountTree } from "../fuse/mount-tree.ts";
 import { type OwnMount, unmountOwn } from "../fuse/unmount.ts";
 import { LeaseCell } from "../peer/lease-cell.ts";
+import { type CheckVerdict, checkUncovered } from "../uncovered/check.ts";
+import { areMounted, CoverageStamper } from "../uncovered/coverage-stamp.ts";
+import { forgetResyncAttempts } from "../uncovered/resync-attempts.ts";
 import type { Command } from "./core-messages.ts";
 import { DataThread } from "./data-thread.ts";
 import type {
@@ -50,6 +53,7 @@ type Running = {
   readonly thread: DataThread;
   readonly cell: LeaseCell;
   readonly wakeFd: number;
+  readonly stamper: CoverageStamper;
 };
 
 const CLOSED: EngineError = { kind: "wrongState", detail: "the engine is not open" };
@@ -93,8 +97,14 @@ class MirrorEngine implements LocalEngine {
     }
     for (const session of this.#sessions) running.thread.tell({ kind: "addSession", session });
     running.thread.tell({ kind: "setPeer", addresses: this.#addresses });
+    const checked = await this.#check(running);
+    if (!checked.ok) {
+      await this.close({ lazy: true });
+      return err({ kind: "mountFailed", path: options.stateDirectory, detail: checked.error });
+    }
     return ok({
       port,
+      uncovered: checked.value,
       dataIsComplete: !incompleteMarker(options.stateDirectory).isSet(),
       dataIsEmpty: mounted.value.every((tree) => isEmpty(tree.rootFd)),
     });
@@ -120,6 +130,7 @@ class MirrorEngine implements LocalEngine {
     readonly epoch: Epoch;
     readonly ackBy: "peer" | "none";
   }): Promise<Result<void, EngineError>> {
+    if (this.#running !== null) forgetResyncAttempts(this.#running.options.stateDirectory);
     // The lease of any other epoch must not count for a single reply of this one.
     this.#running?.cell.serve(o.epoch);
     const done = await this.#ask({ kind: "serve", ...o });
@@ -206,12 +217,14 @@ class MirrorEngine implements LocalEngine {
     this.#running = null;
     if (running === null) return;
     const mounts = running.trees.map((tree) => tree.mount);
+    const endCoverage = running.stamper.stop();
     // In order first; what that leaves (because it is in use, or waits for a dead peer) is
     // detached, and then aborted with the data thread, so that nobody waits for ever.
     if (!o.lazy) await unmountInOrder(mounts);
     for (const mount of mounts) unmountOwn(mount, "detach");
     running.cell.serve(null);
     await running.thread.close();
+    await endCoverage();
     for (const tree of running.trees) close(tree.rootFd);
     close(running.wakeFd);
   }
@@ -250,7 +263,23 @@ class MirrorEngine implements LocalEngine {
         this.#emit({ kind: "threadFailed", detail });
       },
     });
-    return { options, trees, thread, cell, wakeFd };
+    const stamper = new CoverageStamper(options.stateDirectory, () => areMounted(trees));
+    return { options, trees, thread, cell, wakeFd, stamper };
+  }
+
+  #check(running: Running): Promise<Result<CheckVerdict, string>> {
+    const { options, trees, stamper } = running;
+    return checkUncovered({
+      stateDirectory: options.stateDirectory,
+      trees: trees.map(({ path, rootFd }, index) => ({
+        path,
+        rootFd,
+        notReplicated: options.trees[index]?.notReplicated ?? [],
+      })),
+      stamper,
+      notify: (notice) => this.#emit({ kind: "copyNotice", notice }),
+      isCancelled: () => this.#running !== running,
+    });
   }
 
   async #ask(command: Command): Promise<Result<void, EngineError>> {
@@ -261,7 +290,7 @@ class MirrorEngine implements LocalEngine {
 
   #emit(event: EngineEvent): void {
     const running = this.#running;
-    // From here on this copy is the module's: no later resync sets anything of it aside.
+    // From here on this copy is the module's.
     if (event.kind === "attached" && this.#role === "primary" && running !== null) {
       joinedMarker(running.options.stateDirectory).set();
     }

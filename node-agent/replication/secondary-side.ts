@@ -185,6 +185,9 @@ export class SecondarySide {
         case "progress":
           this.#context.emit({ kind: "resyncProgress", progress: message.progress });
           return null;
+        case "copyNotice":
+          this.#context.emit(message);
+          return null;
         case "finished":
           this.onCopied(message.failure);
           return null;
