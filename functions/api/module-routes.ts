@@ -1,4 +1,5 @@
 /** Modules: their view, their configuration in and out, and their failovers. */
+
 import * as z from "zod/mini";
 import { Id, NodeNames } from "#model/contract/common.ts";
 import {
@@ -15,6 +16,7 @@ import { ModuleView } from "#model/contract/snapshot.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { joinPieces, keepPiece, pieceFrom } from "../clusters/archive-pieces.ts";
 import { putModule, removeModule } from "../clusters/configure.ts";
+import { newestOf } from "../versions/version-history.ts";
 import {
   type ApiParts,
   ClusterParams,
@@ -34,6 +36,7 @@ import {
   raw,
   route,
 } from "./route.ts";
+import { versionChangeRoute } from "./version-routes.ts";
 
 const ZIP = "application/zip";
 const FailoverParams = z.extend(ModuleParams, { id: Id });
@@ -46,13 +49,14 @@ export const moduleRoutes = (parts: ApiParts): readonly Route[] => [
   pieceRoute(parts),
   uploadRoute(parts),
   removeRoute(parts),
+  versionChangeRoute(parts),
   ...failoverRoutes(parts),
 ];
 
 /** For the audit log. */
 async function entryOf(parts: ApiParts, clusterId: string, moduleId: string) {
   const found = await findModule(parts, clusterId, moduleId);
-  return found.ok ? found.value.module : null;
+  return found.ok ? newestOf(found.value.cluster, found.value.module) : null;
 }
 
 const viewRoute = (parts: ApiParts): Route =>
@@ -86,7 +90,9 @@ const downloadRoute = (parts: ApiParts): Route =>
     async handle({ params: { c, m }, query }) {
       const found = await findModule(parts, c, m);
       if (!found.ok) return found;
-      const bytes = await parts.cp.blobs.get(found.value.module.sha256);
+      const bytes = await parts.cp.blobs.get(
+        newestOf(found.value.cluster, found.value.module).sha256,
+      );
       if (bytes === null) return err(failure("internal", "the archive is missing"));
       return ok(pieceFrom(bytes, query.from));
     },

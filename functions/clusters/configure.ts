@@ -2,6 +2,7 @@
  * Changes of what a cluster should run. All of them go through one conditional write of the
  * cluster's record, so its version counts every change and none is lost; nodes are woken by it.
  */
+
 import { createHash } from "node:crypto";
 import { MODULES_MAX, REMOVED_MAX } from "#model/contract/common.ts";
 import type {
@@ -16,6 +17,8 @@ import { conflictsWith, type NamedModule } from "#model/module/fit.ts";
 import type { TimerProfile } from "#model/quorum/timers.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { judgeAddressSettings } from "../clouds/cloud-drivers.ts";
+import { moduleReportOf } from "../versions/node-versions.ts";
+import { historyOf, newestOf, withUpload } from "../versions/version-history.ts";
 import type { ControlPlane } from "./control-plane.ts";
 import { type ClusterRecord, EVERYWHERE } from "./records.ts";
 import { clusterTopic, nodeTopic } from "./signals.ts";
@@ -178,7 +181,7 @@ export async function putModule(
   clusterId: string,
   upload: Upload,
 ): Promise<Result<ModuleUploadAnswer, ApiFailure>> {
-  const { moduleId, bytes, seenVersion, dryRun, actor } = upload;
+  const { moduleId, bytes, dryRun, actor } = upload;
   const cluster = await cp.clusters.read(EVERYWHERE, clusterId);
   const judged = await judge(bytes, cluster?.value.settings.timers);
   if (!judged.ok) {
@@ -192,49 +195,103 @@ export async function putModule(
   // The archive before the entry that names it: a node must never be told of bytes not there.
   if (!dryRun) await cp.blobs.put(sha256, bytes);
   const { mode, warnings } = judged.value;
-  const decide = (was: ClusterRecord | null): Result<Draft, ApiFailure> => {
-    if (was === null) return err(failure("notFound", `there is no cluster ${clusterId}`));
-    const before = was.modules.find((module) => module.id === moduleId);
-    if (seenVersion !== null && seenVersion !== (before?.version ?? 0)) return err(stale(moduleId));
-    const all = was.settings.nodes.map((node) => node.id);
-    const nodes = [...(upload.nodes ?? before?.nodes ?? all)].sort();
-    const problem = nodesProblem(moduleId, mode, nodes, all);
-    if (problem !== null) return err(problem);
-    if (before === undefined && was.modules.length >= MODULES_MAX) {
-      return err(failure("tooMany", `a cluster holds ${MODULES_MAX} modules at most`));
-    }
-    const entry: ModuleEntry = {
-      id: moduleId,
-      mode,
-      version: (before?.version ?? 0) + 1,
-      sha256,
-      bytes: bytes.byteLength,
-      nodes,
-      uploadedAtMs: cp.clock.nowMs(),
-      uploadedBy: actor,
-    };
-    const others = was.modules.filter((module) => module.id !== moduleId);
-    const modules = [...others, entry].sort((a, b) => (a.id < b.id ? -1 : 1));
-    return ok({ ...was, modules, removed: without(was.removed, moduleId) });
-  };
-  const entryOf = (record: Draft) => record.modules.find((module) => module.id === moduleId);
+  const isStopped = await isStoppedEverywhere(cp, clusterId, moduleId);
+  const archive = { mode, sha256, uploadedAtMs: cp.clock.nowMs() };
+  const decide = (was: ClusterRecord | null): Result<Draft, ApiFailure> =>
+    was === null
+      ? err(failure("notFound", `there is no cluster ${clusterId}`))
+      : addVersion(was, upload, archive, isStopped);
   const record = dryRun
     ? decide((await cp.clusters.read(EVERYWHERE, clusterId))?.value ?? null)
     : await changeCluster(cp, clusterId, decide);
   if (!record.ok) return record;
-  const module = entryOf(record.value);
-  if (module === undefined) return err(failure("internal", "the module was not stored"));
+  const active = record.value.modules.find(({ id }) => id === moduleId);
+  if (active === undefined) return err(failure("internal", "the module was not stored"));
+  const module = newestOf(record.value, active);
+  const pending = module.version !== active.version;
   if (!dryRun) {
     await cp.events.tell(clusterId, {
       kind: "configurationChanged",
       severity: "U",
       moduleId,
-      text: `module ${moduleId} version ${module.version} on ${module.nodes.join(", ")}`,
+      text: `module ${moduleId} version ${module.version}${pending ? " pending" : ""} on ${module.nodes.join(", ")}`,
       actor,
       data: { version: module.version, sha256 },
     });
   }
-  return ok({ module, warnings: warnings.slice(0, 100), stored: !dryRun });
+  return ok({ module, warnings: warnings.slice(0, 100), stored: !dryRun, pending });
+}
+
+/** No operator has started the module, and no node has last reported it as running. */
+async function isStoppedEverywhere(
+  cp: ControlPlane,
+  clusterId: string,
+  moduleId: string,
+): Promise<boolean> {
+  if ((await cp.wanted.read(clusterId, moduleId))?.value.isWanted) return false;
+  const reports = await cp.reports.list(clusterId);
+  return reports.every(
+    ({ value }) => (moduleReportOf(value, moduleId)?.state ?? "STOP") === "STOP",
+  );
+}
+
+function addVersion(
+  was: ClusterRecord,
+  upload: Upload,
+  archive: Pick<ModuleEntry, "mode" | "sha256" | "uploadedAtMs">,
+  isStopped: boolean,
+): Result<Draft, ApiFailure> {
+  const { moduleId, seenVersion } = upload;
+  const active = was.modules.find((module) => module.id === moduleId);
+  const newest = active === undefined ? 0 : newestOf(was, active).version;
+  if (seenVersion !== null && seenVersion !== newest) return err(stale(moduleId));
+  const all = was.settings.nodes.map((node) => node.id);
+  const nodes = [...(upload.nodes ?? active?.nodes ?? all)].sort();
+  const problem = nodesProblem(moduleId, archive.mode, nodes, all);
+  if (problem !== null) return err(problem);
+  if (active === undefined && was.modules.length >= MODULES_MAX) {
+    return err(failure("tooMany", `a cluster holds ${MODULES_MAX} modules at most`));
+  }
+  if (active !== undefined && !isStopped && nodesProblem(moduleId, active.mode, nodes, all)) {
+    const text = `${moduleId} is running as a ${active.mode} module, which cannot use ${nodes.length} node(s)`;
+    return err(failure("conflict", text, "stop the module, then install this version"));
+  }
+  const entry: ModuleEntry = {
+    ...archive,
+    id: moduleId,
+    version: (active === undefined ? 0 : historyOf(was, active).highest) + 1,
+    bytes: upload.bytes.byteLength,
+    nodes,
+    uploadedBy: upload.actor,
+  };
+  const removed = without(was.removed, moduleId);
+  return ok({ ...was, ...withUpload(was, entry, isStopped), removed });
+}
+
+/** The configuration in a stored archive, or its first problem. */
+export async function storedConfig(
+  cp: ControlPlane,
+  judge: JudgeModule,
+  sha256: string,
+  timers?: TimerProfile,
+): Promise<Result<ModuleConfig, string>> {
+  const archive = await cp.blobs.get(sha256);
+  if (archive === null) return err("its archive is missing");
+  const judged = await judge(archive, timers);
+  return judged.ok ? ok(judged.value.config) : err(judged.error[0] ?? "unreadable");
+}
+
+/** The timers and the other modules may have changed since a version was uploaded. */
+export async function storedVersionProblem(
+  cp: ControlPlane,
+  judge: JudgeModule,
+  { settings }: ClusterRecord,
+  { id, version, sha256 }: ModuleEntry,
+): Promise<ApiFailure | null> {
+  const config = await storedConfig(cp, judge, sha256, settings.timers);
+  if (config.ok) return conflictOf(cp, judge, settings.id, { id, config: config.value });
+  const text = `version ${version} of ${id} cannot be applied: ${config.error}`;
+  return failure("conflict", text.slice(0, 900), "install a corrected version");
 }
 
 /** Two modules that replicate one directory, or hold one address, would each harm the other. */
@@ -245,11 +302,11 @@ async function conflictOf(
   module: NamedModule,
 ): Promise<ApiFailure | null> {
   const cluster = await cp.clusters.read(EVERYWHERE, clusterId);
-  for (const { id, sha256 } of cluster?.value.modules ?? []) {
-    const archive = id === module.id ? null : await cp.blobs.get(sha256);
-    const other = archive === null ? null : await judge(archive);
+  const pending = cluster?.value.versions?.flatMap((history) => history.pending ?? []) ?? [];
+  for (const { id, sha256 } of [...(cluster?.value.modules ?? []), ...pending]) {
+    const other = id === module.id ? null : await storedConfig(cp, judge, sha256);
     if (other?.ok !== true) continue;
-    const [conflict] = conflictsWith(module, [{ id, config: other.value.config }]);
+    const [conflict] = conflictsWith(module, [{ id, config: other.value }]);
     if (conflict !== undefined) {
       return failure("conflict", conflict.slice(0, 900), "give each module its own");
     }
@@ -257,7 +314,7 @@ async function conflictOf(
   return null;
 }
 
-function nodesProblem(
+export function nodesProblem(
   moduleId: string,
   mode: ModuleEntry["mode"],
   nodes: readonly string[],
@@ -300,9 +357,13 @@ export async function removeModule(
     }
     const modules = was.modules.filter((module) => module.id !== moduleId);
     const removed = [...without(was.removed, moduleId), moduleId].slice(-REMOVED_MAX);
-    return ok({ ...was, modules, removed });
+    const versions = was.versions?.filter((history) => history.moduleId !== moduleId);
+    return ok({ ...was, modules, versions, removed });
   });
   if (!changed.ok) return changed;
+  // A later installation under this name begins stopped.
+  const wanted = await cp.wanted.read(clusterId, moduleId);
+  if (wanted !== null) await cp.wanted.remove(clusterId, moduleId, wanted.version);
   await cp.events.tell(clusterId, {
     kind: "configurationRemoved",
     severity: "U",

@@ -1,4 +1,5 @@
 import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { ControlPlane } from "./control-plane.ts";
 import type { ClusterRecord } from "./records.ts";
 
 /**
@@ -20,4 +21,15 @@ export function configurationOf(
     caCertificates: [...caCertificates],
     ...(revoked.length === 0 ? {} : { revokedKeys: revoked.map(({ sha256 }) => sha256) }),
   };
+}
+
+/** The modules that an operator has started. */
+export async function startedModules(
+  cp: ControlPlane,
+  { settings, modules }: ClusterRecord,
+): Promise<string[]> {
+  const wanted = await cp.wanted.list(settings.id);
+  return modules
+    .map(({ id }) => id)
+    .filter((moduleId) => wanted.some(({ id, value }) => id === moduleId && value.isWanted));
 }

@@ -5,6 +5,7 @@ import {
 } from "#model/contract/configuration.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { Result } from "#model/shared/result.ts";
+import { controlPlaneBackoff } from "../backoff.ts";
 import type { CallFailure } from "../control-plane/signed-caller.ts";
 
 const POLL_WAIT_MS = 20_000;
@@ -20,9 +21,9 @@ export type FollowOptions = {
   /** Makes the node run it; false: it cannot now, and may be asked again. */
   apply(configuration: NodeConfiguration): Promise<boolean>;
   /** Before the control plane is asked once more. */
-  pause(): Promise<void>;
+  pause(delayMs: number): Promise<void>;
   isOver(): boolean;
-  onFailure(failure: CallFailure): void;
+  onFailure(failure: CallFailure, shouldLog: boolean): void;
   /** It offers an older version than this node runs; told once of each. */
   onOlder(offered: number, known: number): void;
   /** It knows nothing of a module that runs here, which goes on; told once of each. */
@@ -49,21 +50,33 @@ export class ConfigurationFollower {
     return this.#newest;
   }
 
-  /** Starts from what is on the disk, so that a node needs nobody for what it ran before. */
-  async begin(): Promise<void> {
+  /**
+   * Starts from the configuration on the disk. Module versions are taken from `offered` if that is
+   * newer, so that a node that missed a version change does not start the old version first.
+   */
+  async begin(offered: NodeConfiguration | null = null): Promise<void> {
     const known = this.#options.store.read();
-    if (known !== null) await this.#take(known);
+    if (known === null) return;
+    const isUsable = offered?.cluster.id === known.cluster.id && isNewer(known, offered);
+    const newer = isUsable ? offered.modules : [];
+    const modules = known.modules.map((entry) => newer.find(({ id }) => id === entry.id) ?? entry);
+    await this.#take({ ...known, modules });
   }
 
   /** Follows the control plane until the agent ends. */
   async follow(): Promise<void> {
     const { ask, pause, isOver, onFailure } = this.#options;
+    const backoff = controlPlaneBackoff();
     while (!isOver()) {
       const answer = await ask(this.#newest?.version ?? 0, POLL_WAIT_MS);
       if (isOver()) return;
-      if (answer.ok && (await this.#judge(answer.value))) continue;
-      if (!answer.ok) onFailure(answer.error);
-      await pause();
+      if (answer.ok && (await this.#judge(answer.value))) {
+        backoff.reset();
+        continue;
+      }
+      const delayMs = backoff.next();
+      if (!answer.ok) onFailure(answer.error, backoff.shouldLog);
+      await pause(delayMs);
     }
   }
 

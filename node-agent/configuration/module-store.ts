@@ -4,12 +4,15 @@
  *   modules/NAME/installed.json     which version runs, and the hash of its archive
  *   modules/NAME/VERSION.safe       the archive as it came
  *   modules/NAME/VERSION/{conf,bin} its files, unpacked
+ *   modules/NAME/layout.json        the directory list that the change log refers to
+ *   modules/NAME/never-started      present from the first installation to the first start
  *   modules/NAME/quorum.json        what the quorum protocol remembers (not of this file)
  *
  * A version is unpacked completely and flushed before `installed.json` names it, so a crash leaves
  * the old one or the new one. What an archive holds is judged in model/archive, before anything
  * here is written.
  */
+
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import * as z from "zod/mini";
@@ -21,6 +24,7 @@ import type { TimerProfile } from "#model/quorum/timers.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { syncDirectory, writeFileDurably } from "../adapters/atomic-file.ts";
+import { hasLayoutChanged, recordLayout } from "./directory-layout.ts";
 
 /** A module that is on this node's disk and whose configuration holds here. */
 export type InstalledModule = {
@@ -31,6 +35,12 @@ export type InstalledModule = {
   /** Holds `conf/` and `bin/`. */
   readonly folder: string;
   readonly warnings: readonly string[];
+  /** Installed just now and not started by an operator: an installation is not a boot. */
+  readonly isNew?: boolean;
+  /** Present until the first start on this node, which must call it. */
+  readonly recordFirstStart?: () => void;
+  /** An earlier version on this node had another directory list. */
+  readonly hasLayoutChanged?: boolean;
 };
 
 /** What the control plane says of a module's archive. */
@@ -39,6 +49,8 @@ export type ArchiveReference = {
   readonly version: number;
   readonly sha256: string;
 };
+
+const NEVER_STARTED = "never-started";
 
 const Installed = z.strictObject({ format: z.literal(1), version: z.int(), sha256: Sha256Hex });
 
@@ -65,22 +77,48 @@ export class ModuleStore {
     return await Promise.all(found.map((name) => this.#read(name)));
   }
 
+  /** Null: not installed, or unreadable. */
+  async read(moduleId: ModuleId): Promise<InstalledModule | null> {
+    const found = await this.#read(moduleId);
+    return found.ok ? found.value : null;
+  }
+
+  /** Marks a module as never started, unless a version of it is installed. */
+  markIfNew(moduleId: ModuleId): boolean {
+    const folder = this.folder(moduleId);
+    if (existsSync(join(folder, "installed.json"))) return false;
+    mkdirSync(folder, { recursive: true, mode: 0o755 });
+    writeFileDurably(join(folder, NEVER_STARTED), "");
+    return true;
+  }
+
+  /** Checks that this node can use an archive, and writes nothing. */
+  async validate(
+    reference: ArchiveReference,
+    archive: Uint8Array,
+    timers: TimerProfile,
+  ): Promise<Result<LoadedModule, string>> {
+    const loaded = await this.#load(archive, timers);
+    if (!loaded.ok) return err(`${reference.id}: ${loaded.error}`);
+    if (loaded.value.sha256 === reference.sha256) return loaded;
+    return err(`${reference.id}: the archive is not the one that was announced`);
+  }
+
   /** Checks, unpacks and names the new version. Nothing changes unless all of it is good. */
   async install(
     reference: ArchiveReference,
     archive: Uint8Array,
     timers: TimerProfile,
   ): Promise<Result<InstalledModule, string>> {
-    const loaded = await this.#load(archive, timers);
-    if (!loaded.ok) return err(`${reference.id}: ${loaded.error}`);
-    if (loaded.value.sha256 !== reference.sha256) {
-      return err(`${reference.id}: the archive is not the one that was announced`);
-    }
+    const loaded = await this.validate(reference, archive, timers);
+    if (!loaded.ok) return loaded;
     const { id, version, sha256 } = reference;
+    const previous = await this.read(id);
     const folder = this.folder(id);
     const unpacked = join(folder, String(version));
     unpack(loaded.value, unpacked);
     writeFileDurably(join(folder, `${version}.safe`), archive);
+    recordLayout(folder, previous?.config ?? null, loaded.value.config);
     const record = JSON.stringify({ format: 1, version, sha256 });
     writeFileDurably(join(folder, "installed.json"), record);
     this.#removeOthers(folder, version);
@@ -165,4 +203,17 @@ const installed = (
   config: loaded.config,
   folder,
   warnings: loaded.warnings.map(formatProblem),
+  hasLayoutChanged: hasLayoutChanged(dirname(folder)),
+  ...firstStartOf(dirname(folder)),
 });
+
+function firstStartOf(moduleFolder: string): Pick<InstalledModule, "recordFirstStart"> {
+  const marker = join(moduleFolder, NEVER_STARTED);
+  if (!existsSync(marker)) return {};
+  return {
+    recordFirstStart: () => {
+      rmSync(marker, { force: true });
+      syncDirectory(moduleFolder);
+    },
+  };
+}

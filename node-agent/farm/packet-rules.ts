@@ -43,6 +43,13 @@ export const withoutRules = (moduleId: string): string =>
     )
     .join("\n");
 
+/** One chain of each table, with a text that shows that its rules are in place. */
+export const expectedRules = (moduleId: string): readonly { chain: string; text: string }[] => [
+  { chain: `ip ${tableOf(moduleId)} in`, text: "goto share" },
+  { chain: `arp ${tableOf(moduleId)} out`, text: " set " },
+  { chain: `netdev ${tableOf(moduleId)} in_0`, text: "pkttype" },
+];
+
 /** In place of those that are there, in one step. No client is taken before `sharesText` says so. */
 export function rulesText(
   moduleId: string,

@@ -5,12 +5,18 @@
  * Within the machine new ones go on, for checkers and people.
  *
  * One nftables table for each module (nft(8)). It stays where the agent ends, so that a node is
- * closed until an agent knows that it serves.
+ * closed until an agent knows that it serves. It is restored if another program changes it.
  */
+
 import { execFile } from "node:child_process";
+import { Backoff } from "../backoff.ts";
+import { hasRule } from "./nft-chain.ts";
 
 const CALL_MS_MAX = 2_000;
-const AGAIN_MS = 1_000;
+const CHECK_MS = 3_000;
+
+/** The last change of each table: that of an old module version must not overtake the new one's. */
+const lastChange = new Map<string, Promise<unknown>>();
 
 /** Runs a program to its end; null when that went well, else what it said. */
 type Run = (program: string, args: readonly string[]) => Promise<string | null>;
@@ -22,6 +28,8 @@ export class ServiceGate {
   readonly #run: Run;
   #wanted: "open" | "closed" | null = null;
   #isWorking = false;
+  #isEnded = false;
+  #checkTimer: NodeJS.Timeout | undefined;
 
   constructor(
     moduleId: string,
@@ -45,16 +53,47 @@ export class ServiceGate {
     this.#want("closed");
   }
 
+  /** Stops maintaining the table and leaves it as it is. */
+  end(): void {
+    this.#isEnded = true;
+    clearTimeout(this.#checkTimer);
+  }
+
+  async remove(): Promise<void> {
+    this.end();
+    // Fails where there is no table or no nft, and then there is nothing to remove.
+    await this.#nft(`delete table ${this.#table}`);
+  }
+
   #want(wanted: "open" | "closed"): void {
+    if (this.#isEnded) return;
     this.#wanted = wanted;
-    if (!this.#isWorking) void this.#work();
+    // An earlier version of the module may have had ports.
+    if (this.#ports.length === 0) void this.remove();
+    else if (!this.#isWorking) void this.#work();
+  }
+
+  #scheduleCheck(): void {
+    clearTimeout(this.#checkTimer);
+    if (!this.#isEnded) this.#checkTimer = setTimeout(() => void this.#check(), CHECK_MS).unref();
+  }
+
+  async #check(): Promise<void> {
+    const wanted = this.#wanted;
+    const isClosed = await hasRule(`${this.#table} refuse`, "reject");
+    if (this.#isEnded || this.#isWorking || wanted !== this.#wanted) return;
+    if (isClosed === null || isClosed === (wanted === "closed")) return this.#scheduleCheck();
+    this.#onProblem(`restoring nftables table ${this.#table}: another program changed it`);
+    await this.#work();
   }
 
   async #work(): Promise<void> {
     this.#isWorking = true;
+    clearTimeout(this.#checkTimer);
+    const backoff = new Backoff(1_000, 10_000);
     let told = "";
     let done: "open" | "closed" | null = null;
-    while (done !== this.#wanted) {
+    while (done !== this.#wanted && !this.#isEnded) {
       const wanted: "open" | "closed" | null = this.#wanted;
       const problem = wanted === "open" ? await this.#openNow() : await this.#closeNow();
       if (problem === null) {
@@ -64,9 +103,10 @@ export class ServiceGate {
       // Told once: a node that cannot refuse is a risk, and no reason to stop.
       if (problem !== told) this.#onProblem(problem);
       told = problem;
-      await new Promise((resolve) => setTimeout(resolve, AGAIN_MS).unref());
+      await new Promise((resolve) => setTimeout(resolve, backoff.next()).unref());
     }
     this.#isWorking = false;
+    this.#scheduleCheck();
   }
 
   async #openNow(): Promise<string | null> {
@@ -90,7 +130,11 @@ export class ServiceGate {
   }
 
   async #nft(script: string): Promise<string | null> {
-    const said = await this.#run("nft", [script]);
+    const change = Promise.resolve(lastChange.get(this.#table)).then(() =>
+      this.#run("nft", [script]),
+    );
+    lastChange.set(this.#table, change);
+    const said = await change;
     return said === null ? null : `the module's ports cannot be refused or opened: nft: ${said}`;
   }
 }

@@ -1,0 +1,60 @@
+/** Describes a restart or rollback before it runs. Pure. */
+import type { VersionChangePreview } from "#model/contract/versions.ts";
+import type { ModuleConfig } from "#model/module/config.ts";
+import { virtualAddressesOf } from "#model/module/vips.ts";
+import type { ModuleSituation, VersionChange } from "./plan-version-change.ts";
+
+const resourcesOf = (config: ModuleConfig): readonly string[] => [
+  ...(config.mode === "mirror" ? (config.rfs?.replicated ?? []) : []).map(
+    ({ dir }) => `replicated directory ${dir}`,
+  ),
+  ...virtualAddressesOf(config).map(({ addr }) => `virtual address ${addr}`),
+  ...config.service.ports.map((port) => `service port ${port}`),
+];
+
+export function describeDifferences(from: ModuleConfig, to: ModuleConfig): readonly string[] {
+  const before = resourcesOf(from);
+  const after = resourcesOf(to);
+  return [
+    ...(from.mode === to.mode ? [] : [`mode: ${from.mode} -> ${to.mode}`]),
+    ...after.filter((one) => !before.includes(one)).map((one) => `added: ${one}`),
+    ...before.filter((one) => !after.includes(one)).map((one) => `removed: ${one}`),
+  ];
+}
+
+export function previewOf(
+  situation: ModuleSituation,
+  change: VersionChange | null,
+  differences: readonly string[],
+): VersionChangePreview {
+  const { active, primary } = situation;
+  const from = active.version;
+  const to = change?.target.version ?? from;
+  const restarts = change?.target.rollout ?? (primary === null ? active.nodes : [primary]);
+  const steps =
+    change === null
+      ? [`no version is pending; the application restarts on ${restarts.join(", ")}`]
+      : describeSteps(situation, change);
+  const title = `${active.id}: version ${from === to ? from : `${from} -> ${to}`}`;
+  const summary = [title, ...differences, ...steps].map((line) => line.slice(0, 900));
+  return { from, to, restarts, summary };
+}
+
+function describeSteps(
+  { history: { pending }, nodes, primary }: ModuleSituation,
+  { target, phases }: VersionChange,
+): readonly string[] {
+  const steps = phases.map((phase) => `${phase.kind} on ${phase.nodes.join(" and ")}`);
+  const lines = [steps.length === 0 ? "nothing restarts" : `restart: ${steps.join(", then ")}`];
+  if (primary !== null && target.rollout?.includes(primary)) {
+    lines.push(`the service is unavailable while ${primary} restarts`);
+  }
+  if (pending !== null && pending.version !== target.version) {
+    lines.push(`pending version ${pending.version} is discarded`);
+  }
+  for (const { id, isSilent, isRunning } of nodes) {
+    if (isSilent) lines.push(`${id} is unreachable and catches up when it returns`);
+    else if (!isRunning && !target.rollout?.includes(id)) lines.push(`${id} stays stopped`);
+  }
+  return lines;
+}
