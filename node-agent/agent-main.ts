@@ -212,6 +212,11 @@ const modulePorts = ({ identity, settings }: Made): ModulePorts => ({
   sparedProcessIds: () => [process.pid, process.ppid, ...dataProcesses.processIds],
 });
 
+function survivingSlot({ settings }: Made, folder: string): number | null {
+  const slot = (dataProcesses.portOf(folder) ?? -1) - settings.replicationPort;
+  return slot >= 0 && slot < REPLICATION_PORTS_MAX ? slot : null;
+}
+
 function mirrorPorts(
   made: Made,
   peering: Peering,
@@ -306,6 +311,7 @@ async function main(): Promise<void> {
     modulePorts: modulePorts(made),
     farmHeartbeats: farmHeartbeats(made),
     openPeering: (configuration) => openPeering(made, configuration, agent.problems),
+    survivingSlot: (folder) => survivingSlot(made, folder),
     mirrorPorts: (peering, configuration, slot) => mirrorPorts(made, peering, configuration, slot),
   };
   const agent = new Agent(parts);

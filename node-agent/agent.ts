@@ -2,16 +2,19 @@ import { randomUUID } from "node:crypto";
 import type { CommandRequest, CommandResult, NodeCommand } from "#model/contract/commands.ts";
 import type { ModuleEntry, NodeConfiguration } from "#model/contract/configuration.ts";
 import { EVENTS_PER_REPORT_MAX, type NodeReport } from "#model/contract/report.ts";
-import type { TimerProfile } from "#model/quorum/timers.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { AnnouncedEvents } from "./announcements/announced-events.ts";
 import { type AnnouncedTo, AnnouncementWatch } from "./announcements/announcement-watch.ts";
+import { Backoff } from "./backoff.ts";
 import { CommandTaker, notHere } from "./command-taker.ts";
+import { AgentRunFile } from "./configuration/agent-run-file.ts";
 import type { ConfigurationStore } from "./configuration/configuration-store.ts";
 import { ConfigurationFollower } from "./configuration/follow-configuration.ts";
 import type { InstalledModule, ModuleStore } from "./configuration/module-store.ts";
+import { ReplicationSlots } from "./configuration/replication-slots.ts";
+import { VersionSwitcher } from "./configuration/version-switcher.ts";
 import { AnswerWatch } from "./control-plane/answer-watch.ts";
 import { type ControlPlaneClient, describeFailure } from "./control-plane/client.ts";
 import type { FarmHeartbeats } from "./farm/farm-heartbeats.ts";
@@ -19,7 +22,7 @@ import { HostedFarm } from "./farm/hosted-farm.ts";
 import { HostedMirror } from "./mirror/hosted-mirror.ts";
 import type { MirrorPortsBase } from "./mirror/open-mirror.ts";
 import type { ModuleHappening } from "./modules/happening.ts";
-import type { HostedModule } from "./modules/hosted-module.ts";
+import type { HostedModule, Outcome } from "./modules/hosted-module.ts";
 import type { ModulePorts } from "./modules/module-ports.ts";
 import type { Peering } from "./peering.ts";
 import type { ProbeAnswer } from "./probe/probe-server.ts";
@@ -53,13 +56,16 @@ export type AgentParts = {
   readonly farmHeartbeats: FarmHeartbeats | null;
   /** The n-th mirror module gets the n-th replication port. */
   mirrorPorts(peering: Peering, configuration: NodeConfiguration, slot: number): MirrorPortsBase;
+  /** The slot of a data process that outlived the previous agent, by its module's folder. */
+  survivingSlot?(folder: string): number | null;
   nowUnixMs(): number;
   /** 0 to 1: spreads what many nodes would otherwise do at the same moment. */
   random(): number;
   log(text: string): void;
 };
 
-const POLL_AGAIN_MS = 1_000;
+/** How long a cold start waits for the current configuration before it uses the stored one. */
+const CATCH_UP_MS_MAX = 2_000;
 /** A module that could not be fetched or opened is tried again after this. */
 const APPLY_AGAIN_MS = 10_000;
 /** What a command on this machine may take; its caller waits for it. */
@@ -80,11 +86,12 @@ export class Agent {
   readonly #watch: AnswerWatch;
   readonly #announcements: AnnouncementWatch | null;
   readonly #follower: ConfigurationFollower;
-  /** Which replication port each module has, for as long as it is here. */
-  readonly #slots = new Map<ModuleId, number>();
-  /** Modules whose new version waits for them to stop. */
-  readonly #awaitsStop = new Set<ModuleId>();
-  readonly #toldProblems = new Map<ModuleId, string>();
+  readonly #slots = new ReplicationSlots();
+  readonly #versions: VersionSwitcher;
+  readonly #runFile: AgentRunFile;
+  readonly #applyBackoff = new Backoff(APPLY_AGAIN_MS, 6 * APPLY_AGAIN_MS);
+  #isColdStart = false;
+  #lastApplyError = "";
   #applyTimer: NodeJS.Timeout | null = null;
   #configuration: NodeConfiguration | null = null;
   #peering: Peering | null = null;
@@ -98,11 +105,29 @@ export class Agent {
     this.#watch = watch;
     this.#commands = new CommandTaker({
       ...{ client, log, sleep, spread, watch, signal: this.#stopping.signal },
-      find: (moduleId) => this.#modules.get(moduleId) ?? null,
+      find: (moduleId) =>
+        this.#modules.has(moduleId) ? { command: (command) => this.#run(command) } : null,
     });
     this.#reporter = new Reporter({
       ...{ client, events, log, spread, watch },
       report: () => this.report(),
+      onAnswer: ({ peerVersions = [] }) => {
+        for (const peer of peerVersions)
+          this.#modules.get(peer.moduleId)?.agreement?.onReported(peer);
+      },
+    });
+    this.#runFile = new AgentRunFile(parts.modulePorts.stateDirectory);
+    this.#versions = new VersionSwitcher({
+      nodeId: parts.nodeId,
+      store: parts.modules,
+      client,
+      hosted: this.#modules,
+      problems: this.problems,
+      signal: this.#stopping.signal,
+      configuration: () => this.#configuration,
+      open: (configuration, entry, installed) => this.#open(configuration, entry, installed),
+      reapply: () => this.#applyNewest(),
+      tell: (moduleId, event) => this.#tell(moduleId, event),
     });
     this.#follower = this.#newFollower();
     this.#announcements = parts.announced === null ? null : this.#watchOver(parts.announced);
@@ -110,9 +135,13 @@ export class Agent {
 
   /** Starts from what is on the disk, then follows the control plane. Resolves when it runs. */
   async start(): Promise<void> {
-    const { version } = this.#parts;
+    const { version, bootId, client } = this.#parts;
     this.#tell(null, { kind: "agentStarted", severity: "S", text: `agent ${version} started` });
-    await this.#follower.begin();
+    this.#isColdStart = this.#runFile.begin(bootId);
+    const offered = this.#isColdStart
+      ? await client.configuration(0, 0, AbortSignal.timeout(CATCH_UP_MS_MAX))
+      : null;
+    await this.#follower.begin(offered?.ok ? offered.value : null);
     void this.#follower.follow();
     void this.#commands.follow();
     void this.#announcements?.follow();
@@ -151,6 +180,7 @@ export class Agent {
     for (const one of left) {
       if (one.status === "rejected") this.#parts.log(`C agent ${describeError(one.reason)}`);
     }
+    this.#runFile.end();
     await this.#reporter.now();
     this.#parts.farmHeartbeats?.close();
     await this.#peering?.close();
@@ -186,14 +216,25 @@ export class Agent {
       ...(reason === undefined ? {} : { reason }),
       ...(withoutWitness === undefined ? {} : { withoutWitness }),
     };
-    return (await this.#modules.get(moduleId)?.command(command)) ?? notHere(command);
+    return await this.#run(command);
+  }
+
+  async #run(command: NodeCommand): Promise<Outcome> {
+    const failure = await this.#versions.prepare(command);
+    return failure ?? this.#modules.get(command.moduleId)?.command(command) ?? notHere(command);
   }
 
   /** This node as it is now, with the events that were not confirmed yet. */
   async report(): Promise<NodeReport> {
     const { version, bootId, instanceId, events, client, nowUnixMs, announced } = this.#parts;
     const { cloud = "", machineId = null } = announced ?? {};
-    const modules = await Promise.all([...this.#modules.values()].map((module) => module.report()));
+    const modules = await Promise.all(
+      [...this.#modules.values()].map(async (module) => ({
+        ...(await module.report()),
+        archiveSha256: module.installed.sha256,
+        ...(module.agreement?.needsPeerVersion ? { needsPeerVersion: true } : {}),
+      })),
+    );
     const clock = client.clockOffset;
     const configurationVersion = this.#follower.newest?.version;
     return {
@@ -240,10 +281,10 @@ export class Agent {
       store,
       ask: (known, waitMs) => client.configuration(known, waitMs, signal),
       apply: (configuration) => this.#apply(configuration),
-      pause: () => sleep(this.#spread(POLL_AGAIN_MS), signal),
+      pause: (delayMs) => sleep(this.#spread(delayMs), signal),
       isOver: () => signal.aborted,
-      onFailure: (failure) => {
-        log(`D configuration: ${describeFailure(failure)}`);
+      onFailure: (failure, shouldLog) => {
+        if (shouldLog) log(`D configuration: ${describeFailure(failure)}`);
         this.#watch.unanswered(failure);
       },
       onOlder: (offered, known) => {
@@ -261,14 +302,19 @@ export class Agent {
     });
   }
 
-  /** One after the other. False: it cannot be applied. */
-  #apply(configuration: NodeConfiguration): Promise<boolean> {
+  /** One after the other. Null: the newest one again. False: it cannot be applied. */
+  #apply(offered: NodeConfiguration | null): Promise<boolean> {
     const applied = this.#applying.then(async () => {
       try {
-        await this.#applyNow(configuration);
+        const configuration = offered ?? this.#configuration;
+        if (configuration !== null) await this.#applyNow(configuration);
+        this.#lastApplyError = "";
         return true;
       } catch (error) {
         const text = `the configuration cannot be applied: ${describeError(error)}`;
+        if (offered === null) this.#applyAgain();
+        if (text === this.#lastApplyError) return false;
+        this.#lastApplyError = text;
         this.#tell(null, { kind: "decided", severity: "C", text });
         return false;
       }
@@ -280,30 +326,28 @@ export class Agent {
   async #applyNow(configuration: NodeConfiguration): Promise<void> {
     this.#peering ??= await this.#parts.openPeering(configuration);
     this.#peering?.follow(configuration);
+    if (this.#configuration === null) this.#keepSlots(configuration);
     this.#configuration = configuration;
     this.#parts.farmHeartbeats?.configure(configuration);
     const wanted = new Map(configuration.modules.map((entry) => [entry.id, entry]));
     for (const [id, module] of this.#modules) {
       if (!wanted.has(id)) await this.#remove(id, module);
     }
-    let isComplete = true;
-    for (const entry of configuration.modules) {
-      if (!(await this.#applyModule(configuration, entry))) isComplete = false;
-    }
-    if (!isComplete) this.#applyAgain();
+    if (await this.#versions.apply(configuration, this.#isColdStart)) this.#applyBackoff.reset();
+    else this.#applyAgain();
     this.#reporter.soon();
   }
 
   /** Applies the newest configuration once more: that of the moment, not of the call. */
-  #applyNewest(): void {
-    const newest = this.#configuration;
-    if (newest !== null && !this.#stopping.signal.aborted) void this.#apply(newest);
+  async #applyNewest(): Promise<void> {
+    if (!this.#stopping.signal.aborted) await this.#apply(null);
   }
 
   #applyAgain(): void {
     if (this.#applyTimer !== null) clearTimeout(this.#applyTimer);
     if (this.#stopping.signal.aborted) return;
-    this.#applyTimer = setTimeout(() => this.#applyNewest(), this.#spread(APPLY_AGAIN_MS));
+    const delayMs = this.#spread(this.#applyBackoff.next());
+    this.#applyTimer = setTimeout(() => void this.#applyNewest(), delayMs);
     this.#applyTimer.unref();
   }
 
@@ -314,70 +358,15 @@ export class Agent {
   async #remove(id: ModuleId, module: HostedModule): Promise<void> {
     await module.leave("uninstalled");
     this.#modules.delete(id);
-    this.#slots.delete(id);
+    this.#slots.release(id);
     this.#parts.modules.uninstall(id);
     this.#tell(null, { kind: "configurationRemoved", severity: "S", text: `${id} is uninstalled` });
   }
 
-  /** False: to be tried again, as what was in the way may pass. */
-  async #applyModule(configuration: NodeConfiguration, entry: ModuleEntry): Promise<boolean> {
-    const running = this.#modules.get(entry.id);
-    if (running?.installed.sha256 === entry.sha256) return true;
-    if (running !== undefined && !running.isAtRest) {
-      this.#awaitStop(entry, running);
-      return true;
-    }
-    const installed = await this.#install(entry, configuration.cluster.timers);
-    if (installed === null) return false;
-    if (running !== undefined) {
-      // Somebody may have started it while the archive was on its way.
-      if (!running.isAtRest) return false;
-      await running.close();
-      this.#modules.delete(entry.id);
-    }
-    return await this.#open(configuration, entry, installed);
-  }
-
-  #awaitStop(entry: ModuleEntry, running: HostedModule): void {
-    const text = `version ${entry.version} takes effect when the module is stopped`;
-    this.#tell(entry.id, { kind: "configurationChanged", severity: "S", text });
-    if (this.#awaitsStop.has(entry.id)) return;
-    this.#awaitsStop.add(entry.id);
-    running.onStopped(() => {
-      this.#awaitsStop.delete(entry.id);
-      this.#applyNewest();
-    });
-  }
-
-  #slotOf(id: ModuleId): number {
-    const taken = new Set(this.#slots.values());
-    let slot = this.#slots.get(id) ?? 0;
-    if (!this.#slots.has(id)) while (taken.has(slot)) slot += 1;
-    this.#slots.set(id, slot);
-    return slot;
-  }
-
-  async #install(entry: ModuleEntry, timers: TimerProfile): Promise<InstalledModule | null> {
-    const { modules, client } = this.#parts;
-    for (const found of await modules.list()) {
-      if (found.ok && found.value.moduleId === entry.id && found.value.sha256 === entry.sha256) {
-        return found.value;
-      }
-    }
-    const archive = await client.archive(entry);
-    const done = archive.ok
-      ? await modules.install(entry, archive.value, timers)
-      : ({ ok: false, error: describeFailure(archive.error) } as const);
-    if (done.ok) {
-      this.#toldProblems.delete(entry.id);
-      return done.value;
-    }
-    const text = `cannot be installed: ${done.error}`;
-    // It is tried again and again, as what is in the way may pass; told once.
-    if (this.#toldProblems.get(entry.id) === text) return null;
-    this.#toldProblems.set(entry.id, text);
-    this.#tell(entry.id, { kind: "configurationChanged", severity: "C", text });
-    return null;
+  #keepSlots(configuration: NodeConfiguration): void {
+    const { modules, survivingSlot } = this.#parts;
+    for (const { id } of configuration.modules)
+      this.#slots.keep(id, survivingSlot?.(modules.folder(id)) ?? null);
   }
 
   async #open(
@@ -392,7 +381,7 @@ export class Agent {
       return true;
     }
     this.#modules.set(entry.id, opened.value);
-    const text = `runs version ${entry.version} of its configuration`;
+    const text = `runs version ${installed.version} of its configuration`;
     this.#tell(entry.id, { kind: "configurationChanged", severity: "S", text });
     return await this.#start(entry.id, opened.value);
   }
@@ -428,10 +417,13 @@ export class Agent {
       );
     }
     const opened = HostedMirror.open({
-      ports: this.#parts.mirrorPorts(peering, configuration, this.#slotOf(entry.id)),
+      ports: this.#parts.mirrorPorts(peering, configuration, this.#slots.slotOf(entry.id)),
       ...{ peering, installed, config, nodes: entry.nodes, ...around },
+      onVersionMismatch: () => void this.#applyNewest(),
       nowUnixMs: this.#parts.nowUnixMs,
     });
+    // Assumed until the configured archive has been read.
+    if (opened.ok) opened.value.agreement.setLayoutPending(installed.sha256 !== entry.sha256);
     return opened.ok ? opened : err({ severity: "C", text: `cannot run: ${opened.error}` });
   }
 

@@ -1,6 +1,9 @@
+import * as z from "zod/mini";
 import type { NodeConfiguration } from "#model/contract/configuration.ts";
 import type { HeartbeatLink } from "#model/contract/report.ts";
+import { VersionId } from "#model/contract/versions.ts";
 import type { BootMs, ModuleId, NodeId } from "#model/shared/ids.ts";
+import type { PeerVersion } from "./configuration/version-agreement.ts";
 import type { Heartbeats, HeartbeatView, PeerStateMessage } from "./peer/heartbeats.ts";
 import type { PeerLink } from "./peer/link.ts";
 import type { SessionKeys } from "./peer/session-keys.ts";
@@ -11,6 +14,7 @@ export interface PeerListener {
   onView(view: HeartbeatView): void;
   onPeerState(message: PeerStateMessage): void;
   onSession(keys: SessionKeys): void;
+  onPeerVersion?(version: PeerVersion): void;
   /** Where the peer's data thread of this module listens. */
   onPeerListens(addresses: readonly PeerAddress[]): void;
 }
@@ -26,6 +30,10 @@ export type PeeringOptions = {
 };
 
 const TOPIC = "replication";
+const Announcement = z.object({
+  ports: z.record(z.string(), z.unknown()),
+  versions: z.optional(z.record(z.string(), VersionId)),
+});
 
 /**
  * This node's other half, shared by all modules: heartbeats, the mutual-TLS link and its session
@@ -37,6 +45,8 @@ export class Peering {
   readonly #listeners = new Map<ModuleId, PeerListener>();
   readonly #ports = new Map<ModuleId, number>();
   readonly #peerPorts = new Map<ModuleId, number>();
+  readonly #versions = new Map<ModuleId, VersionId>();
+  #peerVersions = new Map<ModuleId, PeerVersion>();
   #peerAddresses: Readonly<Record<string, string>>;
   #keys: SessionKeys | null = null;
   #view: HeartbeatView | null = null;
@@ -46,6 +56,7 @@ export class Peering {
     this.#peerAddresses = options.peerAddresses;
     const { link, heartbeats } = options;
     link.onSessionUp((keys) => {
+      this.#setPeerVersions({ ports: {} });
       this.#use(keys);
       this.#tellPorts();
     });
@@ -91,6 +102,7 @@ export class Peering {
 
   join(moduleId: ModuleId, listener: PeerListener): void {
     this.#listeners.set(moduleId, listener);
+    listener.onPeerVersion?.(this.#peerVersions.get(moduleId) ?? "unknown");
     if (this.#keys !== null) listener.onSession(this.#keys);
     if (this.#view !== null) listener.onView(this.#view);
     const port = this.#peerPorts.get(moduleId);
@@ -100,6 +112,13 @@ export class Peering {
   leave(moduleId: ModuleId): void {
     this.#listeners.delete(moduleId);
     this.#ports.delete(moduleId);
+    this.#versions.delete(moduleId);
+  }
+
+  /** Announces the version of a module. Call before `listens`. */
+  runs(moduleId: ModuleId, { version, sha256 }: VersionId): void {
+    this.#versions.set(moduleId, { version, sha256 });
+    this.#tellPorts();
   }
 
   /** Our data thread of this module listens there. */
@@ -137,13 +156,28 @@ export class Peering {
   }
 
   #tellPorts(): void {
-    this.#options.link.send(TOPIC, { ports: Object.fromEntries(this.#ports) });
+    const versions =
+      this.#versions.size === 0 ? {} : { versions: Object.fromEntries(this.#versions) };
+    this.#options.link.send(TOPIC, { ports: Object.fromEntries(this.#ports), ...versions });
+  }
+
+  #setPeerVersions({ ports, versions = {} }: z.infer<typeof Announcement>): void {
+    this.#peerVersions = new Map<ModuleId, PeerVersion>([
+      ...Object.keys(ports).map((moduleId) => [moduleId, "olderAgent"] as const),
+      ...Object.entries(versions),
+    ]);
+    for (const [moduleId, listener] of this.#listeners) {
+      listener.onPeerVersion?.(this.#peerVersions.get(moduleId) ?? "unknown");
+    }
   }
 
   #onPorts(body: unknown): void {
-    if (typeof body !== "object" || body === null || !("ports" in body)) return;
-    for (const [moduleId, port] of Object.entries(body.ports ?? {})) {
-      if (!Number.isInteger(port) || port < 1 || port > 65_535) continue;
+    const announcement = Announcement.safeParse(body).data;
+    if (announcement === undefined) return;
+    this.#setPeerVersions(announcement);
+    for (const [moduleId, port] of Object.entries(announcement.ports)) {
+      if (typeof port !== "number" || !Number.isInteger(port) || port < 1 || port > 65_535)
+        continue;
       this.#peerPorts.set(moduleId, port);
       this.#listeners.get(moduleId)?.onPeerListens(this.#addresses(port));
     }

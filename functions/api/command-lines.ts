@@ -58,6 +58,8 @@ export function lineOfRequest(clusterId: string, m: string, request: CommandRequ
     case "restart":
     case "drain": {
       const from = option("data-from", request.dataFrom);
+      const to = option("to", request.version?.toString());
+      if (to.length > 0) return say("module", "rollback", m, ...to, ...from);
       return say("module", kind, m, ...option("node", node), ...from);
     }
     case "switchover": {

@@ -1,4 +1,5 @@
 /** What people ask a module to do, and what became of it. */
+
 import type * as z from "zod/mini";
 import { CommandRequest, Operation, ROLE_OF_COMMAND } from "#model/contract/commands.ts";
 import { Id } from "#model/contract/common.ts";
@@ -11,6 +12,7 @@ import { askedHash, createOperation, operationId } from "../clusters/operations.
 import { planCommand, type Seen } from "../clusters/plan-command.ts";
 import { EVERYWHERE } from "../clusters/records.ts";
 import { isSilent } from "../clusters/reports.ts";
+import { beginVersionChange } from "../versions/version-change.ts";
 import { type ApiParts, findModule, IdParams, ModuleParams } from "./api-parts.ts";
 import { lineOfRequest } from "./command-lines.ts";
 import {
@@ -83,9 +85,10 @@ async function command(
   request: CommandRequest,
 ): Promise<Result<z.infer<typeof Operation>, ApiFailure>> {
   const { cp } = parts;
-  const role = ROLE_OF_COMMAND[request.kind];
+  const role = request.version === undefined ? ROLE_OF_COMMAND[request.kind] : "admin";
   if (!mayCall(caller, role, clusterId)) {
-    return err(failure("forbidden", `${request.kind} needs the role ${role}`));
+    const name = request.version === undefined ? request.kind : "rollback";
+    return err(failure("forbidden", `${name} needs the role ${role}`));
   }
   const found = await findModule(parts, clusterId, moduleId);
   if (!found.ok) return found;
@@ -102,6 +105,12 @@ async function command(
     await seenNow(parts, clusterId, moduleId),
   );
   if (known === null && !plan.ok) return plan;
+  const primary = record?.primary ?? null;
+  const change =
+    known === null
+      ? await beginVersionChange(parts, found.value, primary, request, actor)
+      : ok(null);
+  if (!change.ok) return change;
   const phases = plan.ok ? plan.value.phases : [];
   const { kind, node, dataFrom, forMs, reason } = request;
   const loss = plan.ok ? plan.value.loss : undefined;
@@ -111,6 +120,7 @@ async function command(
     kind,
     actor,
     phases,
+    ...change.value,
     ...(target === undefined ? {} : { node: target }),
     ...(dataFrom === undefined ? {} : { dataFrom }),
     ...(record === null ? {} : { epoch: record.epoch }),

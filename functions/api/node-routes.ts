@@ -15,7 +15,7 @@ import { EnrolAnswer, EnrolRequest, RenewRequest } from "#model/contract/enrolme
 import { failure } from "#model/contract/errors.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { pieceFrom } from "../clusters/archive-pieces.ts";
-import { configurationOf } from "../clusters/node-configuration.ts";
+import { configurationOf, startedModules } from "../clusters/node-configuration.ts";
 import { nodeTopic } from "../clusters/signals.ts";
 import { enrol, renew } from "../identity/enrolment.ts";
 import { type ApiParts, findCluster, findModule } from "./api-parts.ts";
@@ -103,7 +103,9 @@ const configurationRoutes = (parts: ApiParts): readonly Route[] => [
         const leftMs = endsAtMs - parts.cp.clock.nowMs();
         const isOver = leftMs <= 0 || signal.aborted || parts.cp.signals.isClosed;
         if (cluster.value.version !== query.known || isOver) {
-          return ok(configurationOf(cluster.value, nodeId, [parts.ca.certificatePem]));
+          const configuration = configurationOf(cluster.value, nodeId, [parts.ca.certificatePem]);
+          if (configuration.version === query.known) return ok(configuration);
+          return ok({ ...configuration, started: await startedModules(parts.cp, cluster.value) });
         }
         await parts.cp.signals.wait(topic, generation, leftMs, signal);
       }

@@ -3,6 +3,7 @@
  * never disagree with what the cluster is. Health and its sentence come from model/states, where
  * the command line and the agents take them from too.
  */
+
 import type { Operation } from "#model/contract/commands.ts";
 import type { ModuleEntry } from "#model/contract/configuration.ts";
 import type { FailoverSummary } from "#model/contract/failover.ts";
@@ -13,6 +14,8 @@ import { utcText } from "#model/shared/utc-text.ts";
 import { markSuperseded } from "#model/states/freshness.ts";
 import { problemsIn, withoutSymptoms } from "#model/states/problems.ts";
 import { reportedHealth } from "#model/states/reported-health.ts";
+import { versionOn, versionsOf } from "../versions/node-versions.ts";
+import { newestOf } from "../versions/version-history.ts";
 import { lossOf } from "./loss-view.ts";
 import { maintenanceOf } from "./maintenance-view.ts";
 import { currentReport } from "./node-silence.ts";
@@ -120,9 +123,10 @@ function modulePart(
   const since = nodes.map((node) => sinceMs(source, node));
   return {
     id: configuration.id,
-    configuration,
     ...health,
     why: maintenance === null ? why : `${why} ${maintenanceText(maintenance)}`,
+    configuration: { ...newestOf(source.cluster, configuration), mode: configuration.mode },
+    versions: versionsOf(source.cluster, configuration),
     sinceMs: Math.max(configuration.uploadedAtMs, ...since),
     witness:
       witness === null
@@ -153,11 +157,8 @@ const NO_ADDRESS: AddressView = {
 const maintenanceText = ({ untilMs, by }: MaintenanceFacts): string =>
   `In maintenance until ${utcText(untilMs)}, by ${by}: no automatic action.`;
 
-function onNode(
-  source: ViewSource,
-  { id: moduleId, mode }: ModuleEntry,
-  nodeId: string,
-): ModuleOnNode {
+function onNode(source: ViewSource, entry: ModuleEntry, nodeId: string): ModuleOnNode {
+  const { id: moduleId, mode } = entry;
   const record = source.reports.get(nodeId);
   const report = record?.report.modules.find((module) => module.moduleId === moduleId) ?? null;
   const current = currentReport(source.reports, nodeId, source.nowMs);
@@ -167,6 +168,7 @@ function onNode(
     receivedAtMs: record?.receivedAtMs ?? null,
     silent: current === null,
     problems: current === null ? [] : problemsIn(current, moduleId),
+    version: versionOn(source, entry, nodeId),
     possibleLoss:
       mode === "mirror"
         ? lossOf(

@@ -15,7 +15,9 @@ import type {
   OperationStep,
 } from "#model/contract/commands.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import type { VersionId } from "#model/contract/versions.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { awaitsInstallation } from "../versions/older-agents.ts";
 import type { ControlPlane } from "./control-plane.ts";
 import type { OperationRecord } from "./records.ts";
 import { clusterTopic, nodeTopic } from "./signals.ts";
@@ -43,6 +45,9 @@ export interface Plan {
   readonly loss?: string;
   /** Nodes per phase. */
   readonly phases: readonly (readonly string[])[];
+  /** The command of each phase, where it differs from `kind`. */
+  readonly phaseKinds?: readonly NodeCommandKind[];
+  readonly applies?: VersionId;
 }
 
 /** The id that a caller's idempotency key stands for. */
@@ -90,14 +95,14 @@ function repeated(known: OperationRecord, asked: string): Result<Operation, ApiF
 }
 
 function newOperation(id: string, plan: Plan, nowMs: number): Operation {
-  const { phases, ...rest } = plan;
+  const { phases, phaseKinds, ...rest } = plan;
   const steps = phases.flatMap((nodes, phase) =>
     nodes.map(
       (nodeId, index): OperationStep => ({
         id: `${id}.${phase}.${index}`,
         nodeId,
         phase,
-        kind: plan.kind,
+        kind: phaseKinds?.[phase] ?? plan.kind,
         state: "waiting",
         text: "",
         updatedAtMs: nowMs,
@@ -106,7 +111,7 @@ function newOperation(id: string, plan: Plan, nowMs: number): Operation {
   );
   const deadlineMs = nowMs + OPERATION_MS;
   const text = `${plan.kind} ${plan.moduleId}: waiting for ${steps[0]?.nodeId ?? "nobody"}`;
-  return {
+  const operation: Operation = {
     ...rest,
     id,
     state: "running",
@@ -116,6 +121,9 @@ function newOperation(id: string, plan: Plan, nowMs: number): Operation {
     finishedAtMs: null,
     steps,
   };
+  if (steps.length > 0 || plan.applies === undefined) return operation;
+  const done = `${plan.moduleId}: version ${plan.applies.version} is active; nothing was restarted`;
+  return { ...operation, state: "done", text: done, finishedAtMs: nowMs };
 }
 
 /** Steps of this node that may begin now or already run, oldest first. */
@@ -128,15 +136,19 @@ export async function pendingCommands(
     .map(({ value }) => advance(value.operation, cp.clock.nowMs()))
     .filter((operation) => operation.state === "running")
     .sort((a, b) => a.createdAtMs - b.createdAtMs || (a.id < b.id ? -1 : 1));
-  return operations.flatMap((operation) =>
-    openSteps(operation)
-      .filter((step) => step.nodeId === nodeId)
-      .map((step) => asCommand(operation, step, cp.clock.nowMs())),
-  );
+  const commands: NodeCommand[] = [];
+  for (const operation of operations) {
+    const { applies, moduleId } = operation;
+    for (const step of openSteps(operation).filter((one) => one.nodeId === nodeId)) {
+      if (applies && (await awaitsInstallation(cp, clusterId, moduleId, step))) continue;
+      commands.push(asCommand(operation, step, cp.clock.nowMs()));
+    }
+  }
+  return commands;
 }
 
 function asCommand(operation: Operation, step: OperationStep, nowMs: number): NodeCommand {
-  const { node, dataFrom, epoch, forMs, reason } = operation;
+  const { node, dataFrom, epoch, forMs, reason, applies } = operation;
   return {
     id: step.id,
     operationId: operation.id,
@@ -146,7 +158,9 @@ function asCommand(operation: Operation, step: OperationStep, nowMs: number): No
     remainingMs: Math.max(0, step.updatedAtMs + STEP_START_MS - nowMs),
     ...(node === undefined ? {} : { node }),
     ...(dataFrom === undefined ? {} : { dataFrom }),
-    ...(epoch === undefined ? {} : { epoch }),
+    // A version change continues across the epochs that its own steps begin.
+    ...(epoch === undefined || applies !== undefined ? {} : { epoch }),
+    ...(applies === undefined ? {} : { applies }),
     ...(forMs === undefined ? {} : { forMs }),
     ...(operation.aside === undefined ? {} : { aside: operation.aside }),
     ...(reason === undefined ? {} : { reason }),
@@ -263,6 +277,25 @@ export async function takeResult(
   wake(cp, clusterId, changed.value.operation);
   if (finished !== null) await tellFinished(cp, clusterId, finished);
   return true;
+}
+
+/** Continues a running operation without these nodes. */
+export async function dropSteps(
+  cp: ControlPlane,
+  clusterId: string,
+  id: string,
+  nodeIds: readonly string[],
+): Promise<void> {
+  const changed = await cp.operations.change(clusterId, id, (was) => {
+    if (was?.operation.state !== "running") return err(failure("stale", "the operation has ended"));
+    const steps = was.operation.steps.filter(({ nodeId }) => !nodeIds.includes(nodeId));
+    const operation = settle({ ...was.operation, steps }, cp.clock.nowMs(), was.operation);
+    return ok({ ...was, operation });
+  });
+  if (!changed.ok) return;
+  const { operation } = changed.value;
+  wake(cp, clusterId, operation);
+  if (operation.state !== "running") await tellFinished(cp, clusterId, operation);
 }
 
 async function tellFinished(cp: ControlPlane, clusterId: string, done: Operation): Promise<void> {

@@ -25,9 +25,24 @@ import { AddressView } from "#model/contract/snapshot.ts";
 import type { RecordStore } from "../ports.ts";
 import { Collection } from "./collection.ts";
 
+const StoredVersion = z.omit(ModuleEntry, { nodes: true, rollout: true });
+export type StoredVersion = z.infer<typeof StoredVersion>;
+
+/** A module's versions other than the active one. */
+const VersionHistory = z.object({
+  moduleId: ModuleName,
+  /** Version numbers are not reused after a rollback. */
+  highest: Count,
+  pending: z.nullable(StoredVersion),
+  /** Most recently active first. */
+  earlier: z.array(StoredVersion),
+});
+export type VersionHistory = z.infer<typeof VersionHistory>;
+
 export const ClusterRecord = z.object({
   settings: ClusterSettings,
   modules: z.array(ModuleEntry),
+  versions: z.optional(z.array(VersionHistory)),
   /** Names of modules that people removed, newest last: a node uninstalls only what is named. */
   removed: z.optional(z.array(ModuleName).check(z.maxLength(REMOVED_MAX))),
   /** SHA-256 of revoked public keys, and when the last certificate for each ends by itself. */

@@ -9,11 +9,12 @@ import { failure } from "#model/contract/errors.ts";
 import type { EventDraft } from "#model/contract/events.ts";
 import type { NodeReport, NodeReportAnswer } from "#model/contract/report.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { peerVersionsFor } from "../versions/older-agents.ts";
 import type { ControlPlane } from "./control-plane.ts";
 import type { NewEvent } from "./event-book.ts";
 import { pendingCommands } from "./operations.ts";
 import { EVERYWHERE, type ReportRecord } from "./records.ts";
-import { clusterTopic } from "./signals.ts";
+import { clusterTopic, nodeTopic } from "./signals.ts";
 
 /** How often agents report while something moves, and when all is calm. */
 const REPORT_BUSY_MS = 1_000;
@@ -60,12 +61,16 @@ export async function takeReport(
   if (was?.value.silenceTold) drafts.push(back(nodeId, nowMs));
   await cp.events.append(clusterId, drafts);
   cp.signals.notify(clusterTopic(clusterId));
-  const commandsWaiting = (await pendingCommands(cp, clusterId, nodeId)).length;
+  const commands = await pendingCommands(cp, clusterId, nodeId);
+  const commandsWaiting = commands.length;
+  // This report may have released a start step that waited for an installation.
+  if (commands.some(({ applies }) => applies)) cp.signals.notify(nodeTopic(clusterId, nodeId));
   const answer = {
     serverTimeMs: nowMs,
     nextReportMs: isCalm && commandsWaiting === 0 ? calmReportMs : REPORT_BUSY_MS,
     configurationVersion: cluster.value.version,
     commandsWaiting,
+    ...(await peerVersionsFor(cp, cluster.value, nodeId, report.modules)),
   };
   return ok({ answer, before: was?.value ?? null });
 }

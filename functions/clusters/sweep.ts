@@ -1,5 +1,7 @@
 /** What time alone does to a cluster: the backstop for everything that nobody told. */
+
 import { LIST_MAX } from "../ports.ts";
+import { skipSilentNodes } from "../versions/version-change.ts";
 import type { ControlPlane } from "./control-plane.ts";
 import { sweepOperations } from "./operations.ts";
 import { EVERYWHERE } from "./records.ts";
@@ -17,5 +19,6 @@ export async function* clusterNames(cp: ControlPlane): AsyncGenerator<string, vo
 
 export async function sweepCluster(cp: ControlPlane, clusterId: string): Promise<void> {
   await tellSilences(cp, clusterId);
+  await skipSilentNodes(cp, clusterId);
   await sweepOperations(cp, clusterId);
 }

@@ -8,6 +8,7 @@ import * as z from "zod/mini";
 import { MAINTENANCE_MS_MAX } from "../quorum/maintenance.ts";
 import { AsideRequest } from "./aside.ts";
 import { Count, Epoch, Id, ModuleName, NodeName, Sentence, UnixMs } from "./common.ts";
+import { VersionId, VersionNumber } from "./versions.ts";
 
 export const CommandKind = z.enum([
   "start",
@@ -58,6 +59,8 @@ export const CommandRequest = z.object({
   node: z.optional(NodeName),
   /** First start ever, or a forced one: the node whose copy is the good one. */
   dataFrom: z.optional(NodeName),
+  /** `restart`: apply this stored version (a rollback). Needs the admin role. */
+  version: z.optional(VersionNumber),
   /** The epoch the person saw; refused as stale when another one has begun. */
   seenEpoch: z.optional(Epoch),
   /** The module's name, typed by a person, for what can lose data. */
@@ -96,6 +99,8 @@ export const NodeCommand = z.object({
   aside: z.optional(AsideRequest),
   reason: z.optional(Sentence),
   withoutWitness: z.optional(z.boolean()),
+  /** The module version that this operation puts into effect. */
+  applies: z.optional(VersionId),
   /** Do not begin later than this after receipt: a stale command must never surprise anyone. */
   remainingMs: Count,
   /** `person:ann` or `control-plane`. */
@@ -158,6 +163,8 @@ export const Operation = z.object({
   reason: z.optional(Sentence),
   /** What may be lost by it, as it was known when it was asked for. */
   loss: z.optional(Sentence),
+  /** The module version that this operation puts into effect. */
+  applies: z.optional(VersionId),
   createdAtMs: UnixMs,
   deadlineMs: UnixMs,
   finishedAtMs: z.nullable(UnixMs),

@@ -111,6 +111,11 @@ export const ModuleEntry = z.object({
   nodes: z.array(NodeName).check(z.minLength(1), z.maxLength(NODES_MAX)),
   uploadedAtMs: UnixMs,
   uploadedBy: z.string().check(z.maxLength(100)),
+  /**
+   * Nodes that switch to this version in their step of an operation; the others switch at once.
+   * Absent: stored by an older control plane, where the version may still be pending.
+   */
+  rollout: z.optional(z.array(NodeName).check(z.maxLength(NODES_MAX))),
 });
 export type ModuleEntry = z.infer<typeof ModuleEntry>;
 
@@ -127,6 +132,8 @@ export const NodeConfiguration = z.object({
   modules: z.array(ModuleEntry).check(z.maxLength(MODULES_MAX)),
   /** Modules that this node has no part in any more; absent: whatever is not in `modules`. */
   removed: z.optional(z.array(ModuleName).check(z.maxLength(REMOVED_MAX + MODULES_MAX))),
+  /** Modules that an operator has started: `boot="on"` starts them on a new node too. */
+  started: z.optional(z.array(ModuleName).check(z.maxLength(MODULES_MAX))),
   caCertificates: z.array(Pem).check(z.minLength(1), z.maxLength(4)),
   /**
    * SHA-256 of public keys (SubjectPublicKeyInfo, DER) whose certificates are worth nothing, though
@@ -185,6 +192,8 @@ export const ModuleUploadAnswer = z.object({
   module: ModuleEntry,
   warnings: z.array(z.string().check(z.maxLength(4000))).check(z.maxLength(100)),
   stored: z.boolean(),
+  /** The version takes effect with the next restart of the whole module. */
+  pending: z.optional(z.boolean()),
 });
 export type ModuleUploadAnswer = z.infer<typeof ModuleUploadAnswer>;
 

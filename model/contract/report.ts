@@ -17,6 +17,7 @@ import {
   NODES_MAX,
   NodeName,
   Sentence,
+  Sha256Hex,
   UnixMs,
   Word,
 } from "./common.ts";
@@ -157,6 +158,10 @@ export const ModuleReport = z.object({
   resources: z.array(ResourceFacts).check(z.maxLength(200)),
   /** Configuration version that runs (or is installed and stopped); 0 before the first. */
   configurationVersion: Count,
+  /** Hash of that version's archive; absent from older agents. */
+  archiveSha256: z.optional(Sha256Hex),
+  /** The peer's agent is too old to announce its version: see `peerVersions` in the answer. */
+  needsPeerVersion: z.optional(z.boolean()),
   maintenance: z.optional(z.nullable(MaintenanceFacts)),
   /** What only this machine can see of whether it could take over; absent until it has looked. */
   preflight: z.optional(z.array(PreflightFinding).check(z.maxLength(100))),
@@ -209,5 +214,8 @@ export const NodeReportAnswer = z.object({
   /** The configuration the cluster should run; a different one than known is worth a pull. */
   configurationVersion: Count,
   commandsWaiting: Count,
+  peerVersions: z.optional(
+    z.array(z.object({ moduleId: ModuleName, version: Count, sha256: z.optional(Sha256Hex) })),
+  ),
 });
 export type NodeReportAnswer = z.infer<typeof NodeReportAnswer>;

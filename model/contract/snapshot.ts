@@ -4,6 +4,7 @@
  * instead, so that lag figures that change each second do not fill the event log. A client keeps
  * the last `seq` and the last `revision` it saw, and one reducer for stream and poll.
  */
+
 import * as z from "zod/mini";
 import { HEALTHS } from "../states/module-health.ts";
 import { Operation } from "./commands.ts";
@@ -27,6 +28,7 @@ import { EventRecord } from "./events.ts";
 import { FailoverSummary } from "./failover.ts";
 import { NodeProblem } from "./problems.ts";
 import { HeartbeatLink, MaintenanceFacts, ModuleReport } from "./report.ts";
+import { ModuleVersions, NodeVersion } from "./versions.ts";
 
 export const Health = z.enum(HEALTHS);
 export type Health = z.infer<typeof Health>;
@@ -87,6 +89,7 @@ export const ModuleOnNode = z.object({
   problems: z.optional(z.array(NodeProblem)),
   /** Mirrors only. */
   possibleLoss: z.nullable(PossibleLoss),
+  version: z.optional(NodeVersion),
 });
 export type ModuleOnNode = z.infer<typeof ModuleOnNode>;
 
@@ -94,7 +97,9 @@ export const ModuleView = z.object({
   part: z.literal("module"),
   revision: Count,
   id: ModuleName,
+  /** The pending version if there is one, else the active version. */
   configuration: ModuleEntry,
+  versions: z.optional(ModuleVersions),
   health: Health,
   /** With Recovering: the module is starting, and no node serves yet. */
   starting: z.optional(z.boolean()),

@@ -26,6 +26,7 @@ import {
   ClusterView,
   ModuleView,
 } from "#model/contract/snapshot.ts";
+import { VersionChangePreview } from "#model/contract/versions.ts";
 import type { Context } from "./context.ts";
 import { CommandEnd, EXIT } from "./exit.ts";
 import { callJson, type Endpoint } from "./http-json.ts";
@@ -80,6 +81,14 @@ export class Api {
 
   async preflight(moduleId: string): Promise<Preflight> {
     return this.#get(`${await this.#modulePath(moduleId)}/preflight`, Preflight);
+  }
+
+  async versionChange(
+    moduleId: string,
+    query: Record<string, string>,
+  ): Promise<VersionChangePreview> {
+    const path = `${await this.#modulePath(moduleId)}/version-change`;
+    return this.#get(`${path}?${new URLSearchParams(query)}`, VersionChangePreview);
   }
 
   async events(query: URLSearchParams): Promise<z.infer<typeof Events>> {

@@ -78,6 +78,11 @@ async function install(session: Session, file: string, options: InstallOptions):
       ? JSON.stringify(answer)
       : `${moduleId} version ${version} ${verb}, on ${nodes.join(", ")}`,
   );
+  if (answer.stored && answer.pending) {
+    session.terminal.err(
+      `version ${version} is pending; apply it with: mirrorfarm module restart ${moduleId}`,
+    );
+  }
 }
 
 async function uninstall(

@@ -17,6 +17,7 @@ export type ActionOptions = {
   readonly node?: string;
   readonly to?: string;
   readonly dataFrom?: string;
+  readonly version?: number;
   readonly reason?: string;
   readonly wait: boolean;
   readonly timeout: number;
@@ -44,7 +45,7 @@ function oneOf(choices: readonly string[], text: string): string {
 const stateOption = (text: string, previous: string | undefined): string =>
   text.includes("/") ? (previous ?? "") : oneOf(ModuleStateWord.options, text);
 
-/** `start`, `stop`, `restart`, `drain`, `switch`, `force-primary`, `wait` below `module`. */
+/** `start`, `stop`, `drain`, `switch`, `force-primary`, `wait` below `module`. */
 export function addActionCommands(module: Command, session: Session): void {
   const action = (name: string, kind: CommandKind, description: string): Command =>
     module
@@ -60,11 +61,6 @@ export function addActionCommands(module: Command, session: Session): void {
     "--node <name>",
     "on this node only",
   );
-  action(
-    "restart",
-    "restart",
-    "run its stop and start scripts again where it is; of a farm one node after the other",
-  ).option("--node <name>", "on this node only");
   action(
     "drain",
     "drain",
@@ -141,6 +137,7 @@ export async function act(
     kind,
     ...(node === undefined ? {} : { node }),
     ...(options.dataFrom === undefined ? {} : { dataFrom: options.dataFrom }),
+    ...(options.version === undefined ? {} : { version: options.version }),
     ...(options.reason === undefined ? {} : { reason: options.reason }),
     ...(options.for === undefined ? {} : { forMs: options.for }),
     ...(options.withoutWitness === true ? { withoutWitness: true } : {}),

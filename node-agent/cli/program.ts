@@ -16,6 +16,7 @@ import { addProviderCommands } from "./provider-commands.ts";
 import { addReplicationCommands } from "./replication-commands.ts";
 import { addStatusCommands } from "./status-commands.ts";
 import type { Terminal } from "./terminal.ts";
+import { addVersionCommands } from "./version-commands.ts";
 
 const DEFAULT_STATE = "/var/lib/mirrorfarm";
 
@@ -139,6 +140,7 @@ export function buildProgram(ports: RunPorts): { program: Command; session: Sess
   const module = program.command("module").description("what the cluster runs");
   addFileCommands(module, session);
   addActionCommands(module, session);
+  addVersionCommands(module, session);
   addReplicationCommands(program, session);
   addNodeCommands(program, session);
   addAddressCommands(program, session);

@@ -54,6 +54,17 @@ function moduleProblemLines({ modules, nodes }: ClusterSnapshot): string[] {
   );
 }
 
+function versionLine({ id, nodes }: ModuleView): string {
+  const versions = nodes.map(({ nodeId, version, report }) => {
+    const pending = version?.pending ? ` (pending: ${version.pending})` : "";
+    return `${nodeId} version ${version?.running ?? report?.configurationVersion ?? "none"}${pending}`;
+  });
+  const isPending = nodes.some(
+    ({ version, silent }) => !silent && version?.running && version.pending,
+  );
+  return `${id}: ${versions.join(", ")}${isPending ? ` -> mirrorfarm module restart ${id}` : ""}`;
+}
+
 /** A cluster for people: modules with their health and why, then every module on every node. */
 export function renderStatus(snapshot: ClusterSnapshot): string {
   const { modules, nodes, serverTimeMs: nowMs, clusterId } = snapshot;
@@ -78,6 +89,7 @@ export function renderStatus(snapshot: ClusterSnapshot): string {
     return module.nodes.map((one) => nodeRow(module.id, one, nowMs, shares.get(one.nodeId)));
   });
   lines.push("", table(NODE_HEADER, onNodes));
+  lines.push("", "VERSIONS", ...modules.map(versionLine));
   const problems = moduleProblemLines(snapshot);
   if (problems.length > 0) lines.push("", "PROBLEMS", ...problems);
   return lines.join("\n");

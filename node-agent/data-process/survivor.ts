@@ -9,6 +9,7 @@ import { commandLineOf, processIds } from "../modules/process-table.ts";
 import { type ModuleMemory, newModuleMemory } from "../peer/module-memory.ts";
 import type { OpenOptions, ReplicationEngine } from "../replication/engine.ts";
 import { Lines } from "./lines.ts";
+import { listeningPort } from "./listening-port.ts";
 import { kill } from "./process-end.ts";
 import type { FromHost, Hello } from "./protocol.ts";
 import { RemoteEngine, SOCKET_NAME } from "./remote-engine.ts";
@@ -37,6 +38,13 @@ export class DataProcesses {
   newEngine(): ReplicationEngine {
     for (const id of this.#spared) if (!existsSync(`/proc/${id}`)) this.#spared.delete(id);
     return new RemoteEngine((id) => this.#spared.add(id));
+  }
+
+  /** The replication port of the data process that an earlier agent left for a module. */
+  portOf(stateDirectory: string): number | null {
+    const socketPath = join(stateDirectory, SOCKET_NAME);
+    const found = processIds().find((id) => isDataProcess(commandLineOf(id), socketPath));
+    return found === undefined ? null : listeningPort(found);
   }
 
   /** `stateDirectory`: the module's own. */
@@ -89,7 +97,9 @@ function whyUnfit({ spoken, options, standing }: Hello, { leaseCell: _, ...open 
   if (commonProtocol(spoken) === null) return tooFarApart("the agent that began it", spoken);
   // Only a secondary accepts connections, and a demoted primary gets a new data process.
   const { host } = standing.role === "primary" ? options.listen : open.listen;
-  const wanted = { ...open, listen: { ...open.listen, host } };
+  // A changed timer profile applies to the next data process; it does not justify a restart.
+  const { replTimeoutMs, hangAfterMs } = options;
+  const wanted = { ...open, replTimeoutMs, hangAfterMs, listen: { ...open.listen, host } };
   const isSame = areEqual(options, JSON.parse(JSON.stringify(wanted)));
   return isSame ? null : "the module was configured anew";
 }

@@ -133,7 +133,8 @@ export class HostedFarm implements HostedModule, FarmTarget {
     const isServing = isSameBoot && wasServing && disk.sha256 === this.installed.sha256;
     const { bootMs, unixMs } = ports.clock;
     const maintenance = carryOver(disk?.maintenance ?? null, isSameBoot, bootMs(), unixMs());
-    const isWanted = found === "lost" || wantedAtBoot(config, disk, isSameBoot);
+    const isWanted =
+      !this.installed.isNew && (found === "lost" || wantedAtBoot(config, disk, isSameBoot));
     const isAside = disk?.isAside ?? false;
     this.#disk = { ...this.#disk, isWanted, isAside, maintenance };
     if (isServing) {
@@ -260,6 +261,7 @@ export class HostedFarm implements HostedModule, FarmTarget {
     this.post({ kind: why === "uninstalled" ? "stop" : "leave" });
     await this.until(() => this.isAtRest, LEAVE_MS_MAX);
     await this.close();
+    if (why === "uninstalled") await this.#service.uninstall();
   }
 
   async close(): Promise<void> {

@@ -9,8 +9,10 @@ import { err } from "#model/shared/result.ts";
 import type { InstalledModule } from "../configuration/module-store.ts";
 import type { NodeAddress } from "../modules/service.ts";
 import { interfaceOfSubnet } from "../vip/interfaces.ts";
+import { hasRule } from "../vip/nft-chain.ts";
 import type { FarmHeartbeats } from "./farm-heartbeats.ts";
 import {
+  expectedRules,
   LEASE_MS,
   leaseText,
   rulesText,
@@ -34,6 +36,7 @@ export type SharedTrafficOptions = {
 const PROGRAM_MS_MAX = 5_000;
 /** The others have stopped taking what is this node's by then: nobody is answered twice. */
 const SETTLE_MS = 1_000;
+const CHECK_MS = 2_000;
 
 /**
  * One virtual address on all nodes of a farm, where no load balancer stands before them: each node takes
@@ -50,6 +53,9 @@ export class SharedTraffic {
   #renewedMs = Number.NEGATIVE_INFINITY;
   #shown = "";
   #isBusy = false;
+  #isWanted = false;
+  #nextCheckMs = 0;
+  #checks = 0;
   #turn: Promise<void> = Promise.resolve();
 
   constructor(options: SharedTrafficOptions) {
@@ -75,11 +81,13 @@ export class SharedTraffic {
 
   /** Before the address comes. No client is taken yet. */
   open(): Promise<void> {
+    this.#isWanted = true;
     return this.#inTurn(() => this.#open());
   }
 
   /** After the address has left. */
   close(): Promise<void> {
+    this.#isWanted = false;
     return this.#inTurn(() => this.#close());
   }
 
@@ -114,6 +122,18 @@ export class SharedTraffic {
     }
   }
 
+  /** Checks one table at a time, and restores all rules if another program has removed it. */
+  async #restore(): Promise<void> {
+    const { installed, nowBootMs, onProblem } = this.#options;
+    const rules = expectedRules(installed.moduleId);
+    const rule = rules[this.#checks++ % rules.length];
+    const isOpen = this.#whyClosed === null;
+    const isLost = isOpen && rule !== undefined && (await hasRule(rule.chain, rule.text)) === false;
+    if (isLost) onProblem(`restoring nftables chain ${rule.chain}: another program removed it`);
+    if (this.#isWanted && (isLost || !isOpen)) await this.#open();
+    this.#nextCheckMs = nowBootMs() + CHECK_MS;
+  }
+
   async #close(): Promise<void> {
     const { installed, heartbeats } = this.#options;
     heartbeats.leave(installed.moduleId);
@@ -132,6 +152,10 @@ export class SharedTraffic {
   renew(isTaking: boolean): void {
     const { installed, heartbeats, nowBootMs } = this.#options;
     const { moduleId } = installed;
+    if (this.#isWanted && nowBootMs() >= this.#nextCheckMs) {
+      this.#nextCheckMs = Number.POSITIVE_INFINITY;
+      void this.#inTurn(() => this.#restore());
+    }
     if (this.#whyClosed !== null) return;
     heartbeats.publish(moduleId, isTaking);
     const nowMs = nowBootMs();

@@ -133,6 +133,11 @@ export class DataPlane {
     this.#engine?.addSession(session);
   }
 
+  /** No connection to the peer can be opened or accepted until the next `addSession`. */
+  dropSessions(): void {
+    for (const id of this.#sessions.keys()) this.#dropSession(id);
+  }
+
   setPeer(addresses: readonly PeerAddress[]): void {
     this.#addresses = addresses;
     this.#engine?.setPeer(addresses);

@@ -12,6 +12,7 @@ import { ERRNO } from "../adapters/linux/errno.ts";
 import type { AnnouncedTo } from "../announcements/announcement-watch.ts";
 import type { AsideStore } from "../aside/aside-store.ts";
 import type { InstalledModule } from "../configuration/module-store.ts";
+import { VersionAgreement } from "../configuration/version-agreement.ts";
 import { mountTargets } from "../guard/mount-targets.ts";
 import type { Containment } from "../modules/containment.ts";
 import type { ModuleHappening } from "../modules/happening.ts";
@@ -40,6 +41,7 @@ export type HostedOptions = {
   readonly folder: string;
   tell(happening: ModuleHappening): void;
   onChanged(): void;
+  onVersionMismatch?(): void;
   nowUnixMs(): UnixMs;
 };
 
@@ -48,6 +50,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
   readonly installed: InstalledModule;
   readonly weight = null;
   readonly aside: AsideStore | undefined;
+  readonly agreement: VersionAgreement;
   readonly #options: HostedOptions;
   readonly #mirror: OpenMirror;
   readonly #lookOut: LookOut;
@@ -71,6 +74,16 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
     this.#sinceMs = options.nowUnixMs();
     const { ports, config, folder } = options;
     this.aside = ports.machine.openAside?.(folder, options.onChanged);
+    this.agreement = new VersionAgreement({
+      installed: options.installed,
+      peerId: this.#peer,
+      problems: mirror.module.problems,
+      data: mirror.module.data,
+      onMismatch: (text) => {
+        options.tell({ kind: "configurationChanged", severity: "S", text });
+        options.onVersionMismatch?.();
+      },
+    });
     this.#lookOut = new LookOut(ports.timers);
     this.#ahead = new LookAhead(options.nowUnixMs, (trees) => {
       const binDirectory = join(options.installed.folder, "bin");
@@ -128,8 +141,11 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
     for (const text of [...installed.warnings, ...this.module.service.warnings()]) {
       this.#options.tell({ kind: "configurationChanged", severity: "E", text });
     }
+    peering.runs(installed.moduleId, installed);
     try {
-      const kept = await this.module.start(BOOT[config.service.boot]);
+      const kept = await this.module.start(
+        installed.isNew ? "asBefore" : BOOT[config.service.boot],
+      );
       const isAttached =
         kept?.role === "primary" ? kept.attached.length > 0 : kept?.isAttached === true;
       // Since when it is, went with the agent that knew it.
@@ -142,7 +158,8 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
     peering.join(installed.moduleId, {
       onView: (view) => this.module.onView(view),
       onPeerState: (message) => this.module.onPeerState(message.state),
-      onSession: (keys) => this.module.data.addSession(keys),
+      onSession: (keys) => this.agreement.onSession(keys),
+      onPeerVersion: (version) => this.agreement.onPeerVersion(version),
       onPeerListens: (addresses) => this.module.data.setPeer(addresses),
     });
   }
@@ -321,6 +338,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
     else if (this.module.isStartWanted) this.module.stopForNow();
     await this.until(() => this.isAtRest, LEAVE_MS_MAX);
     await this.close();
+    if (why === "uninstalled") await this.module.service.uninstall();
   }
 
   async close(): Promise<void> {

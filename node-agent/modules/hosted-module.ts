@@ -1,6 +1,7 @@
 import type { CommandResult, NodeCommand } from "#model/contract/commands.ts";
 import type { ModuleReport } from "#model/contract/report.ts";
 import type { InstalledModule } from "../configuration/module-store.ts";
+import type { VersionAgreement } from "../configuration/version-agreement.ts";
 import type { ProbeAnswer } from "../probe/probe-server.ts";
 import type { VerbAnswer, VerbRequest } from "./safekit-verbs.ts";
 
@@ -22,6 +23,8 @@ export const LEAVE_MS_MAX = 90_000;
 /** A module as its agent runs it, whatever its kind. */
 export interface HostedModule {
   readonly installed: InstalledModule;
+  /** Mirrors only. */
+  readonly agreement?: VersionAgreement;
   /** Nothing of it runs or is mounted: it can be replaced, or taken away. */
   readonly isAtRest: boolean;
   start(): Promise<void>;

@@ -36,7 +36,7 @@ export type ModulePorts = {
  */
 export function openParts(
   ports: ModulePorts,
-  { moduleId, config, folder: installed }: InstalledModule,
+  { moduleId, config, folder: installed, recordFirstStart }: InstalledModule,
   folder: string,
   mountPoints: readonly string[],
   areAddressesOurs: boolean,
@@ -59,5 +59,5 @@ export function openParts(
       userVar,
     },
   });
-  return { containment, parts };
+  return { containment, parts: { ...parts, recordFirstStart } };
 }

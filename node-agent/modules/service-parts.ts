@@ -4,6 +4,7 @@ import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { systemTimers } from "../adapters/timers.ts";
 import { CheckerSet } from "../checkers/checker-set.ts";
 import { snapshotProcesses } from "../checkers/process-watch.ts";
+import { AddressKeeper } from "../vip/address-keeper.ts";
 import { ServiceGate } from "../vip/service-gate.ts";
 import { VirtualAddress, virtualAddressPlans } from "../vip/virtual-address.ts";
 import { LinuxApplicationProcesses } from "./application-processes.ts";
@@ -47,8 +48,8 @@ export function machineParts(options: MachineParts): ServiceParts {
   });
   const { ports } = config.service;
   return {
-    newGate: (onProblem) =>
-      ports.length === 0 ? null : new ServiceGate(moduleId, ports, onProblem),
+    newGate: (onProblem) => new ServiceGate(moduleId, ports, onProblem),
+    newKeeper: (isMissing, restore) => new AddressKeeper(systemTimers, isMissing, restore),
     scripts,
     config,
     store,

@@ -3,6 +3,7 @@ import type { ModuleConfig } from "#model/module/config.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { isServing, type ModuleState, type ScriptAction } from "#model/states/lifecycle.ts";
 import type { NodeTimers } from "../clock.ts";
+import type { AddressKeeper } from "../vip/address-keeper.ts";
 import type { ServiceGate } from "../vip/service-gate.ts";
 import type { HeldAddress, VirtualAddress } from "../vip/virtual-address.ts";
 import { ApplicationMonitor } from "./application-monitor.ts";
@@ -69,7 +70,10 @@ export type ServiceParts = {
   /** The nodes themselves move the addresses: nobody else may answer for them. */
   readonly areAddressesOurs: boolean;
   newChecks(reactions: CheckReactions): Checks;
-  /** Null: the module names no ports that a node must refuse. */
+  newKeeper?(isMissing: () => boolean, restore: () => void): AddressKeeper;
+  /** Present if the module has never been started on this node. */
+  readonly recordFirstStart?: (() => void) | undefined;
+  /** Null: the machine has no packet filter. */
   newGate(onProblem: (text: string) => void): Pick<ServiceGate, keyof ServiceGate> | null;
 };
 
@@ -108,6 +112,9 @@ export class Service {
   readonly checks: Checks;
   readonly application: ApplicationMonitor;
   #isClosed = false;
+  readonly #keeper: AddressKeeper | undefined;
+  /** Until its first start a module leaves the application's units, ports and addresses alone. */
+  #isInControl: boolean;
   #held: readonly HeldAddress[] = [];
   #isFrozen = false;
   /** Ends when no address is being taken off: one put on meanwhile would be taken off again. */
@@ -118,6 +125,11 @@ export class Service {
     this.#options = options;
     const { scripts, fence, addresses, newChecks, newGate } = options.parts;
     this.#gate = newGate((text) => options.onEvent({ kind: "problem", text }));
+    this.#isInControl = options.parts.recordFirstStart === undefined;
+    this.#keeper = options.parts.newKeeper?.(
+      () => addresses.some((address) => address.observe().length === 0),
+      () => this.#restoreAddresses(),
+    );
     this.#scripts = scripts;
     this.#fence = fence;
     this.#addresses = addresses;
@@ -184,6 +196,7 @@ export class Service {
    * address is, nobody knows yet: a `freeze` or a `thaw` follows.
    */
   adopt(state: ModuleState): void {
+    this.#takeControl();
     this.#lifeCycle.adopt(state);
   }
 
@@ -191,12 +204,14 @@ export class Service {
   async cleanUp(): Promise<void> {
     this.#options.save({ state: "STOP", to: null });
     this.application.reset();
+    if (!this.#isInControl) return;
     await this.#releaseAddresses(true);
     await this.#fence.kill(KILL_MS_MAX);
     await this.#fence.thaw();
   }
 
   setTarget(target: ModuleState, action: ScriptAction): void {
+    if (target !== "STOP" && this.#takeControl()) void this.#releaseAddresses(true);
     this.#lifeCycle.setTarget(target, action);
   }
 
@@ -207,6 +222,7 @@ export class Service {
 
   /** The address leaves at once; stopping the processes takes its bounded time. */
   async freeze(): Promise<void> {
+    if (!this.#isInControl) return;
     this.checks.pause();
     this.#isFrozen = true;
     await this.#releaseAddresses(true);
@@ -235,6 +251,7 @@ export class Service {
 
   /** Ends everything of the module; the life cycle then goes to `target` by its stop scripts. */
   async kill(target: "STOP" | "WAIT" | "SECOND"): Promise<void> {
+    if (!this.#isInControl) return;
     this.#isFrozen = false;
     await this.#releaseAddresses(true);
     await this.#inTurn(async () => {
@@ -268,7 +285,38 @@ export class Service {
     this.#isClosed = true;
     this.application.close();
     this.checks.close();
+    this.#keeper?.stop();
+    this.#gate?.end();
     this.#scripts.close();
+  }
+
+  /** Removes the kernel state that a closed module keeps. */
+  async uninstall(): Promise<void> {
+    await this.#gate?.remove();
+  }
+
+  /** True the first time. */
+  #takeControl(): boolean {
+    if (this.#isInControl) return false;
+    this.#isInControl = true;
+    try {
+      this.#options.parts.recordFirstStart?.();
+    } catch (error) {
+      this.#options.onEvent({ kind: "problem", text: `cannot record the first start: ${error}` });
+    }
+    return true;
+  }
+
+  #restoreAddresses(): void {
+    const restored = this.#addresses.filter(
+      (address) =>
+        address.observe().length === 0 && address.hold().ok && address.observe().length > 0,
+    );
+    for (const { plan } of restored) {
+      const text = `restored the virtual address ${plan.address}, which was missing`;
+      this.#options.onEvent({ kind: "problem", text });
+    }
+    if (restored.length > 0) this.#holdAddresses();
   }
 
   async #beforeMove(from: ModuleState, to: ModuleState): Promise<void> {
@@ -370,6 +418,7 @@ export class Service {
       }
     }
     this.#gate?.open();
+    if (this.#addresses.length > 0) this.#keeper?.start();
     // Known before it is told: who hears of it tells the guard what to take off.
     this.#held = held;
     for (const one of held) this.#options.onEvent({ kind: "addressHeld", held: one });
@@ -382,6 +431,7 @@ export class Service {
   }
 
   async #release(isUrgent: boolean): Promise<void> {
+    this.#keeper?.stop();
     const was = this.#held;
     this.#held = [];
     // Not waited for: the address must be gone before anything that takes time.

@@ -1,4 +1,4 @@
-import type { NodeReport } from "#model/contract/report.ts";
+import type { NodeReport, NodeReportAnswer } from "#model/contract/report.ts";
 import { controlPlaneBackoff } from "../backoff.ts";
 import type { AnswerWatch } from "../control-plane/answer-watch.ts";
 import { type ControlPlaneClient, describeFailure } from "../control-plane/client.ts";
@@ -9,6 +9,7 @@ export type ReporterOptions = {
   readonly events: Pick<EventOutbox, "confirm" | "hasWaiting">;
   /** This node as it is now, with the events that were not confirmed yet. */
   report(): Promise<NodeReport>;
+  onAnswer?(answer: NodeReportAnswer): void;
   /** Around that long: many nodes are not to come back at the same moment. */
   spread(durationMs: number): number;
   readonly watch: Pick<AnswerWatch, "answered" | "unanswered">;
@@ -53,6 +54,7 @@ export class Reporter {
       const told = await report();
       const answer = await client.report(told);
       if (answer.ok) {
+        this.#options.onAnswer?.(answer.value);
         events.confirm(told.events);
         watch.answered();
         this.#backoff.reset();
