@@ -9,6 +9,8 @@ const ENTRIES_BYTES = 32 * 1024;
 export class Handle {
   readonly fd: number;
   readonly node: Node;
+  /** As the application passed them to open(2). */
+  readonly flags: number;
   /** Calls on other threads that use `fd`: it is closed when the last has ended. */
   busy = 0;
   isReleased = false;
@@ -19,7 +21,8 @@ export class Handle {
   /** Of a directory: what was read and not yet passed on. */
   listing: Listing | null = null;
 
-  constructor(fd: number, node: Node) {
+  constructor(fd: number, node: Node, flags = 0) {
+    this.flags = flags;
     this.fd = fd;
     this.node = node;
   }
@@ -42,9 +45,9 @@ export class HandleTable {
   }
 
   /** Takes over `fd`; the new handle's number. */
-  add(fd: number, node: Node): number {
+  add(fd: number, node: Node, flags = 0): number {
     this.#last += 1;
-    this.#handles.set(this.#last, new Handle(fd, node));
+    this.#handles.set(this.#last, new Handle(fd, node, flags));
     node.openCount += 1;
     return this.#last;
   }

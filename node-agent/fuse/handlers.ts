@@ -1,7 +1,16 @@
 /** Which handler answers which request. What is not in the table is answered with ENOSYS. */
 import { ERRNO } from "../adapters/linux/errno.ts";
 import { getattr, setattr, statfs } from "./operations/attributes.ts";
-import { copyRange, copyRange64, fallocate, fsync, lseek, read, write } from "./operations/data.ts";
+import {
+  copyRange,
+  copyRange64,
+  fallocate,
+  fsync,
+  lseek,
+  read,
+  syncfs,
+  write,
+} from "./operations/data.ts";
 import { readdir, readdirplus } from "./operations/directory.ts";
 import { getxattr, listxattr, removexattr, setxattr } from "./operations/extended-attributes.ts";
 import { lookup, readlink } from "./operations/lookup.ts";
@@ -60,6 +69,7 @@ export const HANDLERS: ReadonlyMap<number, Entry> = new Map([
   [OPCODE.READDIRPLUS, reads(80, readdirplus)],
   [OPCODE.RELEASEDIR, reads(64, release)],
   [OPCODE.FSYNCDIR, reads(56, fsync)],
+  [OPCODE.SYNCFS, reads(48, syncfs)],
   [OPCODE.CREATE, mutates(58, create)],
   [OPCODE.TMPFILE, mutates(56, tmpfile)],
   [OPCODE.FALLOCATE, mutates(72, fallocate)],

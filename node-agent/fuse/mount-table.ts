@@ -52,3 +52,28 @@ export function isVisible(table: readonly Mount[], mount: Mount, path = mount.pa
     return isWithin(passed, other.path);
   });
 }
+
+export type UncoveredPath = {
+  readonly path: string;
+  readonly mount: Mount;
+  /** False for a bind mount of a file or subdirectory. */
+  readonly isWholeDirectory: boolean;
+};
+
+/** The writable paths that lead to `location`, or into it, with nothing mounted over them. */
+export function uncoveredPaths(table: readonly Mount[], location: Location): UncoveredPath[] {
+  return table.flatMap((mount) => {
+    if (mount.device !== location.device || mount.isReadOnly) return [];
+    if (mount.root.endsWith("//deleted")) return [];
+    const isWholeDirectory = isWithin(location.path, mount.root);
+    if (!isWholeDirectory && !isWithin(mount.root, location.path)) return [];
+    const path = isWholeDirectory
+      ? join(mount.path, relative(mount.root, location.path))
+      : mount.path;
+    return isVisible(table, mount, path) ? [{ path, mount, isWholeDirectory }] : [];
+  });
+}
+
+/** The topmost mount whose mount point is `path`. */
+export const visibleMountAt = (table: readonly Mount[], path: string): Mount | undefined =>
+  table.find((mount) => mount.path === path && isVisible(table, mount));

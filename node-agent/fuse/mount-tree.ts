@@ -37,14 +37,14 @@ import { setNonBlocking } from "../adapters/linux/poll.ts";
 import { Stat } from "../adapters/linux/stat.ts";
 import {
   findOwnMount,
-  isVisible,
   MOUNT_SUBTYPE,
   MOUNT_TYPE,
   symlinkSource,
+  visibleMountAt,
 } from "./mount-table.ts";
 import { READ_AHEAD_BYTES, READ_BYTES_MAX } from "./protocol/opcodes.ts";
 import { resolveDirectory } from "./resolve-directory.ts";
-import { type OwnMount, unmountOwn } from "./unmount.ts";
+import { unmountOwn } from "./unmount.ts";
 
 const STATFS_BYTES = 120;
 const FLAGS_WORD = 20;
@@ -54,7 +54,7 @@ export type MountedTree = {
   /** As configured: the directory's name on every node. */
   readonly path: string;
   /** On this node, with symlinks resolved. */
-  readonly mount: OwnMount;
+  readonly mount: Mount;
   /** Of the real directory, readable. Close it after the server. */
   readonly rootFd: number;
   /** /dev/fuse, non-blocking; the server closes it. */
@@ -107,6 +107,33 @@ export function mountTree(directory: string): Result<MountedTree, MountError> {
   }
   readAhead(own.device);
   return ok({ path: directory, mount: own, rootFd, ...mounted.value });
+}
+
+/** Undoes `mountTree` for a tree that is not served. */
+export function discardTree(tree: MountedTree): void {
+  close(tree.device);
+  unmountOwn(tree.mount, "detach");
+  close(tree.rootFd);
+}
+
+export function describeMountError(error: MountError): string {
+  const { path } = error;
+  switch (error.kind) {
+    case "notADirectory":
+      return `${path} is not a directory (${error.detail}): create it or mount its disk`;
+    case "unreadable":
+      return `cannot open ${path} (${error.detail}): check the path and its disk`;
+    case "alreadyServed":
+      return `${path} is already replicated by another module or data process: stop that one first`;
+    case "nestedMount":
+      return `${error.nested} is mounted below ${path}: unmount it, or move it out of the directory`;
+    case "insideAnother":
+      return `${path} lies inside ${error.outer}, which is replicated: remove one from <rfs>`;
+    case "noFuse":
+      return `cannot open /dev/fuse (${error.detail}): run "modprobe fuse"`;
+    case "mountFailed":
+      return `cannot mount over ${path}: ${error.detail}`;
+  }
 }
 
 type Mounted = { readonly device: number; readonly isForEverybody: boolean };
@@ -179,7 +206,7 @@ export function clearStale(directory: string): Result<void, MountError> {
   // Each round takes one dead mount off; a stack of them is short.
   for (let round = 0; round < 8; round += 1) {
     const table = readMounts();
-    const ours = table.find((entry) => entry.path === path && isVisible(table, entry));
+    const ours = visibleMountAt(table, path);
     if (ours?.type !== MOUNT_TYPE) return refuseNested(path, table);
     if (isServed(path)) return err({ kind: "alreadyServed", path });
     const gone = unmountOwn(ours, "detach");

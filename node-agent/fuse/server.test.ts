@@ -17,8 +17,10 @@ import type { Touch } from "#model/replication/hot-places.ts";
 import { cases } from "../../test/setup/length.ts";
 import { fc } from "../../test/setup/random-cases.ts";
 import { ERRNO } from "../adapters/linux/errno.ts";
+import { O_DIRECT, O_DSYNC, O_SYNC } from "../adapters/linux/file.ts";
 import { effectiveGid, effectiveUid } from "../adapters/linux/identity.ts";
 import type { Operation } from "../replication/operation.ts";
+import { markOf, setMark } from "../resync/copy-mark.ts";
 import { FileIdAllocator } from "./ports.ts";
 import { OPCODE } from "./protocol/opcodes.ts";
 import { FuseServer } from "./server.ts";
@@ -121,6 +123,42 @@ describe("the server", () => {
   };
   const asWrite = (handle: bigint, offset: bigint, text: string) =>
     [handle, offset, text.length + 1, 0, 0n, 0, 0, text] as const;
+
+  test.each([
+    ["O_DSYNC", O_DSYNC, true],
+    ["O_SYNC", O_SYNC, false],
+  ])("a direct write with %s waits for one flush on the peer", (_, flag, dataOnly) => {
+    const { nodeId, handle } = create("log");
+    acknowledges = false;
+    expect(call(OPCODE.WRITE, nodeId, handle, 0n, 2, 0, 0n, O_DIRECT | flag, 0, "x")).toBeNull();
+    for (const acknowledge of waiting) acknowledge();
+    expect(kernel.reply()?.payload.readUInt32LE(0)).toBe(2);
+    // The kernel follows a blocking write with FSYNC.
+    expect(call(OPCODE.FSYNC, nodeId, handle, Number(dataOnly), 0)?.error).toBe(0);
+    expect(operations.filter(({ kind }) => kind === "fsync")).toMatchObject([{ dataOnly }]);
+  });
+
+  test("requests SYNCFS where it is offered, and answers it after the peer's flush", () => {
+    const hasSyncfs = 1 << 12;
+    const init = call(OPCODE.INIT, 0, 7, 47, 0, 0x73fffffb, hasSyncfs);
+    expect(init?.payload.readUInt32LE(32)).toBe(hasSyncfs);
+    acknowledges = false;
+    expect(call(OPCODE.SYNCFS, ROOT, 0n)).toBeNull();
+    expect(operations).toEqual([{ kind: "syncfs", id: 1 }]);
+    for (const acknowledge of waiting) acknowledge();
+    expect(kernel.reply()?.error).toBe(0);
+  });
+
+  test("applications can neither see nor change the root's marks", () => {
+    const name = `${effectiveUid() === 0 ? "trusted" : "user"}.mirrorfarm.point`;
+    setMark(rootFd, "own");
+    expect(call(OPCODE.LISTXATTR, ROOT, 4096, 0)?.payload.toString()).not.toContain(name);
+    expect(call(OPCODE.GETXATTR, ROOT, 4096, 0, name)?.error).toBe(-ERRNO.ENODATA);
+    expect(call(OPCODE.SETXATTR, ROOT, 2, 0, 0, 0, name, "x")?.error).toBe(0);
+    expect(call(OPCODE.REMOVEXATTR, ROOT, name)?.error).toBe(-ERRNO.ENODATA);
+    expect(markOf(rootFd)).toBe("own");
+    expect(operations).toEqual([]);
+  });
 
   test("describes what was done, as it came to be", () => {
     const file = create("a");

@@ -11,9 +11,9 @@
  * the stream names files), replies.ts (one reply each, none past a shut gate).
  *
  * What differs from the plain directory: locks are local to this node and end with its epoch;
- * chattr(1) flags cannot be set; sync(2) and syncfs(2) reach this node's disk only, because the
- * kernel does not tell an ordinary FUSE mount of them (fsync(2) does reach both); reading does not
- * update atime on the peer; a file system inside the directory is not followed into.
+ * chattr(1) flags cannot be set; sync(2) and syncfs(2) arrive only where the kernel offers
+ * FUSE_HAS_SYNCFS (docs/DURABILITY.md); reading does not update atime on the peer; a file system
+ * inside the directory is not followed into.
  */
 import type { MutationListener } from "#model/replication/dirty-set.ts";
 import { assert } from "#model/shared/assert.ts";

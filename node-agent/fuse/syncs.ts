@@ -6,12 +6,12 @@
  * with the last of those writes, and the fsync joins them when it comes: the way of the write to the
  * peer and back, and to the program and back, costs no time. A guess that was wrong costs one flush.
  */
-import { close, fdatasync, fsync } from "../adapters/linux/file.ts";
-import type { FileId, OperationSink } from "../replication/operation.ts";
+import { close, fdatasync, fsync, syncfs } from "../adapters/linux/file.ts";
+import type { FileId, Operation, OperationSink } from "../replication/operation.ts";
 import type { ChangedTimes } from "./changed-times.ts";
 import type { Handle } from "./handle-table.ts";
 import type { Node } from "./inode-table.ts";
-import type { BlockingCalls } from "./ports.ts";
+import type { BlockingCalls, ServedTree } from "./ports.ts";
 import type { Replies } from "./replies.ts";
 
 /** As often in a row must an fsync have come after as many writes. */
@@ -74,13 +74,28 @@ export class Syncs {
     rhythm.last = rhythm.writes;
     rhythm.dataOnly = o.dataOnly;
     rhythm.writes = 0;
-    const deferred = this.#replies.defer(0);
-    const lost = handle.lostError;
-    handle.lostError = 0;
-    const done: Done = (error) => this.#replies.complete(deferred, error || lost);
+    const done = this.#deferReply(handle, 0);
     const begun = this.#begun.get(handle.node);
     if (begun !== undefined && (o.dataOnly || !begun.dataOnly)) begun.join(done);
     else this.#start(handle, o, done);
+  }
+
+  /** Gives the current reply when both disks have the file. An fsync that follows joins this flush. */
+  answerDurably(handle: Handle, call: SyncCall, replyLength: number): void {
+    const flush = new Flush(call.dataOnly);
+    flush.join(this.#deferReply(handle, replyLength));
+    this.#begun.set(handle.node, flush);
+    this.#start(handle, call, (error) => flush.end(error));
+  }
+
+  /** Answers the current request when both disks have the whole tree. */
+  answerForTree({ id, rootFd }: ServedTree): void {
+    const deferred = this.#replies.defer(0);
+    this.#times.flush();
+    const local = this.#withPeer({ kind: "syncfs", id }, (error) =>
+      this.#replies.complete(deferred, error),
+    );
+    if (!this.#blocking.submit("syncfs", rootFd, local)) local(syncfs(rootFd));
   }
 
   /** A write is in the stream: begins what will be asked for next, if the rhythm says so. */
@@ -107,24 +122,35 @@ export class Syncs {
     if (handle.isReleased && handle.busy === 0) close(handle.fd);
   }
 
-  #start(handle: Handle, { id, dataOnly }: SyncCall, done: Done): void {
-    let waitsFor = id > 0 ? 2 : 1;
+  #deferReply(handle: Handle, length: number): Done {
+    const deferred = this.#replies.defer(length);
+    const lost = handle.lostError;
+    handle.lostError = 0;
+    return (error) => this.#replies.complete(deferred, error || lost);
+  }
+
+  /** Starts the peer's flush and returns the callback for the local one. `done` runs after both. */
+  #withPeer(operation: Operation, done: Done): Done {
+    let waitsFor = 2;
     let error = 0;
-    const finish = () => {
+    const finish: Done = (result) => {
+      error ||= result;
       waitsFor -= 1;
       if (waitsFor === 0) done(error);
     };
-    if (id > 0) {
-      // The times that changed go along, so that they too are durable.
-      if (!dataOnly) this.#times.flushSynced(handle.node);
-      this.#sink.submit({ kind: "fsync", id, dataOnly }, finish);
-      this.#sink.hurry();
-    }
+    this.#sink.submit(operation, () => finish(0));
+    this.#sink.hurry();
+    return finish;
+  }
+
+  #start(handle: Handle, { id, dataOnly }: SyncCall, done: Done): void {
+    // The times that changed go along, so that they too are durable.
+    if (id > 0 && !dataOnly) this.#times.flushSynced(handle.node);
+    const finish = id > 0 ? this.#withPeer({ kind: "fsync", id, dataOnly }, done) : done;
     handle.busy += 1;
     const local = (result: number) => {
       this.release(handle);
-      error = result;
-      finish();
+      finish(result);
     };
     // Too many wait already: then everybody waits for this one.
     if (!this.#blocking.submit(dataOnly ? "fdatasync" : "fsync", handle.fd, local)) {

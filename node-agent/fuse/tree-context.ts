@@ -30,6 +30,7 @@ import {
   type FuseServerOptions,
   LARGE_BYTES,
   type Role,
+  type ServedTree,
 } from "./ports.ts";
 import type { Validity } from "./protocol/attributes.ts";
 import type { Agreement } from "./protocol/negotiation.ts";
@@ -69,6 +70,7 @@ export class TreeContext {
   readonly changes: ChangeGuard;
   /** The tree's place in the module's file, from 0. */
   readonly number: number;
+  readonly served: ServedTree;
   readonly memory = new CachedReader(this.reply.payload(0, DATA_BYTES_MAX));
   agreement: Agreement | null = null;
   isWindowFull = false;
@@ -100,6 +102,7 @@ export class TreeContext {
     this.caller = new Caller();
     this.blocking = options.blocking;
     this.changes = options.changes;
+    this.served = tree;
     this.number = tree.number;
   }
 

@@ -64,6 +64,18 @@ describe.runIf(isRoot)("processes that use a module's directories (needs root)",
     expect(found.has(outside)).toBe(false);
   });
 
+  test("are found after a chroot, and not on the disk beneath an unmounted directory", async () => {
+    const place = mountTmpfs();
+    const script = "import os, time; os.chroot('/usr'); print(flush=True); time.sleep(60)";
+    const child = spawn("python3", ["-c", script], { cwd: place });
+    children.push(child);
+    await new Promise((resolve) => child.stdout.once("data", resolve));
+    expect((await scanMountUsers([place], 5_000)).users).toEqual([
+      { processId: child.pid, how: "working directory" },
+    ]);
+    expect(await scanMountUsers([place], 5_000, "own")).toEqual({ users: [], isComplete: true });
+  });
+
   test("stop with the fence, go on with the thaw, and die with the kill", async () => {
     const place = mountTmpfs();
     const inside = await bystander("true", place);

@@ -6,6 +6,7 @@ export const MS_RDONLY = 1;
 export const MS_NOSUID = 2;
 export const MS_NODEV = 4;
 export const MS_NOEXEC = 8;
+export const MS_BIND = 4096;
 /** On FUSE, aborts the connection (fuse_umount_begin() in fs/fuse/inode.c). */
 export const MNT_FORCE = 1;
 /** Unmount now for whoever looks; for good when nobody uses it any more. */

@@ -1,9 +1,9 @@
 /**
  * Contents of files: reading, writing, space, and making them durable.
  *
- * O_SYNC, O_DSYNC, RWF_SYNC and the like need nothing here: after such a write, buffered or
- * direct, the kernel sends a FSYNC of its own (generic_write_sync() at the end of
- * fuse_cache_write_iter() in fs/fuse/file.c, 5.4 as well as 6.18), and the call waits for it.
+ * After a write with O_SYNC, O_DSYNC or RWF_(D)SYNC the kernel sends FSYNC itself, at the end of
+ * fuse_cache_write_iter() in fs/fuse/file.c. It does not after asynchronous direct I/O (libaio,
+ * io_uring), copy_file_range(2) or fallocate(2), so those handlers flush before they reply.
  */
 import { ERRNO } from "../../adapters/linux/errno.ts";
 import {
@@ -11,10 +11,13 @@ import {
   fallocate as fallocateCall,
   ftruncate,
   lseek as lseekCall,
+  O_DIRECT,
+  O_DSYNC,
+  O_SYNC,
   pread,
   pwrite,
 } from "../../adapters/linux/file.ts";
-import type { FileId } from "../../replication/operation.ts";
+import type { FileId, Operation } from "../../replication/operation.ts";
 import type { Handle } from "../handle-table.ts";
 import type { Node } from "../inode-table.ts";
 import { FSYNC_DATA_ONLY, WRITE_KILL_SUIDGID } from "../protocol/opcodes.ts";
@@ -98,14 +101,34 @@ export const write: Handler = (tree, node) => {
   }
   tree.reply.setU32(0, written);
   tree.reply.setU32(4, 0);
-  if (id === 0) return WRITE_OUT_BYTES;
   // What was written, not what was asked: a full disk cuts a write short.
   const stored = written === size ? data : data.subarray(0, written);
   const operation = { kind: "write", id, offsetBytes, data: stored } as const;
+  // These include the RWF_ flags of this one call (fuse_write_flags()).
+  const flags = request.u32(72);
+  if ((flags & O_DIRECT) !== 0 && (flags & O_DSYNC) !== 0)
+    return commit(tree, handle, operation, WRITE_OUT_BYTES, flags);
+  if (id === 0) return WRITE_OUT_BYTES;
   const length = tree.replicate(operation, WRITE_OUT_BYTES);
   tree.syncs.wrote(handle, id);
   return length;
 };
+
+/** Replicates a change to an open file. With O_DSYNC or O_SYNC the reply waits for both disks. */
+function commit(
+  tree: TreeContext,
+  handle: Handle,
+  operation: Extract<Operation, { kind: "write" | "fallocate" }>,
+  replyLength: number,
+  flags = handle.flags,
+): number {
+  const { id } = operation;
+  if ((flags & O_DSYNC) === 0)
+    return id === 0 ? replyLength : tree.replicate(operation, replyLength);
+  if (id > 0) tree.submit(operation);
+  tree.syncs.answerDurably(handle, { id, dataOnly: (flags & O_SYNC) !== O_SYNC }, replyLength);
+  return LATER;
+}
 
 function noteChange(tree: TreeContext, node: Node, offsetBytes: number, length: number): void {
   tree.times.mark(node);
@@ -120,6 +143,13 @@ export const fsync: Handler = (tree, node) => {
   const id = tree.role === "secondary" ? 0 : tree.bindings.idOf(node);
   if (id < 0) return tree.fault("bind", id);
   tree.syncs.answer(handle, { id, dataOnly });
+  return LATER;
+};
+
+/** sync(2) and syncfs(2). A secondary's mount is read-only and has nothing to flush. */
+export const syncfs: Handler = (tree) => {
+  if (tree.role === "secondary") return 0;
+  tree.syncs.answerForTree(tree.served);
   return LATER;
 };
 
@@ -141,8 +171,7 @@ export const fallocate: Handler = (tree, node) => {
   tree.reports.file(node);
   const stripped = stripForWriter(tree, node, handle, id);
   if (stripped < 0) return tree.fault("fallocate", stripped);
-  if (id === 0) return 0;
-  return tree.replicate({ kind: "fallocate", id, mode, offsetBytes, lengthBytes }, 0);
+  return commit(tree, handle, { kind: "fallocate", id, mode, offsetBytes, lengthBytes }, 0);
 };
 
 const CLEARING = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE;
@@ -220,7 +249,7 @@ function copy(tree: TreeContext, isWide: boolean): number {
   if (copied > 0) noteChange(tree, to.node, offsetBytes, copied);
   const stripped = stripForWriter(tree, to.node, to, id);
   if (stripped < 0) return tree.fault("copy", stripped);
-  return replicateCopy(tree, { id, fd: to.fd, offsetBytes, copied, isWide });
+  return replicateCopy(tree, { id, to, offsetBytes, copied, isWide });
 }
 
 const offsetWord = (offset: number): Uint8Array =>
@@ -230,7 +259,7 @@ function replicateCopy(
   tree: TreeContext,
   o: {
     readonly id: FileId;
-    readonly fd: number;
+    readonly to: Handle;
     readonly offsetBytes: number;
     readonly copied: number;
     readonly isWide: boolean;
@@ -238,9 +267,10 @@ function replicateCopy(
 ): number {
   const pieceMax = tree.dataBytesMax;
   const data = new Uint8Array(Math.min(o.copied, pieceMax));
-  for (let at = 0; o.id > 0 && at < o.copied; ) {
+  const needsCommit = o.id > 0 || (o.to.flags & O_DSYNC) !== 0;
+  for (let at = 0; needsCommit && at < o.copied; ) {
     const wanted = Math.min(pieceMax, o.copied - at);
-    const length = pread(o.fd, data, wanted, o.offsetBytes + at);
+    const length = pread(o.to.fd, data, wanted, o.offsetBytes + at);
     if (length <= 0) return tree.fault("copy", length);
     const operation = {
       kind: "write",
@@ -249,8 +279,8 @@ function replicateCopy(
       data: data.subarray(0, length),
     } as const;
     at += length;
-    if (at >= o.copied) return tree.replicate(operation, putCopied(tree, o.copied, o.isWide));
-    tree.submit(operation);
+    if (at >= o.copied) return commit(tree, o.to, operation, putCopied(tree, o.copied, o.isWide));
+    if (o.id > 0) tree.submit(operation);
   }
   return putCopied(tree, o.copied, o.isWide);
 }

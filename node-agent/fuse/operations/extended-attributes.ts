@@ -8,7 +8,9 @@ import {
   removexattr as removexattrCall,
   setxattr as setxattrCall,
 } from "../../adapters/linux/file.ts";
+import { isMark } from "../../resync/copy-mark.ts";
 import { mayKeepSetgid } from "../caller.ts";
+import type { Node } from "../inode-table.ts";
 import { SETXATTR_ACL_KILL_SGID } from "../protocol/opcodes.ts";
 import type { Handler, TreeContext } from "../tree-context.ts";
 
@@ -17,10 +19,16 @@ const PERMISSIONS = 0o7777;
 /** XATTR_LIST_MAX of linux/limits.h. */
 const list = new Uint8Array(65_536);
 
+/** The root's marks belong to this node. `cp -a` and `rsync -X` must not copy or replace them. */
+function isHidden(tree: TreeContext, node: Node, name: Uint8Array): boolean {
+  return node === tree.nodes.root && isMark(name);
+}
+
 export const getxattr: Handler = (tree, node) => {
   const fd = tree.nodes.descriptor(node);
   if (fd < 0) return fd;
   const name = tree.request.name(48);
+  if (isHidden(tree, node, name)) return -ERRNO.ENODATA;
   return answer(tree, (value, sizeMax) => getxattrCall(descriptorPath(fd), name, value, sizeMax));
 };
 
@@ -29,9 +37,7 @@ export const listxattr: Handler = (tree, node) => {
   if (fd < 0) return fd;
   const length = listxattrCall(descriptorPath(fd), list, list.length);
   if (length < 0) return length;
-  const all = list.subarray(0, length);
-  // We see what is root's alone; the caller may not know that it is there (xattr(7)).
-  const shown = tree.request.uid === 0 ? all : withoutTrusted(all);
+  const shown = visibleNames(tree, node, list.subarray(0, length));
   return answer(tree, (names, sizeMax) => {
     if (names !== null && shown.length > sizeMax) return -ERRNO.ERANGE;
     names?.set(shown);
@@ -39,9 +45,13 @@ export const listxattr: Handler = (tree, node) => {
   });
 };
 
-function withoutTrusted(names: Uint8Array): Uint8Array {
-  const text = Buffer.from(names).toString("latin1");
-  return Buffer.from(text.replaceAll(/trusted\.[^\0]*\0/g, ""), "latin1");
+function visibleNames(tree: TreeContext, node: Node, all: Uint8Array): Uint8Array {
+  const names = Buffer.from(all).toString("latin1").split("\0").slice(0, -1);
+  const visible = names
+    // Only root may know of trusted attributes (xattr(7)).
+    .filter((name) => tree.request.uid === 0 || !name.startsWith("trusted."))
+    .filter((name) => !isHidden(tree, node, Buffer.from(name, "latin1")));
+  return Buffer.from(visible.map((name) => `${name}\0`).join(""), "latin1");
 }
 
 /** Asked with size 0 the answer is the size needed, else the bytes themselves. */
@@ -65,6 +75,7 @@ export const setxattr: Handler = (tree, node) => {
   const size = request.u32(40);
   const flags = request.u32(44);
   if (valueAt + size > request.length) return -ERRNO.EINVAL;
+  if (isHidden(tree, node, name)) return 0;
   const id = tree.bindings.idOf(node);
   if (id < 0) return tree.fault("bind", id);
   const fd = tree.nodes.descriptor(node);
@@ -107,6 +118,7 @@ function dropSetgid(tree: TreeContext, fd: number): number {
 
 export const removexattr: Handler = (tree, node) => {
   const name = tree.request.name(40);
+  if (isHidden(tree, node, name)) return -ERRNO.ENODATA;
   const id = tree.bindings.idOf(node);
   if (id < 0) return tree.fault("bind", id);
   const fd = tree.nodes.descriptor(node);

@@ -57,7 +57,7 @@ export const open: Handler = (tree, node) => {
   const fd = tree.nodes.descriptor(node);
   const opened = fd < 0 ? fd : openReal(fd, flags);
   if (opened < 0) return opened;
-  return putOpenOut(tree.reply, 0, tree.handles.add(opened, node), tree.openFlags(node));
+  return putOpenOut(tree.reply, 0, tree.handles.add(opened, node, flags), tree.openFlags(node));
 };
 
 const CURRENT = cString(".");
@@ -82,7 +82,7 @@ export const release: Handler = (tree, node) => {
 
 function putEntryAndOpen(tree: TreeContext, node: Node, fd: number): number {
   putEntryOut(tree.reply, 0, node.id, tree.stat, tree.validity);
-  const handle = tree.handles.add(fd, node);
+  const handle = tree.handles.add(fd, node, tree.request.u32(40));
   return ENTRY_OUT_BYTES + putOpenOut(tree.reply, ENTRY_OUT_BYTES, handle, tree.openFlags(node));
 }
 

@@ -36,6 +36,8 @@ const FLAGS = {
 } as const;
 /** In flags2, whose bit 0 is bit 32 of the whole. */
 const DIRECT_IO_ALLOW_MMAP = 1 << 4;
+/** Protocol 7.47, offered to root only: fuse_syncfs_enable() in fs/fuse/inode.c. */
+const HAS_SYNCFS = 1 << 12;
 
 const WANTED =
   FLAGS.ASYNC_READ |
@@ -87,7 +89,7 @@ export function negotiate(
   const hasExtension = (offered & FLAGS.INIT_EXT) !== 0;
   const offered2 = hasExtension ? request.u32(56) & limit.flags2Mask : 0;
   const flags = offered & WANTED;
-  const flags2 = offered2 & DIRECT_IO_ALLOW_MMAP;
+  const flags2 = offered2 & (DIRECT_IO_ALLOW_MMAP | HAS_SYNCFS);
   const dataBytesMax = (flags & FLAGS.MAX_PAGES) !== 0 ? DATA_BYTES_MAX : OLD_DATA_BYTES_MAX;
 
   reply.clear(0, INIT_OUT_BYTES);
