@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFailed, test } from "vitest";
 import { DURABILITY_FILES } from "./durable-writes.ts";
 import { useRig } from "./rig.ts";
 
@@ -47,6 +47,7 @@ test("processes that would bypass the mount are named and block each node until 
   await rig.onBoth("mkdir /srv/early");
   const writer = await startSleeper("node1", "exec 5>>/srv/early/log; echo line >&5");
   const isolated = await startSleeper("node2", "true", "unshare --mount");
+  onTestFailed(async () => void (await rig.on("node2", `kill ${isolated} || true`)));
   await rig.install("early");
   await rig.cli("module start early --data-from node1 --timeout 2s");
   await rig.waitForView("early", ({ why }) =>
