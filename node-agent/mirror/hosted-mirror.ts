@@ -13,6 +13,7 @@ import type { AnnouncedTo } from "../announcements/announcement-watch.ts";
 import type { AsideStore } from "../aside/aside-store.ts";
 import type { InstalledModule } from "../configuration/module-store.ts";
 import { VersionAgreement } from "../configuration/version-agreement.ts";
+import { findMountProblem, MOUNT_BYPASSED } from "../fuse/mount-problem.ts";
 import { mountTargets } from "../guard/mount-targets.ts";
 import type { Containment } from "../modules/containment.ts";
 import type { ModuleHappening } from "../modules/happening.ts";
@@ -303,6 +304,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
     const epoch = module.disk.epoch;
     const isPeers = cell.peerGrantUntilBootMs(epoch) > nowMs;
     const metrics = await module.data.engine?.metrics();
+    this.#checkMounts(metrics != null && module.data.isOpen);
     const isPrimary = module.disk.primary === nodeId;
     const isAttached =
       this.#attachedSinceMs !== null && module.data.isOpen && module.target.state !== "ALONE";
@@ -346,6 +348,15 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
     this.#options.peering.heartbeats.guard(this.installed.moduleId, null);
     this.#options.peering.leave(this.installed.moduleId);
     await this.module.close();
+  }
+
+  #checkMounts(isMounted: boolean): void {
+    const table = isMounted ? this.#options.ports.machine.readMounts?.() : undefined;
+    const problem = table === undefined ? null : findMountProblem(table, this.#mirror.trees);
+    if (problem === null) this.module.problems.clear(MOUNT_BYPASSED);
+    else if (this.module.problems.set(problem)) {
+      this.#options.tell({ kind: "decided", severity: "E", text: problem.text });
+    }
   }
 
   /** What would have to be taken down here if the agent could not do it itself. */

@@ -11,9 +11,12 @@ import { err, ok, type Result } from "#model/shared/result.ts";
 import { listDirectory } from "../adapters/linux/directory.ts";
 import { errnoName } from "../adapters/linux/errno.ts";
 import { close } from "../adapters/linux/file.ts";
+import { readMounts } from "../adapters/linux/mount.ts";
 import { eventfd } from "../adapters/linux/poll.ts";
 import { listenOn, localPort } from "../adapters/linux/socket.ts";
-import { type MountError, type MountedTree, mountTree } from "../fuse/mount-tree.ts";
+import { mountExclusively } from "../fuse/exclusive-mount.ts";
+import { findMountProblem } from "../fuse/mount-problem.ts";
+import { discardTree, type MountedTree } from "../fuse/mount-tree.ts";
 import { type OwnMount, unmountOwn } from "../fuse/unmount.ts";
 import { LeaseCell } from "../peer/lease-cell.ts";
 import { type CheckVerdict, checkUncovered } from "../uncovered/check.ts";
@@ -28,7 +31,6 @@ import type {
   Opened,
   OpenOptions,
   PeerAddress,
-  ReplicatedTree,
   ReplicationEngine,
   SessionKey,
   Standing,
@@ -80,7 +82,7 @@ class MirrorEngine implements LocalEngine {
   async open(options: OpenOptions): Promise<Result<Opened, EngineError>> {
     if (this.#isUsed) return err({ kind: "wrongState", detail: "an engine is opened once" });
     this.#isUsed = true;
-    const mounted = mountAll(options.trees);
+    const mounted = mountAll(options);
     if (!mounted.ok) return mounted;
     const listener = listen(options.listen);
     if (!listener.ok) {
@@ -131,6 +133,12 @@ class MirrorEngine implements LocalEngine {
     readonly ackBy: "peer" | "none";
   }): Promise<Result<void, EngineError>> {
     if (this.#running !== null) forgetResyncAttempts(this.#running.options.stateDirectory);
+    // An application must not start on a path that no longer leads to the mount.
+    for (const { path } of this.#role === "primary" ? [] : (this.#running?.trees ?? [])) {
+      const problem = findMountProblem(readMounts(), [path]);
+      if (problem?.impact === "failover")
+        return err({ kind: "mountFailed", path, detail: problem.text });
+    }
     // The lease of any other epoch must not count for a single reply of this one.
     this.#running?.cell.serve(o.epoch);
     const done = await this.#ask({ kind: "serve", ...o });
@@ -298,15 +306,16 @@ class MirrorEngine implements LocalEngine {
   }
 }
 
-function mountAll(trees: readonly ReplicatedTree[]): Result<readonly MountedTree[], EngineError> {
+function mountAll({ trees, listen }: OpenOptions): Result<readonly MountedTree[], EngineError> {
   const mounted: MountedTree[] = [];
+  const ownsMachine = !listen.host.startsWith("127.");
   const fail = (path: string, detail: string): Result<never, EngineError> => {
     dismount(mounted);
     return err({ kind: "mountFailed", path, detail });
   };
   for (const { path, toCheck = [] } of trees) {
-    const tree = mountTree(path);
-    if (!tree.ok) return fail(path, describe(tree.error));
+    const tree = mountExclusively(path, { earlier: mounted, ownsMachine });
+    if (!tree.ok) return fail(path, tree.error);
     mounted.push(tree.value);
     const missing = toCheck.find((inside) => !isThere(tree.value.rootFd, inside));
     if (missing !== undefined) {
@@ -320,19 +329,9 @@ function mountAll(trees: readonly ReplicatedTree[]): Result<readonly MountedTree
 const isThere = (rootFd: number, inside: string): boolean =>
   existsSync(join(`/proc/self/fd/${rootFd}`, inside));
 
-function describe(error: MountError): string {
-  if (error.kind === "insideAnother") return `it lies inside ${error.outer}, which is replicated`;
-  if (error.kind === "nestedMount") return `${error.nested} is mounted below it`;
-  return "detail" in error ? `${error.kind}: ${error.detail}` : error.kind;
-}
-
 /** For mounts that nobody serves yet: nothing can wait in them. */
 function dismount(trees: readonly MountedTree[]): void {
-  for (const tree of trees) {
-    close(tree.device);
-    unmountOwn(tree.mount, "detach");
-    close(tree.rootFd);
-  }
+  for (const tree of trees) discardTree(tree);
 }
 
 function listen(o: OpenOptions["listen"]): Result<{ fd: number; port: number }, EngineError> {
