@@ -4,20 +4,40 @@
  * put back to an older state, or another disk (or none) is mounted, they do not fit together, and
  * nothing that the record says is believed.
  *
- * The mark belongs to this node alone: a resync neither compares nor copies it.
+ * A second attribute holds the identity of the directory (model/directories/identity.ts). Both
+ * belong to this node alone: a resync neither compares nor copies them.
  */
+import type { IdentityMark } from "#model/directories/identity.ts";
+import { setXattrAsync } from "../adapters/linux/async-xattr.ts";
+import { ERRNO } from "../adapters/linux/errno.ts";
 import * as file from "../adapters/linux/file.ts";
 import { effectiveUid } from "../adapters/linux/identity.ts";
-import { withNul } from "../adapters/linux/library.ts";
+import { cString, withNul } from "../adapters/linux/library.ts";
 
 /** Only root may have attributes of the first kind, which nobody else gets to see. */
-const NAME = Buffer.from(
-  effectiveUid() === 0 ? "trusted.mirrorfarm.point" : "user.mirrorfarm.point",
-);
+const NAMESPACE = effectiveUid() === 0 ? "trusted" : "user";
+const NAME = Buffer.from(`${NAMESPACE}.mirrorfarm.point`);
+const IDENTITY = Buffer.from(`${NAMESPACE}.mirrorfarm.identity`);
 const MARK_BYTES_MAX = 256;
 const value = new Uint8Array(MARK_BYTES_MAX);
 
-export const isMark = (name: Uint8Array): boolean => Buffer.compare(name, NAME) === 0;
+export const isMark = (name: Uint8Array): boolean => NAME.equals(name) || IDENTITY.equals(name);
+
+export function readIdentityMark(path: string): IdentityMark | null {
+  const length = file.getxattr(cString(path), withNul(IDENTITY), value, value.length);
+  const text = length < 0 ? "" : Buffer.from(value.subarray(0, length)).toString();
+  const [, id, generation, owner] = /^(\w+) (\d+) (\w+)$/.exec(text) ?? [];
+  if (id === undefined || owner === undefined) return null;
+  return { id, generation: Number(generation), owner };
+}
+
+/** False if the file system refuses it. Durable after an fsync(2) of the directory. */
+export const writeIdentityMark = (path: string, mark: IdentityMark): Promise<boolean> =>
+  setXattrAsync(path, IDENTITY.toString(), `${mark.id} ${mark.generation} ${mark.owner}`);
+
+/** The file system supports marks, and this directory has never had a durable point. */
+export const lacksPointMark = (path: string): boolean =>
+  file.getxattr(cString(path), withNul(NAME), null, 0) === -ERRNO.ENODATA;
 
 /** The mark of the directory; null when it has none. */
 export function markOf(rootFd: number): string | null {

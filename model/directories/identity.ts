@@ -1,0 +1,106 @@
+/** Decides whether the replicated directories are the ones that this node last replicated. */
+
+/** Stored in an extended attribute of the directory itself. */
+export type IdentityMark = {
+  readonly id: string;
+  /** Rises while the directory is in use, which exposes a restored snapshot. */
+  readonly generation: number;
+  /** Hash of the module name and the path, which exposes swapped disks. */
+  readonly owner: string;
+};
+
+/** In rising order. `rm -rf dir/*` leaves hidden files behind. */
+const CONTENTS = ["none", "hidden", "files"] as const;
+export type Content = (typeof CONTENTS)[number];
+
+export const hasLess = (now: Content, before: Content): boolean =>
+  CONTENTS.indexOf(now) < CONTENTS.indexOf(before);
+
+/** Device numbers are left out: they change across boots. */
+export type DirectoryFacts = {
+  readonly mark: IdentityMark | null;
+  readonly inode: string;
+  /** "0" if the file system does not record it. */
+  readonly birthNs: string;
+  readonly content: Content;
+  readonly isOnRootDisk: boolean;
+};
+
+/** Stored in the state directory. */
+export type DirectoryRecord = DirectoryFacts & {
+  readonly mountPoint: string;
+  /** The application has emptied the directory before, so it may be empty after a crash. */
+  readonly isSpool?: boolean;
+  /** Found emptied. Files that appear afterwards may be a partial restore. */
+  readonly wasEmptied?: boolean;
+};
+
+export type Directory = {
+  readonly path: string;
+  readonly owner: string;
+  readonly record: DirectoryRecord | null;
+  /** Null if the directory does not exist. */
+  readonly facts: DirectoryFacts | null;
+  /** Where the directory's disk belongs, if nothing is mounted there. */
+  readonly absentMount: string | null;
+};
+
+export type Finding = {
+  readonly kind: "same" | "added" | "emptied" | "replaced" | "unconfirmed" | "missing";
+  readonly path: string;
+  readonly text: string;
+  readonly hasFiles: boolean;
+};
+
+export function checkIdentity({ path, owner, record, facts, absentMount }: Directory): Finding {
+  const hasFiles = facts !== null && facts.content !== "none";
+  const finding = (kind: Finding["kind"], text: string): Finding => ({
+    kind,
+    path,
+    text: `${path} ${text}`,
+    hasFiles,
+  });
+  if (record !== null && facts !== null && isSameDirectory(record, facts)) {
+    if (record.mark !== null && (facts.mark?.generation ?? 0) < record.mark.generation) {
+      return finding("replaced", "is an older snapshot of the directory last replicated");
+    }
+    if (record.wasEmptied === true || hasLess(facts.content, record.content)) {
+      return finding("emptied", "was emptied while it was not replicated");
+    }
+    return finding("same", "is the directory last replicated");
+  }
+  const withoutDisk = hasFiles ? "unconfirmed" : "missing";
+  if (absentMount !== null) {
+    return finding(withoutDisk, `is missing its disk: nothing is mounted at ${absentMount}`);
+  }
+  if (record === null) return finding("added", "has not been replicated before");
+  if (facts?.isOnRootDisk === true && !record.isOnRootDisk) {
+    return finding(withoutDisk, "is missing its disk: it is now on the root file system");
+  }
+  if (facts?.mark != null && facts.mark.owner !== owner) {
+    return finding("unconfirmed", "holds the data of another replicated directory");
+  }
+  const state = hasFiles ? "has other files" : "is empty";
+  return finding("replaced", `is not the directory last replicated: it was replaced and ${state}`);
+}
+
+/** `cp -a` copies the mark too, possibly before the files, so the inode must match as well. */
+export function isSameDirectory(record: DirectoryFacts, facts: DirectoryFacts): boolean {
+  if (record.birthNs !== facts.birthNs) return false;
+  if (record.mark === null) return record.inode === facts.inode;
+  const isSameInode = facts.birthNs !== "0" || record.inode === facts.inode;
+  return isSameInode && record.mark.id === facts.mark?.id;
+}
+
+export const isWithin = (path: string, directory: string): boolean =>
+  directory === "/" || path === directory || path.startsWith(`${directory}/`);
+
+/** The mount points at or above `path` that fstab(5) mounts at boot. */
+export function fstabMountPoints(fstab: string, path: string): string[] {
+  return fstab.split("\n").flatMap((line) => {
+    const [source = "", target = "", , options = ""] = line.trim().split(/\s+/);
+    const mountPoint = target.replaceAll("\\040", " ").replace(/\/+$/, "");
+    if (source.startsWith("#") || options.split(",").includes("noauto")) return [];
+    return mountPoint.startsWith("/") && isWithin(path, mountPoint) ? [mountPoint] : [];
+  });
+}

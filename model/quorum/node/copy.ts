@@ -1,0 +1,62 @@
+/** What a node may do, given the status of its copy (copy-status.ts). */
+import type { BootMs } from "../../shared/ids.ts";
+import type { CopyStatus } from "../copy-status.ts";
+import type { NodeEvent } from "../types.ts";
+import { heardPeer } from "./facts.ts";
+import { type NodeState, type Purpose, patch } from "./state.ts";
+
+export function takeCopyStatus(
+  s: NodeState,
+  { status, data = s.data }: Extract<NodeEvent, { kind: "copyChecked" }>,
+): NodeState {
+  // A leader's copy has been accepted. Only a failure to mount it is news.
+  const isAccepted = s.role.kind === "leading" && status?.kind !== "unusable";
+  return isAccepted ? s : patch(s, { copy: status, data });
+}
+
+/** The directories may be mounted and overwritten by a resync. */
+export const mayReceive = ({ copy }: NodeState): boolean =>
+  copy === null || copy.kind === "replaced" || copy.kind === "edited" || copy.kind === "added";
+
+/** The copy cannot stand for the acknowledged writes, whatever the in-sync set says. */
+export function isCopyInvalid({ copy, disk, config }: NodeState): boolean {
+  if (copy === null || copy.kind === "checking" || copy.kind === "added") return false;
+  return copy.kind !== "edited" || disk.primary !== config.self;
+}
+
+/** Why the copy keeps this node from leading; null if it does not. */
+export function copyObstacle(s: NodeState, nowMs: BootMs): string | null {
+  const { copy, dataFrom, config } = s;
+  if (copy === null) return null;
+  if (copy.kind === "checking" || isCopyInvalid(s)) return copy.reason;
+  if (copy.kind !== "added" || dataFrom === config.self) return null;
+  if (dataFrom !== null) return `${copy.reason}: waiting for ${dataFrom}, named as the good copy`;
+  for (const id of config.peers) {
+    const added = heardPeer(s, id, nowMs)?.addedData;
+    if (added === "empty") continue;
+    const cause = added === "hasData" ? `${id} has files there` : `${id} may have files there`;
+    return `${copy.reason} and ${cause}: name the good copy with \`module start --data-from NODE\``;
+  }
+  return null;
+}
+
+/** When every directory is new on every node, the named copy leads even if it was outdated. */
+export function freshStart(s: NodeState, nowMs: BootMs): Purpose | null {
+  const { copy, dataFrom, config } = s;
+  if (copy?.kind !== "added" || !copy.areAllNew || dataFrom !== config.self) return null;
+  if (config.peers.some((id) => heardPeer(s, id, nowMs)?.addedData === undefined)) return null;
+  return {
+    kind: "force",
+    historyId: s.newHistoryId,
+    by: "--data-from",
+    reason: "all replicated directories are new",
+    withoutWitness: false,
+  };
+}
+
+/** The status of a node that becomes leader. Unless that is null, it leaves without serving. */
+export function copyOfLeader(s: NodeState, nowMs: BootMs): CopyStatus | null {
+  if (s.copy?.kind === "checking" || s.copy?.kind === "unusable") return s.copy;
+  const isForced = s.role.kind === "candidate" && s.role.purpose.kind === "force";
+  return isForced || copyObstacle(s, nowMs) === null ? null : s.copy;
+}
