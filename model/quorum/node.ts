@@ -4,6 +4,7 @@ import { noteAttached } from "./kept.ts";
 import { stepVote, voteSigned } from "./node/ballot.ts";
 import { boot, type Unstarted } from "./node/boot.ts";
 import { command } from "./node/command.ts";
+import { takeCopyStatus } from "./node/copy.ts";
 import { noteCopyAge } from "./node/copy-age.ts";
 import { effectsBetween } from "./node/effects.ts";
 import { explain } from "./node/explain.ts";
@@ -184,6 +185,8 @@ function observe(s: NodeState, e: Told, nowMs: BootMs): NodeState {
       return persistFailed(s, e);
     case "blockingChanged":
       return takeBlocker(s, e.blocker);
+    case "copyChecked":
+      return takeCopyStatus(s, e);
     case "commanded":
       return command(s, e.command, nowMs);
     case "noticeChanged":

@@ -53,6 +53,8 @@ export type PeerState = {
   readonly release: Release | null;
   /** What lies in the replicated directories: decides only about a first start. */
   readonly data: "empty" | "hasData" | "unknown";
+  /** The same for directories that are new to the module; left out when there are none. */
+  readonly addedData?: "empty" | "hasData" | undefined;
   readonly isStartWanted: boolean;
   /** Wants to stop or to leave the data path: please ask for my standing vote. */
   readonly isLeaving: boolean;

@@ -1,4 +1,5 @@
 import type { BootMs, Epoch, ModuleId, NodeId, UnixMs } from "../shared/ids.ts";
+import type { CopyStatus } from "./copy-status.ts";
 import type { NodeDisk } from "./disk.ts";
 import type { KeptPlane } from "./kept.ts";
 import type { MachineNotice, PeerState } from "./peer-state.ts";
@@ -70,6 +71,7 @@ export type NodeEvent =
       /** Random, new at each start of the agent: makes request ids unique. */
       readonly incarnation: string;
       readonly data: PeerState["data"];
+      readonly copy?: CopyStatus | null;
       /** The application of an earlier run of the agent still runs, and is adopted. */
       readonly isServiceUp?: boolean;
       /** The data plane of an earlier run of the agent, if `mayKeep` says so; with its application. */
@@ -130,6 +132,12 @@ export type NodeEvent =
   | { readonly kind: "serviceStopped" }
   /** Answers `closeData`: unmounted; `isSynced` = everything is on the disk. */
   | { readonly kind: "dataClosed"; readonly isSynced: boolean }
+  /** The replicated directories were checked, or are about to be. `data`: if it was inspected. */
+  | {
+      readonly kind: "copyChecked";
+      readonly status: CopyStatus | null;
+      readonly data?: PeerState["data"] | undefined;
+    }
   /** This node's own disk failed (write, fsync, read). */
   | { readonly kind: "dataFaulted"; readonly cause: string }
   /** `persist` failed: later effects of that list were not run. `kept`: what the disk has. */

@@ -52,8 +52,12 @@ const digestOf = (text: string): string => createHash("sha256").update(text).dig
 
 /** Writes JSON with its own SHA-256 in the first line, so that a flipped bit is never believed. */
 export function writeRecord(path: string, value: unknown): void {
+  writeFileDurably(path, recordText(value));
+}
+
+export function recordText(value: unknown): string {
   const text = JSON.stringify(value);
-  writeFileDurably(path, `${digestOf(text)}\n${text}\n`);
+  return `${digestOf(text)}\n${text}\n`;
 }
 
 export function readRecord(path: string): ReadRecord {

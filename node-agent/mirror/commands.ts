@@ -131,7 +131,10 @@ async function stop(mirror: CommandTarget, limitMs: number): Promise<Outcome> {
 /** Leaves in order, so that the primary knows, and comes back with a copy that it does not trust. */
 async function fullResync(mirror: CommandTarget, limitMs: number): Promise<Outcome> {
   const { module } = mirror;
-  if (module.service.view.state !== "SECOND") {
+  const { status } = module.copy;
+  if (status?.kind === "unusable") return refused(status.reason);
+  if (status?.kind === "unconfirmed") module.copy.confirm();
+  else if (module.service.view.state !== "SECOND") {
     return refused(
       `only a secondary's copy is compared: the state is ${module.service.view.state}`,
     );
@@ -182,6 +185,10 @@ async function force(
   const refusal = said.find(isRefusal);
   if (refusal !== undefined) return refused(refusal);
   const isForced = () => module.disk.historyId === historyId && module.data.isServing;
-  const isDone = await mirror.until(isForced, limitMs);
+  const obstacle = () =>
+    module.copy.status?.kind === "unusable" ? module.copy.status.reason : null;
+  const isDone = await mirror.until(() => isForced() || obstacle() !== null, limitMs);
+  const cause = obstacle();
+  if (cause !== null) return failed(cause);
   return isDone ? done("this node leads now") : unknown(`not seen to lead yet: ${module.why}`);
 }

@@ -34,6 +34,7 @@ export function protocolEventOf(
     case "faulted":
       return { kind: "dataFaulted", cause: event.cause };
     case "opened":
+    case "openFailed":
     case "serving":
     case "servingEnded":
     case "resyncAsked":

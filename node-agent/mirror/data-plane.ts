@@ -14,6 +14,7 @@ import type {
 /** What happened in the data plane, in the words of the quorum protocol's events. */
 export type DataPlaneEvent =
   | { readonly kind: "opened"; readonly port: number; readonly dataIsComplete: boolean }
+  | { readonly kind: "openFailed"; readonly cause: string }
   | { readonly kind: "serving"; readonly epoch: Epoch }
   /** Nothing is answered any more; the mounts have yet to go. */
   | { readonly kind: "servingEnded" }
@@ -76,6 +77,7 @@ export class DataPlane {
   #run = 0;
   #isFenced = false;
   #isEnded = false;
+  #uncovered: "unchanged" | "changed" = "unchanged";
 
   constructor(options: DataPlaneOptions) {
     this.#options = options;
@@ -141,6 +143,18 @@ export class DataPlane {
   setPeer(addresses: readonly PeerAddress[]): void {
     this.#addresses = addresses;
     this.#engine?.setPeer(addresses);
+  }
+
+  /**
+   * Mounts the directories read-only. Resolves with whether they were changed while unmounted, or
+   * with null if they were not mounted.
+   */
+  async open(): Promise<"unchanged" | "changed" | null> {
+    this.#then(async () => {
+      await this.#opened();
+    });
+    await this.#queue;
+    return this.isOpen ? this.#uncovered : null;
   }
 
   serve(epoch: Epoch, ackBy: "peer" | "none"): void {
@@ -248,9 +262,11 @@ export class DataPlane {
     // Not queued: what is under way may be waiting for exactly what is aborted here. What was
     // asked before and has not begun would bring back what is taken away.
     this.#run += 1;
+    // Directories that were not mounted may not have passed their check.
+    const wasClosed = this.isClosed;
     const closing = this.#close(true);
     this.#then(async () => {
-      await this.#opened();
+      if (!wasClosed) await this.#opened();
     });
     const reopened = this.#queue;
     await closing;
@@ -304,10 +320,16 @@ export class DataPlane {
     if (engine !== this.#engine) return null;
     if (!opened.ok) {
       this.#engine = null;
-      this.#fault(`cannot open the replicated directories: ${describe(opened.error)}`);
+      const { error } = opened;
+      const cause =
+        error.kind === "mountFailed"
+          ? `cannot mount ${error.path}: ${error.detail}`
+          : `cannot open the replicated directories: ${describe(error)}`;
+      this.#options.onEvent({ kind: "openFailed", cause });
       return null;
     }
     const { port, dataIsComplete } = opened.value;
+    this.#uncovered = opened.value.uncovered ?? "unchanged";
     this.#options.onEvent({ kind: "opened", port, dataIsComplete });
     return engine;
   }

@@ -341,6 +341,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
     await this.until(() => this.isAtRest, LEAVE_MS_MAX);
     await this.close();
     if (why === "uninstalled") await this.module.service.uninstall();
+    if (why === "uninstalled") this.#options.ports.machine.directories.forget(this.#options.folder);
   }
 
   async close(): Promise<void> {

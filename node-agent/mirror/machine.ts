@@ -1,9 +1,16 @@
 import { mkdirSync, readdirSync } from "node:fs";
 import type { LastComparison } from "#model/contract/comparison.ts";
 import type { PreflightFinding } from "#model/contract/preflight.ts";
+import type { Finding } from "#model/directories/identity.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { type Mount, readMounts } from "../adapters/linux/mount.ts";
 import { AsideStore } from "../aside/aside-store.ts";
+import {
+  adoptDirectories,
+  checkDirectories,
+  type ModuleDirectories,
+} from "../directories/check.ts";
+import { forgetDirectories } from "../directories/records.ts";
 import { readCgroupFiles } from "../modules/cgroup.ts";
 import type { ModuleMachine } from "../modules/module-ports.ts";
 import { openContainment } from "../modules/open-containment.ts";
@@ -21,6 +28,12 @@ export interface MirrorMachine extends ModuleMachine {
   inspectData(trees: readonly string[]): "empty" | "hasData" | "unknown";
   /** The mount table; absent on a simulated machine. */
   readMounts?(): readonly Mount[];
+  /** The identity of the unmounted directories: see node-agent/directories. */
+  readonly directories: {
+    check(module: ModuleDirectories): Promise<readonly Finding[]>;
+    adopt(module: ModuleDirectories): Promise<void>;
+    forget(folder: string): void;
+  };
   /** Brings the copies to their disks; false when a disk failed, or nobody can tell. */
   syncData(trees: readonly string[]): Promise<boolean>;
   /** A resync into the copies of the module with that folder began and has not ended. */
@@ -61,6 +74,7 @@ export const thisMachine: MirrorMachine = {
     }
   },
   readMounts,
+  directories: { check: checkDirectories, adopt: adoptDirectories, forget: forgetDirectories },
   syncData: syncTrees,
   isHalfWritten: (folder) => incompleteMarker(folder).isSet(),
   wantFullResync: (folder) => fullWantedMarker(folder).set(),

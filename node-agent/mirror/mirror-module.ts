@@ -1,4 +1,5 @@
 import type { MirrorHere } from "#model/announcements/decide-announced.ts";
+import type { Finding } from "#model/directories/identity.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import type { NodeDisk } from "#model/quorum/disk.ts";
 import { type KeptPlane, mayKeep } from "#model/quorum/kept.ts";
@@ -21,6 +22,7 @@ import type { Service, ServiceEvent } from "../modules/service.ts";
 import type { Heartbeats, HeartbeatView } from "../peer/heartbeats.ts";
 import type { LeaseCell } from "../peer/lease-cell.ts";
 import { ProblemList } from "../reporting/problem-list.ts";
+import { CopyCheck } from "./copy-check.ts";
 import { runDataEffect } from "./data-effects.ts";
 import { protocolEventOf } from "./data-events.ts";
 import type { DataPlane, DataPlaneEvent } from "./data-plane.ts";
@@ -52,6 +54,8 @@ export type MirrorModuleOptions = {
   newId(): string;
   /** What lies in the replicated directories, looked at before anything is mounted. */
   inspectData(): "empty" | "hasData" | "unknown";
+  checkDirectories(): Promise<readonly Finding[]>;
+  adoptDirectories(): Promise<void>;
   newDataPlane(onEvent: (event: DataPlaneEvent) => void): DataPlane;
   newService(
     onEvent: (event: ServiceEvent) => void,
@@ -77,6 +81,7 @@ export class MirrorModule {
   readonly service: Service;
   readonly peerApplication: PeerApplication;
   readonly problems = new ProblemList(() => this.#options.onChanged());
+  readonly copy: CopyCheck;
   readonly #votes: Votes;
   readonly #pulse: Pulse;
   readonly #fence: Fence;
@@ -107,6 +112,7 @@ export class MirrorModule {
       onDecided: (reason) => {
         this.#admitResync();
         this.#onDecided(reason);
+        this.copy.poll();
       },
     });
     const parts = { ...options, post: this.#post, say: this.#say };
@@ -121,6 +127,16 @@ export class MirrorModule {
     this.peerApplication = new PeerApplication(this.service, (state) =>
       options.heartbeats.publish(options.moduleId, state),
     );
+    this.copy = new CopyCheck({
+      ...parts,
+      data: this.data,
+      problems: this.problems,
+      isFirstStart: () => this.disk.epoch === 0,
+      isWaiting: () => {
+        const { state, target, runsScripts } = this.service.view;
+        return state === "WAIT" && target === "WAIT" && !runsScripts;
+      },
+    });
     this.#fence = new Fence({
       ...{ data: this.data, service: this.service, gate: this.#gate, say: this.#say },
       isServing: () => isServing(this.#target.state),
@@ -142,6 +158,7 @@ export class MirrorModule {
     const { disk, isDiskLost, detail } = store.read();
     const kept = await this.#keep(isDiskLost ? null : disk);
     if (kept === null) await this.service.cleanUp();
+    this.copy.begin(kept !== null);
     if (isDiskLost) this.#say("decided", "C", `the quorum file counts as lost: ${detail}`);
     // Not through a mount that is held: this thread would wait for itself.
     const data = kept === null ? this.#options.inspectData() : "hasData";
@@ -149,6 +166,7 @@ export class MirrorModule {
     this.#post({
       ...{ kind: "started", disk, isDiskLost, bootId, incarnation, data, atBoot, newHistoryId },
       nowUnixMs: this.#options.clock.unixMs(),
+      copy: this.copy.status,
       ...(kept === null ? {} : { kept, isServiceUp: true }),
     });
     // What was kept is held until the protocol has spoken; it may have a grant already.
@@ -397,7 +415,7 @@ export class MirrorModule {
   /** Only a copy that is durably known as outdated may be overwritten. */
   #admitResync(): void {
     const { outdated, copyHistoryId, historyId } = this.#loop.disk;
-    if (outdated) this.data.admitResync(copyHistoryId !== historyId);
+    if (outdated) this.data.admitResync(copyHistoryId !== historyId || this.copy.isForeign);
   }
 
   #setTarget(state: ModuleState, isReady: boolean, reason: string): void {
@@ -421,6 +439,7 @@ export class MirrorModule {
   }
 
   #onData(event: DataPlaneEvent): void {
+    this.copy.onData(event);
     switch (event.kind) {
       case "serving":
         this.#gate.open();

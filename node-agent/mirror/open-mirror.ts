@@ -98,6 +98,7 @@ export function openMirror(
   const trees = (config.rfs?.replicated ?? []).map(({ dir }) => dir);
   const isMovedByNode = quorum.value.addressMovedBy === "nodes";
   const { containment, parts } = openParts(ports, installed, folder, trees, isMovedByNode);
+  const directories = { moduleId, stateDirectory: folder, trees: treesOf(config) };
   const module = new MirrorModule({
     ...{ moduleId, config, cell, lifeCycle, quorum: quorum.value },
     clock: ports.clock,
@@ -114,6 +115,8 @@ export function openMirror(
     tell: ports.tell,
     onChanged: ports.onChanged,
     inspectData: () => machine.inspectData(trees),
+    checkDirectories: () => machine.directories.check(directories),
+    adoptDirectories: () => machine.directories.adopt(directories),
     newDataPlane: (onEvent) =>
       new DataPlane({
         newEngine: ports.newEngine,

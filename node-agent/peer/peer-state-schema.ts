@@ -27,6 +27,7 @@ const PeerStateForm: z.ZodMiniType<PeerState> = z.object({
   pairDecision: z.nullable(PairDecisionSchema),
   release: z.nullable(ReleaseSchema),
   data: z.enum(["empty", "hasData", "unknown"]),
+  addedData: z.optional(z.enum(["empty", "hasData"])),
   isStartWanted: z.boolean(),
   isLeaving: z.boolean(),
   hearsPeer: z.boolean(),

@@ -14,6 +14,7 @@ import { close } from "../adapters/linux/file.ts";
 import { readMounts } from "../adapters/linux/mount.ts";
 import { eventfd } from "../adapters/linux/poll.ts";
 import { listenOn, localPort } from "../adapters/linux/socket.ts";
+import { IdentityKeeper } from "../directories/identity-keeper.ts";
 import { mountExclusively } from "../fuse/exclusive-mount.ts";
 import { findMountProblem } from "../fuse/mount-problem.ts";
 import { discardTree, type MountedTree } from "../fuse/mount-tree.ts";
@@ -56,6 +57,7 @@ type Running = {
   readonly cell: LeaseCell;
   readonly wakeFd: number;
   readonly stamper: CoverageStamper;
+  readonly identity: IdentityKeeper;
 };
 
 const CLOSED: EngineError = { kind: "wrongState", detail: "the engine is not open" };
@@ -143,6 +145,7 @@ class MirrorEngine implements LocalEngine {
     this.#running?.cell.serve(o.epoch);
     const done = await this.#ask({ kind: "serve", ...o });
     if (done.ok) this.#role = "primary";
+    if (done.ok) await this.#running?.identity.claim();
     return done;
   }
 
@@ -225,6 +228,8 @@ class MirrorEngine implements LocalEngine {
     this.#running = null;
     if (running === null) return;
     const mounts = running.trees.map((tree) => tree.mount);
+    if (o.lazy) running.identity.abort();
+    else await running.identity.close();
     const endCoverage = running.stamper.stop();
     // In order first; what that leaves (because it is in use, or waits for a dead peer) is
     // detached, and then aborted with the data thread, so that nobody waits for ever.
@@ -272,7 +277,9 @@ class MirrorEngine implements LocalEngine {
       },
     });
     const stamper = new CoverageStamper(options.stateDirectory, () => areMounted(trees));
-    return { options, trees, thread, cell, wakeFd, stamper };
+    const rootFds = trees.map(({ rootFd }) => rootFd);
+    const identity = new IdentityKeeper(options, rootFds, () => this.metrics());
+    return { options, trees, thread, cell, wakeFd, stamper, identity };
   }
 
   #check(running: Running): Promise<Result<CheckVerdict, string>> {
@@ -302,6 +309,7 @@ class MirrorEngine implements LocalEngine {
     if (event.kind === "attached" && this.#role === "primary" && running !== null) {
       joinedMarker(running.options.stateDirectory).set();
     }
+    if (event.kind === "attached") void running?.identity.claim();
     for (const listener of this.#listeners) listener(event);
   }
 }

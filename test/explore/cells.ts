@@ -31,6 +31,7 @@ const EVENTS: Readonly<Record<Exclude<EventKind, "started">, string | null>> = {
   replicationStalled: "to the decision it is the same as replicationDetached",
   resyncFailed: "a resync that has not ended stands for one that failed",
   dataFaulted: "disks of files do not fail here (the simulation's do)",
+  copyChecked: "directories are always valid here (see test/scenarios/copy-status.test.ts)",
   persistFailed: "state disks do not fail here (the simulation's do)",
   blockingChanged: "there are no checkers here",
   noticeChanged: "it changes waits and wishes, never what a node may do",

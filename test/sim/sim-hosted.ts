@@ -88,6 +88,11 @@ export class SimHosted {
         }),
         makeFolder: () => undefined,
         inspectData: () => this.part.inspectData(),
+        directories: {
+          check: async () => [],
+          adopt: async () => undefined,
+          forget: () => undefined,
+        },
         wantFullResync: () => undefined,
         ...{ readComparison: () => null, writeComparison: () => undefined },
         hourOf: (atMs) => Math.floor(atMs / 3_600_000) % 24,

@@ -1,6 +1,7 @@
 import type { BootMs } from "../../shared/ids.ts";
 import type { PeerState } from "../peer-state.ts";
 import { canDecideWithoutWitness, hasWitnessVote } from "../voters.ts";
+import { copyObstacle, freshStart } from "./copy.ts";
 import {
   canWinVotes,
   diskFailed,
@@ -54,8 +55,12 @@ function freeAmbition(s: NodeState, nowMs: BootMs): Ambition {
   if (!s.disk.isStartWanted) return wait("stopped by a person");
   if (s.blocker !== null) return wait(`blocked: ${s.blocker}`);
   if (s.fault !== null) return wait(diskFailed(s.fault));
+  const obstacle = copyObstacle(s, nowMs);
+  if (obstacle !== null) return wait(obstacle);
   if (s.disk.epoch === 0) return firstStart(s, nowMs);
   if (s.disk.outdated) {
+    const purpose = freshStart(s, nowMs);
+    if (purpose !== null) return { kind: "lead", purpose, reason: "named as the good copy" };
     return wait(
       `this copy may lack acknowledged writes: waiting for ${lastPrimary(s)}; ` +
         "if that node is lost for good, force-primary starts from this copy and states the loss",
@@ -83,6 +88,10 @@ function firstStart(s: NodeState, nowMs: BootMs): Ambition {
     return wait(`first start: waiting for ${names}, or for a person to name the good copy`);
   }
   const heard = heardPeers(s, nowMs);
+  const unchecked = heard.find((peer) => peer.data === "unknown" && isWilling(peer));
+  if (s.data === "empty" && unchecked !== undefined) {
+    return wait(`first start: waiting for ${unchecked.nodeId} to check its directories`);
+  }
   const isFresh = (peer: PeerState) => peer.data === "empty" && !peer.outdated && peer.epoch === 0;
   if (s.data !== "empty" || !heard.every(isFresh)) {
     return wait(NAME_THE_GOOD_COPY);

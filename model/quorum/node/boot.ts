@@ -29,6 +29,7 @@ export function boot(config: NodeConfig, e: Started, nowMs: BootMs): NodeState {
     bootWaitUntilMs: isSameBoot ? nowMs : nowMs + bootWaitMs,
     promotableAtMs: nowMs + disk.longestPromiseMs,
     data: e.data,
+    copy: e.copy ?? null,
     newHistoryId: e.newHistoryId,
     dataFrom: null,
     peers: Object.fromEntries(config.peers.map((id) => [id, NEVER_HEARD])),

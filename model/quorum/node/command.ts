@@ -63,6 +63,7 @@ function forcePrimary(
   }
   const leading = heardPeers(s, nowMs).find((peer) => peer.role === "leading");
   if (leading !== undefined) return refuse(`${leading.nodeId} is primary`);
+  if (s.copy?.kind === "unusable") return refuse(s.copy.reason);
   switch (s.role.kind) {
     case "waiting":
     case "following":

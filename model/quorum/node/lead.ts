@@ -124,7 +124,7 @@ function outgrowPairVote(s: NodeState, _role: LeadingRole, nowMs: BootMs): NodeS
 /** Fenced is a matter of now: it ends with the next live grant, or with patience. */
 function stepFence(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeState {
   if (hasLiveGrant(s, role.epoch, nowMs)) {
-    const isReady = role.hasServed || isDrained(s);
+    const isReady = role.hasServed || (isDrained(s) && s.copy === null);
     if (role.fencedSinceMs === null && isReady === role.hasServed) return s;
     const thawed = { ...role, fencedSinceMs: null, hasServed: isReady };
     const isNews = role.fencedSinceMs !== null && role.hasServed;
@@ -214,7 +214,7 @@ function beginHandover(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeStat
     const heir = s.config.hasFailover && !isInMaintenance(s) ? to : null;
     return withRole(s, { ...role, handover: { ...stopping, to: heir, goal: "stop" } });
   }
-  if (s.blocker !== null) {
+  if (s.blocker !== null || s.copy !== null) {
     return withRole(s, { ...role, handover: { ...stopping, to, goal: "wait" } });
   }
   if (isInMaintenance(s)) return s;
@@ -230,7 +230,7 @@ function beginHandover(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeStat
 }
 
 function leaveUnserved(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeState {
-  const wantsOut = !s.disk.isStartWanted || s.blocker !== null;
+  const wantsOut = !s.disk.isStartWanted || s.blocker !== null || s.copy !== null;
   if (role.hasServed || !wantsOut) return s;
   const goal = s.disk.isStartWanted ? "wait" : "stop";
   return withRole(s, { kind: "stopping", step: "stoppingService", goal, sinceMs: nowMs });

@@ -125,7 +125,8 @@ function dataOf(s: NodeState): DataOutput {
   if (role.kind === "following") return { kind: "follow", epoch: role.epoch };
   // On its way out a secondary takes operations until the primary needs it no more.
   const isLeaving = role.kind === "stopping" && role.step === "leaving";
-  if (isLeaving && primaryPeer(s) !== null && !hasOpenVote(disk)) {
+  const mayMount = s.copy === null || s.shown?.data.kind === "follow";
+  if (isLeaving && mayMount && primaryPeer(s) !== null && !hasOpenVote(disk)) {
     return { kind: "follow", epoch: disk.epoch };
   }
   // A vote for the pair binds for ever. A question to the witness does not, it can be refused:

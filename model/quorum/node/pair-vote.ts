@@ -3,6 +3,7 @@ import { err, ok, type Result } from "../../shared/result.ts";
 import { boundEpoch, hasOpenVote } from "../disk.ts";
 import { areSameTerms, type PairDecision, type PairTerms, pairTermsText } from "../pair.ts";
 import { boundOf, type PeerState } from "../peer-state.ts";
+import { copyObstacle, isCopyInvalid } from "./copy.ts";
 import {
   isPeerGrantFresh,
   isWilling,
@@ -50,6 +51,8 @@ const clearPairing = (s: NodeState): NodeState =>
 
 function canPair(s: NodeState, peer: PeerState, nowMs: BootMs): boolean {
   if (s.blocker !== null || !isWitnessMissed(s, peer, nowMs)) return false;
+  // An invalid copy is published as outdated, so its node can vote without being chosen.
+  if (!isCopyInvalid(s) && copyObstacle(s, nowMs) !== null) return false;
   if (isInMaintenance(s) && !isHandover(s, peer)) return false;
   if (!s.disk.isStartWanted || (peer.role !== "waiting" && peer.role !== "fenced")) return false;
   // A primary that this node can help needs no new epoch: one that was just chosen least of all.

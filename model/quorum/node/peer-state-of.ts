@@ -1,5 +1,6 @@
 import type { BootMs, NodeId } from "../../shared/ids.ts";
 import type { PeerState, PublishedRole } from "../peer-state.ts";
+import { isCopyInvalid } from "./copy.ts";
 import { hasStandingVote, heardPeer, isWitnessAway, viewOf } from "./facts.ts";
 import { type NodeState, secondaryOf } from "./state.ts";
 
@@ -18,7 +19,7 @@ export function peerStateOf(s: NodeState, to: NodeId, nowMs: BootMs): PeerState 
     copyHistoryId: disk.copyHistoryId,
     primary: disk.primary,
     inSync: disk.inSync,
-    outdated: disk.outdated,
+    outdated: disk.outdated || isCopyInvalid(s),
     isUnclean: disk.isUnclean,
     joining: disk.joining,
     asked: disk.asked,
@@ -26,7 +27,8 @@ export function peerStateOf(s: NodeState, to: NodeId, nowMs: BootMs): PeerState 
     // Shown until the peer has it too; the witness gets it with every request.
     pairDecision: peerKnows ? null : disk.pairDecision,
     release: disk.released,
-    data: s.data,
+    data: s.copy?.kind === "checking" && disk.isStartWanted ? "unknown" : s.data,
+    ...(s.copy?.kind === "added" ? { addedData: s.copy.data } : {}),
     isStartWanted: disk.isStartWanted,
     isLeaving: role.kind === "stopping" || s.blocker !== null || !disk.isStartWanted,
     hearsPeer: heardPeer(s, to, nowMs) !== null,

@@ -5,6 +5,7 @@ import { boundOf } from "../peer-state.ts";
 import { epochsTaken } from "../record.ts";
 import { hasWitnessVote } from "../voters.ts";
 import { ambition } from "./ambition.ts";
+import { copyOfLeader } from "./copy.ts";
 import { heardPeers, isByHandover, isWitnessAway, nodesOf, pairFloor, viewOf } from "./facts.ts";
 import { goesBefore } from "./rank.ts";
 import {
@@ -62,10 +63,11 @@ function aboveAll(s: NodeState, toEpoch: Epoch): Epoch {
 function isStillWanted(s: NodeState, purpose: Purpose, nowMs: BootMs): boolean {
   if (purpose.kind !== "force") return ambition(s, nowMs).kind === "lead";
   const isLed = heardPeers(s, nowMs).some((peer) => peer.role === "leading");
-  return !isLed && s.disk.isStartWanted;
+  return !isLed && s.disk.isStartWanted && s.copy?.kind !== "unusable";
 }
 
 function mayAskNow(s: NodeState, purpose: Purpose, nowMs: BootMs): boolean {
+  if (s.copy?.kind === "checking") return false;
   // The primary itself signed that it acts no more: there is no lease left to wait for.
   const isReleased = purpose.kind === "promote" && purpose.release !== null;
   if (isReleased) return s.shown?.promise === null && s.promises.closesPending === 0;
@@ -115,7 +117,7 @@ export function becomeLeader(s: NodeState, e: NewEpoch, nowMs: BootMs): NodeStat
   const isSameEpoch = s.disk.epoch === e.epoch;
   const isHandedOver = isSameEpoch ? s.disk.previousPrimary === null : isByHandover(s);
   const before = isHandedOver ? null : s.disk.primary;
-  const disk = patchDisk(s, {
+  const disk = patchDisk(patch(s, { copy: copyOfLeader(s, nowMs) }), {
     epoch: e.epoch,
     historyId: e.historyId,
     copyHistoryId: e.historyId,

@@ -1,5 +1,6 @@
 import { assert } from "../../shared/assert.ts";
 import type { BootMs, Epoch, NodeId } from "../../shared/ids.ts";
+import type { CopyStatus } from "../copy-status.ts";
 import type { NodeDisk } from "../disk.ts";
 import type { KeptPrimary } from "../kept.ts";
 import type { PairTerms, Release } from "../pair.ts";
@@ -32,6 +33,7 @@ export type NodeState = {
   /** Promises of an earlier run of the agent may last until then. */
   readonly promotableAtMs: BootMs;
   readonly data: PeerState["data"];
+  readonly copy: CopyStatus | null;
   readonly newHistoryId: string;
   /** Named by a person for the first start ever. */
   readonly dataFrom: NodeId | null;

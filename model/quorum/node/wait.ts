@@ -1,6 +1,7 @@
 import type { BootMs } from "../../shared/ids.ts";
 import type { PeerState } from "../peer-state.ts";
 import { ambition } from "./ambition.ts";
+import { mayReceive } from "./copy.ts";
 import {
   hasLiveGrant,
   heardPeer,
@@ -25,7 +26,7 @@ export function stepWaiting(s: NodeState, nowMs: BootMs): NodeState {
   if (!s.disk.isStartWanted) {
     return withRole(s, { kind: "stopping", step: "leaving", goal: "stop", sinceMs: nowMs });
   }
-  if (s.blocker !== null) return s;
+  if (s.blocker !== null || !mayReceive(s)) return s;
   if (leaderToFollow(s, nowMs) !== null) {
     // Once a primary was found, its later loss is no matter of booting.
     const bootWaitUntilMs = Math.min(s.bootWaitUntilMs, nowMs);
@@ -81,6 +82,7 @@ export function stepFollowing(s: NodeState, nowMs: BootMs): NodeState {
     const goal = s.disk.isStartWanted ? "wait" : "stop";
     return withRole(s, { kind: "stopping", step: "leaving", goal, sinceMs: nowMs });
   }
+  if (!mayReceive(s)) return toWaiting(s, nowMs);
   const leader = leaderToFollow(s, nowMs);
   if (leader !== null) return joinLeader(s, leader);
   const primary = lastPrimary(s);

@@ -3,7 +3,7 @@ import { hasOpenVote } from "../disk.ts";
 import { HOLDER_SHARE } from "../timers.ts";
 import { hasWitnessVote } from "../voters.ts";
 import type { VoteAnswer, VoteRequest } from "../votes.ts";
-import { isPeerGrantFresh, isRequired, nodesOf } from "./facts.ts";
+import { heardPeer, isPeerGrantFresh, isRequired, nodesOf } from "./facts.ts";
 import { learnFromRecord } from "./learn.ts";
 import { becomeLeader } from "./promote.ts";
 import {
@@ -258,6 +258,13 @@ function grown(s: NodeState, recorded: readonly string[]): NodeState {
 
 type Refused = Extract<VoteAnswer, { kind: "refused" }>;
 
+/** The lease in the way belongs to a node that no longer leads, so asking again will succeed. */
+function isLeaseExpiring(s: NodeState, no: Refused, nowMs: BootMs): boolean {
+  const holder = no.refusal === "grantLive" ? no.record?.grant?.holder : undefined;
+  const peer = holder === undefined ? null : heardPeer(s, holder, nowMs);
+  return peer?.role === "stopped" || (peer?.role === "waiting" && peer.outdated);
+}
+
 /**
  * A refusal is final for its request: whatever copies of it are still under way are dead. Only where
  * the store was replaced the one before it may have said yes: then the question stays on the disk until
@@ -274,6 +281,7 @@ function refused(s: NodeState, no: Refused, nowMs: BootMs): NodeState {
   }
   if (s.role.kind === "leading") return patchDisk(calm, { asked: 0 });
   if (s.role.kind !== "candidate" || s.role.step !== "asking") return calm;
+  if (s.role.purpose.kind === "force" && isLeaseExpiring(s, no, nowMs)) return calm;
   const isOut = no.refusal === "notInSync";
   const isOpen = no.refusal === "storeChanged" || no.refusal === "recovering";
   const asked = patchDisk(calm, {

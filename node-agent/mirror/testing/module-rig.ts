@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import type { Finding } from "#model/directories/identity.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import { decideVote } from "#model/quorum/decide-vote.ts";
 import { freshDisk } from "#model/quorum/disk.ts";
@@ -40,6 +41,7 @@ export class ModuleRig {
   readonly store = new QuorumStore(join(this.files.directory, "quorum.json"), "shop", "node1");
   readonly module: MirrorModule;
   record: WitnessRecord | null = null;
+  findings: readonly Finding[] = [];
   isWitnessAway = false;
   /** What the peer says of itself; null: it is not heard. */
   peer: PeerState | null = null;
@@ -145,6 +147,8 @@ export class ModuleRig {
         return `id${this.#ids}`;
       },
       inspectData: () => "hasData",
+      checkDirectories: async () => this.findings,
+      adoptDirectories: async () => undefined,
       newDataPlane: (onEvent) =>
         new DataPlane({
           sync: async () => true,
