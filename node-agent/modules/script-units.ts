@@ -14,7 +14,7 @@ type Variables = Readonly<Record<string, string>>;
 
 /** The services in a shell script's `systemctl start` and `service NAME start` commands. */
 export function unitsStartedBy(script: string, environment: Variables): readonly string[] {
-  const code = script.replace(/(^|\s)#.*|\d>\S*/gm, " ");
+  const code = script.replace(/(^|\s)#.*|\b(?:echo|printf)\b[^\n;&|]*|\d>\S*/gm, " ");
   const variables = new Map(Object.entries(environment));
   const expand = (text: string): string =>
     text
