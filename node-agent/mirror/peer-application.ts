@@ -7,10 +7,18 @@ import {
 import { areEqual } from "#model/shared/equal.ts";
 import type { Epoch } from "#model/shared/ids.ts";
 import { isServing } from "#model/states/lifecycle.ts";
+import { sentence } from "../modules/report-facts.ts";
 import type { Service } from "../modules/service.ts";
+import type { ProblemList } from "../reporting/problem-list.ts";
 
 /** Enough for the name of a script and its exit code. */
 const ERROR_CHARS_MIN = 40;
+
+/** What keeps a node from starting the application at all, such as a failed mount. */
+export function serviceBlocker(problems: ProblemList): string | null {
+  const problem = problems.all.find(({ impact }) => impact === "service");
+  return problem === undefined ? null : sentence(problem.text);
+}
 
 /**
  * Exchanges the status of the primary's application in heartbeats, so that a command on the other
@@ -18,13 +26,15 @@ const ERROR_CHARS_MIN = 40;
  */
 export class PeerApplication {
   readonly #service: Service;
+  readonly #problems: ProblemList;
   readonly #send: (state: PeerState) => void;
   #own: PeerState | null = null;
   #published: PublishedApplication | null = null;
   #peer: PeerState | null = null;
 
-  constructor(service: Service, send: (state: PeerState) => void) {
+  constructor(service: Service, problems: ProblemList, send: (state: PeerState) => void) {
     this.#service = service;
+    this.#problems = problems;
     this.#send = send;
   }
 
@@ -70,11 +80,13 @@ export class PeerApplication {
     if (state.role !== "leading") return null;
     const { application, view } = this.#service;
     const isUp = isServing(view.state) && application.status.kind === "up";
+    const isBlocked = application.error === null;
+    const cause = application.error ?? (isUp ? null : serviceBlocker(this.#problems));
     // ASCII without JSON escapes, so that the limit also holds in bytes.
-    const error = application.error?.replaceAll('"', "'").replace(/[^ -~]|\\/g, "?");
+    const error = cause?.replaceAll('"', "'").replace(/[^ -~]|\\/g, "?");
     if (error === undefined) return { isUp };
-    const used = JSON.stringify({ ...state, application: { isUp, error: "" } }).length;
+    const used = JSON.stringify({ ...state, application: { isUp, isBlocked, error: "" } }).length;
     const room = Math.max(ERROR_CHARS_MIN, PEER_STATE_BYTES_MAX - used);
-    return { isUp, error: error.slice(0, Math.min(room, APPLICATION_ERROR_CHARS_MAX)) };
+    return { isUp, isBlocked, error: error.slice(0, Math.min(room, APPLICATION_ERROR_CHARS_MAX)) };
   }
 }

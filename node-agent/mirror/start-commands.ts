@@ -6,6 +6,7 @@ import { isRunning, isServing } from "#model/states/lifecycle.ts";
 import { awaitOutcome, startOutcome } from "../modules/await-outcome.ts";
 import { done, failed, type Outcome, refused } from "../modules/hosted-module.ts";
 import type { MirrorModule } from "./mirror-module.ts";
+import { serviceBlocker } from "./peer-application.ts";
 
 type Target = {
   readonly module: MirrorModule;
@@ -14,6 +15,8 @@ type Target = {
 
 /** Time for the other node to receive the same command and publish its state. */
 const PEER_SETTLE_MS = 3_000;
+/** Time for a node to retry its mount, or for the other node to take the role instead. */
+const BLOCKED_MS_MAX = 20_000;
 
 export async function start(
   command: NodeCommand,
@@ -71,8 +74,13 @@ export async function switchover(mirror: Target, limitMs: number): Promise<Outco
 }
 
 function peerFailure({ peerApplication, disk }: MirrorModule): Outcome | null {
-  const error = peerApplication.ofPrimary(disk.epoch)?.error;
-  return error === undefined ? null : failed(`on ${disk.primary}, ${error}`);
+  const { error, isBlocked } = peerApplication.ofPrimary(disk.epoch) ?? {};
+  return error === undefined || isBlocked ? null : failed(`on ${disk.primary}, ${error}`);
+}
+
+function peerBlocker({ peerApplication, disk }: MirrorModule): string | null {
+  const { error, isBlocked } = peerApplication.ofPrimary(disk.epoch) ?? {};
+  return isBlocked ? `on ${disk.primary}, ${error}` : null;
 }
 
 function wait(
@@ -83,9 +91,21 @@ function wait(
   const { module } = mirror;
   const progress = (): string | null => {
     const { application, view } = module.service;
-    if (view.runsScripts || application.status.kind === "starting") return application.progress;
-    const isPeerStarting = module.peerApplication.ofPrimary(module.disk.epoch)?.isUp === false;
+    const isBlocked = view.script === null && serviceBlocker(module.problems) !== null;
+    const isStarting = view.runsScripts || application.status.kind === "starting";
+    if (isStarting && !isBlocked) return application.progress;
+    const primary = module.peerApplication.ofPrimary(module.disk.epoch);
+    const isPeerStarting = primary?.isUp === false && peerBlocker(module) === null;
     return isPeerStarting ? `${module.disk.primary} is starting the application` : null;
   };
-  return awaitOutcome(mirror, limitMs, { outcome, progress, why: () => module.why });
+  const outcomeOrBlocker = (idleMs: number): Outcome | null => {
+    const blocker =
+      idleMs < BLOCKED_MS_MAX ? null : (serviceBlocker(module.problems) ?? peerBlocker(module));
+    return outcome(idleMs) ?? (blocker === null ? null : failed(blocker));
+  };
+  return awaitOutcome(mirror, limitMs, {
+    outcome: outcomeOrBlocker,
+    progress,
+    why: () => module.why,
+  });
 }
