@@ -15,11 +15,13 @@ let told: CommandResult[] = [];
 let isHeard = true;
 let looks = 0;
 let stops = 0;
+let started: Promise<boolean>;
 let following: Promise<void>;
 
 beforeEach(async () => {
   stopping.current = new AbortController();
   [isHere, polls, known, told, isHeard, looks, stops] = [true, [], [], [], true, 0, 0];
+  started = Promise.resolve(true);
   rig = new ModuleRig();
   await rig.module.start("asBefore");
 });
@@ -37,7 +39,7 @@ const command = (id: string, more: Partial<NodeCommand> = {}): NodeCommand => ({
 function target(): CommandTarget {
   return {
     module: rig.module,
-    started: Promise.resolve(true),
+    started,
     until: async (isTrue) => {
       stops += 1;
       return isTrue();
@@ -122,8 +124,20 @@ test("a command for a module that never comes is refused when its time is over",
   await expect.poll(() => told).toMatchObject([{ id: "a", outcome: "refused" }]);
 });
 
+test("a slow command is reported as running, and is not repeated by a later agent", async () => {
+  const opened = Promise.withResolvers<boolean>();
+  started = opened.promise;
+  polls = [[command("slow", { remainingMs: 20 }), command("old", { remainingMs: 0 })]];
+  follow();
+  const results = () => told.map(({ id, outcome }) => `${id} ${outcome}`);
+  await expect.poll(results).toEqual(["old unknown", "slow running"]);
+  opened.resolve(true);
+  await expect.poll(results).toContain("slow done");
+  expect(stops).toBe(1);
+});
+
 test("a command that breaks is told as failed, and the next one is taken", async () => {
-  const broken = command("a", { remainingMs: Number.NaN });
+  const broken = command("a");
   rig.module.command = () => {
     throw new Error("broken on purpose");
   };

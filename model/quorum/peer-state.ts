@@ -84,7 +84,12 @@ export type PeerState = {
   readonly application?: PublishedApplication | undefined;
 };
 
-export type PublishedApplication = { readonly isUp: boolean; readonly error?: string | undefined };
+export type PublishedApplication = {
+  readonly isUp: boolean;
+  readonly error?: string | undefined;
+  /** The error precedes the start scripts, and a retry may clear it. */
+  readonly isBlocked?: boolean | undefined;
+};
 export const APPLICATION_ERROR_CHARS_MAX = 300;
 
 /** The epoch below which that node acts, acknowledges and promises nothing. */

@@ -80,8 +80,11 @@ export class MirrorModule {
   readonly data: DataPlane;
   readonly service: Service;
   readonly peerApplication: PeerApplication;
-  readonly problems = new ProblemList(() => this.#options.onChanged());
   readonly copy: CopyCheck;
+  readonly problems = new ProblemList(() => {
+    this.peerApplication.refresh();
+    this.#options.onChanged();
+  });
   readonly #votes: Votes;
   readonly #pulse: Pulse;
   readonly #fence: Fence;
@@ -124,7 +127,7 @@ export class MirrorModule {
       () => this.#gate.passed(),
       () => this.isInMaintenance,
     );
-    this.peerApplication = new PeerApplication(this.service, (state) =>
+    this.peerApplication = new PeerApplication(this.service, this.problems, (state) =>
       options.heartbeats.publish(options.moduleId, state),
     );
     this.copy = new CopyCheck({

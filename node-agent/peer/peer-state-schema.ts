@@ -52,6 +52,7 @@ const PeerStateForm: z.ZodMiniType<PeerState> = z.object({
   application: z.optional(
     z.object({
       isUp: z.boolean(),
+      isBlocked: z.optional(z.boolean()),
       error: z.optional(z.string().check(z.maxLength(APPLICATION_ERROR_CHARS_MAX))),
     }),
   ),
