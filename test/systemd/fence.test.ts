@@ -10,6 +10,7 @@ import { layOutAgent } from "../../infra/agent-package/agent-package.ts";
 import { writeModuleArchive } from "../../model/archive/write-module-archive.ts";
 import type { ClusterSnapshot, ModuleView } from "../../model/contract/snapshot.ts";
 import { waitFor } from "../lab/command.ts";
+import { mirrorArchive } from "../operations/rig.ts";
 import { lacking } from "../setup/needs.ts";
 import { SystemdMachine, whyNoSystemd } from "./systemd-machine.ts";
 
@@ -99,6 +100,38 @@ const SERVICE = `system.slice/${DATABASE}.service`;
 const MODULE = `system.slice/${AGENT}.service/mirrorfarm/node1/shop`;
 
 describe(`an agent that systemd runs${LACKING}`, () => {
+  test.skipIf(LACKING !== "")(
+    "stops the Restart=always units that a failed stop script leaves, but no shared unit",
+    async () => {
+      const units = ["declared", "named", "hidden", "shared"];
+      for (const unit of units) {
+        const directory = unit === "hidden" ? "/srv/units" : "/";
+        const lines = ["ExecStart=/bin/sleep 7773", "Restart=always"];
+        await machine.installService(unit, [...lines, `WorkingDirectory=${directory}`]);
+      }
+      await machine.mustExec(["systemctl", "start", "shared"]);
+      const archive = await mirrorArchive("units", {
+        elements: '<user/><errd><proc name="declared" service="yes" class="prim"/></errd>',
+        scripts: {
+          start_prim: "systemctl start named shared\necho declared hidden | xargs systemctl start",
+          stop_prim: "exit 1",
+        },
+      });
+      machine.write("/srv/units.safe", archive);
+      await mirrorfarm("module", "install", "/srv/units.safe");
+      const areRunning = async (): Promise<boolean[]> => {
+        const { stdout } = await machine.exec(["systemctl", "is-active", ...units]);
+        const states = stdout.trim().split("\n");
+        return states.map((state) => state.startsWith("activ"));
+      };
+      await mirrorfarm("module", "start", "units", "--node", "node1", "--data-from", "node1");
+      expect(await areRunning()).toEqual([true, true, true, true]);
+      await mirrorfarm("module", "stop", "units", "--node", "node1");
+      expect(await areRunning()).toEqual([false, false, false, true]);
+    },
+    180_000,
+  );
+
   test.skipIf(LACKING !== "")(
     "holds a module's processes in what was delegated to it, and its fence reaches the module's units",
     async () => {

@@ -56,7 +56,8 @@ for place in "$@"; do
   mount --bind "$place" ".$place"
   mount -o remount,bind,ro ".$place"
 done
-for name in null zero full random urandom tty; do
+for name in null zero full random urandom tty fuse; do
+  [ -e "/dev/$name" ] || continue
   touch "dev/$name"
   mount --bind "/dev/$name" "dev/$name"
 done
