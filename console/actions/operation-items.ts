@@ -24,6 +24,8 @@ const DOING = {
   verify: "Beginning to compare the copies of",
   "verify-cancel": "Breaking off the comparison of",
   hold: "Letting the copy stand still of",
+  "aside-restore": "Restoring set-aside files of",
+  "aside-purge": "Purging set-aside files of",
   "maintenance-on": "Beginning maintenance of",
   "maintenance-off": "Ending maintenance of",
 } as const;
@@ -38,6 +40,8 @@ const DONE = {
   verify: "Began to compare the copies of",
   "verify-cancel": "Broke off the comparison of",
   hold: "The copy stands still of",
+  "aside-restore": "Restored set-aside files of",
+  "aside-purge": "Purged set-aside files of",
   "maintenance-on": "Began maintenance of",
   "maintenance-off": "Ended maintenance of",
 } as const;

@@ -2,7 +2,7 @@
 import Box from "@cloudscape-design/components/box";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { Health, ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
-import { HEALTH_LOOKS } from "#model/states/module-health.ts";
+import { HEALTH_LOOKS, healthLabel } from "#model/states/module-health.ts";
 import type { Tone } from "#model/states/node-state.ts";
 import { ageText, durationText, lastingText, momentText } from "../view/format.ts";
 import { INDICATOR_OF_TONE, lookOf } from "../view/node-look.ts";
@@ -11,15 +11,18 @@ import { useCluster } from "./cluster-context.tsx";
 /** The health of a module; what is stale is shown as unknown, with what it was. */
 export function HealthBadge({
   health,
+  starting,
   isStale = false,
 }: {
   readonly health: Health;
+  readonly starting?: boolean | undefined;
   readonly isStale?: boolean;
 }) {
-  if (isStale) return <StatusIndicator type="pending">Unknown (was {health})</StatusIndicator>;
+  const label = healthLabel({ health, starting });
+  if (isStale) return <StatusIndicator type="pending">Unknown (was {label})</StatusIndicator>;
   const { tone } = HEALTH_LOOKS[health];
   const type = health === "Failing over" ? "loading" : INDICATOR_OF_TONE[tone];
-  return <StatusIndicator type={type}>{health}</StatusIndicator>;
+  return <StatusIndicator type={type}>{label}</StatusIndicator>;
 }
 
 /** A person works on the machines: until when nothing is done by itself. Nothing when not. */

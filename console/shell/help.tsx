@@ -23,6 +23,7 @@ export function VocabularyHelp() {
         {HEALTHS.map((health) => (
           <Term key={health} term={health} text={HEALTH_HELP[health]} />
         ))}
+        <Term term="Starting" text="The application is starting; the primary has not changed." />
       </dl>
       <h3>A module on a node</h3>
       <dl>

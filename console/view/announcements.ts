@@ -1,5 +1,6 @@
 /** What a screen reader is told while the page is open: changes of health, few and short. Pure. */
 import type { Health, ModuleView } from "#model/contract/snapshot.ts";
+import { healthLabel } from "#model/states/module-health.ts";
 
 /** A calm change waits this long after the one before. */
 export const ANNOUNCE_MS_MIN = 5_000;
@@ -25,7 +26,7 @@ export function announcementOf(
   if (first === undefined) return null;
   const more = rest.length === 0 ? "" : ` ${rest.length} more modules changed.`;
   return {
-    text: `${first.id} is now ${first.health}. ${first.why}${more}`,
+    text: `${first.id} is now ${healthLabel(first)}. ${first.why}${more}`,
     isUrgent: changed.some(({ health }) => isUrgent(health)),
   };
 }

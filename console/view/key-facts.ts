@@ -116,7 +116,7 @@ function replicationFact(module: ModuleView): Fact {
   const isCopying = facts.some(({ report }) => report?.replication?.resync != null);
   if (isCopying) return { text: "resynchronising", tone: "progress" };
   const attached = facts.filter(({ report }) => report?.replication?.attached === true);
-  if (attached.length === 0) return { text: "not attached", tone: "stopped" };
+  if (attached.length < 2) return { text: "not attached", tone: "stopped" };
   const lagMs = Math.max(...attached.map(({ report }) => report?.replication?.lagMs ?? 0));
   return { text: `attached, lag ${durationText(lagMs)}`, tone: "success" };
 }

@@ -3,6 +3,7 @@ import type { ResyncProgress } from "#model/contract/report.ts";
 import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { describeNodeState, type StateLook, type Tone } from "#model/states/node-state.ts";
+import { stateViewOf } from "#model/states/reported-health.ts";
 
 /** What stands where nothing was reported yet. */
 const NO_REPORT: StateLook = {
@@ -13,16 +14,8 @@ const NO_REPORT: StateLook = {
 };
 
 /** The look of a module on one node. */
-export function lookOf({ report, silent }: ModuleOnNode): StateLook {
-  if (report === null) return NO_REPORT;
-  return describeNodeState({
-    state: report.state,
-    status: report.readiness,
-    isFenced: report.quorum?.fenced ?? false,
-    isReachable: !silent,
-    resyncPercent: resyncPercent(report.replication?.resync ?? null),
-    isDraining: (report.farm?.drain ?? null) !== null,
-  });
+export function lookOf(node: ModuleOnNode): StateLook {
+  return node.report === null ? NO_REPORT : describeNodeState(stateViewOf(node));
 }
 
 /** 0..100; null when none runs. */

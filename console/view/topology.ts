@@ -3,7 +3,7 @@ import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
 import type { Tone } from "#model/states/node-state.ts";
 import { shareOf, shareText } from "./farm-view.ts";
 import { bytesText, durationText } from "./format.ts";
-import { lookOf, resyncPercent } from "./node-look.ts";
+import { holderOf, lookOf, resyncPercent } from "./node-look.ts";
 
 export interface TopologyNode {
   readonly id: string;
@@ -95,12 +95,14 @@ function linkOf(module: ModuleView, isStale: boolean): TopologyLink {
   });
   if (target !== undefined) {
     const resync = target.report?.replication?.resync ?? null;
-    const from = module.nodes.find(({ nodeId }) => nodeId !== target.nodeId)?.nodeId ?? null;
+    const other = module.nodes.find(({ nodeId }) => nodeId !== target.nodeId);
+    const from = (holderOf(module) ?? other)?.nodeId ?? null;
     return { kind: "resync", label: resyncLabel(resync), from };
   }
   const facts = module.nodes.filter((node) => !node.silent);
   const inSync = module.witness?.inSync ?? [];
-  const isAttached = facts.some(({ report }) => report?.replication?.attached === true);
+  const isAttached =
+    facts.length === 2 && facts.every(({ report }) => report?.replication?.attached === true);
   if (isAttached && inSync.length >= 2) {
     const lags = facts.map(({ report }) => report?.replication?.lagMs ?? 0);
     return {

@@ -8,6 +8,8 @@ import Spinner from "@cloudscape-design/components/spinner";
 import Tabs from "@cloudscape-design/components/tabs";
 import { useParams, useSearchParams } from "react-router";
 import type { ModuleView } from "#model/contract/snapshot.ts";
+import { healthLabel } from "#model/states/module-health.ts";
+import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
 import { ActionButton } from "../../actions/action-button.tsx";
 import { ActionMenu } from "../../actions/action-menu.tsx";
 import { describeProblem } from "../../api/client.ts";
@@ -28,7 +30,7 @@ export function ModulePage() {
   const { module: moduleId = "" } = useParams();
   const { clusterId, state, link } = useCluster();
   const module = state?.modules.find(({ id }) => id === moduleId) ?? null;
-  usePage(module === null ? moduleId : `${moduleId} · ${module.health}`);
+  usePage(module === null ? moduleId : `${moduleId} · ${healthLabel(module)}`);
   if (module !== null) return <Module key={moduleId} module={module} />;
   return (
     <ContentLayout header={<Header variant="h1">{moduleId}</Header>}>
@@ -44,6 +46,17 @@ export function ModulePage() {
         </Alert>
       )}
     </ContentLayout>
+  );
+}
+
+const ALERT_TYPES = { service: "error", failover: "warning", none: "info" } as const;
+
+function problemAlert({ nodeId, code, impact, text, remedy }: LocatedProblem) {
+  return (
+    <Alert key={`${nodeId}/${code}`} type={ALERT_TYPES[impact]} header={`Problem on ${nodeId}`}>
+      <div className="any-text">{text}</div>
+      {remedy !== undefined && <div className="any-text">Next step: {remedy}</div>}
+    </Alert>
   );
 }
 
@@ -79,7 +92,7 @@ function Module({ module }: { readonly module: ModuleView }) {
         <div className="any-text">
           <SpaceBetween direction="horizontal" size="s">
             <Box fontSize="heading-m">
-              <HealthBadge health={module.health} isStale={isStale} />
+              <HealthBadge health={module.health} starting={module.starting} isStale={isStale} />
             </Box>
             <MaintenanceBadge module={module} />
             {!isStale && (
@@ -91,6 +104,7 @@ function Module({ module }: { readonly module: ModuleView }) {
           <Box variant="p">{isStale ? `Then: ${module.why}` : module.why}</Box>
           {advice !== null && !isStale && <Box variant="p">{advice}</Box>}
         </div>
+        {!isStale && problemsOf(module.nodes).map(problemAlert)}
         <Tabs
           ariaLabel={`Views of ${module.id}`}
           i18nStrings={{ scrollLeftAriaLabel: "Earlier views", scrollRightAriaLabel: "More views" }}

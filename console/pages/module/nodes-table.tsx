@@ -19,7 +19,7 @@ const COLUMNS: readonly Column[] = [
     cell: (node) => (
       <>
         <NodeStateBadge node={node} />
-        {node.report !== null && (
+        {node.report !== null && !node.silent && (
           <Box variant="small" display="block">
             <Lasting sinceMs={node.report.sinceMs} />
           </Box>
@@ -31,7 +31,9 @@ const COLUMNS: readonly Column[] = [
     id: "why",
     header: "Why",
     minWidth: 160,
-    cell: ({ report }) => <span className="any-text">{report?.why || "–"}</span>,
+    cell: ({ report, silent }) => (
+      <span className="any-text">{silent ? "no current report" : report?.why || "–"}</span>
+    ),
   },
   { id: "address", header: "Address", cell: (node) => <Addresses node={node} /> },
   { id: "resources", header: "Checkers", minWidth: 140, cell: (node) => <Checkers node={node} /> },
@@ -47,8 +49,8 @@ const QUORUM_COLUMN: Column = {
   id: "quorum",
   header: "What it knows",
   minWidth: 150,
-  cell: ({ report }) => {
-    if (report === null || report.quorum === null) return "–";
+  cell: ({ report, silent }) => {
+    if (silent || report === null || report.quorum === null) return "–";
     const { epoch, inSync, outdated } = report.quorum;
     const set = `in sync: ${listText(inSync) || "nobody"}`;
     return `epoch ${epoch}, ${set}${outdated ? ", outdated" : ""}`;

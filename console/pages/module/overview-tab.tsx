@@ -43,8 +43,10 @@ export function OverviewTab({ module }: { readonly module: ModuleView }) {
         </SpaceBetween>
       </Container>
       <NodesTable module={module} />
-      {!isStale && <PreflightSection moduleId={module.id} />}
-      {module.lastFailover !== null && <FailoverSection summary={module.lastFailover} />}
+      {!isStale && <PreflightSection module={module} />}
+      {module.lastFailover !== null && module.lastFailover.kind !== "start" && (
+        <FailoverSection summary={module.lastFailover} />
+      )}
     </SpaceBetween>
   );
 }

@@ -9,6 +9,7 @@ import StatusIndicator, {
   type StatusIndicatorProps,
 } from "@cloudscape-design/components/status-indicator";
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
+import type { ModuleView } from "#model/contract/snapshot.ts";
 import { describeProblem } from "../../api/client.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { momentText } from "../../view/format.ts";
@@ -18,9 +19,9 @@ const INDICATORS: Readonly<Record<PreflightOutcome, StatusIndicatorProps.Type>> 
   ...{ green: "success", red: "error", unknown: "warning" },
 };
 
-export function PreflightSection({ moduleId }: { readonly moduleId: string }) {
+export function PreflightSection({ module }: { readonly module: ModuleView }) {
   const { clusterId } = useCluster();
-  const { preflight, problem, isAsking, askAgain } = usePreflight(clusterId, moduleId);
+  const { preflight, problem, isAsking, askAgain } = usePreflight(clusterId, module);
   return (
     <Container
       header={

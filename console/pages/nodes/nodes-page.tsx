@@ -14,7 +14,9 @@ export function NodesPage() {
   const { clusterId, state } = useCluster();
   usePage(`Nodes · ${clusterId}`);
   const nodes = state?.nodes ?? [];
-  const warnings = nodes.flatMap((node) => node.warnings.map((text) => `${node.id}: ${text}`));
+  const warnings = nodes.flatMap(({ id, warnings, problems = [] }) =>
+    [...problems.map(({ text }) => text), ...warnings].map((text) => `${id}: ${text}`),
+  );
   return (
     <ContentLayout header={<Header variant="h1">Nodes</Header>}>
       <Table

@@ -24,7 +24,7 @@ export function ModuleMatrix({ state }: { readonly state: ClusterState }) {
       header: "Health",
       cell: (module) => (
         <>
-          <HealthBadge health={module.health} isStale={isStale} />
+          <HealthBadge health={module.health} starting={module.starting} isStale={isStale} />
           <div>
             <MaintenanceBadge module={module} />
           </div>

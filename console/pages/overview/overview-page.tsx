@@ -118,7 +118,7 @@ function Attention({ modules }: { readonly modules: readonly ModuleView[] }) {
                 <RouteLink href={modulePage(clusterId, module.id)} fontSize="heading-s">
                   {module.id}
                 </RouteLink>
-                <HealthBadge health={module.health} isStale={isStale} />
+                <HealthBadge health={module.health} starting={module.starting} isStale={isStale} />
                 <MaintenanceBadge module={module} />
                 <Box variant="small">
                   <Lasting sinceMs={module.sinceMs} />
@@ -144,6 +144,7 @@ function LastFailover({ modules }: { readonly modules: readonly ModuleView[] }) 
   const { clusterId } = useCluster();
   const [last] = modules
     .flatMap(({ lastFailover }) => (lastFailover === null ? [] : [lastFailover]))
+    .filter(({ kind }) => kind !== "start")
     .sort((a, b) => b.startedAtMs - a.startedAtMs);
   if (last === undefined) return null;
   return (
