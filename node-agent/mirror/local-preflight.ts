@@ -4,9 +4,13 @@
  */
 import { lstatSync, readdirSync } from "node:fs";
 import { statfs } from "node:fs/promises";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import type { PreflightFinding } from "#model/contract/preflight.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
+import { virtualAddressesOf } from "#model/module/vips.ts";
+import { interfaceOfSubnet } from "../vip/interfaces.ts";
+import { interfaceIndex } from "../vip/netlink.ts";
 
 export type LocalPreflightOptions = {
   readonly config: MirrorConfig;
@@ -31,6 +35,7 @@ export async function localPreflight(
   const disks = [...trees, stateDirectory].map((path) => lookAtDisk(path));
   return [
     judgeScripts(config, options.binDirectory),
+    ...checkAddresses(config),
     ...(config.service.failover ? [] : [FAILOVER_OFF]),
     ...(await Promise.all(disks)),
   ];
@@ -40,6 +45,18 @@ const FAILOVER_OFF: PreflightFinding = {
   ...{ subject: "failover", outcome: "red", text: "the module's file turns it off" },
   remedy: 'set failover="on" in <service>, or force the other node when it is needed',
 };
+
+/** A standby must have an interface for each virtual address before it needs one. */
+function checkAddresses(config: MirrorConfig): readonly PreflightFinding[] {
+  const missing = virtualAddressesOf(config).flatMap(({ addr, interface: { name } }) => {
+    if (name !== null) return interfaceIndex(name) === 0 ? [`there is no interface ${name}`] : [];
+    const isInSubnet = interfaceOfSubnet(addr, networkInterfaces()) !== null;
+    return isInSubnet ? [] : [`no interface is in the subnet of ${addr}`];
+  });
+  if (missing.length === 0) return [];
+  const remedy = "configure the interface, or name another one in the module's <vip>";
+  return [{ subject: "virtual address", outcome: "red", text: missing.join("; "), remedy }];
+}
 
 function judgeScripts({ user }: MirrorConfig, binDirectory: string): PreflightFinding {
   const subject = "scripts";

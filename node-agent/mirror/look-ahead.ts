@@ -5,6 +5,8 @@ type Findings = readonly PreflightFinding[];
 
 /** How old what was found of scripts and disks may be. */
 const AGE_MS_MAX = 60_000;
+/** A failed check is repeated sooner, so that status follows the repair. */
+const FAILED_AGE_MS_MAX = 4_000;
 
 /** What a machine finds of its own fitness to take over, for reports, which never wait for it. */
 export class LookAhead {
@@ -26,7 +28,9 @@ export class LookAhead {
    */
   look(trees: readonly string[]): Findings | null {
     const nowMs = this.#nowUnixMs();
-    const isOld = Math.abs(nowMs - this.#lookedAtMs) >= AGE_MS_MAX;
+    const hasFailed = this.#found?.some(({ outcome }) => outcome === "red");
+    const isOld =
+      Math.abs(nowMs - this.#lookedAtMs) >= (hasFailed ? FAILED_AGE_MS_MAX : AGE_MS_MAX);
     if (this.#isLooking || !isOld) return this.#found;
     [this.#isLooking, this.#lookedAtMs] = [true, nowMs];
     void this.#look(trees).then((found) => {

@@ -1,0 +1,76 @@
+/** Finds the users and groups that own replicated files, and resolves accounts through NSS. */
+import { execFile } from "node:child_process";
+import { lstat, opendir } from "node:fs/promises";
+import { join } from "node:path";
+import { OWNERS_MAX } from "./owner-exchange.ts";
+
+export type Account = { readonly kind: "uid" | "gid"; readonly id: number; readonly name: string };
+
+export interface Accounts {
+  /**
+   * The named owners, other than root, of the directories and of a sample of their contents.
+   * Contents are read only while `mayDescend` returns true.
+   */
+  ownersOf(directories: readonly string[], mayDescend: () => boolean): Promise<Account[]>;
+  /** Resolves names or numeric ids, omitting unknown ones. Rejects if the lookup fails. */
+  resolve(kind: Account["kind"], keys: readonly string[]): Promise<Account[]>;
+}
+
+const PATHS_MAX = 500;
+const ENTRIES_PER_DIRECTORY_MAX = 100;
+const LOOKUP_MS_MAX = 5_000;
+/** getent(1): one or more keys were not found. */
+const NOT_FOUND = 2;
+
+export const systemAccounts: Accounts = { ownersOf, resolve };
+
+async function ownersOf(
+  directories: readonly string[],
+  mayDescend: () => boolean,
+): Promise<Account[]> {
+  const uids = new Set<number>();
+  const gids = new Set<number>();
+  const paths = [...directories];
+  // Breadth first: the loop also visits the paths that it appends.
+  for (const path of paths) {
+    if (!directories.includes(path) && !mayDescend()) break;
+    try {
+      const stats = await lstat(directories.includes(path) ? `${path}/` : path);
+      uids.add(stats.uid);
+      gids.add(stats.gid);
+      const limit = Math.min(ENTRIES_PER_DIRECTORY_MAX, PATHS_MAX - paths.length);
+      if (stats.isDirectory() && limit > 0 && mayDescend())
+        paths.push(...(await list(path, limit)));
+    } catch {
+      // The application removes files while they are sampled.
+    }
+  }
+  const keys = (ids: Set<number>): string[] =>
+    [...ids]
+      .filter((id) => id !== 0)
+      .slice(0, OWNERS_MAX)
+      .map(String);
+  return [...(await resolve("uid", keys(uids))), ...(await resolve("gid", keys(gids)))];
+}
+
+async function list(directory: string, limit: number): Promise<string[]> {
+  const paths: string[] = [];
+  for await (const { name } of await opendir(directory)) {
+    if (paths.push(join(directory, name)) >= limit) break;
+  }
+  return paths;
+}
+
+async function resolve(kind: Account["kind"], keys: readonly string[]): Promise<Account[]> {
+  if (keys.length === 0) return [];
+  const args = ["--", kind === "uid" ? "passwd" : "group", ...keys];
+  const output = await new Promise<string>((done, fail) => {
+    execFile("getent", args, { timeout: LOOKUP_MS_MAX }, (error, stdout) =>
+      error === null || error.code === NOT_FOUND ? done(stdout) : fail(error),
+    );
+  });
+  return output.split("\n").flatMap((line) => {
+    const [name = "", , id] = line.split(":");
+    return id === undefined ? [] : [{ kind, id: Number(id), name }];
+  });
+}

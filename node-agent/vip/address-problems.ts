@@ -1,0 +1,44 @@
+import type { NodeProblem } from "#model/contract/problems.ts";
+
+/** The current problems with the virtual addresses of one module. */
+export class AddressProblems {
+  readonly #errors = new Map<string, string | null>();
+  readonly #duplicates = new Map<string, string | null>();
+
+  /** The result of adding an address to its interface; null for success. */
+  setError(address: string, error: string | null): void {
+    this.#errors.set(address, error);
+  }
+
+  /** Null: no other machine answers for the address any more. */
+  setDuplicate(address: string, alarm: string | null): void {
+    this.#duplicates.set(address, alarm);
+  }
+
+  clear(): void {
+    this.#errors.clear();
+    this.#duplicates.clear();
+  }
+
+  get all(): NodeProblem[] {
+    const problems: NodeProblem[] = [];
+    const errors = joined(this.#errors);
+    if (errors !== "") {
+      problems.push({
+        code: "addressFailed",
+        impact: "service",
+        text: `cannot add the virtual address: ${errors}`,
+        remedy: "correct <vip> in the module, or the network interfaces of this node",
+      });
+    }
+    const duplicates = joined(this.#duplicates);
+    if (duplicates !== "") {
+      const text = `duplicate IP address: ${duplicates}`;
+      problems.push({ code: "duplicateAddress", impact: "failover", text });
+    }
+    return problems;
+  }
+}
+
+const joined = (texts: ReadonlyMap<string, string | null>): string =>
+  [...texts.values()].filter((text) => text !== null).join("; ");
