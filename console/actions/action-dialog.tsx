@@ -12,8 +12,9 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
 import type { ModuleView } from "#model/contract/snapshot.ts";
 import { type ApiProblem, describeProblem } from "../api/client.ts";
-import { type ActionAsk, type ActionPlan, commandLine } from "./action-plan.ts";
+import { type ActionAsk, type ActionPlan, appliesVersion, commandLine } from "./action-plan.ts";
 import { DURATIONS } from "./maintenance-plan.ts";
+import { VersionPreview } from "./version-preview.tsx";
 
 export interface ActionDialogProps {
   readonly ask: ActionAsk;
@@ -89,6 +90,7 @@ export function ActionDialog(props: ActionDialogProps) {
             </Box>
           ))}
         </div>
+        {appliesVersion(ask, module) && <VersionPreview moduleId={module.id} />}
         <Checks checks={plan.checks} />
         {plan.level === "choice" && (
           <FormField label="Whose data is the good one?">

@@ -51,6 +51,14 @@ const VERB = {
   "verify-cancel": "Break off the comparison",
 } as const;
 
+const VERSION_CHANGE = {
+  level: "consequences",
+  sentences: ["This restart applies the pending version."],
+} as const;
+
+export const appliesVersion = ({ kind, node }: ActionAsk, { nodes }: ModuleView): boolean =>
+  kind === "restart" && node === null && nodes.some(({ version }) => version?.pending != null);
+
 /** The plan of one action on the module as it is now. */
 export function planAction(ask: ActionAsk, facts: PlanFacts): ActionPlan {
   const frame = {
@@ -65,7 +73,7 @@ export function planAction(ask: ActionAsk, facts: PlanFacts): ActionPlan {
   const { module } = facts;
   const isOfFarm = module.configuration.mode !== "mirror" && isFarmKind(ask.kind);
   const own = isOfFarm ? planFarmAction(ask.kind, ask.node, module) : PLANS[ask.kind](ask, facts);
-  const plan = { ...frame, ...own };
+  const plan = { ...frame, ...(appliesVersion(ask, module) ? VERSION_CHANGE : own) };
   const isUnderWay = facts.operations.some(
     ({ state, kind, moduleId, node = null }) =>
       state === "running" &&

@@ -31,7 +31,7 @@ export function keyFacts(module: ModuleView): readonly KeyFact[] {
     ...maintenanceFact(module),
     {
       label: "Configuration",
-      text: `version ${configuration.version}${versionsBehind(module)}`,
+      text: versionsText(module),
     },
   ];
 }
@@ -121,12 +121,13 @@ function replicationFact(module: ModuleView): Fact {
   return { text: `attached, lag ${durationText(lagMs)}`, tone: "success" };
 }
 
-/** Nodes that run another version than the one that is configured. */
-function versionsBehind({ nodes, configuration }: ModuleView): string {
-  const behind = nodes
-    .filter(
-      ({ report }) => report !== null && report.configurationVersion !== configuration.version,
-    )
-    .map(({ nodeId, report }) => `${nodeId} has ${report?.configurationVersion}`);
-  return behind.length === 0 ? "" : ` (${listText(behind)})`;
+/** The active version, the nodes that run another one, and the pending version. */
+function versionsText({ nodes, configuration, versions }: ModuleView): string {
+  const active = versions?.active ?? configuration.version;
+  const behind = nodes.flatMap(({ nodeId, version, report }) => {
+    const running = version?.running ?? report?.configurationVersion ?? active;
+    return running === active ? [] : [`${nodeId} has ${running}`];
+  });
+  const pending = versions?.pending == null ? "" : `; ${versions.pending} pending until a restart`;
+  return `version ${active}${behind.length === 0 ? "" : ` (${listText(behind)})`}${pending}`;
 }

@@ -6,6 +6,7 @@ import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflig
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/snapshot.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { breaksPeerLink, type LocatedProblem, problemsOf } from "#model/states/problems.ts";
+import { versionText } from "#model/states/reported-health.ts";
 
 /** Nodes sign by the control plane's clock, and certificates and people's times rest on their own. */
 const CLOCK_MS_MAX = 30_000;
@@ -35,6 +36,7 @@ export function judgePreflight(source: PreflightSource): readonly PreflightFindi
   const findings = [
     ...problems.map(problemFinding),
     ...(isMirror ? standbysOf(module).map((node) => judgeCopy(node, module)) : []),
+    ...module.nodes.map((node) => versionFinding(node, module)),
     ...nodes.flatMap((node) => [
       judgeReports(node, nowMs),
       judgeClock(node),
@@ -102,6 +104,16 @@ function judgeCopy({ nodeId, report, silent }: ModuleOnNode, module: ModuleView)
     ? "wait until it is in sync"
     : `check the reason, or run: mirrorfarm module start ${module.id} --node ${nodeId}`;
   return red(subject, `${report.state}: ${report.why}`, remedy);
+}
+
+function versionFinding(node: ModuleOnNode, { id, nodes }: ModuleView): PreflightFinding {
+  const subject = `the version on ${node.nodeId}`;
+  if (node.silent || node.report === null) return unknown(subject, "not reported");
+  const text = `running ${versionText(node)}`;
+  if (node.version?.pending == null) return green(subject, text);
+  const running = nodes.flatMap(({ silent, version }) => (silent ? [] : (version?.running ?? [])));
+  const outcome = new Set(running).size > 1 ? "red" : "green";
+  return { subject, outcome, text, remedy: `mirrorfarm module restart ${id}` };
 }
 
 function judgeReports({ id, silent, lastReportAtMs }: NodeView, nowMs: number): PreflightFinding {

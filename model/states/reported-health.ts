@@ -100,6 +100,11 @@ function missingEvidence({ mode, nodes, address }: HealthEvidence): string | nul
     const gap = report === null ? "has not reported the module" : gapIn(report);
     if (gap !== null) return `${nodeId} ${gap}.`;
   }
+  const versions = nodes.map(runningVersion);
+  if (new Set(versions).size > 1) {
+    const each = nodes.map(({ nodeId }, index) => `${nodeId} version ${versions[index]}`);
+    return `The nodes run different versions: ${each.join(", ")}.`;
+  }
   const difference = copiesDiffer(nodes)?.text;
   if (difference !== undefined)
     return `${difference.charAt(0).toUpperCase()}${difference.slice(1)}.`;
@@ -110,6 +115,16 @@ function missingEvidence({ mode, nodes, address }: HealthEvidence): string | nul
   const isElsewhere = address.state === "confirmed" && (address.wantedNode ?? primary) !== primary;
   if (mode !== "mirror" || (address.state !== "requested" && !isElsewhere)) return null;
   return `The address has not reached the primary yet: ${address.text}`;
+}
+
+const runningVersion = ({ version, report }: ModuleOnNode): number | undefined =>
+  version?.running ?? report?.configurationVersion;
+
+/** The running and pending versions of a module on one node. */
+export function versionText(node: ModuleOnNode): string {
+  const pending = node.version?.pending ?? null;
+  const running = `${runningVersion(node) ?? "none"}`;
+  return pending === null ? running : `${running} (${pending} pending)`;
 }
 
 function gapIn({ state, quorum, replication, vips, preflight }: ModuleReport): string | null {

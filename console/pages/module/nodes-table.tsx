@@ -4,6 +4,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
 import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import { versionText } from "#model/states/reported-health.ts";
 import { Age, Lasting, NodeStateBadge } from "../../shell/badges.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { shareText } from "../../view/farm-view.ts";
@@ -35,6 +36,7 @@ const COLUMNS: readonly Column[] = [
       <span className="any-text">{silent ? "no current report" : report?.why || "–"}</span>
     ),
   },
+  { id: "version", header: "Version", cell: versionText },
   { id: "address", header: "Address", cell: (node) => <Addresses node={node} /> },
   { id: "resources", header: "Checkers", minWidth: 140, cell: (node) => <Checkers node={node} /> },
   {
