@@ -50,6 +50,7 @@ export class FakeControlPlane {
   /** Requests wait for ever: the page shows what it shows while it loads. */
   isMute = false;
   refusal: Refusal | null = null;
+  preflight = PREFLIGHT;
   #snapshot: ClusterSnapshot;
   #events: EventRecord[];
   readonly #streams = new Map<(text: string) => void, () => void>();
@@ -143,7 +144,7 @@ export class FakeControlPlane {
       return c.json({ events, lastSeq: this.#events.length });
     });
     app.get(`/v1/clusters/${CLUSTER}/modules/:m/preflight`, (c) =>
-      c.json({ ...PREFLIGHT, moduleId: c.req.param("m") }),
+      c.json({ ...this.preflight, moduleId: c.req.param("m") }),
     );
     app.get(`/v1/clusters/${CLUSTER}/modules/:m/failovers/:id`, (c) =>
       c.req.param("id") === FAILOVER.id ? c.json(FAILOVER) : answer("notFound", "no failover", ""),

@@ -142,6 +142,24 @@ describe("the picture of a failover", () => {
     expect(failoverPictures(events, "shop")[0]).toMatchObject({ startedAtMs: T0 + 300 });
   });
 
+  test("a switchover's cause is not an earlier command", () => {
+    const earlier = [
+      event(-9000, "commandAsked", null, { command: "start", node: "node2" }),
+      event(-8000, "commandAsked", null, { command: "switchover", operation: "a" }),
+      event(-7000, "commandFinished", null, { operation: "a", state: "failed" }),
+      event(100, "stateChanged", "node1", { from: "PRIM", to: "WAIT" }),
+      change(700, 3, "node1", "node2", "release"),
+    ];
+    expect(failoverPictures(earlier, "shop")[0]?.trigger.kind).toBe("stateChanged");
+    const asked = event(0, "commandAsked", null, { command: "switchover", operation: "b" });
+    const [picture] = failoverPictures([...earlier, { ...asked, text: "switch" }], "shop");
+    expect(picture?.trigger.reason).toBe("switch");
+  });
+
+  test("a new epoch on the same node is a start", () => {
+    expect(failoverPictures([change(0, 4, "node1", "node1")], "shop")[0]?.kind).toBe("start");
+  });
+
   test("does not know what a forced start lost", () => {
     const [picture] = failoverPictures([change(0, 4, "node1", "node2", "force")], "shop");
     expect(picture).toMatchObject({ kind: "forced", writesAtRisk: null });

@@ -79,6 +79,30 @@ describe("what would be in the way is named with its remedy", () => {
     await tell(1, "SECOND");
   });
 
+  test("a TLS error is reported at once, and the heartbeat port is not blamed", async () => {
+    const ask = async () =>
+      Preflight.parse((await server.admin("GET", `${MODULE}/preflight`)).json);
+    expect((await ask()).outcome).toBe("green");
+    await nodes[1]?.call("POST", "/v1/nodes/self/report", {
+      ...report("SECOND"),
+      links: [
+        {
+          peer: "node1",
+          network: "lan",
+          up: false,
+          roundTripMs: null,
+          lossRatio: 1,
+          lastHeardMs: null,
+        },
+      ],
+      problems: [{ code: "peerLinkTls", impact: "failover", text: "certificate has expired" }],
+    });
+    const { findings } = await ask();
+    expect(redOf(findings)).toContain("peer link tls on node2");
+    expect(JSON.stringify(findings)).not.toContain("7402");
+    await tell(1, "SECOND");
+  });
+
   test("what a machine finds of itself", async () => {
     const unfit = { ...SCRIPTS, outcome: "red" as const, remedy: "chmod +x" };
     await tell(1, "SECOND", { preflight: [unfit] });

@@ -44,6 +44,37 @@ describe.skipIf(!HAS_CHROMIUM)(`live${LACKING}`, () => {
     }
   });
 
+  test("an open page shows a new problem and withdraws its failover readiness", async () => {
+    const served = await ConsoleUnderTest.start("normal");
+    const { fake } = served;
+    const { page, context, complaints } = await openPage(browser);
+    const red = fake.preflight;
+    fake.preflight = { ...red, outcome: "green", text: "A failover would work.", findings: [] };
+    try {
+      await page.goto(`${served.url}${MODULE}`);
+      await page.getByText("A failover would work.").waitFor();
+      fake.preflight = red;
+      const problem = {
+        code: "a",
+        impact: "failover",
+        text: "EIO",
+        remedy: "replace the disk",
+      } as const;
+      for (const module of fake.snapshot.modules) {
+        const nodes = module.nodes.map((node) => ({ ...node, problems: [problem] }));
+        fake.change({ ...module, revision: 60, health: "Unprotected", nodes });
+      }
+      await page.getByText("Next step: replace the disk").first().waitFor();
+      expect(await page.getByText("A failover would work.").count()).toBe(0);
+      await page.getByText(red.text).waitFor();
+      expect(await problemsOn(page)).toEqual([]);
+      expect(complaints).toEqual([]);
+    } finally {
+      await context.close();
+      await served.stop();
+    }
+  });
+
   test("after the control plane restarts, every event is there, once", async () => {
     const served = await ConsoleUnderTest.start("normal");
     const { page, context, complaints } = await openPage(browser, { allowed: AWAY });

@@ -1,0 +1,164 @@
+import { describe, expect, test } from "vitest";
+import type { NodeProblem } from "../contract/problems.ts";
+import type { ModuleReport, NodeReport, QuorumFacts } from "../contract/report.ts";
+import type { AddressView, ModuleOnNode } from "../contract/snapshot.ts";
+import { isLostByPeer, markSuperseded } from "./freshness.ts";
+import { healthLabel } from "./module-health.ts";
+import { problemsIn, problemsOf, withoutSymptoms } from "./problems.ts";
+import { type HealthEvidence, localHealth, reportedHealth } from "./reported-health.ts";
+
+const WITNESS = { epoch: 1, primary: "node1", inSync: ["node1", "node2"] };
+const TAKEN_OVER = { epoch: 2, primary: "node2", inSync: ["node2"] };
+const REPLICATION = { attached: true, lagMs: 0, backlogBytes: 0, resync: null, trees: [] };
+const ADDRESS: AddressView = {
+  driver: "aws-route",
+  address: null,
+  wantedNode: "node1",
+  epoch: 1,
+  state: "confirmed",
+  text: "",
+  sinceMs: 0,
+};
+
+type Changes = Partial<Omit<ModuleReport, "quorum">> & { quorum?: Partial<QuorumFacts> };
+
+const reportOf = ({ quorum, ...changes }: Changes): ModuleReport => ({
+  moduleId: "shop",
+  mode: "mirror",
+  state: "PRIM",
+  readiness: "Ready",
+  why: "",
+  sinceMs: 0,
+  quorum: { ...WITNESS, outdated: false, grant: null, fenced: false, transition: null, ...quorum },
+  replication: REPLICATION,
+  vips: [],
+  resources: [],
+  configurationVersion: 1,
+  ...changes,
+});
+
+const node = (nodeId: string, changes: Changes): ModuleOnNode => ({
+  nodeId,
+  report: reportOf(changes),
+  receivedAtMs: 0,
+  silent: false,
+  possibleLoss: null,
+  problems: changes.problems,
+});
+
+const pair = (first: Changes, second: Changes): ModuleOnNode[] => [
+  node("node1", first),
+  node("node2", { state: "SECOND", ...second }),
+];
+
+function statusOf(nodes: ModuleOnNode[], evidence: Partial<HealthEvidence> = {}): string {
+  const { witness = WITNESS } = evidence;
+  const result = reportedHealth({
+    mode: "mirror",
+    nodes: markSuperseded(witness, nodes),
+    witness,
+    address: ADDRESS,
+    isWanted: true,
+    lastFailover: null,
+    ...evidence,
+  });
+  return `${healthLabel(result)}: ${result.why}`;
+}
+
+const problem = (impact: NodeProblem["impact"], code = "test") => ({
+  problems: [{ code, impact, text: "the cause" }],
+});
+const WAIT = { state: "WAIT", readiness: "NotReady" } as const;
+const ABSENT_VIP = { address: "10.0.0.9", interface: null, present: false, epoch: 1 };
+
+test.each<[string, Changes, Changes, RegExp]>([
+  ["complete evidence", {}, {}, /^Protected/],
+  ["a notice", problem("none"), {}, /^Protected/],
+  ["a failed primary", problem("service"), {}, /^Down.*node1: the cause/],
+  ["a failed secondary", {}, problem("service"), /^Unprotected.*node2: the cause/],
+  ["a failing resync", problem("failover"), { readiness: "Transient" }, /^Unprotected.*cause/],
+  ["a detached stream", {}, { replication: { ...REPLICATION, attached: false } }, /^Unprotected/],
+  ["an outdated copy", {}, { quorum: { outdated: true } }, /^Unprotected.*outdated/],
+  ["a secondary of an earlier epoch", {}, { quorum: { epoch: 0 } }, /^Unprotected.*epoch/],
+  ["different versions", {}, { configurationVersion: 2 }, /^Unprotected.*node2 version 2/],
+  ["a missing address", { vips: [ABSENT_VIP] }, {}, /^Unprotected.*10\.0\.0\.9/],
+  ["an application that is not up", { readiness: "NotReady" }, {}, /^Down/],
+  ["a first start", { readiness: "Transient" }, WAIT, /^Starting/],
+  ["a blocked primary", WAIT, WAIT, /^Down/],
+  ["a handover", { ...WAIT, quorum: { transition: "handingOver" } }, {}, /^Failing over/],
+  ["a promotion", WAIT, { ...WAIT, quorum: { transition: "promoting" } }, /^Failing over/],
+])("health with %s", (_, first, second, expected) => {
+  expect(statusOf(pair(first, second))).toMatch(expected);
+});
+
+test.each<Partial<AddressView>>([
+  { state: "failed" },
+  { state: "requested" },
+  { wantedNode: "node2" },
+])("a cloud address with %o is not Protected", (address) => {
+  expect(statusOf(pair({}, {}), { address: { ...ADDRESS, ...address } })).toMatch(/^Unprotected/);
+});
+
+test("a farm is Protected only with two or more nodes, all of them UP", () => {
+  const up = pair({ state: "UP" }, { state: "UP" });
+  const unreported = { ...node("node3", {}), report: null };
+  expect(statusOf(up, { mode: "farm" })).toMatch(/^Protected/);
+  expect(statusOf(up.slice(1), { mode: "light" })).toMatch(/^Unprotected/);
+  expect(statusOf([...up, unreported], { mode: "farm" })).toMatch(/^Unprotected: node3/);
+});
+
+test("a module stopped by a failure is Down", () => {
+  const nodes = pair(
+    { state: "STOP", ...problem("service", "stoppedByFailure") },
+    { state: "STOP" },
+  );
+  expect(statusOf(nodes, { isWanted: false })).toMatch(/^Down.*the cause/);
+});
+
+describe("a report stops being current", () => {
+  test("when the witness or a serving node is in a newer epoch", () => {
+    expect(statusOf(pair({}, {}), { witness: TAKEN_OVER })).toMatch(/^Failing over/);
+    const nodes = pair({}, { state: "ALONE", quorum: TAKEN_OVER });
+    expect(markSuperseded(WITNESS, nodes).map(({ silent }) => silent)).toEqual([true, false]);
+    expect(markSuperseded(TAKEN_OVER, [node("node1", { state: "STOP" })])[0]?.silent).toBe(false);
+  });
+
+  test("when the peer has lost the node, unless the node has reported since", () => {
+    const seen = (nodeId: string, peer: string, receivedAtMs: number, lastHeardMs: number) => ({
+      nodeId,
+      receivedAtMs,
+      links: [
+        { peer, network: "lan", up: lastHeardMs === 0, roundTripMs: 1, lossRatio: 0, lastHeardMs },
+      ],
+    });
+    const observer = seen("node1", "node2", 20_000, 5_000);
+    expect(isLostByPeer(seen("node2", "node1", 14_000, 0), observer)).toBe(true);
+    expect(isLostByPeer(seen("node2", "node1", 19_000, 0), observer)).toBe(false);
+    expect(isLostByPeer(seen("node2", "node1", 15_600, 600), observer)).toBe(false);
+    expect(isLostByPeer(seen("node2", "node1", 14_000, 0), { ...observer, links: [] })).toBe(false);
+  });
+});
+
+test("a connection error is no cause of its own when the peer is down", () => {
+  const first = node("node1", problem("failover", "peerLinkUnreachable"));
+  const second = node("node2", {});
+  expect(problemsOf(withoutSymptoms([first, second]))).toHaveLength(1);
+  expect(problemsOf(withoutSymptoms([first, { ...second, silent: true }]))).toEqual([]);
+});
+
+test("a peer link problem concerns mirrors only, also in local status", () => {
+  const mirror = reportOf({});
+  const report: NodeReport = {
+    agentVersion: "1",
+    bootId: "b",
+    instanceId: "i",
+    sentAtMs: 0,
+    modules: [mirror, reportOf({ moduleId: "web", mode: "farm" })],
+    links: [],
+    events: [],
+  };
+  const broken = { ...report, ...problem("failover", "peerLinkTls") };
+  expect(localHealth(report, mirror)).toBe("Protected");
+  expect(localHealth(broken, mirror)).toBe("Unprotected");
+  expect(problemsIn(broken, "web")).toEqual([]);
+});
