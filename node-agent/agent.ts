@@ -91,7 +91,6 @@ export class Agent {
   readonly #runFile: AgentRunFile;
   readonly #applyBackoff = new Backoff(APPLY_AGAIN_MS, 6 * APPLY_AGAIN_MS);
   #isColdStart = false;
-  #lastApplyError = "";
   #applyTimer: NodeJS.Timeout | null = null;
   #configuration: NodeConfiguration | null = null;
   #peering: Peering | null = null;
@@ -105,6 +104,8 @@ export class Agent {
     this.#watch = watch;
     this.#commands = new CommandTaker({
       ...{ client, log, sleep, spread, watch, signal: this.#stopping.signal },
+      flushReport: () => this.#reporter.flush(),
+      whyRefused: (id) => this.problems.all.find(({ moduleId }) => moduleId === id)?.text,
       find: (moduleId) =>
         this.#modules.has(moduleId) ? { command: (command) => this.#run(command) } : null,
     });
@@ -308,13 +309,13 @@ export class Agent {
       try {
         const configuration = offered ?? this.#configuration;
         if (configuration !== null) await this.#applyNow(configuration);
-        this.#lastApplyError = "";
+        this.problems.clear("configurationRefused");
         return true;
       } catch (error) {
         const text = `the configuration cannot be applied: ${describeError(error)}`;
         if (offered === null) this.#applyAgain();
-        if (text === this.#lastApplyError) return false;
-        this.#lastApplyError = text;
+        if (!this.problems.set({ code: "configurationRefused", impact: "failover", text }))
+          return false;
         this.#tell(null, { kind: "decided", severity: "C", text });
         return false;
       }
@@ -326,12 +327,16 @@ export class Agent {
   async #applyNow(configuration: NodeConfiguration): Promise<void> {
     this.#peering ??= await this.#parts.openPeering(configuration);
     this.#peering?.follow(configuration);
+    this.#peering?.onLinksChanged(() => this.#reporter.soon());
     if (this.#configuration === null) this.#keepSlots(configuration);
     this.#configuration = configuration;
     this.#parts.farmHeartbeats?.configure(configuration);
     const wanted = new Map(configuration.modules.map((entry) => [entry.id, entry]));
     for (const [id, module] of this.#modules) {
       if (!wanted.has(id)) await this.#remove(id, module);
+    }
+    for (const { code, moduleId } of this.problems.all) {
+      if (moduleId !== undefined && !wanted.has(moduleId)) this.problems.clear(code, moduleId);
     }
     if (await this.#versions.apply(configuration, this.#isColdStart)) this.#applyBackoff.reset();
     else this.#applyAgain();
@@ -377,6 +382,7 @@ export class Agent {
     const opened = this.#host(configuration, entry, installed);
     if (!opened.ok) {
       const { severity, text } = opened.error;
+      this.problems.set({ code: "loadFailed", moduleId: entry.id, impact: "service", text });
       this.#tell(entry.id, { kind: "configurationChanged", severity, text });
       return true;
     }
@@ -440,9 +446,11 @@ export class Agent {
   async #start(id: ModuleId, module: HostedModule): Promise<boolean> {
     try {
       await module.start();
+      this.problems.clear("loadFailed", id);
       return true;
     } catch (error) {
       const text = `cannot be started: ${describeError(error)}`;
+      this.problems.set({ code: "loadFailed", moduleId: id, impact: "service", text });
       this.#tell(id, { kind: "configurationChanged", severity: "C", text });
       this.#modules.delete(id);
       await module.close();

@@ -20,6 +20,10 @@ export type CommandTakerOptions = {
   readonly signal: AbortSignal;
   /** The module as it runs here; null while it does not. */
   find(moduleId: ModuleId): CommandTarget | null;
+  /** Why this node has refused the module's configuration, if it has. */
+  whyRefused?(moduleId: ModuleId): string | undefined;
+  /** Sends a report, so that status shows a command's effect by the time the command returns. */
+  flushReport?(): Promise<void>;
   /** Around that long: many nodes are not to do the same thing at the same moment. */
   spread(durationMs: number): number;
   readonly sleep: Sleep;
@@ -32,6 +36,8 @@ const POLL_AGAIN_MS = 1_000;
 const ACKNOWLEDGE_TRIES_MAX = 10;
 /** How long a command waits for a module that is being installed. */
 const HOSTED_MS_MAX = 30_000;
+/** The same after a refused configuration, whose correction may be on its way. */
+const REFUSED_MS_MAX = 5_000;
 const HOSTED_LOOK_MS = 100;
 /** Commands that wait for scripts, which may take longer than the time allowed to begin a step. */
 const SCRIPTED: readonly NodeCommand["kind"][] = ["start", "stop", "restart", "switchover"];
@@ -71,9 +77,14 @@ export class CommandTaker {
   #take(command: NodeCommand): void {
     if (this.#known.has(command.id)) return;
     const done = this.#hosted(command)
-      .then((module) => (module === null ? notHere(command) : this.#run(module, command)))
+      .then((module) =>
+        module === null
+          ? notHere(command, this.#options.whyRefused?.(command.moduleId))
+          : this.#run(module, command),
+      )
       .catch((error: unknown) => ({ outcome: "failed", text: describeError(error) }) as const)
       .then(async ({ outcome, text }) => {
+        await this.#options.flushReport?.();
         await this.#acknowledge({ id: command.id, outcome, text });
         // Kept a little longer, so that a repeat of the poll does not run it again.
         setTimeout(() => this.#known.delete(command.id), POLL_WAIT_MS * 2).unref();
@@ -115,10 +126,12 @@ export class CommandTaker {
   /** The module that a command is for; one that was uploaded just now may still be on its way. */
   async #hosted(command: NodeCommand): Promise<CommandTarget | null> {
     const { find, signal, sleep } = this.#options;
-    const endMs = performance.now() + Math.min(command.remainingMs, HOSTED_MS_MAX);
+    let endMs = performance.now() + Math.min(command.remainingMs, HOSTED_MS_MAX);
     for (;;) {
       const module = find(command.moduleId);
       if (module !== null) return module;
+      const isRefused = this.#options.whyRefused?.(command.moduleId) !== undefined;
+      if (isRefused) endMs = Math.min(endMs, performance.now() + REFUSED_MS_MAX);
       if (performance.now() > endMs || signal.aborted) return null;
       await sleep(HOSTED_LOOK_MS, signal);
     }
@@ -126,5 +139,5 @@ export class CommandTaker {
 }
 
 /** What a command for a module gets that this node does not run. */
-export const notHere = ({ moduleId }: NodeCommand) =>
-  refused(`${moduleId} does not run on this node`);
+export const notHere = ({ moduleId }: NodeCommand, why?: string) =>
+  refused(`${moduleId} does not run on this node${why === undefined ? "" : `: ${why}`}`);

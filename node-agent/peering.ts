@@ -4,6 +4,7 @@ import type { HeartbeatLink } from "#model/contract/report.ts";
 import { VersionId } from "#model/contract/versions.ts";
 import type { BootMs, ModuleId, NodeId } from "#model/shared/ids.ts";
 import type { PeerVersion } from "./configuration/version-agreement.ts";
+import { OwnerExchange } from "./owners/owner-exchange.ts";
 import type { Heartbeats, HeartbeatView, PeerStateMessage } from "./peer/heartbeats.ts";
 import type { PeerLink } from "./peer/link.ts";
 import type { SessionKeys } from "./peer/session-keys.ts";
@@ -41,6 +42,7 @@ const Announcement = z.object({
  * link comes up, so an agent that restarts misses nothing.
  */
 export class Peering {
+  readonly owners: OwnerExchange;
   readonly #options: PeeringOptions;
   readonly #listeners = new Map<ModuleId, PeerListener>();
   readonly #ports = new Map<ModuleId, number>();
@@ -50,11 +52,14 @@ export class Peering {
   #peerAddresses: Readonly<Record<string, string>>;
   #keys: SessionKeys | null = null;
   #view: HeartbeatView | null = null;
+  #linkStates = "";
+  #onLinksChanged: (() => void) | null = null;
 
   constructor(options: PeeringOptions) {
     this.#options = options;
     this.#peerAddresses = options.peerAddresses;
     const { link, heartbeats } = options;
+    this.owners = new OwnerExchange(link);
     link.onSessionUp((keys) => {
       this.#setPeerVersions({ ports: {} });
       this.#use(keys);
@@ -66,6 +71,7 @@ export class Peering {
     heartbeats.onView((view) => {
       this.#view = view;
       for (const listener of this.#listeners.values()) listener.onView(view);
+      this.#checkLinks();
     });
     heartbeats.onPeerState((message) => {
       this.#listeners.get(message.moduleId)?.onPeerState(message);
@@ -112,6 +118,7 @@ export class Peering {
   leave(moduleId: ModuleId): void {
     this.#listeners.delete(moduleId);
     this.#ports.delete(moduleId);
+    this.owners.leave(moduleId);
     this.#versions.delete(moduleId);
   }
 
@@ -143,6 +150,20 @@ export class Peering {
         lastHeardMs: silentMs,
       };
     });
+  }
+
+  /** Sets the listener that is called when a heartbeat network goes up or down. */
+  onLinksChanged(listener: () => void): void {
+    this.#onLinksChanged = listener;
+  }
+
+  #checkLinks(): void {
+    if (this.#onLinksChanged === null) return;
+    const states = this.links()
+      .map(({ up }) => up)
+      .join();
+    if (states !== this.#linkStates) this.#onLinksChanged();
+    this.#linkStates = states;
   }
 
   /** Nodes that are heard now. */

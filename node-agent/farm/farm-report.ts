@@ -49,7 +49,7 @@ export function farmReport(inputs: FarmReportInputs): ModuleReport {
     farm: { weight, drain: drainOf(state, now) },
     warnings: installed.warnings.slice(0, 20).map(sentence),
     // Not in the readiness, which steers load balancers: an exit code alone moves no clients.
-    problems: reportedProblems(service.application.problems),
+    problems: reportedProblems([...service.application.problems, ...service.addressProblems.all]),
   };
 }
 

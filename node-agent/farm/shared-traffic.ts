@@ -74,7 +74,7 @@ export class SharedTraffic {
       },
       release: (isUrgent) => address.release(isUrgent),
       stopAnnouncing: () => address.stopAnnouncing(),
-      watch: (alarm) => address.watch(alarm),
+      watch: (alarm, resolved) => address.watch(alarm, resolved),
       observe: () => address.observe(),
     };
   }

@@ -123,7 +123,9 @@ export class DataPlane {
     this.#mode = { epoch, role };
     this.#options.onEvent({ kind: "opened", port, dataIsComplete });
     // That the peer must acknowledge was not said any more: as if it were attached now.
-    if (isAttached && !isComplete) this.#onAttached(engine, epoch);
+    if (isAttached && !isComplete) {
+      this.#onEngineEvent(engine, { kind: "attached", epoch, attachmentId: "" });
+    }
     return plane;
   }
 

@@ -21,6 +21,8 @@ import { type HostedModule, LEAVE_MS_MAX, type Outcome } from "../modules/hosted
 import { LookOut } from "../modules/look-out.ts";
 import { runVerb } from "../modules/run-verb.ts";
 import type { VerbAnswer, VerbRequest } from "../modules/safekit-verbs.ts";
+import type { OwnerCheck } from "../owners/owner-check.ts";
+import { watchOwners } from "../owners/watch-owners.ts";
 import type { Peering } from "../peering.ts";
 import type { EngineEvent, ResyncProgress } from "../replication/engine.ts";
 import { reportCopyNotices } from "../uncovered/report-notices.ts";
@@ -65,6 +67,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
   #isClosed = false;
   #heldUntilMs: UnixMs | null = null;
   readonly #ahead: LookAhead;
+  #owners: OwnerCheck | null = null;
   #shown = "";
   #sinceMs: UnixMs;
 
@@ -156,12 +159,16 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
       throw error;
     }
     this.#started.resolve(true);
+    this.#owners = watchOwners(installed.moduleId, this.#mirror, peering, this.#options.ports);
     peering.join(installed.moduleId, {
       onView: (view) => this.module.onView(view),
       onPeerState: (message) => this.module.onPeerState(message.state),
       onSession: (keys) => this.agreement.onSession(keys),
       onPeerVersion: (version) => this.agreement.onPeerVersion(version),
-      onPeerListens: (addresses) => this.module.data.setPeer(addresses),
+      onPeerListens: (addresses) => {
+        this.module.data.setPeer(addresses);
+        this.module.replicationProblems.setPeer(addresses);
+      },
     });
   }
 
@@ -280,7 +287,10 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
       this.#options.tell({ kind: "resyncFinished", severity: "S", text });
     }
     if (event.kind === "detached" || event.kind === "peerFault") this.#attachedSinceMs = null;
-    if (event.kind === "resyncProgress") this.#resync = event.progress;
+    if (event.kind === "resyncProgress") {
+      this.#resync = event.progress;
+      this.module.replicationProblems.onProgress(event.progress.bytesChecked);
+    }
     if (event.kind === "resyncFailed") {
       this.#resync = null;
       this.#options.tell({ kind: "decided", severity: "E", text: `resync: ${event.reason}` });
@@ -299,6 +309,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
     const { clock, machine, nodeId } = this.#options.ports;
     const until = cell.leaseUntilBootMs();
     const nowMs = clock.bootMs();
+    void this.#owners?.poll(nowMs);
     // A standing vote has no end: shown as a day, as the wire knows numbers only.
     const remainingMs = until === null ? null : Math.min(until - nowMs, 86_400_000);
     const epoch = module.disk.epoch;

@@ -15,6 +15,7 @@ import { readCgroupFiles } from "../modules/cgroup.ts";
 import type { ModuleMachine } from "../modules/module-ports.ts";
 import { openContainment } from "../modules/open-containment.ts";
 import { machineParts } from "../modules/service-parts.ts";
+import { type Accounts, systemAccounts } from "../owners/accounts.ts";
 import { readComparison, writeComparison } from "../replication/comparison-file.ts";
 import { fullWantedMarker, incompleteMarker } from "../replication/incomplete-marker.ts";
 import { type LocalPreflightOptions, localPreflight } from "./local-preflight.ts";
@@ -45,6 +46,8 @@ export interface MirrorMachine extends ModuleMachine {
   writeComparison(folder: string, last: LastComparison): void;
   /** Absent on a machine that sets no files aside. */
   openAside?(folder: string, onChanged: () => void): AsideStore;
+  /** Absent on a simulated machine, whose files have no owners. */
+  readonly accounts?: Accounts;
   /** The hour of the day, 0 to 23, by this machine's time zone. */
   hourOf(atMs: UnixMs): number;
   /** Whether this machine could take a module over, as far as only it can see that. Never rejects. */
@@ -80,6 +83,7 @@ export const thisMachine: MirrorMachine = {
   wantFullResync: (folder) => fullWantedMarker(folder).set(),
   ...{ readComparison, writeComparison },
   openAside: (folder, onChanged) => new AsideStore(folder, onChanged),
+  accounts: systemAccounts,
   hourOf: (atMs) => new Date(atMs).getHours(),
   serviceParts: machineParts,
   preflight: localPreflight,

@@ -33,6 +33,7 @@ import { PeerApplication } from "./peer-application.ts";
 import { Pulse } from "./pulse.ts";
 import { QuorumLoop } from "./quorum-loop.ts";
 import type { QuorumStore } from "./quorum-store.ts";
+import { ReplicationProblems } from "./replication-problems.ts";
 import { Votes } from "./votes.ts";
 import type { Witness } from "./witness.ts";
 
@@ -85,6 +86,7 @@ export class MirrorModule {
     this.peerApplication.refresh();
     this.#options.onChanged();
   });
+  readonly replicationProblems: ReplicationProblems;
   readonly #votes: Votes;
   readonly #pulse: Pulse;
   readonly #fence: Fence;
@@ -119,6 +121,7 @@ export class MirrorModule {
       },
     });
     const parts = { ...options, post: this.#post, say: this.#say };
+    this.replicationProblems = new ReplicationProblems(this.problems, this.#peer);
     this.#pulse = new Pulse(parts);
     this.#votes = new Votes({ ...parts, isSilenced: () => this.#pulse.isSilenced });
     this.data = options.newDataPlane((event) => this.#onData(event));
@@ -443,6 +446,7 @@ export class MirrorModule {
 
   #onData(event: DataPlaneEvent): void {
     this.copy.onData(event);
+    this.replicationProblems.onEvent(event, this.data.isServing);
     switch (event.kind) {
       case "serving":
         this.#gate.open();

@@ -84,7 +84,11 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     maintenance: maintenanceFacts(disk.maintenance, inputs.now),
     ...(inputs.preflight === null ? {} : { preflight: [...inputs.preflight] }),
     warnings: inputs.warnings.slice(0, 20).map(sentence),
-    problems: reportedProblems([...module.problems.all, ...module.service.application.problems]),
+    problems: reportedProblems([
+      ...module.problems.all,
+      ...module.service.application.problems,
+      ...module.service.addressProblems.all,
+    ]),
   };
 }
 

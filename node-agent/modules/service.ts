@@ -4,6 +4,7 @@ import { assertNever } from "#model/shared/assert.ts";
 import { isServing, type ModuleState, type ScriptAction } from "#model/states/lifecycle.ts";
 import type { NodeTimers } from "../clock.ts";
 import type { AddressKeeper } from "../vip/address-keeper.ts";
+import { AddressProblems } from "../vip/address-problems.ts";
 import type { ServiceGate } from "../vip/service-gate.ts";
 import type { HeldAddress, VirtualAddress } from "../vip/virtual-address.ts";
 import { ApplicationMonitor } from "./application-monitor.ts";
@@ -112,6 +113,7 @@ export class Service {
   readonly checks: Checks;
   readonly application: ApplicationMonitor;
   #isClosed = false;
+  readonly addressProblems = new AddressProblems();
   readonly #keeper: AddressKeeper | undefined;
   /** Until its first start a module leaves the application's units, ports and addresses alone. */
   #isInControl: boolean;
@@ -157,7 +159,8 @@ export class Service {
       onChange: (view) => this.#onChange(view),
       onScript: (event) => options.onEvent({ kind: "script", event }),
     });
-    if (options.parts.areAddressesOurs) for (const address of addresses) address.watch(alarm);
+    if (options.parts.areAddressesOurs)
+      for (const address of addresses) this.#watchAddress(address);
     this.checks = newChecks({
       isInMaintenance: () => options.isInMaintenance(),
       onHeldBack: (action, reason) => options.onEvent({ kind: "heldBack", action, reason }),
@@ -407,10 +410,21 @@ export class Service {
     });
   }
 
+  #watchAddress(address: NodeAddress): void {
+    address.watch(
+      (text) => {
+        this.addressProblems.setDuplicate(address.plan.address, text);
+        this.#options.onEvent({ kind: "problem", text, isAlarm: true });
+      },
+      () => this.addressProblems.setDuplicate(address.plan.address, null),
+    );
+  }
+
   #holdAddresses(): void {
     const held: HeldAddress[] = [];
     for (const address of this.#addresses) {
       const done = address.hold();
+      this.addressProblems.setError(address.plan.address, done.ok ? null : done.error);
       if (done.ok) {
         held.push(done.value);
       } else {
@@ -434,6 +448,7 @@ export class Service {
     this.#keeper?.stop();
     const was = this.#held;
     this.#held = [];
+    this.addressProblems.clear();
     // Not waited for: the address must be gone before anything that takes time.
     this.#gate?.close();
     for (const address of this.#addresses) {

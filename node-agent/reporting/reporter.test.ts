@@ -124,3 +124,15 @@ test("once stopped only the last word is told", async () => {
   await vi.advanceTimersByTimeAsync(60_000);
   expect(sent).toHaveLength(1);
 });
+
+test("a flush waits for a report that began after it, but only up to a limit", async () => {
+  const inFlight = Promise.withResolvers<boolean>();
+  answers.push(() => inFlight.promise);
+  const timedOut = reporter.flush().then(() => sent.length);
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(await timedOut).toBe(1);
+  const flushed = reporter.flush().then(() => sent.length);
+  inFlight.resolve(true);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(await flushed).toBe(2);
+});

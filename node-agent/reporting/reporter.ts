@@ -17,6 +17,7 @@ export type ReporterOptions = {
 };
 
 const SOON_MS = 40;
+const FLUSH_MS_MAX = 3_000;
 
 /**
  * Tells the control plane how this node is: at once when something has changed, else as often as
@@ -31,6 +32,7 @@ export class Reporter {
   #notBeforeMs = 0;
   #isReporting = false;
   #isStopped = false;
+  readonly #flushes = new Set<() => void>();
 
   constructor(options: ReporterOptions) {
     this.#options = options;
@@ -39,6 +41,18 @@ export class Reporter {
   /** Something changed that people should see at once; several changes make one report. */
   soon(): void {
     this.#in(SOON_MS);
+  }
+
+  /** Resolves once a report begun after this call has been sent or has failed, or at a limit. */
+  async flush(): Promise<void> {
+    if (this.#isStopped) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const limit = setTimeout(resolve, FLUSH_MS_MAX);
+    this.#flushes.add(resolve);
+    this.#in(0);
+    await promise;
+    clearTimeout(limit);
+    this.#flushes.delete(resolve);
   }
 
   /** No more of its own; `now` still tells the last word. */
@@ -50,6 +64,7 @@ export class Reporter {
   async now(): Promise<void> {
     const { client, events, log, report, spread, watch } = this.#options;
     this.#isReporting = true;
+    const flushes = [...this.#flushes];
     try {
       const told = await report();
       const answer = await client.report(told);
@@ -68,6 +83,7 @@ export class Reporter {
       }
     } finally {
       this.#isReporting = false;
+      for (const resolve of flushes) resolve();
     }
   }
 

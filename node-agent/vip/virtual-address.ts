@@ -67,6 +67,7 @@ export class VirtualAddress {
   readonly plan: VirtualAddressPlan;
   readonly #timers = new Set<NodeJS.Timeout>();
   #alarm: ((text: string) => void) | null = null;
+  #resolved: (() => void) | undefined;
   #otherHolder = "";
 
   constructor(plan: VirtualAddressPlan) {
@@ -78,7 +79,8 @@ export class VirtualAddress {
    * section 2.4, RFC 4862 section 5.4), and tells it once. Not in a cloud, whose network answers for
    * everybody.
    */
-  watch(alarm: (text: string) => void): void {
+  watch(alarm: (text: string) => void, resolved?: () => void): void {
+    this.#resolved = resolved;
     this.#alarm = alarm;
   }
 
@@ -103,6 +105,7 @@ export class VirtualAddress {
    */
   async release(isUrgent = false): Promise<Result<void, string>> {
     this.stopAnnouncing();
+    this.#otherHolder = "";
     const held = this.observe();
     if (held.length > 0 && this.plan.tcpReset && !isUrgent)
       await resetConnections(this.plan.address);
@@ -175,7 +178,7 @@ export class VirtualAddress {
     // While it was asked, this node may have given the address away.
     if (other === this.#otherHolder || this.observe().length === 0) return;
     this.#otherHolder = other;
-    if (other === "") return;
+    if (other === "") return this.#resolved?.();
     const what = `${this.plan.address} on ${interfaceName}`;
     this.#alarm(
       `another machine answers for ${what} too: clients may reach it instead of this node. Find the ` +
