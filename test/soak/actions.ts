@@ -86,35 +86,43 @@ async function reloadAgents({ site, primary, secondary }: Step): Promise<void> {
   }
 }
 
-async function runWithoutDisk({ site, service }: Step, node: SystemdNode): Promise<void> {
+async function reattachDisk({ site, service }: Step, node: SystemdNode): Promise<void> {
+  const file = await site.shell(node, `find ${service.mountPoint} -type f -print -quit`);
+  if (file !== "") {
+    throw new Violation("data safety", `${file} was written to ${node.name}'s root disk`);
+  }
+  node.detachedDisks.clear();
+  await site.reboot(node);
+}
+
+async function missingDisk(step: Step): Promise<void> {
+  const { site, service, primary, secondary, random } = step;
+  const node = random.pick([primary, secondary]);
+  node.detachedDisks.add(service.mountPoint);
+  await site.reboot(node);
   await awaitService(site, service);
   const target = service.sql.commits + COMMITS_WITHOUT_DISK;
   await site.until(`commits to ${service.name}`, async () => {
     await checkNotProtected(site, service, `${node.name} has no disk at ${service.mountPoint}`);
     return service.sql.commits >= target;
   });
-  const file = await site.shell(node, `find ${service.mountPoint} -type f -print -quit`);
-  if (file !== "")
-    throw new Violation("data safety", `${file} was written to ${node.name}'s root disk`);
-  node.detachedDisks.clear();
-  await site.reboot(node);
+  await reattachDisk(step, node);
 }
 
-/** Stopped first, so that the node without its disk is still the recorded primary. */
-async function missingDiskOnPrimary(step: Step): Promise<void> {
-  const { site, service, primary } = step;
+/** The node without its disk is still the recorded primary, and may have the only complete copy. */
+async function missingDiskWhileStopped(step: Step): Promise<void> {
+  const { site, service, primary, secondary } = step;
   await stop(step);
   primary.detachedDisks.add(service.mountPoint);
   await site.reboot(primary);
-  // May fail for the node without its disk; the good copy must lead regardless.
   await site.tryCli(`module start ${service.name}`);
-  await runWithoutDisk(step, primary);
-}
-
-async function missingDiskOnSecondary(step: Step): Promise<void> {
-  step.secondary.detachedDisks.add(step.service.mountPoint);
-  await step.site.reboot(step.secondary);
-  await runWithoutDisk(step, step.secondary);
+  await site.until(`${service.name} to answer, or to be Down because of the disk`, async () => {
+    await checkNotProtected(site, service, `${primary.name} has no disk at ${service.mountPoint}`);
+    const { health, why, witness } = await site.view(service);
+    if (witness?.inSync.includes(secondary.name)) return await service.sql.verify();
+    return health === "Down" && why.includes(service.mountPoint);
+  });
+  await reattachDisk(step, primary);
 }
 
 async function editPrimary(step: Step): Promise<void> {
@@ -179,8 +187,8 @@ export const ACTIONS: readonly Action[] = [
   { name: "new-version", run: newVersion },
   { name: "rollback", run: rollback },
   { name: "reload", run: reloadAgents },
-  { name: "missing-disk-primary", run: missingDiskOnPrimary },
-  { name: "missing-disk-secondary", run: missingDiskOnSecondary },
+  { name: "missing-disk", run: missingDisk },
+  { name: "missing-disk-stopped", run: missingDiskWhileStopped },
   { name: "edit-primary", run: editPrimary },
   { name: "edit-secondary", run: editSecondary },
   { name: "broken-start", run: brokenStartScript },

@@ -69,9 +69,13 @@ async function checkFiles(site: Site, service: Service): Promise<void> {
   }
 }
 
-/** Waits for the service to answer, with every commit and file. */
+/** A Protected service has lost one node: the other must serve every commit and file. */
 export async function awaitService(site: Site, service: Service): Promise<void> {
-  await site.until(`${service.name} to answer`, () => service.sql.verify());
+  await site.until(
+    `${service.name} to answer on the remaining node`,
+    () => service.sql.verify(),
+    "false Protected",
+  );
   await checkFiles(site, service);
 }
 

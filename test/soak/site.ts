@@ -9,7 +9,7 @@ import { SystemdNode } from "../systemd/systemd-node.ts";
 import type { Client } from "./client.ts";
 import type { Database } from "./databases.ts";
 import { moduleFile, type ScriptOverrides } from "./module-file.ts";
-import { Violation } from "./violation.ts";
+import { Violation, type ViolationKind } from "./violation.ts";
 
 export const POLL_MS = 400;
 const WAIT_MS_MAX = 180_000;
@@ -65,11 +65,12 @@ export class Site {
   async until(
     what: string,
     isDone: (snapshot: ClusterSnapshot) => boolean | Promise<boolean>,
+    onTimeout: ViolationKind = "no recovery",
   ): Promise<void> {
     const endMs = performance.now() + WAIT_MS_MAX;
     while (!(await isDone(await this.cluster.snapshot()))) {
       if (performance.now() > endMs)
-        throw new Violation("no recovery", `waited ${WAIT_MS_MAX / 1000} s for ${what}`);
+        throw new Violation(onTimeout, `waited ${WAIT_MS_MAX / 1000} s for ${what}`);
       await sleep(POLL_MS, null, { signal: this.signal });
     }
   }

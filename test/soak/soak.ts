@@ -128,6 +128,7 @@ export class Soak {
       await Promise.race(tasks);
       site.signal.throwIfAborted();
     } finally {
+      site.log("=== end of the run");
       this.#end.abort();
       await Promise.allSettled(tasks);
     }
