@@ -79,3 +79,28 @@ test("a key is revoked only where somebody says so, and a machine replaced by it
   expect(made.out).toMatch(/^mft1\./);
   expect(made.err).toContain("on the new machine: mirrorfarm join");
 });
+
+test("set-address changes a node's address, and the audit log shows the previous one", async () => {
+  const moved = await cli("node", "set-address", "node2", "127.0.0.33");
+  expect(moved).toMatchObject({ status: 0, out: "node2: default=127.0.0.33" });
+  expect((await cli("audit", "--limit", "1")).out).toMatch(
+    /node set-address node2 default=127.0.0.33\n.* -> .*127.0.0.33/,
+  );
+});
+
+test.each([
+  ["node9 127.0.0.34", 3, "no node node9"],
+  ["node2 lan=127.0.0.34", 2, 'unknown network "lan"'],
+  ["node2 127.0.0.300", 2, "invalid node address"],
+  ["node2 0.0.0.0", 2, "invalid node address"],
+  ["node2 127.0.0.34/8", 2, "without a prefix length"],
+  ["node2 127.0.0.34 127.0.0.35", 2, "one NETWORK=IP per network"],
+  ["node1 127.0.0.33", 8, "is the address of node2"],
+])("set-address %s is refused", async (args, status, message) => {
+  const refused = await cli("node", "set-address", ...args.split(" "));
+  expect(refused).toMatchObject({ status, err: expect.stringContaining(message) });
+});
+
+test("terminal controls in an echoed argument are escaped", async () => {
+  expect((await cli("node", "\u001b]0;title\u0007")).err).toContain("\\u001b]0;title\\u0007");
+});

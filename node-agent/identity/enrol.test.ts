@@ -7,11 +7,13 @@ import * as x509 from "@peculiar/x509";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
 import { EnrolRequest, nodeUri } from "#model/contract/enrolment.ts";
+import { err, ok } from "#model/shared/result.ts";
 import {
   answerJson,
   type Handler,
   startTestControlPlane,
 } from "../control-plane/testing/test-control-plane.ts";
+import { ProblemList } from "../reporting/problem-list.ts";
 import { enrol } from "./enrol.ts";
 import { loadIdentity } from "./identity-store.ts";
 import { isSignedBy, signingKey, signText } from "./node-signature.ts";
@@ -209,4 +211,36 @@ test("a certificate is renewed at half of its life, with the same key", async ()
   await tooEarly;
   expect(renewedCertificates).toHaveLength(1);
   expect(await readFile(join(stateDirectory, "node.crt"), "utf8")).toBe(renewedCertificates[0]);
+});
+
+test("an expired certificate is reported until a retry renews it, even if it cannot be stored", async () => {
+  const server = await serve(certify());
+  const enrolled = await enrolAt(server.url);
+  if (!enrolled.ok) throw new Error(enrolled.error.message);
+  const identity = enrolled.value;
+  const nowMs = identity.notAfterMs + 1;
+  const renewal = {
+    clusterId: "lab",
+    nodeId: "node1",
+    certificate: "renewed",
+    caCertificate: identity.caPem,
+    notBeforeMs: nowMs,
+    notAfterMs: nowMs + 3_600_000,
+    serverTimeMs: nowMs,
+  };
+  const seen: string[] = [];
+  const end = new AbortController();
+  const problems = new ProblemList(() => {
+    seen.push(problems.all[0]?.code ?? "cleared");
+    if (problems.all.length === 0) end.abort();
+  });
+  await keepCertificateFresh(identity, {
+    nowMs: () => nowMs,
+    stateDirectory: join(import.meta.filename, "not-a-directory"),
+    renew: async () => (seen.length === 0 ? err("unreachable") : ok(renewal)),
+    onRenewed: ({ certificatePem }) => seen.push(certificatePem),
+    problems,
+    signal: end.signal,
+  });
+  expect(seen).toEqual(["certificateExpired", "renewed", "cleared"]);
 });

@@ -10,16 +10,19 @@ export type AddressWatchPorts = {
   readonly nodeId: NodeId;
   readonly problems: Pick<ProblemList, "set" | "clear">;
   isLocal(address: string): Promise<boolean>;
-  /** Replaces this agent with one that binds the stored configuration's addresses. */
+  /** Moves the open sockets to these addresses. */
+  rebind(endpoints: Endpoints): void;
+  /** The networks have changed: replaces this agent with one that opens sockets on them. */
   reload(): void;
   log(text: string): void;
 };
 
-/** Reports configured addresses that this machine lacks, and reloads the agent when they change. */
+/** Reports configured addresses that this machine lacks, and follows their changes. */
 export class AddressWatch {
   readonly #ports: AddressWatchPorts;
   #bound: Endpoints | null = null;
   #wanted: Endpoints | null = null;
+  #isRebindDue = false;
   #hasReloaded = false;
 
   constructor(ports: AddressWatchPorts) {
@@ -31,6 +34,7 @@ export class AddressWatch {
     this.#bound ??= endpoints;
     // The peer link opens with the first configuration that names a peer.
     if (this.#bound.peerId === null) this.#bound = { ...endpoints, local: this.#bound.local };
+    if (!areEqual((this.#wanted ?? endpoints).local, endpoints.local)) this.#isRebindDue = true;
     this.#wanted = endpoints;
     return this.check();
   }
@@ -40,16 +44,22 @@ export class AddressWatch {
     const bound = this.#bound;
     const wanted = this.#wanted;
     if (bound === null || wanted === null) return;
-    const { isLocal, reload } = this.#ports;
+    const { isLocal, rebind, reload } = this.#ports;
     const found = await Promise.all(wanted.local.map(({ localAddress }) => isLocal(localAddress)));
     if (wanted !== this.#wanted) return;
     const missing = wanted.local.filter((_, index) => !found[index]);
     this.#report(missing[0], wanted);
     // A mistyped address must not cost this node the sockets that still work.
     const isUsable = missing.every((one) => bound.local.some((old) => areEqual(old, one)));
-    if (this.#hasReloaded || !isUsable || !needsRebind(bound, wanted)) return;
-    this.#hasReloaded = true;
-    reload();
+    if (this.#hasReloaded || !isUsable || wanted.local.length === 0) return;
+    if (!hasSameNetworks(bound, wanted)) {
+      this.#hasReloaded = true;
+      reload();
+    } else if (this.#isRebindDue) {
+      this.#isRebindDue = false;
+      this.#bound = { ...bound, local: wanted.local };
+      rebind(wanted);
+    }
   }
 
   #report(missing: Endpoints["local"][number] | undefined, { local }: Endpoints): void {
@@ -67,11 +77,10 @@ export class AddressWatch {
   }
 }
 
-/** A peer that only moves is followed without a reload; a network newly shared with it is not. */
-function needsRebind(bound: Endpoints, wanted: Endpoints): boolean {
-  if (wanted.local.length === 0) return false;
-  const isBound = (name: string): boolean => bound.shared.some((one) => one.name === name);
-  return !areEqual(bound.local, wanted.local) || wanted.shared.some(({ name }) => !isBound(name));
+function hasSameNetworks(bound: Endpoints, wanted: Endpoints): boolean {
+  const names = (networks: Endpoints["local"]) => networks.map(({ name }) => name);
+  const hasSockets = names(wanted.shared).every((name) => names(bound.shared).includes(name));
+  return hasSockets && areEqual(names(bound.local), names(wanted.local));
 }
 
 /** Asks the kernel by binding a socket; nothing is sent. */

@@ -25,8 +25,13 @@ const PENDING_MAX = 256;
 /** What the thread needs; its progress counter is made here. */
 export type HeartbeatOptions = Omit<ThreadOptions, "mainProgress">;
 
+export interface MovableHeartbeats extends Heartbeats {
+  /** Binds this node's changed addresses, by network. */
+  moveLocal(addresses: Readonly<Record<string, string>>): void;
+}
+
 /** Starts the heartbeat thread; resolves when it runs. Its sockets may still be binding. */
-export async function startHeartbeats(options: HeartbeatOptions): Promise<Heartbeats> {
+export async function startHeartbeats(options: HeartbeatOptions): Promise<MovableHeartbeats> {
   const progress = new MainProgress();
   const worker = new Worker(new URL("./heartbeat-thread.ts", import.meta.url), {
     workerData: { ...options, mainProgress: progress.buffer },
@@ -36,7 +41,7 @@ export async function startHeartbeats(options: HeartbeatOptions): Promise<Heartb
   return heartbeats;
 }
 
-class ThreadedHeartbeats implements Heartbeats {
+class ThreadedHeartbeats implements MovableHeartbeats {
   readonly ready: Promise<void>;
   readonly #worker: Worker;
   readonly #timer: NodeJS.Timeout;
@@ -102,6 +107,10 @@ class ThreadedHeartbeats implements Heartbeats {
 
   movePeer(addresses: Readonly<Record<string, string>>): void {
     this.#tell({ kind: "movePeer", addresses });
+  }
+
+  moveLocal(addresses: Readonly<Record<string, string>>): void {
+    this.#tell({ kind: "moveLocal", addresses });
   }
 
   addSession(keys: SessionKeys): void {

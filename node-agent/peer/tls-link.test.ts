@@ -2,6 +2,7 @@ import { createHash, X509Certificate } from "node:crypto";
 import { connect as connectPlain, createServer, type Socket } from "node:net";
 import { afterEach, beforeAll, describe, expect, test } from "vitest";
 import { TestAuthority } from "../identity/testing/test-authority.ts";
+import { ProblemList } from "../reporting/problem-list.ts";
 import type { LinkIdentity, PeerHello, PeerLink } from "./link.ts";
 import type { SessionKeys } from "./session-keys.ts";
 import { type LinkAddress, startLink } from "./tls-link.ts";
@@ -42,6 +43,7 @@ type End = {
   readonly messages: unknown[];
   readonly downs: string[];
   readonly log: string[];
+  readonly problems: ProblemList;
 };
 
 async function start(
@@ -51,7 +53,9 @@ async function start(
   instanceId = `${nodeId}-1`,
 ): Promise<End> {
   const log: string[] = [];
+  const problems = new ProblemList(() => undefined);
   const link = await startLink({
+    problems,
     clusterId: "lab",
     peerId: nodeId === "node1" ? "node2" : "node1",
     self: { nodeId, instanceId, bootId: "boot", agentVersion: "0.1.0" },
@@ -61,7 +65,7 @@ async function start(
     log: (line) => log.push(line),
   });
   cleanUps.push(() => link.close());
-  const end: End = { link, sessions: [], messages: [], downs: [], log };
+  const end: End = { link, sessions: [], messages: [], downs: [], log, problems };
   link.onSessionUp((keys, peer, certificate) => end.sessions.push({ keys, peer, certificate }));
   link.onSessionDown((reason) => end.downs.push(reason));
   link.onMessage((message) => end.messages.push(message));
@@ -82,6 +86,40 @@ function keyOf(pem = ""): string {
 }
 
 const here = async (): Promise<LinkAddress> => ({ host: "127.0.0.1", port: await freePort() });
+
+describe("link problems", () => {
+  const reports = ({ problems }: End, code: string, text: RegExp) =>
+    until(() => problems.all.some((one) => one.code === code && text.test(one.text)), code);
+
+  test("a busy port is reported and retried until it is free", async () => {
+    const address = await here();
+    const one = await start("node1", await authority.issueNode("lab", "node1"), address);
+    await reports(one, "peerLinkUnreachable", /ECONNREFUSED/);
+    const occupant = createServer((socket) => socket.destroy()).listen(address);
+    const two = await start("node2", await authority.issueNode("lab", "node2"), address);
+    await reports(two, "peerLinkListen", /EADDRINUSE/);
+    occupant.close();
+    await until(() => one.link.isUp && two.link.isUp, "both ends up");
+    expect([...one.problems.all, ...two.problems.all]).toEqual([]);
+  });
+
+  test.each([
+    ["node1", "node2"],
+    ["node2", "node1"],
+  ])("%s's expired certificate is reported by %s until it is renewed", async (name, peer) => {
+    const address = await here();
+    const certificate = await authority.issue({
+      names: [{ type: "dns", value: name }],
+      notAfter: new Date(Date.now() - 60_000),
+    });
+    const expired = await start(name, certificate, address);
+    const other = await start(peer, await authority.issueNode("lab", peer), address);
+    await reports(other, "peerLinkTls", /expired/i);
+    expired.link.replaceIdentity(await authority.issueNode("lab", name));
+    await until(() => expired.link.isUp && other.link.isUp, "both ends up");
+    expect([...expired.problems.all, ...other.problems.all]).toEqual([]);
+  });
+});
 
 describe("the link", () => {
   test("gives both ends the same keys, and other ones after it was lost", async () => {

@@ -63,14 +63,19 @@ export type LinkOptions = {
   readonly log: (line: string) => void;
 };
 
+export interface MovableLink extends PeerLink {
+  /** Replaces the listeners' addresses; the current session continues. */
+  listenOn(addresses: readonly LinkAddress[]): Promise<void>;
+}
+
 /** Starts the link; it retries listening and connecting by itself, with backoff. */
-export async function startLink(options: LinkOptions): Promise<PeerLink> {
+export async function startLink(options: LinkOptions): Promise<MovableLink> {
   const link = new TlsLink(options);
   await link.start();
   return link;
 }
 
-class TlsLink implements PeerLink {
+class TlsLink implements MovableLink {
   readonly #options: LinkOptions;
   readonly #messageListeners: ((message: LinkMessage) => void)[] = [];
   readonly #upListeners: SessionUpListener[] = [];
@@ -103,7 +108,16 @@ class TlsLink implements PeerLink {
   async start(): Promise<void> {
     const { self, peerId, listen } = this.#options;
     if (self.nodeId < peerId) return this.#connect();
-    await Promise.all(listen.map((address) => this.#listen(address)));
+    await this.listenOn(listen);
+  }
+
+  async listenOn(addresses: readonly LinkAddress[]): Promise<void> {
+    const { self, peerId } = this.#options;
+    if (this.#isClosed || self.nodeId < peerId) return;
+    for (const retry of this.#listenRetries.values()) clearTimeout(retry);
+    this.#listenRetries.clear();
+    for (const server of this.#servers.splice(0)) server.close();
+    await Promise.all(addresses.map((address) => this.#listen(address)));
   }
 
   send(topic: string, body: unknown): boolean {
@@ -183,7 +197,7 @@ class TlsLink implements PeerLink {
     const listen = (): void => void server.listen({ host, port });
     server.on("error", (cause) => {
       this.#fail(listenProblem(port, cause.message));
-      if (!server.listening && !this.#isClosed) {
+      if (!server.listening && !this.#isClosed && this.#servers.includes(server)) {
         this.#listenRetries.set(server, setTimeout(listen, backoff.next()));
       }
       resolve();

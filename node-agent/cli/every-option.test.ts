@@ -1,0 +1,300 @@
+/**
+ * Runs every option of every command and checks its effect on the requests or the output. A recorder
+ * in front of a real control plane stands in for the nodes, the identity provider and the cloud.
+ */
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { stripVTControlCharacters } from "node:util";
+import type { Command } from "commander";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
+import { TestNode } from "../../functions/testing/test-node.ts";
+import { report } from "../../functions/testing/test-report.ts";
+import { call, TestServer } from "../../functions/testing/test-server.ts";
+import { buildProgram, type RunPorts, run } from "./program.ts";
+
+/** A command line, its exit status, and text expected in its requests or output. */
+type Case = readonly [line: string, status: number, ...expected: (string | RegExp)[]];
+
+const SURE = "--yes --confirm shop";
+const TIMED_OUT = "still running after 0 s";
+const UUID = "11111111-2222-3333-4444-555555555555";
+
+/** The recorder's operations never end, so only these two options let such a command return. */
+const operation = (line: string, ...expected: string[]): Case[] => [
+  [`${line} --no-wait`, 0, ...expected],
+  [`${line} --timeout 0s`, 6, TIMED_OUT],
+];
+
+/** In order: later cases use what earlier ones create. */
+const CASES: readonly Case[] = [
+  ["module install $FILE --name shop --nodes node1,node2", 0, "/shop/configuration?nodes=node1"],
+  ["module install $FILE --name shop --dry-run", 0, "dryRun=true"],
+  ["--json status", 0, '"modules":['],
+  ["status --json", 0, '"modules":['],
+  ["module --cluster other wait shop --state PRIM", 3, "/v1/clusters/other/"],
+  ["status --local --state $FOLDER", 0, "GET /v1/status", "PRIM"],
+  ["status --watch", 130, "shop"],
+  ["status --exit-code", 10, "shop"],
+  ["doctor", 20, /^green /m],
+  ["doctor --quiet", 20, "red ", /^(?!.*\ngreen )/s],
+  ["events --utc --since 1h", 0, "Z U "],
+  ["events --since yesterday", 2, "--since yesterday"],
+  ["events --follow", 130, "configured"],
+  [
+    "events --module shop --node node1 --severity CE --limit 3",
+    0,
+    "limit=3&module=shop&node=node1&severity=CE",
+  ],
+  ["module wait shop --state prim --node node1 --timeout 0s", 0, "> shop: "],
+  ["module wait shop --state PRIM --node node2 --timeout 0s", 6, "> shop is"],
+  ["--state $FOLDER module wait shop --state=PRIM --state $FOLDER", 0, "> shop: "],
+  ["module wait shop --health Unprotected --timeout 0s", 0, "> shop: "],
+  ["module wait shop --state PRIMARY", 2, "Use one of STOP"],
+  ["module wait shop --health Fine", 2, "Protected"],
+  ["module wait shop --state PRIM --node node9", 3, 'no node "node9"'],
+  ...operation(
+    "module start shop --node node2 --data-from node1",
+    '"node":"node2"',
+    '"dataFrom":"node1"',
+  ),
+  ...operation("module stop shop --node node2", '"node":"node2"'),
+  ...operation(
+    "module restart shop --node node2 --data-from node1",
+    '"node":"node2"',
+    '"dataFrom":"node1"',
+  ),
+  ["module restart shop --dry-run", 0, "> preview"],
+  ...operation("module rollback shop --to 7 --data-from node1", "to=7", '"dataFrom":"node1"'),
+  ["module rollback shop --dry-run", 0, "> preview"],
+  ...operation("module drain shop --node node2", '"node":"node2"'),
+  ...operation(
+    "module switch shop --to node2 --confirm shop",
+    '"node":"node2"',
+    '"confirm":"shop"',
+  ),
+  ...operation(
+    `module force-primary shop --to node2 --reason fire ${SURE}`,
+    '"node":"node2"',
+    '"reason":"fire"',
+  ),
+  [
+    `--local --state $FOLDER module force-primary shop --to node1 --without-witness ${SURE}`,
+    0,
+    '"withoutWitness":true',
+  ],
+  ...operation(
+    "module maintenance on shop --for 2m --reason disk",
+    '"forMs":120000',
+    '"reason":"disk"',
+  ),
+  ...operation("module maintenance off shop --reason --json", '"reason":"--json"'),
+  ...operation(
+    `replication resync shop --full --node node2 ${SURE}`,
+    '"full-resync","node":"node2"',
+  ),
+  ...operation("replication verify shop --cancel", '"verify-cancel"'),
+  ["replication verify shop --no-wait --wait --timeout 0s", 6, TIMED_OUT],
+  ...operation("replication hold shop --node node2 --for 2m", '"node":"node2"', '"forMs":120000'),
+  ["replication aside ls shop --node node2", 0, "> node2: "],
+  [
+    "replication aside restore shop --node node2 --set ab --to /srv/x --timeout 0s",
+    6,
+    '"node":"node2","aside":{"set":"ab","to":"/srv/x"}',
+  ],
+  [
+    `replication aside purge shop --node node2 --set ab ${SURE} --timeout 0s`,
+    6,
+    '"node":"node2","aside":{"set":"ab"}',
+  ],
+  [`module uninstall shop ${SURE}`, 0, "DELETE /v1/clusters/prod/modules/shop"],
+  [
+    "token create node3 --address default=127.0.0.13 --expires 10m",
+    0,
+    '"default":"127.0.0.13"',
+    '"expiresInMs":600000',
+  ],
+  ["join --url $AGENTS --node node3 --token $OUTPUT --state $FOLDER/node3", 0, "node3 has joined"],
+  [
+    "node replace node3 --address default=127.0.0.14 --yes --confirm node3",
+    0,
+    '"default":"127.0.0.14"',
+  ],
+  [
+    "join --url $AGENTS --node node3 --token $OUTPUT --state $FOLDER/node3 --force",
+    0,
+    "node3 has joined",
+  ],
+  [
+    "join --url $AGENTS --node node4 --state $FOLDER/node4 --cluster prod --attest gcp=$RECORDER --ca $CA --address default=in_valid --wait 1m",
+    130,
+    "GET /computeMetadata/",
+    "not yet: ",
+    "addresses.default",
+  ],
+  ["node revoke node3 --yes --confirm node3", 0, "/node3/revocation"],
+  [
+    `node allow node3 --aws 123456789012/role --azure ${UUID}/${UUID} --gcp shop-prod/europe-west3-a/db --replaces`,
+    0,
+    '"cloud":"aws"',
+    '"cloud":"azure"',
+    '"cloud":"gcp"',
+    '"replaces":true',
+  ],
+  ["node allow node3 --nobody", 0, '{"machines":[]}'],
+  [
+    "address use by-module --settings - --moves afterStart",
+    0,
+    '"addressSettings":{"modules":{}}',
+    '"addressMoves":"afterStart"',
+  ],
+  ["user create bob --role viewer", 0, '"grants":{"*":"viewer"}'],
+  ["user grant bob --role prod=admin", 0, "> bob: prod=admin"],
+  ["key create ci --role viewer --for 1h", 0, '"grants":{"*":"viewer"},"expiresInMs":3600000'],
+  [
+    "provider set https://login.example --client-id id --client-secret - --name Us --group dba:admin --groups-claim teams --scope openid",
+    0,
+    '"clientId":"id"',
+    '"clientSecret":"{',
+    '"name":"Us"',
+    '"dba":{"*":"admin"}',
+    '"groupsClaim":"teams"',
+    '"scope":"openid"',
+  ],
+  ["audit --limit 2", 0, "/v1/audit?limit=2"],
+  ['api PUT /v1/clusters/prod --data {"timers":"tolerant"}', 0, '"timers": "tolerant"'],
+];
+
+const RUNNING = {
+  id: "op_1",
+  moduleId: "shop",
+  kind: "start",
+  state: "running",
+  text: "running",
+  actor: "test",
+  createdAtMs: 0,
+  deadlineMs: 0,
+  finishedAtMs: null,
+  steps: [],
+};
+/** What the recorder answers itself, by request line. */
+const STAND_INS: readonly (readonly [RegExp, (body: string) => unknown])[] = [
+  [/ \/v1\/status$/, () => ({ clusterId: "prod", nodeId: "node1", report: report("PRIM") })],
+  [/ \/v1\/modules\//, () => ({ id: "local", outcome: "done", text: "done" })],
+  [/\/commands$|\/operations\//, () => RUNNING],
+  [/\/version-change/, () => ({ from: 8, to: 7, restarts: [], summary: ["preview"] })],
+  [/^DELETE .*\/shop$/, () => ({})],
+  [/\/provider$/, (body) => JSON.parse(body)],
+  [/\/computeMetadata\//, () => `${"a".repeat(40)}.b.c`],
+];
+
+let server: TestServer;
+let node: TestNode;
+let transcript = "";
+const variables = new Map<string, string>();
+const recorder = createServer((request, response) => void record(request, response));
+const agent = createServer((request, response) => void record(request, response));
+
+async function record(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { method = "", url = "" } = request;
+  const body = await buffer(request);
+  transcript += `${method} ${url} ${body}\n`;
+  const standIn = STAND_INS.find(([pattern]) => pattern.test(`${method} ${url}`))?.[1];
+  const own = standIn?.(String(body));
+  if (own) return void response.end(typeof own === "string" ? own : JSON.stringify(own));
+  const { authorization = "", "content-type": type = "" } = request.headers;
+  const headers = { authorization, "content-type": type };
+  const answer = await call(method, `${server.served.apiUrl}${url}`, { headers, body });
+  response.writeHead(answer.status).end(answer.text);
+}
+
+/** With `isInterrupted`, Ctrl-C follows the first line of output. */
+function ports(isInterrupted: boolean): RunPorts {
+  const interrupt = new AbortController();
+  const print = (text: string): void => {
+    transcript += `> ${text}\n`;
+    if (isInterrupted) interrupt.abort();
+  };
+  return {
+    terminal: {
+      out(text) {
+        variables.set("OUTPUT", text);
+        print(stripVTControlCharacters(text));
+      },
+      err: print,
+      isInteractive: false,
+      isScreen: false,
+      ask: async () => "",
+      nowMs: Date.now,
+      signal: interrupt.signal,
+    },
+    environment: { MIRRORFARM_URL: variables.get("RECORDER"), MIRRORFARM_SECRET: server.secret },
+    readInput: async () => '{"modules":{}}',
+  };
+}
+
+beforeAll(async () => {
+  server = await TestServer.start();
+  node = await TestNode.enrolled(server, "node1");
+  await once(recorder.listen(0, "127.0.0.1"), "listening");
+  await once(agent.listen(join(server.folder, "agent.sock")), "listening");
+  const address = recorder.address();
+  if (address === null || typeof address === "string") throw new Error("the recorder has no port");
+  const file = join(server.folder, "app.safe");
+  const bytes = Buffer.from(
+    '<safe><service mode="mirror"><heart><heartbeat name="default"/></heart></service></safe>',
+  );
+  writeFileSync(
+    file,
+    await writeModuleArchive([{ path: "conf/userconfig.xml", mode: 0o644, bytes }]),
+  );
+  variables
+    .set("RECORDER", `http://127.0.0.1:${address.port}`)
+    .set("FILE", file)
+    .set("FOLDER", server.folder)
+    .set("AGENTS", server.served.agentUrl)
+    .set("CA", server.served.caFingerprint);
+});
+afterAll(async () => {
+  recorder.close();
+  agent.close();
+  await server.stop();
+});
+
+for (const [line, status, ...expected] of CASES) {
+  test(line, async () => {
+    await node.call("POST", "/v1/nodes/self/report", report("PRIM"));
+    transcript = "";
+    const expand = (word: string) =>
+      word.replace(/\$([A-Z]+)/, (_, name) => variables.get(name) ?? "");
+    expect(await run(line.split(" ").map(expand), ports(status === 130)), transcript).toBe(status);
+    for (const text of expected) expect(transcript).toMatch(text);
+  });
+}
+
+/** The options in a command's tree that no case uses; `lines` are the cases that reach the command. */
+function untested(command: Command, lines: readonly (readonly string[])[]): string[] {
+  const own = command.options
+    .filter(({ hidden, long = "" }) => !hidden && !lines.some((words) => words.includes(long)))
+    .map(({ flags }) => flags);
+  const nextCommand = (words: readonly string[]) =>
+    words.find((word) => command.commands.some((child) => child.name() === word));
+  const below = command.commands.flatMap((child) =>
+    untested(
+      child,
+      lines.filter((words) => nextCommand(words) === child.name()),
+    ),
+  );
+  return [...own, ...below].map((text) => `${command.name()} ${text}`);
+}
+
+test("every option has a case above", () => {
+  const { program } = buildProgram(ports(false));
+  const lines = CASES.map(([line]) => line.split(" "));
+  expect(untested(program, lines)).toEqual([]);
+  program.commands.find((command) => command.name() === "audit")?.option("--since <time>");
+  expect(untested(program, lines)).toEqual(["mirrorfarm audit --since <time>"]);
+});

@@ -1,0 +1,43 @@
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { NetworkSocket } from "./network-socket.ts";
+
+async function pair() {
+  const reserved = createSocket("udp4").bind(0, "127.0.0.1");
+  await once(reserved, "listening");
+  onTestFinished(() => void reserved.close());
+  const { port } = reserved.address();
+  const heard = new Set<string>();
+  const open = (localAddress: string, peerAddress: string) => {
+    const ends = { name: "lan", localAddress, localPort: port, peerAddress, peerPort: port };
+    const socket = new NetworkSocket(ends, (datagram) => heard.add(String(datagram)), vi.fn());
+    onTestFinished(() => socket.close());
+    return socket;
+  };
+  const mover = open("127.0.0.21", "127.0.0.22");
+  const peer = open("127.0.0.22", "127.0.0.21");
+  /** Resolves once a datagram of this step has arrived in each direction. */
+  const exchange = (step: string) =>
+    vi.waitFor(() => {
+      mover.send(Buffer.from(`${step} out`));
+      peer.send(Buffer.from(`${step} back`));
+      expect([...heard]).toEqual(expect.arrayContaining([`${step} out`, `${step} back`]));
+    }, 10_000);
+  return { mover, peer, exchange };
+}
+
+test.each(["node", "peer"])(
+  "heartbeats continue if the %s learns of a move first",
+  async (first) => {
+    const { mover, peer, exchange } = await pair();
+    await exchange("before");
+    for (const lan of ["127.0.0.23", "127.0.0.24", "127.0.0.23"]) {
+      const steps = [() => mover.moveLocal({ lan }), () => peer.movePeer({ lan })];
+      for (const step of first === "node" ? steps : steps.toReversed()) {
+        step();
+        await exchange(crypto.randomUUID());
+      }
+    }
+  },
+);
