@@ -34,7 +34,7 @@ import { writeCommandDirectory } from "./modules/command-directory.ts";
 import type { ModulePorts } from "./modules/module-ports.ts";
 import { becomeNode } from "./one-machine.ts";
 import { AddressWatch, isLocalAddress } from "./peer/address-watch.ts";
-import { endpointsOf } from "./peer/endpoints.ts";
+import { type Endpoints, endpointsOf } from "./peer/endpoints.ts";
 import { startHeartbeats } from "./peer/start-heartbeats.ts";
 import { startLink } from "./peer/tls-link.ts";
 import { Peering } from "./peering.ts";
@@ -82,6 +82,8 @@ type Made = {
   readonly stopping: AbortController;
   /** Who uses the certificate, and is told of a new one. */
   readonly onRenewed: Set<(identity: NodeIdentity) => void>;
+  /** Owners of sockets that are bound to this node's addresses. */
+  readonly onMoved: Set<(endpoints: Endpoints) => void>;
 };
 
 /** With or without a peer: the control plane, and the other nodes of farms, ask for it too. */
@@ -107,10 +109,12 @@ function renewCertificate(made: Made, problems: ProblemList): void {
 
 function farmHeartbeats(made: Made): FarmHeartbeats {
   const { settings, instanceId } = made;
-  return new FarmHeartbeats({
+  const heartbeats = new FarmHeartbeats({
     ...{ identity: () => made.identity, instanceId, log, port: settings.farmPort },
     ...{ bindAddresses: settings.bindAddresses, nowBootMs: bootMs, nowUnixMs: clock.unixMs },
   });
+  made.onMoved.add(() => heartbeats.rebind());
+  return heartbeats;
 }
 
 /** The configuration store, observed for changes of this node's addresses. */
@@ -125,12 +129,18 @@ function watchedConfigurations(made: Made, agent: () => Agent): AgentParts["conf
     get problems() {
       return agent().problems;
     },
+    rebind(endpoints) {
+      const addresses = endpoints.local.map(({ localAddress }) => localAddress);
+      log(`S agent now listening on ${addresses.join(", ")}`);
+      for (const move of made.onMoved) move(endpoints);
+      if (addresses[0] !== undefined) dataProcesses.moveListeners(addresses[0]);
+    },
     reload() {
-      const text = "this node's addresses have changed";
+      const text = "this node's networks have changed";
       const remedy = "restart the agent: it runs without a guard and cannot reload itself";
       log(`S agent ${text}: ${made.guard === null ? remedy : "reloading"}`);
       if (made.guard === null) {
-        agent().problems.set({ code: "nodeAddressChanged", impact: "failover", text, remedy });
+        agent().problems.set({ code: "nodeNetworksChanged", impact: "failover", text, remedy });
       } else if (!made.stopping.signal.aborted) process.emit("SIGHUP", "SIGHUP");
     },
   });
@@ -173,13 +183,15 @@ async function openPeering(
   // Without a guard nobody would fence this node if the agent hung.
   heartbeats.onGuardLost(() => die("the guard is gone"));
   heartbeats.onNetworkFailed((network, detail) => log(`E network ${network}: ${detail}`));
+  const listeners = ({ shared }: Endpoints) =>
+    shared.map(({ localAddress }) => ({ host: localAddress, port: settings.linkPort }));
   const link = await startLink({
     clusterId: identity.clusterId,
     peerId,
     self: { nodeId: identity.nodeId, instanceId, bootId: BOOT_ID, agentVersion: VERSION },
     identity: made.identity,
     problems,
-    listen: networks.map(({ localAddress }) => ({ host: localAddress, port: settings.linkPort })),
+    listen: listeners(endpoints),
     ...{ peerHosts: networks.map(({ peerAddress }) => peerAddress), peerPort: settings.linkPort },
     revokedKeys: configuration.revokedKeys ?? [],
     log: (text) => log(`E agent ${text}`),
@@ -190,6 +202,12 @@ async function openPeering(
   // A renewal may have finished while the link was starting.
   link.replaceIdentity(made.identity);
   made.onRenewed.add((renewed) => link.replaceIdentity(renewed));
+  made.onMoved.add((moved) => {
+    heartbeats.moveLocal(
+      Object.fromEntries(moved.local.map((one) => [one.name, one.localAddress])),
+    );
+    void link.listenOn(listeners(moved));
+  });
   const peerAddresses = Object.fromEntries(
     networks.map(({ name, peerAddress }) => [name, peerAddress]),
   );
@@ -299,6 +317,7 @@ async function main(): Promise<void> {
     guard: guardDescriptor(),
     stopping: new AbortController(),
     onRenewed: new Set(),
+    onMoved: new Set(),
   };
   const parts: AgentParts = {
     ...{ client, instanceId, log, version: VERSION, bootId: BOOT_ID, nowUnixMs: clock.unixMs },

@@ -31,6 +31,7 @@ export class DataHost {
   #server: Server | null = null;
   #held: { readonly options: HostedOptions; readonly opened: Opened } | null = null;
   #alone: NodeJS.Timeout | null = null;
+  #listenHost: string | undefined;
   #isClosing = false;
   #waitsForNoOther = false;
 
@@ -111,6 +112,8 @@ export class DataHost {
       case "dropSession":
         return engine.dropSession(Buffer.from(message.sessionId, "base64"));
       case "setPeer":
+        this.#listenHost = message.listenHost;
+        this.#moveListener();
         return engine.setPeer(message.addresses);
       case "admitResync":
         return engine.admitResync(message.attachmentId, message.isForeign);
@@ -161,11 +164,20 @@ export class DataHost {
     }
   }
 
+  #moveListener(): void {
+    const host = this.#listenHost;
+    if (this.#held === null || this.#isClosing || host === undefined) return;
+    const { options, opened } = this.#held;
+    if (host === options.listen.host || !this.#ports.engine.moveListener(host)) return;
+    this.#held = { options: { ...options, listen: { ...options.listen, host } }, opened };
+  }
+
   async #open(options: HostedOptions): Promise<unknown> {
     const leaseCell = { descriptor: this.#ports.memoryDescriptor };
     const opened = await this.#ports.engine.open({ ...options, leaseCell });
     if (opened.ok) {
       this.#held = { options, opened: opened.value };
+      this.#moveListener();
       this.#listen();
     }
     return opened;

@@ -51,7 +51,12 @@ export type ToHost =
   | { readonly id: number; readonly call: "close"; readonly lazy: boolean }
   | { readonly call: "addSession"; readonly session: KeyText }
   | { readonly call: "dropSession"; readonly sessionId: string }
-  | { readonly call: "setPeer"; readonly addresses: readonly PeerAddress[] }
+  | {
+      readonly call: "setPeer";
+      readonly addresses: readonly PeerAddress[];
+      /** This node's changed address. A field, because the previous release ends on an unknown call. */
+      readonly listenHost?: string | undefined;
+    }
   | {
       readonly call: "admitResync";
       readonly attachmentId: string;

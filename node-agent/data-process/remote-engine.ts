@@ -48,6 +48,7 @@ export class RemoteEngine implements ReplicationEngine {
   /** What was said before it was open. */
   #sessions: SessionKey[] = [];
   #addresses: readonly PeerAddress[] = [];
+  #listenHost: string | undefined;
   #link: DataLink | null = null;
   #cell: LeaseCell | null = null;
   #nextId = 1;
@@ -101,7 +102,13 @@ export class RemoteEngine implements ReplicationEngine {
 
   setPeer(addresses: readonly PeerAddress[]): void {
     this.#addresses = addresses;
-    this.#tell({ call: "setPeer", addresses });
+    this.#tell({ call: "setPeer", addresses, listenHost: this.#listenHost });
+  }
+
+  /** Overrides the address given to `open`, before or after it. */
+  moveListener(host: string): void {
+    this.#listenHost = host;
+    this.setPeer(this.#addresses);
   }
 
   serve(o: {

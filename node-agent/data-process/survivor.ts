@@ -21,8 +21,10 @@ const PROGRAM = "data-process-main.ts";
 
 /** Where modules' file operations are answered: in processes that outlive this one. */
 export class DataProcesses {
-  readonly #spared = new Set<number>();
+  /** By process id. */
+  readonly #engines = new Map<number, RemoteEngine>();
   readonly #log: (text: string) => void;
+  #listenHost: string | null = null;
 
   constructor(log: (text: string) => void) {
     this.#log = log;
@@ -30,14 +32,26 @@ export class DataProcesses {
 
   /** Those of this agent: never stopped by a fence, which could not tell them from users. */
   get processIds(): readonly number[] {
-    return [...this.#spared];
+    return [...this.#engines.keys()];
   }
 
   readonly newMemory = newModuleMemory;
 
   newEngine(): ReplicationEngine {
-    for (const id of this.#spared) if (!existsSync(`/proc/${id}`)) this.#spared.delete(id);
-    return new RemoteEngine((id) => this.#spared.add(id));
+    const engine: RemoteEngine = new RemoteEngine((id) => this.#add(id, engine));
+    return engine;
+  }
+
+  /** This node's address has changed: every engine listens there, including those opened later. */
+  moveListeners(host: string): void {
+    this.#listenHost = host;
+    for (const engine of this.#engines.values()) engine.moveListener(host);
+  }
+
+  #add(processId: number, engine: RemoteEngine): void {
+    for (const id of this.#engines.keys()) if (!existsSync(`/proc/${id}`)) this.#engines.delete(id);
+    this.#engines.set(processId, engine);
+    if (this.#listenHost !== null) engine.moveListener(this.#listenHost);
   }
 
   /** The replication port of the data process that an earlier agent left for a module. */
@@ -73,7 +87,8 @@ export class DataProcesses {
           return await end(unfit);
         }
         const link = { lines, processId };
-        const engine = RemoteEngine.takeOver(link, memory, (id) => this.#spared.add(id));
+        const engine = RemoteEngine.takeOver(link, memory, () => undefined);
+        this.#add(processId, engine);
         return { engine, standing: hello.standing, ...hello.opened };
       },
     };

@@ -95,6 +95,13 @@ export class FarmHeartbeats {
     this.#sockets.clear();
   }
 
+  /** Binds this node's changed addresses. */
+  rebind(): void {
+    if (this.#timer === null) return;
+    this.close();
+    this.#open();
+  }
+
   #open(): void {
     this.#listen();
     this.#timer = setInterval(() => {

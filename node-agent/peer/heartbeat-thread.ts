@@ -1,13 +1,12 @@
-import { createSocket, type Socket as DatagramSocket } from "node:dgram";
 import { Socket } from "node:net";
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "#model/shared/assert.ts";
 import { bootMs } from "../adapters/linux/clock.ts";
-import { Backoff } from "../backoff.ts";
 import type { GuardReport } from "../guard/fence-order.ts";
 import { HeartbeatCore } from "./heartbeat-core.ts";
+import { NetworkSocket } from "./network-socket.ts";
 import { DatagramSealer } from "./sealed-datagram.ts";
-import type { NetworkEnds, ThreadCommand, ThreadEvent, ThreadOptions } from "./thread-messages.ts";
+import type { ThreadCommand, ThreadEvent, ThreadOptions } from "./thread-messages.ts";
 
 /**
  * The heartbeat thread: sockets and timers for heartbeat-core.ts. It runs apart from the main loop,
@@ -20,9 +19,6 @@ import type { NetworkEnds, ThreadCommand, ThreadEvent, ThreadOptions } from "./t
 const SOON_MS = 20;
 /** The guard hears at least this often while it has something to take down. */
 const GUARD_FEED_MS = 50;
-/** A socket that cannot be bound (its interface may not be up yet) is retried with backoff. */
-const BIND_RETRY_MS_FIRST = 250;
-const BIND_RETRY_MS_MAX = 2_000;
 /** Unsent bytes to the guard after which a report is skipped: the next one replaces it anyway. */
 const GUARD_BACKLOG_BYTES_MAX = 65_536;
 
@@ -31,61 +27,6 @@ assert(port !== null, "the heartbeat thread is started as a worker");
 // Typed by what startHeartbeats put there: Node hands a worker's data over as it was given.
 const options: ThreadOptions = workerData;
 const post = (event: ThreadEvent): void => port.postMessage(event);
-
-/** One network's UDP socket, bound again for as long as it takes. */
-class NetworkSocket {
-  readonly #ends: NetworkEnds;
-  #peerAddress: string;
-  readonly #onDatagram: (datagram: Buffer) => void;
-  #socket: DatagramSocket | null = null;
-  readonly #backoff = new Backoff(BIND_RETRY_MS_FIRST, BIND_RETRY_MS_MAX);
-  #hasReported = false;
-  #isClosed = false;
-
-  constructor(ends: NetworkEnds, onDatagram: (datagram: Buffer) => void) {
-    this.#ends = ends;
-    this.#peerAddress = ends.peerAddress;
-    this.#onDatagram = onDatagram;
-    this.#bind();
-  }
-
-  /** A send that fails (no route, full buffer) is a lost datagram; the next one follows soon. */
-  send(datagram: Buffer): void {
-    this.#socket?.send(datagram, this.#ends.peerPort, this.#peerAddress, () => {});
-  }
-
-  movePeer(addresses: Readonly<Record<string, string>>): void {
-    this.#peerAddress = addresses[this.#ends.name] ?? this.#peerAddress;
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#socket?.close();
-    this.#socket = null;
-  }
-
-  #bind(): void {
-    if (this.#isClosed) return;
-    const { localAddress, localPort, name } = this.#ends;
-    const socket = createSocket(localAddress.includes(":") ? "udp6" : "udp4");
-    socket.on("message", this.#onDatagram);
-    socket.on("error", (cause) => {
-      // Said once: an interface that stays down would fill the log.
-      if (!this.#hasReported) {
-        post({ kind: "networkFailed", network: name, detail: cause.message });
-      }
-      this.#hasReported = true;
-      this.#socket = null;
-      socket.close();
-      setTimeout(() => this.#bind(), this.#backoff.next()).unref();
-    });
-    socket.bind(localPort, localAddress, () => {
-      this.#hasReported = false;
-      this.#backoff.reset();
-      this.#socket = socket;
-    });
-  }
-}
 
 /** The pipe to the guard: one line of JSON per report, the latest replaces all before it. */
 class GuardFeed {
@@ -120,7 +61,8 @@ const core = new HeartbeatCore(options, {
   sealer: new DatagramSealer(options.nodeId),
 });
 for (const [index, ends] of options.networks.entries()) {
-  sockets.push(new NetworkSocket(ends, (datagram) => core.receive(index, datagram)));
+  const onFailure = (detail: string) => post({ kind: "networkFailed", network: ends.name, detail });
+  sockets.push(new NetworkSocket(ends, (datagram) => core.receive(index, datagram), onFailure));
 }
 const guard = new GuardFeed(options.guardDescriptor);
 
@@ -151,8 +93,8 @@ port.on("message", (command: ThreadCommand) => {
     port.close();
     return;
   }
-  if (command.kind === "movePeer") {
-    for (const socket of sockets) socket.movePeer(command.addresses);
+  if (command.kind === "movePeer" || command.kind === "moveLocal") {
+    for (const socket of sockets) socket[command.kind](command.addresses);
     return beatSoon();
   }
   if (core.take(command)) beatSoon();

@@ -48,6 +48,7 @@ export type ThreadCommand =
   | { readonly kind: "addSession"; readonly keys: SessionKeys }
   /** By network. */
   | { readonly kind: "movePeer"; readonly addresses: Readonly<Record<string, string>> }
+  | { readonly kind: "moveLocal"; readonly addresses: Readonly<Record<string, string>> }
   | {
       readonly kind: "guard";
       readonly moduleId: ModuleId;

@@ -13,7 +13,7 @@ import { errnoName } from "../adapters/linux/errno.ts";
 import { close } from "../adapters/linux/file.ts";
 import { readMounts } from "../adapters/linux/mount.ts";
 import { eventfd } from "../adapters/linux/poll.ts";
-import { listenOn, localPort } from "../adapters/linux/socket.ts";
+import { listenOn, localPort, moveListener } from "../adapters/linux/socket.ts";
 import { IdentityKeeper } from "../directories/identity-keeper.ts";
 import { mountExclusively } from "../fuse/exclusive-mount.ts";
 import { findMountProblem } from "../fuse/mount-problem.ts";
@@ -71,10 +71,13 @@ export function newReplicationEngine(): LocalEngine {
 export interface LocalEngine extends ReplicationEngine {
   /** Null: it is not open, or its data thread has ended. */
   standing(): Promise<Standing | null>;
+  /** Accepts connections on another address; open ones continue. False if that failed. */
+  moveListener(host: string): boolean;
 }
 
 class MirrorEngine implements LocalEngine {
   #running: Running | null = null;
+  #listenerFd = -1;
   #isUsed = false;
   #role: "primary" | "secondary" = "secondary";
   #listeners: ((event: EngineEvent) => void)[] = [];
@@ -92,6 +95,7 @@ class MirrorEngine implements LocalEngine {
       return listener;
     }
     const { fd, port } = listener.value;
+    this.#listenerFd = fd;
     const running = this.#start(options, mounted.value, fd);
     this.#running = running;
     if (!(await running.thread.ready())) {
@@ -123,6 +127,10 @@ class MirrorEngine implements LocalEngine {
     const id = Buffer.from(sessionId);
     this.#sessions = this.#sessions.filter((session) => !id.equals(session.sessionId));
     this.#running?.thread.tell({ kind: "dropSession", sessionId });
+  }
+
+  moveListener(host: string): boolean {
+    return this.#running !== null && moveListener(this.#listenerFd, host) >= 0;
   }
 
   setPeer(addresses: readonly PeerAddress[]): void {

@@ -12,6 +12,7 @@ const AF_INET = 2;
 const AF_INET6 = 10;
 const SOCK_STREAM = 1;
 const SOCK_FLAGS = 0o4000 | 0o2000000;
+const O_CLOEXEC = 0o2000000;
 const SOL_SOCKET = 1;
 const SO_REUSEADDR = 2;
 const SO_ERROR = 4;
@@ -35,6 +36,7 @@ const socketCall = systemCall<[domain: number, type: number, protocol: number]>(
 const bindCall = systemCall<[fd: number, address: Uint8Array, length: number]>(
   "int bind(int, const void *, uint)",
 );
+const dup3Call = systemCall<[from: number, to: number, flags: number]>("int dup3(int, int, int)");
 const listenCall = systemCall<[fd: number, backlog: number]>("int listen(int, int)");
 const acceptCall = systemCall<
   [fd: number, address: Uint8Array | null, length: Uint8Array | null, flags: number]
@@ -78,6 +80,19 @@ export function listenOn(host: string, port: number): number {
   return (
     orClose(fd, bindCall(fd, address, address.length)) || orClose(fd, listenCall(fd, BACKLOG)) || fd
   );
+}
+
+/**
+ * Moves a listener to another address, keeping its port and descriptor: a thread that polls `fd`
+ * sees the new socket on its next poll. Negative on failure, and then the old listener stays.
+ */
+export function moveListener(fd: number, host: string): number {
+  const port = localPort(fd);
+  const moved = port < 0 ? port : listenOn(host, port);
+  if (moved < 0) return moved;
+  const result = dup3Call(moved, fd, O_CLOEXEC);
+  close(moved);
+  return result;
 }
 
 /** The port that `fd` is bound to, or -errno. */

@@ -306,6 +306,22 @@ test("whoever may call the function itself lets people in, and nodes enrol with 
   expect(caKey.violations).toEqual([]);
 });
 
+test("the function refuses deep JSON, throttles with Retry-After, and logs failed sign-ins", async () => {
+  const api = await start("api");
+  const headers = { "content-type": "application/json", ...throughDoor("farm.example.com") };
+  const signIn = (body: string) => api.invoke(request("POST", "/v1/session", headers, body));
+  expect(await signIn(`${"[".repeat(9_000)}${"]".repeat(9_000)}`)).toMatchObject({
+    statusCode: 400,
+    body: expect.stringContaining("nested"),
+  });
+  await signIn(JSON.stringify({ name: "ann\u009b", password: "not the password" }));
+  await expect.poll(() => api.log).toMatch(/203.0.113.9: .*sign-in failed for "ann\\u009b"/);
+  const key = { name: "watch", grants: { "*": "viewer" }, expiresInMs: 3_600_000 };
+  const authorization = `Bearer ${KeyWithSecret.parse(await api.invoke({ key })).secret}`;
+  const stream = await api.invoke(request("GET", "/v1/clusters/prod/stream", { authorization }));
+  expect(stream).toMatchObject({ statusCode: 429, headers: { "retry-after": "5" } });
+});
+
 test("a piece of an archive is let in, and no function takes much more at once", async () => {
   const api = await start("api");
   const asked = { name: "large", grants: { "*": "admin" }, expiresInMs: 3_600_000 };
