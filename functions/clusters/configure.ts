@@ -17,9 +17,9 @@ import { conflictsWith, type NamedModule } from "#model/module/fit.ts";
 import type { TimerProfile } from "#model/quorum/timers.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { judgeAddressSettings } from "../clouds/cloud-drivers.ts";
-import { moduleReportOf } from "../versions/node-versions.ts";
 import { historyOf, newestOf, withUpload } from "../versions/version-history.ts";
 import type { ControlPlane } from "./control-plane.ts";
+import { startedModules } from "./node-configuration.ts";
 import { type ClusterRecord, EVERYWHERE } from "./records.ts";
 import { clusterTopic, nodeTopic } from "./signals.ts";
 
@@ -195,7 +195,7 @@ export async function putModule(
   // The archive before the entry that names it: a node must never be told of bytes not there.
   if (!dryRun) await cp.blobs.put(sha256, bytes);
   const { mode, warnings } = judged.value;
-  const isStopped = await isStoppedEverywhere(cp, clusterId, moduleId);
+  const isStopped = !(await startedModules(cp, clusterId)).has(moduleId);
   const archive = { mode, sha256, uploadedAtMs: cp.clock.nowMs() };
   const decide = (was: ClusterRecord | null): Result<Draft, ApiFailure> =>
     was === null
@@ -220,19 +220,6 @@ export async function putModule(
     });
   }
   return ok({ module, warnings: warnings.slice(0, 100), stored: !dryRun, pending });
-}
-
-/** No operator has started the module, and no node has last reported it as running. */
-async function isStoppedEverywhere(
-  cp: ControlPlane,
-  clusterId: string,
-  moduleId: string,
-): Promise<boolean> {
-  if ((await cp.wanted.read(clusterId, moduleId))?.value.isWanted) return false;
-  const reports = await cp.reports.list(clusterId);
-  return reports.every(
-    ({ value }) => (moduleReportOf(value, moduleId)?.state ?? "STOP") === "STOP",
-  );
 }
 
 function addVersion(

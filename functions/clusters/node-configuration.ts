@@ -23,13 +23,14 @@ export function configurationOf(
   };
 }
 
-/** The modules that an operator has started. */
+/** The modules that an operator has started, or that a node has last reported as running. */
 export async function startedModules(
   cp: ControlPlane,
-  { settings, modules }: ClusterRecord,
-): Promise<string[]> {
-  const wanted = await cp.wanted.list(settings.id);
-  return modules
-    .map(({ id }) => id)
-    .filter((moduleId) => wanted.some(({ id, value }) => id === moduleId && value.isWanted));
+  clusterId: string,
+): Promise<ReadonlySet<string>> {
+  const wanted = (await cp.wanted.list(clusterId)).filter(({ value }) => value.isWanted);
+  const running = (await cp.reports.list(clusterId))
+    .flatMap(({ value }) => value.report.modules)
+    .filter(({ state }) => state !== "STOP");
+  return new Set([...wanted.map(({ id }) => id), ...running.map(({ moduleId }) => moduleId)]);
 }

@@ -53,16 +53,19 @@ export class VersionSwitcher {
 
   /** `isCold`: no earlier agent has left anything running. False: retry later. */
   async apply(configuration: NodeConfiguration, isCold: boolean): Promise<boolean> {
-    const results: boolean[] = [];
-    // Running applications are taken over first: their leases must not wait for a download.
-    for (const entry of configuration.modules) {
-      results.push(await this.#resume(configuration, entry, isCold));
-    }
+    const { hosted, store, problems } = this.#options;
+    const closed = configuration.modules.filter(({ id }) => !hosted.has(id));
+    const installed = await Promise.all(closed.map(({ id }) => store.read(id)));
+    // A running application's lease must wait neither for a download nor for another module.
+    const results = await Promise.all(
+      closed.map((entry, index) =>
+        this.#resume(configuration, entry, installed[index] ?? null, isCold),
+      ),
+    );
     for (const entry of configuration.modules) {
       results.push(await this.#update(configuration, entry));
     }
     this.#hasApplied = true;
-    const { problems } = this.#options;
     for (const { moduleId } of problems.all) {
       const isConfigured = configuration.modules.some(({ id }) => id === moduleId);
       if (!isConfigured) problems.clear(INSTALL_FAILED, moduleId);
@@ -117,10 +120,9 @@ export class VersionSwitcher {
   async #resume(
     configuration: NodeConfiguration,
     entry: ModuleEntry,
+    installed: InstalledModule | null,
     isCold: boolean,
   ): Promise<boolean> {
-    const { hosted, store, open } = this.#options;
-    const installed = hosted.has(entry.id) ? null : await store.read(entry.id);
     if (installed === null) return true;
     if (installed.sha256 !== entry.sha256) {
       // An old version that failed to open is replaced instead.
@@ -129,7 +131,7 @@ export class VersionSwitcher {
       const isDue = isCold && this.#switchTime(entry) === "now";
       if (isDue && (await this.#stage(configuration, entry)).ok) return true;
     }
-    return await open(configuration, entry, installed);
+    return await this.#options.open(configuration, entry, installed);
   }
 
   async #update(configuration: NodeConfiguration, entry: ModuleEntry): Promise<boolean> {
@@ -207,7 +209,7 @@ export class VersionSwitcher {
 
   #fail({ id: moduleId, version }: ModuleEntry, cause: string): false {
     const { hosted, problems, tell } = this.#options;
-    const text = `version ${version} cannot be installed: ${cause}`;
+    const text = `version ${version} cannot be installed: ${cause.split("\n")[0]}`;
     const isNews = problems.set({
       code: INSTALL_FAILED,
       moduleId,
