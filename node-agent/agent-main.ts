@@ -369,7 +369,10 @@ async function run(agent: Agent, { settings, identity, stopping }: Made): Promis
   process.on("SIGHUP", () => {
     log("I agent makes room for the next one; nothing is stopped for it");
     // A script that was cut in the middle would keep the next agent from going on.
-    void agent.scriptsEnded(SCRIPTS_MS_MAX).then(() => process.exit(0));
+    void agent
+      .announceReload()
+      .then(() => agent.scriptsEnded(SCRIPTS_MS_MAX))
+      .then(() => process.exit(0));
   });
   await agent.start();
   flushCompileCache();

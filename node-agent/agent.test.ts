@@ -188,6 +188,35 @@ describe("an agent follows its cluster's configuration", () => {
       .toBe(2);
   });
 
+  test.each([
+    ["an older control plane", {}],
+    ["an unfinished rollout", { rollout: ["node1"] }],
+  ])("a new agent keeps its version under %s", async (_case, fields) => {
+    const first = await start();
+    configure(1, [await upload(1, { mode: "farm" })]);
+    await says("runs version 1");
+    await first.command("shop", { kind: "start" }, "ann");
+    configure(2, [{ ...(await upload(2, { mode: "farm" })), ...fields }]);
+    await expect
+      .poll(() => control.reports.at(-1)?.configurationVersion, { timeout: 15_000 })
+      .toBe(2);
+    await first.stop();
+    const second = await start();
+    await second.command("shop", { kind: "stop", node: "node1" }, "ann");
+    await second.command("shop", { kind: "start", node: "node1" }, "ann");
+    expect(second.modules.get("shop")?.installed.version).toBe(1);
+  });
+
+  test("a running node that the rollout skipped restarts with the new version", async () => {
+    const running = await start();
+    configure(1, [await upload(1, { mode: "farm" })]);
+    await says("runs version 1");
+    await running.command("shop", { kind: "start" }, "ann");
+    configure(2, [{ ...(await upload(2, { mode: "farm" })), rollout: ["node2"] }]);
+    await says("runs version 2");
+    await expect.poll(() => running.probe("shop"), { timeout: 15_000 }).toBe("ready");
+  });
+
   test("a module that is not wanted any more is closed and its files go", async () => {
     const running = await start();
     configure(1, [await upload(1)]);

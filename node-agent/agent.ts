@@ -193,6 +193,12 @@ export class Agent {
     await Promise.all([...this.#modules.values()].map((module) => module.scriptsEnded(limitMs)));
   }
 
+  /** Keeps the silence between this agent and the next one from causing a failover. */
+  async announceReload(): Promise<void> {
+    const mirrors = [...this.#modules.values()].filter((module) => module instanceof HostedMirror);
+    await Promise.all(mirrors.map((mirror) => mirror.announceReload()));
+  }
+
   /** What a person on this machine asks for, without the control plane. */
   async command(
     moduleId: ModuleId,

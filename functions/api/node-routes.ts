@@ -105,7 +105,9 @@ const configurationRoutes = (parts: ApiParts): readonly Route[] => [
         if (cluster.value.version !== query.known || isOver) {
           const configuration = configurationOf(cluster.value, nodeId, [parts.ca.certificatePem]);
           if (configuration.version === query.known) return ok(configuration);
-          return ok({ ...configuration, started: await startedModules(parts.cp, cluster.value) });
+          const started = await startedModules(parts.cp, clusterId);
+          const ids = configuration.modules.map(({ id }) => id);
+          return ok({ ...configuration, started: ids.filter((id) => started.has(id)) });
         }
         await parts.cp.signals.wait(topic, generation, leftMs, signal);
       }

@@ -228,7 +228,9 @@ function settle(operation: Operation, nowMs: number, was: Operation): Operation 
     return { ...operation, ...finished, state: "unknown", text };
   }
   if (operation.steps.every((step) => step.state === "done" || missed.includes(step))) {
-    const done = operation.steps.findLast((step) => step.state === "done")?.text ?? "";
+    const done = operation.applies
+      ? `Version ${operation.applies.version} is active`
+      : (operation.steps.findLast((step) => step.state === "done")?.text ?? "");
     const last = [done, ...missed.map((step) => `${step.text}: the other node tells it`)].join(
       "; ",
     );

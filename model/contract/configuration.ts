@@ -132,7 +132,7 @@ export const NodeConfiguration = z.object({
   modules: z.array(ModuleEntry).check(z.maxLength(MODULES_MAX)),
   /** Modules that this node has no part in any more; absent: whatever is not in `modules`. */
   removed: z.optional(z.array(ModuleName).check(z.maxLength(REMOVED_MAX + MODULES_MAX))),
-  /** Modules that an operator has started: `boot="on"` starts them on a new node too. */
+  /** Modules that are started: `boot="on"` starts them on a new node too. */
   started: z.optional(z.array(ModuleName).check(z.maxLength(MODULES_MAX))),
   caCertificates: z.array(Pem).check(z.minLength(1), z.maxLength(4)),
   /**

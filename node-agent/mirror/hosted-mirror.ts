@@ -64,6 +64,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
   readonly #traffic = new TrafficMeter();
   readonly #comparisons: CopyComparisons;
   #isEnding = false;
+  #isReloading = false;
   #isClosed = false;
   #heldUntilMs: UnixMs | null = null;
   readonly #ahead: LookAhead;
@@ -182,7 +183,16 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
   }
 
   notice(notice: MachineNotice | null): void {
-    this.module.notice(notice);
+    if (!this.#isReloading) this.module.notice(notice);
+  }
+
+  /** Asks the secondary to wait for this primary's next agent. Leases are not extended. */
+  async announceReload(): Promise<void> {
+    if (!this.module.data.isServing) return;
+    this.#isReloading = true;
+    this.module.notice({ isGoing: false, patienceMs: RELOAD_MS_MAX });
+    // Three heartbeats carry the notice, as any one may be lost.
+    await this.until(() => this.#isClosed, 3 * this.#mirror.timers.heartbeatMs);
   }
 
   /** Hands the role over by itself; null: it has begun, or why it has not. */
@@ -390,6 +400,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
   }
 }
 
+const RELOAD_MS_MAX = 10_000;
 const BOOT = { on: "start", off: "stop", auto: "asBefore", ignore: "asBefore" } as const;
 
 /** How the guard finds the processes where there is no cgroup: by what all of them carry. */
