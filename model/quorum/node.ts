@@ -4,7 +4,7 @@ import { noteAttached } from "./kept.ts";
 import { stepVote, voteSigned } from "./node/ballot.ts";
 import { boot, type Unstarted } from "./node/boot.ts";
 import { command } from "./node/command.ts";
-import { takeCopyStatus } from "./node/copy.ts";
+import { effectiveState, takeCopyStatus } from "./node/copy.ts";
 import { noteCopyAge } from "./node/copy-age.ts";
 import { effectsBetween } from "./node/effects.ts";
 import { explain } from "./node/explain.ts";
@@ -167,7 +167,7 @@ function observe(s: NodeState, e: Told, nowMs: BootMs): NodeState {
       const { moduleId, peers } = s.config;
       const isOurs = e.state.moduleId === moduleId && peers.includes(e.state.nodeId);
       if (!isOurs || e.state.protocol !== 1) return s;
-      return takePeerState(s, e.state, nowMs);
+      return takePeerState(s, effectiveState(e.state), nowMs);
     }
     case "promisesClosed":
       return promisesClosed(s, e.lastPromiseEndsMs);

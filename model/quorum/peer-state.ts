@@ -45,6 +45,8 @@ export type PeerState = {
   readonly primary: NodeId | null;
   readonly inSync: readonly NodeId[];
   readonly outdated: boolean;
+  /** Its directories failed their check (copy-status.ts); left out otherwise. Not durable. */
+  readonly isCopyInvalid?: true | undefined;
   readonly isUnclean: boolean;
   readonly joining: NodeId | null;
   readonly asked: Epoch;

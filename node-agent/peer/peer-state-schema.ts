@@ -20,6 +20,7 @@ const PeerStateForm: z.ZodMiniType<PeerState> = z.object({
   primary: z.nullable(NodeName),
   inSync: InSync,
   outdated: z.boolean(),
+  isCopyInvalid: z.optional(z.literal(true)),
   isUnclean: z.boolean(),
   joining: z.nullable(NodeName),
   asked: Epoch,

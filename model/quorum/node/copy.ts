@@ -1,6 +1,7 @@
 /** What a node may do, given the status of its copy (copy-status.ts). */
 import type { BootMs } from "../../shared/ids.ts";
 import type { CopyStatus } from "../copy-status.ts";
+import type { PeerState } from "../peer-state.ts";
 import type { NodeEvent } from "../types.ts";
 import { heardPeer } from "./facts.ts";
 import { type NodeState, type Purpose, patch } from "./state.ts";
@@ -23,6 +24,10 @@ export function isCopyInvalid({ copy, disk, config }: NodeState): boolean {
   if (copy === null || copy.kind === "checking" || copy.kind === "added") return false;
   return copy.kind !== "edited" || disk.primary !== config.self;
 }
+
+/** In every decision about a published state, an invalid copy counts as outdated. */
+export const effectiveState = (state: PeerState): PeerState =>
+  state.isCopyInvalid === true ? { ...state, outdated: true } : state;
 
 /** Why the copy keeps this node from leading; null if it does not. */
 export function copyObstacle(s: NodeState, nowMs: BootMs): string | null {

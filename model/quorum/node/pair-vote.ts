@@ -3,7 +3,7 @@ import { err, ok, type Result } from "../../shared/result.ts";
 import { boundEpoch, hasOpenVote } from "../disk.ts";
 import { areSameTerms, type PairDecision, type PairTerms, pairTermsText } from "../pair.ts";
 import { boundOf, type PeerState } from "../peer-state.ts";
-import { copyObstacle, isCopyInvalid } from "./copy.ts";
+import { copyObstacle, effectiveState, isCopyInvalid } from "./copy.ts";
 import {
   isPeerGrantFresh,
   isWilling,
@@ -38,7 +38,7 @@ export function stepPairing(s: NodeState, nowMs: BootMs): NodeState {
   const { self, peers } = s.config;
   const peer = reachedPeer(s, peers[0], nowMs);
   if (peer === null || !canPair(s, peer, nowMs)) return clearPairing(s);
-  const own = peerStateOf(s, peers[0], nowMs);
+  const own = effectiveState(peerStateOf(s, peers[0], nowMs));
   const chosen = chooseTerms(own, peer);
   if (!chosen.ok) return clearPairing(s);
   const terms = self < peers[0] ? propose(s, peer, chosen.value) : accept(s, peer, chosen.value);
@@ -51,7 +51,7 @@ const clearPairing = (s: NodeState): NodeState =>
 
 function canPair(s: NodeState, peer: PeerState, nowMs: BootMs): boolean {
   if (s.blocker !== null || !isWitnessMissed(s, peer, nowMs)) return false;
-  // An invalid copy is published as outdated, so its node can vote without being chosen.
+  // An invalid copy counts as outdated, so its node can vote without being chosen.
   if (!isCopyInvalid(s) && copyObstacle(s, nowMs) !== null) return false;
   if (isInMaintenance(s) && !isHandover(s, peer)) return false;
   if (!s.disk.isStartWanted || (peer.role !== "waiting" && peer.role !== "fenced")) return false;
