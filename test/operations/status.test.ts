@@ -3,8 +3,9 @@ import type { ModuleView } from "#model/contract/snapshot.ts";
 import { LAB_VIP } from "../lab/lab.ts";
 import { mirrorArchive, useRig } from "./rig.ts";
 
+/** Without the checkers, which would keep the module in WAIT before it adds the address. */
 const withAddress = (address: string) => ({
-  elements: `<user/><vip><interface_list><interface><real_interface>
+  elements: `<user/><vip><interface_list><interface check="off"><real_interface>
     <virtual_addr addr="${address}" where="one_side_alias" check="off"/>
     </real_interface></interface></interface_list></vip>`,
 });
