@@ -27,6 +27,7 @@ import {
  */
 
 const MODULES_MAX = 64;
+const UNITS_MAX = 1024;
 const LIST_MAX = 64;
 
 const absolutePath = text((path) => path.startsWith("/") && path.length <= 4096);
@@ -52,7 +53,7 @@ const requiredTargets = record({
   mounts: listOf(absolutePath, LIST_MAX),
 });
 
-const optionalTargets = record({
+const mountTargets = record({
   /** The mounts of the replicated directories, in the order in which they were mounted. */
   ownMounts: listOf(
     record({
@@ -64,9 +65,20 @@ const optionalTargets = record({
   ),
 });
 
+const unitTargets = record({
+  /** The application's systemd units, which run outside the module's cgroup. */
+  units: listOf(
+    text((name) => name.length <= 255),
+    UNITS_MAX,
+  ),
+});
+
+/** An agent of the previous release sends only the required targets. */
 function fenceTargets(value: unknown): FenceTargets | undefined {
   const required = requiredTargets(value);
-  return required === undefined ? undefined : { ...required, ...optionalTargets(value) };
+  return required === undefined
+    ? undefined
+    : { ...required, ...mountTargets(value), ...unitTargets(value) };
 }
 
 const guardedModule = record({
@@ -86,7 +98,8 @@ const guardReport = record({
 });
 
 /** What must be taken down when a module's lease ends and its agent did not do it. */
-export type FenceTargets = FormOf<typeof requiredTargets> & Partial<FormOf<typeof optionalTargets>>;
+export type FenceTargets = FormOf<typeof requiredTargets> &
+  Partial<FormOf<typeof mountTargets> & FormOf<typeof unitTargets>>;
 /** One module as the agent reports it to the guard; the latest report counts. */
 export type GuardedModule = FormOf<typeof guardedModule>;
 /** Everything the agent tells the guard, each time anew. */

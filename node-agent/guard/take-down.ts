@@ -5,6 +5,7 @@ import { readMounts } from "../adapters/linux/mount.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { type OwnMount, unmountOwn } from "../fuse/unmount.ts";
 import { hasEnvironmentEntry, processIds } from "../modules/process-table.ts";
+import { setUnitsFrozen } from "../modules/unit-cgroups.ts";
 import { addressBytes } from "../vip/interfaces.ts";
 import { interfaceIndex, removeAddress } from "../vip/netlink.ts";
 import type { FenceTargets } from "./fence-order.ts";
@@ -19,6 +20,7 @@ export function hold(targets: FenceTargets): readonly string[] {
     ...targets.addresses.map(takeOffAddress),
     writeCgroup(targets.cgroupPath, "cgroup.freeze"),
     signalMarked(targets.processMark, "SIGSTOP"),
+    ...setUnitsFrozen(targets.units ?? [], true),
   ].filter((problem) => problem !== null);
 }
 
@@ -33,6 +35,8 @@ export function takeDown(targets: FenceTargets): readonly string[] {
     // cgroup.kill (cgroups(7), Linux 5.14): SIGKILL for all of the tree, whatever it forks meanwhile.
     writeCgroup(targets.cgroupPath, "cgroup.kill"),
     signalMarked(targets.processMark, "SIGKILL"),
+    // If killed, `Restart=` would start them on the unmounted directory. The next agent stops them.
+    ...setUnitsFrozen(targets.units ?? [], true),
     ...mountsOf(targets).toReversed().map(abortMount),
   ].filter((problem) => problem !== null);
 }

@@ -158,6 +158,12 @@ describe("systemd units", () => {
     expect(report).toMatchObject({ isComplete: false, problems: ["cannot freeze app.service"] });
   });
 
+  test("that are already stopped count as fenced", async () => {
+    const fence = fenceWith(new SystemctlCommand(systemctl(3).program));
+    expect((await fence.freeze(1_000)).problems).toEqual([]);
+    expect((await fence.kill(1_000)).problems).toEqual([]);
+  });
+
   test("are a warning at start where systemd does not run the machine", () => {
     expect(fenceWith(null).warnings().join()).toContain("app.service");
     expect(fenceWith(new SystemctlCommand("systemctl")).warnings().join()).not.toContain("app");

@@ -4,6 +4,7 @@ import type { MountUser } from "./mount-users.ts";
 import { readProcess, signal } from "./process-table.ts";
 import { type MountUsers, scanMountUsers } from "./scan-mount-users.ts";
 import type { Systemd } from "./systemd-units.ts";
+import { setUnitsFrozen, unitCgroups } from "./unit-cgroups.ts";
 
 /** Everything of a module that runs on this node, and how to stop it. */
 export type FenceOptions = {
@@ -59,7 +60,9 @@ export class ModuleFence {
     const [contained, others, frozenUnits] = await Promise.all([
       containment.freeze(waitMsMax),
       this.#others(waitMsMax),
-      Promise.all(units.map(async (unit) => (await systemd?.freeze(unit)) ?? false)),
+      Promise.all(
+        units.map(async (unit) => (await systemd?.freeze(unit)) || this.#isStopped(unit)),
+      ),
     ]);
     this.#stopped = others.users
       .map(({ processId }) => processId)
@@ -75,6 +78,8 @@ export class ModuleFence {
     this.#stopped = [];
     containment.thaw();
     await Promise.all(units.map((unit) => systemd?.thaw(unit)));
+    // systemd does not know of a freeze by the guard.
+    if (systemd !== null) setUnitsFrozen(units, false);
   }
 
   /** Nothing of the module shall exist any more. Call again while it is not complete. */
@@ -84,12 +89,19 @@ export class ModuleFence {
     const [contained, others, killedUnits] = await Promise.all([
       killed,
       this.#others(waitMsMax),
-      Promise.all(units.map(async (unit) => (await systemd?.kill(unit)) ?? false)),
+      Promise.all(units.map(async (unit) => (await systemd?.kill(unit)) || this.#isStopped(unit))),
     ]);
     for (const { processId } of others.users) signal(processId, "SIGKILL");
     this.#stopped = [];
     const stuck = contained.stuckProcessIds.map((id) => `${describe(id)} does not die`);
     return this.#report(contained.isComplete, stuck, others, killedUnits, "kill");
+  }
+
+  /** systemctl fails on a stopped unit. A starting or stopping one is not active, but has a cgroup. */
+  async #isStopped(unit: string): Promise<boolean> {
+    return (
+      (await this.#options.systemd?.isActive(unit)) === false && unitCgroups([unit]).length === 0
+    );
   }
 
   async #others(waitMsMax: number): Promise<MountUsers> {
