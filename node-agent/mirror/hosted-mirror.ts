@@ -393,6 +393,7 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
             addresses: [...service.heldAddresses],
             cgroupPath: this.#mirror.containment.cgroupPath,
             processMark: markOf(this.#mirror.containment),
+            units: service.units,
             ...mountTargets(this.#options.ports.machine.readMounts?.() ?? [], this.#mirror.trees),
           }
         : null,

@@ -46,6 +46,7 @@ export function machineParts(options: MachineParts): ServiceParts {
     environment,
     containment,
   });
+  const units = (): string[] => [...new Set([...unitsOf(config), ...store.record.units])];
   const { ports } = config.service;
   return {
     newGate: (onProblem) => new ServiceGate(moduleId, ports, onProblem),
@@ -53,6 +54,7 @@ export function machineParts(options: MachineParts): ServiceParts {
     scripts,
     config,
     store,
+    units,
     timers: systemTimers,
     processes: new LinuxApplicationProcesses({
       config,
@@ -69,7 +71,7 @@ export function machineParts(options: MachineParts): ServiceParts {
       mountPoints: () => mountPoints,
       findMountUsers: (paths, waitMsMax) => scanMountUsers(paths, waitMsMax, "own"),
       get units() {
-        return [...new Set([...unitsOf(config), ...store.record.units])];
+        return units();
       },
       systemd,
       sparedProcessIds: options.sparedProcessIds,

@@ -67,6 +67,8 @@ export type ServiceParts = {
   readonly processes: ApplicationProcesses;
   readonly scripts: ScriptRunner;
   readonly fence: Pick<ModuleFence, keyof ModuleFence>;
+  /** The application's systemd units. */
+  units?(): string[];
   readonly addresses: readonly NodeAddress[];
   /** The nodes themselves move the addresses: nobody else may answer for them. */
   readonly areAddressesOurs: boolean;
@@ -201,6 +203,10 @@ export class Service {
   adopt(state: ModuleState): void {
     this.#takeControl();
     this.#lifeCycle.adopt(state);
+  }
+
+  get units(): string[] {
+    return this.#options.parts.units?.() ?? [];
   }
 
   /** Takes away what an earlier agent may have left: processes, addresses. */
