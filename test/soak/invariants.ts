@@ -100,12 +100,19 @@ export async function awaitProtected(site: Site): Promise<void> {
 }
 
 /** Puts Protected to the test: every service must come up complete from its secondary's copy. */
-export async function checkFailover(site: Site, method: FailoverMethod): Promise<void> {
+export async function checkFailover(
+  site: Site,
+  changed: Service,
+  method: FailoverMethod,
+): Promise<void> {
   if (method === "switch") {
     await Promise.all(site.services.map(({ name }) => site.cli(`module switch ${name}`)));
     return await awaitProtected(site);
   }
-  const roles = await Promise.all(site.services.map((service) => site.roles(service)));
+  // The changed service first: a reboot of its secondary could repair what the step damaged.
+  const roles = await Promise.all(
+    [changed, ...site.services].map((service) => site.roles(service)),
+  );
   for (const node of new Set(roles.map(({ primary }) => primary))) {
     await site.cutPower(node);
     for (const service of site.services) {

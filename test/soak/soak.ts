@@ -158,7 +158,7 @@ export class Soak {
       });
       await awaitProtected(site);
       this.#enter(`the failover check after ${title}`);
-      await checkFailover(site, failover);
+      await checkFailover(site, service, failover);
       done.push(action.name);
       console.log(`${title}: passed in ${Math.round((performance.now() - startMs) / 1000)} s`);
     }
