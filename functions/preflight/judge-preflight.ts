@@ -120,9 +120,11 @@ function judgeReports({ id, silent, lastReportAtMs }: NodeView, nowMs: number): 
   const subject = `the control plane from ${id}`;
   if (!silent && lastReportAtMs !== null) return green(subject, "reached within the last seconds");
   const since =
-    lastReportAtMs === null ? "never" : `not for ${secondsText(nowMs - lastReportAtMs)}`;
+    lastReportAtMs === null
+      ? "never reached"
+      : `not reached for ${secondsText(nowMs - lastReportAtMs)}`;
   const remedy = `look whether the machine and its agent run, and whether it reaches this address`;
-  return red(subject, `${since} reached`, remedy);
+  return red(subject, since, remedy);
 }
 
 const secondsText = (ms: number): string => `${Math.round(ms / 1000)} s`;

@@ -34,6 +34,7 @@ export type NodeInModule = NodeStateView & {
   readonly nodeId: NodeId;
   /** The node's own sentence for its state; empty when it gave none. */
   readonly reason: string;
+  readonly isStopping?: boolean;
 };
 
 export type ModuleView = {
@@ -89,7 +90,7 @@ function withProblems(
   const because = (health: Health, summary: string): ModuleHealth => {
     const causes = problems
       .filter(({ text }) => !summary.includes(withoutDot(text)))
-      .map(({ nodeId, text }) => `${nodeId}: ${withoutDot(text)}.`);
+      .map(({ nodeId, text }) => `${nodeId}: ${text}${/[.?]$/.test(text) ? "" : "."}`);
     return { health, why: [summary, ...causes].join(" ") };
   };
   const isStopped = base.health === "Stopped" && !problems.some(preventsStopped);
@@ -141,7 +142,7 @@ function mirrorHealth(view: ModuleView, live: readonly NodeInModule[]): ModuleHe
   }
   const others = view.nodes.filter((node) => node.nodeId !== holder.nodeId);
   const joining = others.find((node) => node.isReachable && isJoining(node));
-  if (joining !== undefined) {
+  if (joining !== undefined && joining.isStopping !== true) {
     const percent =
       joining.resyncPercent === null ? "" : ` (${Math.floor(joining.resyncPercent)} %)`;
     const why = `${holder.nodeId} serves; ${joining.nodeId} is resynchronising${percent}.`;
@@ -149,7 +150,7 @@ function mirrorHealth(view: ModuleView, live: readonly NodeInModule[]): ModuleHe
   }
   const second = others.find((node) => node.isReachable && node.state === "SECOND");
   const isInSync = view.inSync === null || view.inSync.includes(second?.nodeId ?? "");
-  if (holder.state === "PRIM" && second !== undefined && isInSync) {
+  if (holder.state === "PRIM" && second?.status === "Ready" && isInSync) {
     const why = `${holder.nodeId} serves and ${second.nodeId} holds every acknowledged write.`;
     return { health: "Protected", why };
   }
@@ -176,7 +177,7 @@ function notServing(
   if (view.isStarting === true) {
     const why =
       starting === undefined
-        ? "The module is starting."
+        ? `The module is starting: ${view.nodes.map(whyNoSecond).join("; ")}.`
         : `${starting.nodeId} is starting the application.`;
     return { health: "Recovering", why, starting: true };
   }

@@ -84,6 +84,7 @@ test.each<[string, Changes, Changes, RegExp]>([
   ["a missing address", { vips: [ABSENT_VIP] }, {}, /^Unprotected.*10\.0\.0\.9/],
   ["an application that is not up", { readiness: "NotReady" }, {}, /^Down/],
   ["a first start", { readiness: "Transient" }, WAIT, /^Starting/],
+  ["a directory check", { ...WAIT, quorum: { transition: "checking" } }, WAIT, /^Starting/],
   ["a blocked primary", WAIT, WAIT, /^Down/],
   ["a handover", { ...WAIT, quorum: { transition: "handingOver" } }, {}, /^Failing over/],
   ["a promotion", WAIT, { ...WAIT, quorum: { transition: "promoting" } }, /^Failing over/],
@@ -105,6 +106,16 @@ test("a farm is Protected only with two or more nodes, all of them UP", () => {
   expect(statusOf(up, { mode: "farm" })).toMatch(/^Protected/);
   expect(statusOf(up.slice(1), { mode: "light" })).toMatch(/^Unprotected/);
   expect(statusOf([...up, unreported], { mode: "farm" })).toMatch(/^Unprotected: node3/);
+});
+
+test("a silent primary is a failover only if the secondary has lost it and may take over", () => {
+  const status = (second: Changes, areHeartbeatsLost: boolean): string => {
+    const nodes = pair({}, second).map((one) => ({ ...one, silent: one.nodeId === "node1" }));
+    return statusOf(nodes, { areHeartbeatsLost });
+  };
+  expect(status({}, true)).toMatch(/^Failing over/);
+  expect(status({}, false)).toMatch(/^Unknown/);
+  expect(status({ maintenance: { untilMs: 1, by: "ann", reason: "" } }, true)).toMatch(/^Down/);
 });
 
 test("a module stopped by a failure is Down", () => {

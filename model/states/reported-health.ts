@@ -15,6 +15,8 @@ export type HealthEvidence = {
   readonly nodes: readonly ModuleOnNode[];
   readonly witness: Leadership | null;
   readonly address: AddressView;
+  /** A running node receives no heartbeats from its peer. */
+  readonly areHeartbeatsLost?: boolean;
   readonly isWanted: boolean;
   readonly lastFailover: FailoverSummary | null;
 };
@@ -23,12 +25,15 @@ export function reportedHealth(evidence: HealthEvidence): ModuleHealth {
   const { nodes } = evidence;
   const leadership = currentLeadership(evidence.witness, nodes);
   const transition = transitionOf(evidence, leadership);
+  const withoutPrimary = transition === null ? healthWithoutPrimary(evidence, leadership) : null;
+  if (withoutPrimary !== null) return withoutPrimary;
   const reported = nodes.filter(({ report }) => report !== null);
   return moduleHealth({
     kind: evidence.mode,
     nodes: reported.map((node) => ({
       ...stateViewOf(node),
       nodeId: node.nodeId,
+      isStopping: node.report?.quorum?.transition === "stopping",
       reason: node.report?.why ?? "",
     })),
     inSync: leadership?.inSync ?? null,
@@ -39,6 +44,26 @@ export function reportedHealth(evidence: HealthEvidence): ModuleHealth {
     problems: problemsOf(nodes),
     missingEvidence: missingEvidence(evidence),
   });
+}
+
+/** The primary does not report, and an in-sync secondary has not begun to take over. */
+function healthWithoutPrimary(
+  { nodes, areHeartbeatsLost }: HealthEvidence,
+  leadership: Leadership | null,
+): ModuleHealth | null {
+  const primary = nodes.find(({ nodeId }) => nodeId === leadership?.primary);
+  const second = nodes.find(({ silent, report }) => !silent && report?.state === "SECOND");
+  if (primary?.silent !== true || second?.report == null) return null;
+  if (!leadership?.inSync.includes(second.nodeId) || stateViewOf(second).hasFailed) return null;
+  const { quorum, maintenance, preflight } = second.report;
+  if (areHeartbeatsLost !== true) {
+    const why = `${primary.nodeId} does not report, but ${second.nodeId} still receives its heartbeats.`;
+    return { health: "Unknown", why };
+  }
+  const isFailoverOff = preflight?.some(({ subject }) => subject === "failover");
+  if (quorum?.outdated || maintenance != null || isFailoverOff) return null;
+  const why = `${primary.nodeId} is unreachable; ${second.nodeId} is waiting for its lease to expire.`;
+  return { health: "Failing over", why };
 }
 
 /** The state of a module on one node, as health, the CLI and the console read it. */
@@ -90,6 +115,7 @@ function isComingUp(report: ModuleReport | null, epoch: number): boolean {
   const { readiness, quorum } = report;
   if (readiness === "Transient") return quorum?.transition !== "stopping";
   if (quorum === null || quorum.fenced) return false;
+  if (quorum.transition === "checking") return true;
   // Older agents report no transition: theirs shows as an epoch that they have yet to enter.
   return quorum.transition === undefined ? quorum.epoch < epoch : quorum.transition === "promoting";
 }

@@ -25,6 +25,11 @@ const COLUMNS: readonly Column[] = [
             <Lasting sinceMs={node.report.sinceMs} />
           </Box>
         )}
+        {node.report !== null && (
+          <Box variant="small" display="block">
+            version {versionText(node)}
+          </Box>
+        )}
       </>
     ),
   },
@@ -36,7 +41,6 @@ const COLUMNS: readonly Column[] = [
       <span className="any-text">{silent ? "no current report" : report?.why || "–"}</span>
     ),
   },
-  { id: "version", header: "Version", cell: versionText },
   { id: "address", header: "Address", cell: (node) => <Addresses node={node} /> },
   { id: "resources", header: "Checkers", minWidth: 140, cell: (node) => <Checkers node={node} /> },
   {

@@ -78,7 +78,11 @@ function Lines({ findings }: { readonly findings: readonly PreflightFinding[] })
           <StatusIndicator type={INDICATORS[outcome]} wrapText>
             {subject}: {text}
           </StatusIndicator>
-          {remedy !== undefined && <Box variant="small">{remedy}</Box>}
+          {remedy !== undefined && (
+            <Box variant="small" display="block">
+              {remedy}
+            </Box>
+          )}
         </div>
       ))}
     </SpaceBetween>
