@@ -12,7 +12,7 @@ import type { AddressView, Change, ModuleOnNode, ModuleView } from "#model/contr
 import type { WitnessRow } from "#model/contract/votes.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { markSuperseded } from "#model/states/freshness.ts";
-import { problemsIn, withoutSymptoms } from "#model/states/problems.ts";
+import { problemsIn, problemsOf, withoutSymptoms } from "#model/states/problems.ts";
 import { reportedHealth } from "#model/states/reported-health.ts";
 import { versionOn, versionsOf } from "../versions/node-versions.ts";
 import { newestOf } from "../versions/version-history.ts";
@@ -117,6 +117,7 @@ function modulePart(
     nodes,
     witness,
     address,
+    areHeartbeatsLost: problemsOf(reported).some(({ code }) => code === "heartbeatsLost"),
     isWanted: isWanted(source, configuration.id, nodes),
     lastFailover,
   });

@@ -45,7 +45,7 @@ export const QuorumFacts = z.object({
   grant: z.nullable(z.object({ voters: z.array(Word).check(z.maxLength(8)), remainingMs: Count })),
   fenced: z.boolean(),
   /** A change of role in progress on this node; absent from older agents. */
-  transition: z.optional(z.nullable(z.enum(["promoting", "handingOver", "stopping"]))),
+  transition: z.optional(z.nullable(z.enum(["checking", "promoting", "handingOver", "stopping"]))),
   /** Set by a person's force: equal epochs with different ids hold divergent data. */
   historyId: z.optional(z.nullable(Id)),
   /** The history that its files belong to; null = none of this module's. */

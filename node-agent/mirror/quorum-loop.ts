@@ -52,9 +52,10 @@ export class QuorumLoop {
   }
 
   /** A change of role in progress, for status. */
-  get transition(): "promoting" | "handingOver" | "stopping" | null {
+  get transition(): "checking" | "promoting" | "handingOver" | "stopping" | null {
     if (!("disk" in this.#state)) return null;
-    const { role } = this.#state;
+    const { role, copy } = this.#state;
+    if (role.kind === "waiting" && copy?.kind === "checking") return "checking";
     if (role.kind === "candidate") return "promoting";
     if (role.kind === "released") return "handingOver";
     if (role.kind === "stopping") return "stopping";
