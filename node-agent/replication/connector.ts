@@ -21,6 +21,9 @@ import type { Established, Pollable } from "./pollable.ts";
 const ATTEMPT_MS_MAX = 1000;
 /** After a failed attempt, so that a refusing peer is not hammered. */
 const PAUSE_MS = 50;
+/** A broken stream can only be resumed within seconds, so the backoff begins after these. */
+const QUICK_ATTEMPTS = 40;
+const PAUSE_MS_MAX = 1000;
 
 export type ConnectorOptions = {
   readonly purpose: Purpose;
@@ -175,6 +178,7 @@ export class Connector implements Pollable {
     this.lastFailure = reason;
     if (this.#attempt !== null) this.#options.network.close(this.#attempt.fd);
     this.#attempt = null;
-    this.#notBeforeMs = this.#nowMs + PAUSE_MS;
+    const pauseMs = PAUSE_MS * 2 ** Math.max(0, this.#next - QUICK_ATTEMPTS);
+    this.#notBeforeMs = this.#nowMs + Math.min(pauseMs, PAUSE_MS_MAX);
   }
 }
