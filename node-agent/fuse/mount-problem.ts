@@ -4,13 +4,12 @@ import type { Mount } from "../adapters/linux/mount.ts";
 import {
   coveredLocation,
   findOwnMount,
+  MOUNT_BYPASSED,
   MOUNT_TYPE,
   uncoveredPaths,
   visibleMountAt,
 } from "./mount-table.ts";
 import { resolveDirectory } from "./resolve-directory.ts";
-
-export const MOUNT_BYPASSED = "mountBypassed";
 
 /** The worst problem of directories that should be mounted; null if there is none. */
 export function findMountProblem(

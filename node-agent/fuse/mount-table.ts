@@ -4,6 +4,8 @@ import type { Mount } from "../adapters/linux/mount.ts";
 
 export const MOUNT_SUBTYPE = "mirrorfarm";
 export const MOUNT_TYPE = `fuse.${MOUNT_SUBTYPE}`;
+/** The code of the problems that mount-problem.ts reports. */
+export const MOUNT_BYPASSED = "mountBypassed";
 
 /** A directory by file system and path within it: the same in every namespace and bind mount. */
 export type Location = { readonly device: string; readonly path: string };

@@ -13,7 +13,7 @@ import type { AnnouncedTo } from "../announcements/announcement-watch.ts";
 import type { AsideStore } from "../aside/aside-store.ts";
 import type { InstalledModule } from "../configuration/module-store.ts";
 import { VersionAgreement } from "../configuration/version-agreement.ts";
-import { findMountProblem, MOUNT_BYPASSED } from "../fuse/mount-problem.ts";
+import { MOUNT_BYPASSED } from "../fuse/mount-table.ts";
 import { mountTargets } from "../guard/mount-targets.ts";
 import type { Containment } from "../modules/containment.ts";
 import type { ModuleHappening } from "../modules/happening.ts";
@@ -373,8 +373,8 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
   }
 
   #checkMounts(isMounted: boolean): void {
-    const table = isMounted ? this.#options.ports.machine.readMounts?.() : undefined;
-    const problem = table === undefined ? null : findMountProblem(table, this.#mirror.trees);
+    const { machine } = this.#options.ports;
+    const problem = isMounted ? (machine.mountProblem?.(this.#mirror.trees) ?? null) : null;
     if (problem === null) this.module.problems.clear(MOUNT_BYPASSED);
     else if (this.module.problems.set(problem)) {
       this.#options.tell({ kind: "decided", severity: "E", text: problem.text });

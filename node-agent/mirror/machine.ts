@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync } from "node:fs";
 import type { LastComparison } from "#model/contract/comparison.ts";
 import type { PreflightFinding } from "#model/contract/preflight.ts";
+import type { NodeProblem } from "#model/contract/problems.ts";
 import type { Finding } from "#model/directories/identity.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { type Mount, readMounts } from "../adapters/linux/mount.ts";
@@ -11,6 +12,7 @@ import {
   type ModuleDirectories,
 } from "../directories/check.ts";
 import { forgetDirectories } from "../directories/records.ts";
+import { findMountProblem } from "../fuse/mount-problem.ts";
 import { readCgroupFiles } from "../modules/cgroup.ts";
 import type { ModuleMachine } from "../modules/module-ports.ts";
 import { openContainment } from "../modules/open-containment.ts";
@@ -29,6 +31,7 @@ export interface MirrorMachine extends ModuleMachine {
   inspectData(trees: readonly string[]): "empty" | "hasData" | "unknown";
   /** The mount table; absent on a simulated machine. */
   readMounts?(): readonly Mount[];
+  mountProblem?(trees: readonly string[]): NodeProblem | null;
   /** The identity of the unmounted directories: see node-agent/directories. */
   readonly directories: {
     check(module: ModuleDirectories): Promise<readonly Finding[]>;
@@ -77,6 +80,7 @@ export const thisMachine: MirrorMachine = {
     }
   },
   readMounts,
+  mountProblem: (trees) => findMountProblem(readMounts(), trees),
   directories: { check: checkDirectories, adopt: adoptDirectories, forget: forgetDirectories },
   syncData: syncTrees,
   isHalfWritten: (folder) => incompleteMarker(folder).isSet(),
