@@ -24,6 +24,8 @@ export type ResyncPlan = {
   readonly why: string;
   /** What the first pass looks at. */
   readonly places: DirtySnapshot;
+  /** One of the nodes was rolled back, so a later write on the source explains no difference. */
+  readonly isRolledBack?: true;
 };
 
 const full = (why: string): ResyncPlan => ({ kind: "full", why, places: EVERYTHING });
@@ -36,7 +38,12 @@ export function planResync(
   if (target.kind === "none") return full(`the returning node: ${target.why}`);
   if (own.whyNone !== null) return full(`the node that serves: ${own.whyNone}`);
   const changes = own.since(target.point);
-  if (changes === null) return full("the records of the two nodes begin at different points");
+  if (changes === null) {
+    return {
+      ...full("the records of the two nodes begin at different points"),
+      isRolledBack: true,
+    };
+  }
   const places = new DirtySet(RECORD_LIMITS);
   places.add(changes);
   places.add(target.hot);

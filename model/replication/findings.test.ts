@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { planResync } from "./decide-resync.ts";
 import { DirtySet, type DirtySnapshot, EVERYTHING } from "./dirty-set.ts";
 import { extendPlan, NO_FINDINGS } from "./findings.ts";
 
@@ -27,4 +28,12 @@ test("unbounded findings turn a delta into a full resync", () => {
     plan: { kind: "full" },
     unaccounted: EVERYTHING,
   });
+});
+
+test("nothing is accounted for if the source does not know the target's durable point", () => {
+  const plan = planResync(
+    { whyNone: null, since: () => null },
+    { kind: "record", point: "a:9", hot: files() },
+  );
+  expect(extendPlan(plan, NO_FINDINGS, NO_FINDINGS).unaccounted).toEqual(EVERYTHING);
 });

@@ -1,7 +1,7 @@
 /** What the check for uncovered changes found on one node, and how that extends a resync. */
 import { RECORD_LIMITS } from "./change-record.ts";
 import type { ResyncPlan } from "./decide-resync.ts";
-import { DirtySet, type DirtySnapshot, NOTHING } from "./dirty-set.ts";
+import { DirtySet, type DirtySnapshot, EVERYTHING, NOTHING } from "./dirty-set.ts";
 import { PathIndex } from "./path-index.ts";
 
 export type Findings = {
@@ -27,6 +27,7 @@ export type ExtendedPlan = {
 
 /** Adds the findings of both nodes to a plan that was made from their change records. */
 export function extendPlan(recorded: ResyncPlan, source: Findings, target: Findings): ExtendedPlan {
+  if (recorded.isRolledBack) return { plan: recorded, unaccounted: EVERYTHING };
   const doubtful = unionOf(source.doubtful, target.doubtful);
   const records = new PathIndex(doubtful.entries.length === 0 ? NOTHING : recorded.places);
   const unrecorded = doubtful.entries

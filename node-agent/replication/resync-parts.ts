@@ -4,6 +4,7 @@ import { type MessagePort, parentPort } from "node:worker_threads";
 import { bootMs } from "../adapters/linux/clock.ts";
 import { ERRNO } from "../adapters/linux/errno.ts";
 import type { ResyncClock, ResyncError, ResyncPlace } from "../resync/resync.ts";
+import { showPath } from "../resync/tree.ts";
 import type { Purpose } from "./hello.ts";
 import { ResyncCoreLink, type ResyncFailure, type ResyncSpec } from "./resync-link.ts";
 import { connectBlocking, SealedChannel } from "./sealed-channel.ts";
@@ -78,7 +79,8 @@ export function isAsideFull(
 }
 
 function describe(error: ResyncError): string {
-  if (isAsideFull(error)) return `no room on the secondary to set aside ${show(error.place)}`;
+  if (isAsideFull(error))
+    return `no room on the secondary to set aside ${showPath(error.place.path)}`;
   switch (error.kind) {
     case "sourceFault":
     case "targetFault":

@@ -1,10 +1,11 @@
 import { exec } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { fullWantedMarker } from "../replication/incomplete-marker.ts";
 import { must, TestPair } from "../replication/testing/pair.ts";
+import { readStamp } from "./coverage-stamp.ts";
 
 const canMount = process.getuid?.() === 0 && existsSync("/dev/fuse");
 const shell = async (cwd: string, script: string): Promise<string> =>
@@ -41,7 +42,6 @@ describe.skipIf(!canMount)(
       beneathMount = "true",
     ): Promise<string[]> {
       const state = join(pair.b.folder, "state");
-      if (kind === "full") fullWantedMarker(state).set();
       await pair.reopen("a");
       await pair.reopen("b");
       pair.a.holdLease(2);
@@ -89,6 +89,14 @@ describe.skipIf(!canMount)(
       expect(await resync("delta", "true")).toContain("one/file:two/file");
     });
 
+    test("a clock step while stopped makes the resync full", async () => {
+      const state = join(pair.a.folder, "state");
+      const stamp = readStamp(state);
+      const clockOffsetMs = (stamp?.clockOffsetMs ?? 0) - 1000;
+      writeFileSync(join(state, "coverage"), JSON.stringify({ ...stamp, clockOffsetMs }));
+      expect(await resync("full", "echo newer > app")).toEqual([]);
+    });
+
     test("an edit survives when the application renames or deletes its directory", async () => {
       await shell(pair.b.tree(), "echo mine > two/file; echo mine > logs/old");
       expect(await resync("delta", "mv two three; rm -r logs")).toEqual([
@@ -98,6 +106,7 @@ describe.skipIf(!canMount)(
     });
 
     test("a full resync sets aside edits on both nodes and unexplained differences", async () => {
+      fullWantedMarker(join(pair.b.folder, "state")).set();
       await shell(pair.b.tree(), "echo second > edited");
       await shell(pair.a.tree(), "echo first > edited; echo first > mode");
       expect(

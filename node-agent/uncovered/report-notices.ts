@@ -1,5 +1,7 @@
 /** Turns what a data process reports about its copy into events and problems. */
+
 import { assertNever } from "#model/shared/assert.ts";
+import type { MirrorModule } from "../mirror/mirror-module.ts";
 import type { ModuleHappening } from "../modules/happening.ts";
 import type { EngineEvent } from "../replication/engine.ts";
 import type { ProblemList } from "../reporting/problem-list.ts";
@@ -38,12 +40,20 @@ export function reportCopyNotices(
         code: "asideFull",
         impact: "failover",
         text: `resync stopped: no room in ${notice.folder} to set aside ${notice.path}`,
-        remedy: `On this node, run "mirrorfarm replication aside purge ${moduleId}" or free space on that disk; the resync is retried every minute. If the file cannot fit, stop the module on this node and move the file elsewhere.`,
+        remedy: `Run "mirrorfarm replication aside purge ${moduleId}" or free space on that disk; the resync is retried every minute. If the file cannot fit, stop the module on this node and move the file elsewhere.`,
       });
       return;
     default:
       assertNever(notice);
   }
+}
+
+/** Retries at once a resync that stopped for lack of room. */
+export function resumeAfterPurge(
+  module: Pick<MirrorModule, "problems" | "isStartWanted" | "command">,
+): void {
+  const isWaiting = module.problems.all.some(({ code }) => code === "asideFull");
+  if (isWaiting && module.isStartWanted) module.command({ kind: "start", dataFrom: null });
 }
 
 function listOf({ count, paths }: { count: number; paths: readonly string[] }): string {
