@@ -12,6 +12,7 @@ import {
   STEP_MS_MAX,
   unknown,
 } from "../modules/hosted-module.ts";
+import { resumeAfterPurge } from "../uncovered/report-notices.ts";
 import { type MirrorModule, WishNotKept } from "./mirror-module.ts";
 import { heldText } from "./module-report.ts";
 import { restart, start, switchover } from "./start-commands.ts";
@@ -61,7 +62,9 @@ async function carryOut(command: NodeCommand, mirror: CommandTarget): Promise<Ou
     return await mirror.aside.restore(command.aside ?? {}, mirror.module.data.isServing);
   }
   if (command.kind === "aside-purge" && mirror.aside !== undefined) {
-    return await mirror.aside.purge(command.aside ?? {});
+    const outcome = await mirror.aside.purge(command.aside ?? {});
+    resumeAfterPurge(mirror.module);
+    return outcome;
   }
   if (command.kind === "verify") {
     const whyNot = await mirror.compareCopies(command.operationId);

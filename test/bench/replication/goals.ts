@@ -70,6 +70,7 @@ export const GOALS: readonly Goal[] = [
   // Ten per cent above what changed, metadata included.
   { kind: "atMost", row: "resync-delta-sent", value: 1.1 },
   { kind: "atMost", row: "resync-unchanged-time", value: 5 },
+  { kind: "atMost", row: "rejoin-time", value: 60, needs: "a million files" },
   { kind: "atMost", row: "rss-idle", value: 150 },
   { kind: "atMost", row: "rss-files", value: 250, needs: "a million files" },
 ];

@@ -39,6 +39,12 @@ const UNCHANGED: readonly Row[] = [
     better: "less",
   },
   { key: "resync-unchanged-sent", title: "  bytes sent", unit: "MB", better: "less" },
+  {
+    key: "rejoin-time",
+    title: "  start to in sync with the check, cold cache",
+    unit: "s",
+    better: "less",
+  },
 ];
 
 type Returned = { readonly seconds: number; readonly sentBytes: number };
@@ -47,16 +53,8 @@ const stopNode2 = (cluster: LabCluster) => cluster.command({ kind: "stop", node:
 
 /** Starts node2's module; how long the resync took, and what left node1 meanwhile. */
 async function comeBack(bench: BenchLab, cluster: LabCluster): Promise<Returned> {
-  return await timed(bench, cluster, () => cluster.command({ kind: "start", node: "node2" }));
-}
-
-async function timed(
-  bench: BenchLab,
-  cluster: LabCluster,
-  begin: () => Promise<unknown>,
-): Promise<Returned> {
   const [seen, sentBefore] = [await lastEvent(cluster), await sentBytes(bench)];
-  await begin();
+  await cluster.command({ kind: "start", node: "node2" });
   await settle(cluster, RESYNC_MS_MAX);
   const sent = (await sentBytes(bench)) - sentBefore;
   return await waitFor(
@@ -131,12 +129,7 @@ async function resyncFully(bench: BenchLab): Promise<Figures> {
   const place = placeOn(bench, "node2", DATA.folder);
   await place.shell('rm -f "$1"; sync -f /srv', place.path("data"));
   dropCaches();
-  let returned = await comeBack(bench, cluster);
-  if (!(await areEqual(bench))) {
-    // It knows what changed and sends that only: nobody told it that files were taken away.
-    const ask = { kind: "full-resync", node: "node2", confirm: cluster.module } as const;
-    returned = await timed(bench, cluster, () => cluster.command(ask));
-  }
+  const returned = await comeBack(bench, cluster);
   await mustBeEqual(bench);
   return { "resync-full": SIZE_BYTES / 1e6 / returned.seconds };
 }
@@ -169,8 +162,14 @@ async function makeFiles(_target: Target, bench: BenchLab): Promise<void> {
 async function resyncUnchanged(_target: Target, bench: BenchLab): Promise<Figures> {
   const cluster = await bench.mirror(FILES.module, FILES.folder);
   await stopNode2(cluster);
+  dropCaches();
+  const startMs = performance.now();
   const { seconds, sentBytes: sent } = await comeBack(bench, cluster);
-  return { "resync-unchanged-time": seconds, "resync-unchanged-sent": sent / 1e6 };
+  return {
+    "resync-unchanged-time": seconds,
+    "resync-unchanged-sent": sent / 1e6,
+    "rejoin-time": (performance.now() - startMs) / 1000,
+  };
 }
 
 export const RESYNC: readonly Workload[] = [
