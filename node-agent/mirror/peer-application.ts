@@ -72,6 +72,10 @@ export class PeerApplication {
     return peer.application ?? { isUp: true };
   }
 
+  get isPeerCopyInvalid(): boolean {
+    return this.#peer?.isCopyInvalid === true;
+  }
+
   close(): void {
     this.#own = null;
   }

@@ -38,6 +38,9 @@ export async function start(
     if (state === "STOP" || runsScripts) return null;
     if (isServing(state)) return module.isFenced ? null : local;
     if (module.why === NAME_THE_GOOD_COPY && idleMs >= PEER_SETTLE_MS) return failed(module.why);
+    const needsChoice =
+      module.copy.status?.kind === "added" && module.why.includes("has files there");
+    if (needsChoice && idleMs >= BLOCKED_MS_MAX) return failed(module.why);
     if (state === "WAIT" && idleMs < PEER_SETTLE_MS) return null;
     const primary = module.peerApplication.ofPrimary(module.disk.epoch);
     return primary?.isUp === true ? done(`started: ${module.why}`) : peerFailure(module);
@@ -79,6 +82,9 @@ function peerFailure({ peerApplication, disk }: MirrorModule): Outcome | null {
 }
 
 function peerBlocker({ peerApplication, disk }: MirrorModule): string | null {
+  if (disk.primary !== null && disk.primary !== disk.nodeId && peerApplication.isPeerCopyInvalid) {
+    return `the replicated directories on ${disk.primary} are not usable: run \`mirrorfarm doctor\``;
+  }
   const { error, isBlocked } = peerApplication.ofPrimary(disk.epoch) ?? {};
   return isBlocked ? `on ${disk.primary}, ${error}` : null;
 }
@@ -94,6 +100,8 @@ function wait(
     const isBlocked = view.script === null && serviceBlocker(module.problems) !== null;
     const isStarting = view.runsScripts || application.status.kind === "starting";
     if (isStarting && !isBlocked) return application.progress;
+    const copy = module.copy.status;
+    if (copy?.kind === "checking" && module.isStartWanted) return copy.reason;
     const primary = module.peerApplication.ofPrimary(module.disk.epoch);
     const isPeerStarting = primary?.isUp === false && peerBlocker(module) === null;
     return isPeerStarting ? `${module.disk.primary} is starting the application` : null;
