@@ -21,10 +21,19 @@ export interface AddressLooks {
 }
 
 /** All of a report that concerns the address: compared with the last one's. */
-export function saidOfAddress({ vips, state, readiness, quorum, farm }: ModuleReport): string {
+export function saidOfAddress(report: ModuleReport): string {
+  const { vips, state, readiness, scriptsEnded, quorum, farm } = report;
   const present = vips.map((vip) => `${vip.address} ${vip.present}`);
   const ofFarm = farm == null ? [] : [farm.weight];
-  return [state, readiness, quorum?.epoch, quorum?.fenced, ...present, ...ofFarm].join();
+  return [
+    state,
+    readiness,
+    scriptsEnded,
+    quorum?.epoch,
+    quorum?.fenced,
+    ...present,
+    ...ofFarm,
+  ].join();
 }
 
 /** What the process that moves addresses is asked. */

@@ -1,4 +1,5 @@
 /** What one module needs of its cluster's driver now, read anew from the records each time. */
+import { haveStartScriptsEnded } from "#model/checking/start-scripts-ended.ts";
 import type { ClusterSettings, ModuleEntry } from "#model/contract/configuration.ts";
 import type { Arbiter } from "../arbiter/step.ts";
 import type { ControlPlane } from "../clusters/control-plane.ts";
@@ -116,8 +117,8 @@ async function isStarting(
   if (record === null || isSilent(record.value, cp.clock.nowMs())) return false;
   const report = record.value.report.modules.find((one) => one.moduleId === moduleId);
   if (report === undefined) return false;
-  const { state, readiness, quorum } = report;
-  const isUp = (state === "PRIM" || state === "ALONE") && readiness === "Ready";
+  const { quorum } = report;
+  const isUp = haveStartScriptsEnded(report);
   return !isUp || (quorum?.epoch ?? epoch) < epoch;
 }
 

@@ -148,6 +148,8 @@ export const ModuleReport = z.object({
   moduleId: ModuleName,
   mode: z.enum(["mirror", "farm", "light"]),
   state: ModuleStateWord,
+  /** Mirror: no script runs and the node is not fenced, whether or not the application is up. */
+  scriptsEnded: z.optional(z.boolean()),
   readiness: Readiness,
   /** One sentence: why it is in this state, and in WAIT what it waits for. */
   why: Sentence,

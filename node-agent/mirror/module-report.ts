@@ -57,6 +57,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     moduleId: inputs.moduleId,
     mode: "mirror",
     state: view.state,
+    scriptsEnded: !module.isFenced && !view.runsScripts && view.state === view.target,
     readiness: module.isFenced ? "NotReady" : module.service.application.readiness(readiness),
     why: sentence(heldUntilMs === null ? module.why : heldText(heldUntilMs)),
     sinceMs: inputs.sinceMs,

@@ -5,6 +5,7 @@
  * plane. This driver only watches through the nodes' reports, and asks a node
  * to correct itself when what they say has not agreed for a while.
  */
+import { haveStartScriptsEnded } from "#model/checking/start-scripts-ended.ts";
 import type { ModuleReport, VipFacts } from "#model/contract/report.ts";
 import type { ControlPlane } from "../../clusters/control-plane.ts";
 import { createOperation } from "../../clusters/operations.ts";
@@ -116,8 +117,8 @@ function judge(want: AddressWant, seen: readonly Seen[]): Observation {
  * under the epoch it was given, it tells of the time before.
  */
 export function obstacleTo(want: AddressWant, { report }: Seen): string | null {
-  const { quorum, state, readiness } = report;
-  const leads = (state === "PRIM" || state === "ALONE") && readiness === "Ready";
+  const { quorum } = report;
+  const leads = haveStartScriptsEnded(report);
   if (!leads || (quorum !== null && quorum.epoch < want.epoch)) {
     return `${want.nodeId} does not lead yet`;
   }
