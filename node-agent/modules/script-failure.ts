@@ -1,11 +1,5 @@
-import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs";
-import { stripVTControlCharacters } from "node:util";
 import { assertNever } from "#model/shared/assert.ts";
 import type { ScriptOutcome } from "./script-runner.ts";
-
-const READ_BYTES_MAX = 2_048;
-const OUTPUT_LINES_MAX = 3;
-const OUTPUT_CHARS_MAX = 240;
 
 /** How a script failed, such as `start_prim exited 127`; null if it succeeded or does not exist. */
 export function describeFailure(script: string, outcome: ScriptOutcome): string | null {
@@ -24,42 +18,5 @@ export function describeFailure(script: string, outcome: ScriptOutcome): string 
       return `${script} could not run (${outcome.cause})`;
     default:
       return assertNever(outcome);
-  }
-}
-
-/** The last lines written to a log after `offset`, as one printable line. */
-export function lastOutput(path: string, offset: number): string {
-  // A log shorter than the offset was truncated at its size limit.
-  const start = (size: number) => Math.max(size < offset ? 0 : offset, size - READ_BYTES_MAX);
-  return stripVTControlCharacters(readChunk(path, start))
-    .split("\n")
-    .map((line) => line.replace(/\p{Cc}+/gu, " ").trim())
-    .filter((line) => line !== "")
-    .slice(-OUTPUT_LINES_MAX)
-    .join(" | ")
-    .slice(-OUTPUT_CHARS_MAX);
-}
-
-/** Explains a broken `#!` line, for which the shell only says that the script was "not found". */
-export function interpreterError(path: string): string | null {
-  const [line = ""] = readChunk(path, () => 0).split("\n");
-  const interpreter = /^#![ \t]*(\/[!-~]{1,200})(?:\s|$)/.exec(line)?.[1];
-  if (interpreter === undefined) return null;
-  if (line.endsWith("\r")) return "the script has CRLF line endings; convert them to LF";
-  return existsSync(interpreter) ? null : `interpreter ${interpreter} not found`;
-}
-
-/** Empty if the file cannot be read: the failure is then reported without its details. */
-function readChunk(path: string, position: (size: number) => number): string {
-  let file: number | null = null;
-  try {
-    file = openSync(path, "r");
-    const chunk = Buffer.alloc(READ_BYTES_MAX);
-    const length = readSync(file, chunk, 0, chunk.length, position(fstatSync(file).size));
-    return chunk.toString("utf8", 0, length);
-  } catch {
-    return "";
-  } finally {
-    if (file !== null) closeSync(file);
   }
 }

@@ -5,7 +5,7 @@ import type { UserConfig } from "#model/module/config.ts";
 import type { ScriptCall } from "#model/states/lifecycle.ts";
 import type { Containment } from "./containment.ts";
 import { killTree } from "./process-table.ts";
-import { interpreterError, lastOutput } from "./script-failure.ts";
+import { interpreterError, lastOutput } from "./script-output.ts";
 import { boundUlog, boundUlogs, openUlog, ulogName } from "./ulog.ts";
 
 /** How one run of a script ended. */
