@@ -5,11 +5,13 @@ import { Soak, whyNoSoak } from "./soak.ts";
 
 const LACKING = lacking("a soak lab", whyNoSoak());
 /** A number of steps rather than a duration, so that every machine runs the same ones. */
-const STEPS = 5;
+const STEPS = 4;
+/** Begins with edit-secondary, enabled-at-boot, missing-disk and rollback, in some order. */
+const SEED = 1415;
 
 test.skipIf(LACKING !== "")(`an operator's work loses no commit${LACKING}`, async ({ signal }) => {
   const soak = new Soak({
-    seed: 1,
+    seed: SEED,
     minutes: Number.POSITIVE_INFINITY,
     steps: STEPS,
     actions: ACTIONS,
