@@ -26,7 +26,7 @@ export type ApplicationStatus =
 const RESTART_REMEDY = "fix the script or the application, then run `mirrorfarm module restart`";
 
 /** The resources that show the application in a state. Network and `pre` checkers do not. */
-export function applicationCheckers(config: ModuleConfig, state: ModuleState): readonly string[] {
+function applicationCheckers(config: ModuleConfig, state: ModuleState): readonly string[] {
   const isOfRole = (watchClass: string) => watchClass !== "pre" && isActive(watchClass, state);
   const checks = config.checks
     .filter(({ kind, when }) => (kind === "tcp" || kind === "custom") && isOfRole(when))
@@ -35,6 +35,23 @@ export function applicationCheckers(config: ModuleConfig, state: ModuleState): r
     .filter((proc) => isOfRole(proc.class) && (proc.isService || proc.atLeast > 0))
     .map(({ name }) => `proc.${name}`);
   return [...checks, ...processes];
+}
+
+/**
+ * The results that decide whether the application is up. A custom checker without an action may call
+ * `safekit restart` itself and never set its resource, so it counts only once it has a result.
+ */
+export function applicationEvidence(
+  config: ModuleConfig,
+  state: ModuleState,
+  evidenceOf: (name: string) => CheckerEvidence,
+): readonly CheckerEvidence[] {
+  const optional = config.checks
+    .filter(({ kind, action }) => kind === "custom" && action === "noaction")
+    .map(({ ident }) => `custom.${ident}`);
+  return applicationCheckers(config, state)
+    .map(evidenceOf)
+    .filter(({ name, status }) => status === "up" || status === "down" || !optional.includes(name));
 }
 
 /** Checkers outrank exit codes; without a checker the exit codes are the only evidence. */

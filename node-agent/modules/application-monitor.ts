@@ -1,6 +1,6 @@
 import {
   type ApplicationStatus,
-  applicationCheckers,
+  applicationEvidence,
   applicationStatus,
   type CheckerEvidence,
 } from "#model/checking/application-status.ts";
@@ -237,7 +237,7 @@ export class ApplicationMonitor {
 
   #checkers(): readonly CheckerEvidence[] {
     const { config, view, evidence } = this.#options;
-    return applicationCheckers(config, view().state).map(evidence);
+    return applicationEvidence(config, view().state, evidence);
   }
 
   #slowText(): string {
