@@ -2,7 +2,7 @@
  * Agents that are killed in the middle of everything, on real mounts: the application goes on as if
  * nothing had been, and both copies stay equal.
  */
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -71,8 +71,8 @@ class Child {
 describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () => {
   let folder: string;
   let tree: string;
-  /** The directory beneath the mount. */
-  let rootFd: number;
+  /** A read-only view of the directory beneath the mount: an open descriptor would block the start. */
+  let beneath: string;
   let b: TestNode;
   let children: Child[];
   let hosts: Set<number>;
@@ -83,8 +83,9 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
     folder = mkdtempSync(join(tmpdir(), "mirrorfarm-data-process-"));
     tree = join(folder, "tree");
     const stateDirectory = join(folder, "state");
-    for (const path of [tree, stateDirectory]) mkdirSync(path);
-    rootFd = openSync(tree, "r");
+    beneath = join(folder, "beneath");
+    for (const path of [tree, beneath, stateDirectory]) mkdirSync(path);
+    execFileSync("mount", ["--bind", "--make-private", "-o", "ro", tree, beneath]);
     b = new TestNode("node2", join(folder, "b"));
     await b.open();
     const session = { sessionId: randomBytes(16), replicationKey: randomBytes(32) };
@@ -104,16 +105,17 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
     for (const { child } of children) child.kill("SIGKILL");
     for (const id of hosts) signal(id, "SIGKILL");
     unmountTree(tree, { lazy: true });
-    closeSync(rootFd);
+    execFileSync("umount", ["--lazy", beneath]);
     await b.close();
     rmSync(folder, { recursive: true, force: true });
   });
 
   function differences(): string[] {
     const treeOf = (fd: number) => new Tree(0, { rootFd: fd, exclusions: [] });
-    return [...differencesOf(treeOf(rootFd), treeOf(b.rootFd()))].map(
-      (one) => `${one.kind} ${Buffer.from(one.path)}`,
-    );
+    const rootFd = openSync(beneath, "r");
+    const found = [...differencesOf(treeOf(rootFd), treeOf(b.rootFd()))];
+    closeSync(rootFd);
+    return found.map((one) => `${one.kind} ${Buffer.from(one.path)}`);
   }
 
   function start(script: string, argument: string): Child {
@@ -245,11 +247,11 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
     expect(differences()).toEqual([]);
   }
 
-  const logSize = (): number => statSync(join(`/proc/self/fd/${rootFd}`, "log")).size;
+  const logSize = (): number => statSync(join(beneath, "log")).size;
 
   /** The application gets on. */
   async function logGrows(): Promise<void> {
-    await until(() => existsSync(`/proc/self/fd/${rootFd}/log`));
+    await until(() => existsSync(join(beneath, "log")));
     const size = logSize();
     await until(() => logSize() > size);
   }
