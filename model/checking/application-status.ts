@@ -1,7 +1,7 @@
 /** Whether a module's application is up on one node, from its scripts and checkers. */
 import type { NodeProblem } from "../contract/problems.ts";
 import type { ModuleConfig } from "../module/config.ts";
-import { isRunning, type ModuleState } from "../states/lifecycle.ts";
+import { isRunning, type ModuleState, rolesOf } from "../states/lifecycle.ts";
 import { isActive } from "./watches.ts";
 
 export type CheckerEvidence = {
@@ -9,6 +9,8 @@ export type CheckerEvidence = {
   /** `init`: no result since the last start. */
   readonly status: string;
   readonly detail: string;
+  /** No result is expected, so the checker counts only if it has one. */
+  readonly isOptional?: boolean;
 };
 
 export type ApplicationFacts = {
@@ -17,6 +19,8 @@ export type ApplicationFacts = {
   readonly checkers: readonly CheckerEvidence[];
   /** The error of a start script whose role is still active. */
   readonly startError: string | null;
+  /** See `hasUncheckedFailure`. */
+  readonly isFailureUnchecked?: boolean;
 };
 
 export type ApplicationStatus =
@@ -25,9 +29,11 @@ export type ApplicationStatus =
 
 const RESTART_REMEDY = "fix the script or the application, then run `mirrorfarm module restart`";
 
-/** The resources that show the application in a state. Network and `pre` checkers do not. */
-function applicationCheckers(config: ModuleConfig, state: ModuleState): readonly string[] {
-  const isOfRole = (watchClass: string) => watchClass !== "pre" && isActive(watchClass, state);
+/** The resources that show the application of some roles. Network checkers do not. */
+function applicationCheckers(
+  config: ModuleConfig,
+  isOfRole: (watchClass: string) => boolean,
+): readonly string[] {
   const checks = config.checks
     .filter(({ kind, when }) => (kind === "tcp" || kind === "custom") && isOfRole(when))
     .map(({ kind, ident }) => `${kind}.${ident}`);
@@ -49,16 +55,38 @@ export function applicationEvidence(
   const optional = config.checks
     .filter(({ kind, action }) => kind === "custom" && action === "noaction")
     .map(({ ident }) => `custom.${ident}`);
-  return applicationCheckers(config, state)
+  return applicationCheckers(
+    config,
+    (watchClass) => watchClass !== "pre" && isActive(watchClass, state),
+  )
     .map(evidenceOf)
-    .filter(({ name, status }) => status === "up" || status === "down" || !optional.includes(name));
+    .filter(
+      ({ name, status, isOptional }) =>
+        status === "up" || status === "down" || !(isOptional || optional.includes(name)),
+    );
+}
+
+/** In a mirror, only a checker of class X can outrank the exit code of `start_X`. */
+export function hasUncheckedFailure(
+  config: ModuleConfig,
+  state: ModuleState,
+  failedScripts: readonly string[],
+  checkers: readonly CheckerEvidence[],
+): boolean {
+  if (config.mode !== "mirror") return false;
+  return rolesOf(state)
+    .filter((role) => failedScripts.includes(`start_${role}`))
+    .some((role) => {
+      const ofRole = applicationCheckers(config, (watchClass) => watchClass === role);
+      return !checkers.some(({ name }) => ofRole.includes(name));
+    });
 }
 
 /** Checkers outrank exit codes; without a checker the exit codes are the only evidence. */
 export function applicationStatus(facts: ApplicationFacts): ApplicationStatus {
   const { checkers, startError } = facts;
   const areAllUp = checkers.every(({ status }) => status === "up");
-  const isConfirmed = areAllUp && checkers.length > 0;
+  const isConfirmed = areAllUp && checkers.length > 0 && !facts.isFailureUnchecked;
   if (startError !== null && !isConfirmed) return failed("startFailed", startError);
   if (!isRunning(facts.state)) return { kind: "stopped" };
   if (facts.runsScripts) return { kind: "starting" };

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { start } from "./start-commands.ts";
 import { ModuleRig } from "./testing/module-rig.ts";
 
@@ -9,7 +9,7 @@ beforeEach(() => {
 afterEach(() => rig.close());
 
 /** Runs `start` with waits that take one heartbeat each. */
-function runStart() {
+function runStart(node?: string) {
   const until = async (isTrue: () => boolean): Promise<boolean> => {
     await new Promise((resolve) => setImmediate(resolve));
     rig.tick();
@@ -20,6 +20,7 @@ function runStart() {
     operationId: "1",
     moduleId: "shop",
     kind: "start",
+    node,
     actor: "local",
     remainingMs: 0,
   } as const;
@@ -47,3 +48,14 @@ test("a start without a primary is not done, and fails if this node has a lastin
   rig.module.problems.set({ code: "diskMissing", impact: "service", text: "no disk" });
   expect(await runStart()).toEqual({ outcome: "failed", text: "no disk" });
 });
+
+test.each(["unusable", "unconfirmed"] as const)(
+  "an %s copy fails the start of its node, but not of the whole module",
+  async (kind) => {
+    await rig.follow();
+    vi.spyOn(rig.module.copy, "status", "get").mockReturnValue({ kind, reason: "no disk" });
+    rig.module.problems.set({ code: "directoryMissing", impact: "service", text: "no disk" });
+    expect(await runStart()).toMatchObject({ outcome: "done" });
+    expect(await runStart("node1")).toEqual({ outcome: "failed", text: "no disk" });
+  },
+);

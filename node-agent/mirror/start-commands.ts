@@ -41,11 +41,18 @@ export async function start(
     const needsChoice =
       module.copy.status?.kind === "added" && module.why.includes("has files there");
     if (needsChoice && idleMs >= BLOCKED_MS_MAX) return failed(module.why);
+    // `wait` fails with the cause if the copy is still unusable after its next retry.
+    if (command.node === module.disk.nodeId && isCopyBlocking(module)) return peerFailure(module);
     if (state === "WAIT" && idleMs < PEER_SETTLE_MS) return null;
     const primary = module.peerApplication.ofPrimary(module.disk.epoch);
     return primary?.isUp === true ? done(`started: ${module.why}`) : peerFailure(module);
   });
   return outcome.outcome === "done" && !module.isStartWanted ? failed(STOPPED_MEANWHILE) : outcome;
+}
+
+function isCopyBlocking({ copy }: MirrorModule): boolean {
+  const kind = copy.status?.kind;
+  return kind === "checking" || kind === "unusable" || kind === "unconfirmed";
 }
 
 const STOPPED_MEANWHILE = "the module was stopped before the application was up";

@@ -3,6 +3,7 @@ import {
   applicationEvidence,
   applicationStatus,
   type CheckerEvidence,
+  hasUncheckedFailure,
 } from "#model/checking/application-status.ts";
 import type { NodeProblem } from "#model/contract/problems.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
@@ -57,7 +58,11 @@ export class ApplicationMonitor {
   get status(): ApplicationStatus {
     const { state, runsScripts } = this.#options.view();
     const { startError } = this;
-    return applicationStatus({ state, runsScripts, startError, checkers: this.#checkers() });
+    const { config, store } = this.#options;
+    const checkers = this.#checkers();
+    const failedScripts = store.record.failure?.failedScripts ?? [];
+    const isFailureUnchecked = hasUncheckedFailure(config, state, failedScripts, checkers);
+    return applicationStatus({ state, runsScripts, startError, checkers, isFailureUnchecked });
   }
 
   /** The error of the current start, even if the checkers have since shown the application up. */
@@ -98,7 +103,7 @@ export class ApplicationMonitor {
 
   get problems(): readonly NodeProblem[] {
     const { status, stopCause } = this;
-    const { state, runsScripts } = this.#options.view();
+    const { runsScripts } = this.#options.view();
     const problem = (code: string, text: string, remedy: string): NodeProblem[] => [
       { code, impact: "service", text, remedy },
     ];
@@ -115,7 +120,7 @@ export class ApplicationMonitor {
       const remedy = "check the script's log, or stop this node; <user starttimeout> sets a limit";
       return problem("startSlow", this.#slowText(), remedy);
     }
-    if ((state === "SECOND" || state === "UP") && status.kind === "starting" && !runsScripts) {
+    if (status.kind === "starting" && !runsScripts) {
       return [{ code: "checkerPending", impact: "failover", text: this.progress }];
     }
     const { failure } = this.#options.store.record;
@@ -150,7 +155,7 @@ export class ApplicationMonitor {
   /** Called before the scripts of a transition; `from` equals `to` for a restart in place. */
   onTransition(from: ModuleState, to: ModuleState): void {
     const { store } = this.#options;
-    const script = store.record.failure?.script;
+    const { script, failedScripts = [] } = store.record.failure ?? {};
     this.#isStarting = from === "STOP" || isRunning(to);
     if (from === "STOP") store.update({ stopCause: null });
     if (from === to || !this.#isStarting || (isServing(from) && !isServing(to))) this.reset();
@@ -158,7 +163,7 @@ export class ApplicationMonitor {
     const continues =
       script === "prestart"
         ? isServing(to)
-        : rolesOf(to).some((role) => script === `start_${role}`);
+        : rolesOf(to).some((role) => [script, ...failedScripts].includes(`start_${role}`));
     if (!continues) this.#retireFailure();
   }
 
@@ -181,7 +186,10 @@ export class ApplicationMonitor {
     if (error === null) {
       if (failure?.script === script && !failure.isCurrent) store.update({ failure: null });
     } else if (failure?.isCurrent !== true || failure.script === "prestart") {
-      this.#fail(script, error);
+      this.#fail(script, error, [script]);
+    } else if (!failure.failedScripts?.includes(script)) {
+      const failedScripts = [...(failure.failedScripts ?? []), script];
+      this.#fail(failure.script, `${failure.text}; ${error}`, failedScripts);
     }
     // The wait for a role or for the mount is no part of the start.
     if (script === "prestart" && error === null) this.#endStart();
@@ -249,8 +257,8 @@ export class ApplicationMonitor {
     return output === "" ? text : `${text}; last output: ${output}`;
   }
 
-  #fail(script: string, text: string): void {
-    this.#options.store.update({ failure: { script, text, isCurrent: true } });
+  #fail(script: string, text: string, failedScripts: string[] = []): void {
+    this.#options.store.update({ failure: { script, text, isCurrent: true, failedScripts } });
   }
 
   #retireFailure(): void {

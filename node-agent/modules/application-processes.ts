@@ -1,11 +1,19 @@
 import { readFileSync } from "node:fs";
 import { isActive } from "#model/checking/watches.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
+import type { ModuleId } from "#model/shared/ids.ts";
 import { isServing, type ModuleState, rolesOf } from "#model/states/lifecycle.ts";
+import { processMatcher, snapshotProcesses } from "../checkers/process-watch.ts";
 import type { ApplicationStore } from "./application-store.ts";
 import type { Containment } from "./containment.ts";
 import { unitName } from "./fence.ts";
-import { hasEnvironmentEntry, readProcess, signal } from "./process-table.ts";
+import {
+  commandLineOf,
+  hasEnvironmentEntry,
+  killTree,
+  readProcess,
+  signal,
+} from "./process-table.ts";
 import { scanMountUsers } from "./scan-mount-users.ts";
 import { SCRIPT_VARIABLE } from "./script-runner.ts";
 import { readUnitStatus, unitsInScripts } from "./script-units.ts";
@@ -20,6 +28,8 @@ export interface Leftover {
 
 /** Tracks what belongs to a module's roles. `from` equals `to` for a restart in place. */
 export interface ApplicationProcesses {
+  /** Takes over from an earlier agent. Called before this agent starts its checkers. */
+  adopt?(): void;
   /** Called before the scripts of every transition. */
   prepare(from: ModuleState, to: ModuleState): Promise<void>;
   /** What still runs of the roles that the transition ends. */
@@ -27,6 +37,7 @@ export interface ApplicationProcesses {
 }
 
 type Options = {
+  readonly moduleId: ModuleId;
   readonly config: ModuleConfig;
   readonly containment: Containment;
   readonly store: ApplicationStore;
@@ -55,11 +66,24 @@ export class LinuxApplicationProcesses implements ApplicationProcesses {
     this.#options = options;
   }
 
+  adopt(): void {
+    const { moduleId, config, containment, store } = this.#options;
+    if (store.record.startedAtTicks === 0) {
+      store.update({ startedAtTicks: uptimeTicks() + 1, isInherited: true });
+    }
+    // Matched by arguments: a daemon that a checker restarted has the checker's environment.
+    const checkerArguments = config.checks
+      .filter(({ kind }) => kind === "custom")
+      .map(({ ident }) => ` ${moduleId} custom.${ident} `);
+    for (const id of containment.processIds()) {
+      if (checkerArguments.some((args) => `${commandLineOf(id)} `.includes(args))) killTree(id);
+    }
+  }
+
   async prepare(from: ModuleState, to: ModuleState): Promise<void> {
     const { config, store, systemd, binDirectory, environment } = this.#options;
     if (from === "WAIT") {
-      const uptime = Number.parseFloat(readProcFile("uptime")) || 0;
-      store.update({ startedAtTicks: Math.round(uptime * TICKS_PER_SECOND), units: [] });
+      store.update({ startedAtTicks: uptimeTicks(), isInherited: false, units: [] });
     }
     if (systemd === null || config.user === null) return;
     const scripts = rolesOf(to)
@@ -79,7 +103,29 @@ export class LinuxApplicationProcesses implements ApplicationProcesses {
     const own = [...contained].filter((id) => !this.#isKept(id, kept, contained));
     const units = await this.#activeUnits(from, kept);
     const users = isServing(from) && !isServing(to) ? await this.#mountUsers(contained) : [];
-    return [...units, ...[...own, ...users].flatMap((id) => this.#process(id))];
+    const inherited = await this.#inherited(from, kept, contained);
+    const ids = new Set([...own, ...users, ...inherited]);
+    return [...units, ...[...ids].flatMap((id) => this.#process(id))];
+  }
+
+  /** Only the mount and `<proc>` tell the previous release's application from prestart's daemons. */
+  async #inherited(
+    from: ModuleState,
+    kept: ModuleState,
+    contained: ReadonlySet<number>,
+  ): Promise<readonly number[]> {
+    const { config, store } = this.#options;
+    if (store.record.isInherited !== true) return [];
+    const matchers = (config.errd?.procs ?? [])
+      .filter(
+        (proc) => !proc.isService && isActive(proc.class, from) && !isActive(proc.class, kept),
+      )
+      .map(processMatcher);
+    const users = isServing(from) && !isServing(kept) ? await this.#mountUsers(new Set()) : [];
+    return [...contained].filter(
+      (id) =>
+        users.includes(id) || matchers.some((matches) => snapshotProcesses([id]).some(matches)),
+    );
   }
 
   /** Whether a process descends from prestart, or from a script or checker of the next state. */
@@ -162,6 +208,10 @@ async function isInactive(unit: string): Promise<boolean> {
 function unitOfProcess(processId: number): string | null {
   const cgroups = readProcFile(`${processId}/cgroup`);
   return /\/system\.slice\/(?:[^/\n]+\.slice\/)*([^/\n]+\.service)$/m.exec(cgroups)?.[1] ?? null;
+}
+
+function uptimeTicks(): number {
+  return Math.round((Number.parseFloat(readProcFile("uptime")) || 0) * TICKS_PER_SECOND);
 }
 
 /** NaN if the process has exited. */

@@ -10,12 +10,16 @@ const ApplicationRecord = z.object({
       script: z.string(),
       text: z.string(),
       isCurrent: z.boolean(),
+      /** The scripts that failed themselves; a checker or a timeout adds none. */
+      failedScripts: z.optional(z.array(z.string())),
     }),
   ),
   /** Why the module stopped itself. */
   stopCause: z.nullable(z.string()),
   /** When the module last left WAIT, in clock ticks since boot. */
   startedAtTicks: z.number(),
+  /** The previous release started the application: `startedAtTicks` is the time of adoption. */
+  isInherited: z.optional(z.boolean()),
   /** The systemd units that the start scripts started. */
   units: z.array(z.string()),
 });

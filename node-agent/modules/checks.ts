@@ -7,6 +7,7 @@ import {
 } from "#model/checking/decide-checks.ts";
 import type { Resources } from "#model/checking/resources.ts";
 import { type CheckRule, handleTimeMsOf, rulesOf } from "#model/checking/rules.ts";
+import { isActive } from "#model/checking/watches.ts";
 import type { ResourceFacts } from "#model/contract/report.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { ResourceState } from "#model/module/failover/rule.ts";
@@ -20,6 +21,8 @@ import type { NodeTimers, Timer } from "../clock.ts";
 export type ChecksOptions = {
   readonly config: ModuleConfig;
   readonly timers: NodeTimers;
+  /** Resources that cannot be checked on this machine. */
+  readonly uncheckable?: readonly string[];
   /** The checkers themselves. */
   newSet(onResult: CheckerSetOptions["onResult"]): Checkers;
   nowUnixMs(): UnixMs;
@@ -40,6 +43,8 @@ type Known = { readonly result: CheckResult; readonly sinceMs: UnixMs };
 
 /** Without `<failover period>`: often enough that a checker's own interval is what counts. */
 const PERIOD_MS = 1_000;
+/** Some custom checkers only ever set `down`: a start waits this long for their first result. */
+const FIRST_RESULT_MS_MAX = 15_000;
 
 /**
  * A module's checkers and the rules over them: runs those that the state asks for, keeps what they
@@ -50,6 +55,8 @@ export class Checks {
   readonly #set: Checkers;
   readonly #rules: readonly CheckRule[];
   readonly #known = new Map<string, Known>();
+  /** By custom checker; null once the wait for its first result has ended. */
+  readonly #firstResultTimers = new Map<string, Timer | null>();
   #timer: Timer | null = null;
   #record = NEW_CHECKING_RECORD;
   #state: ModuleState = "STOP";
@@ -92,7 +99,22 @@ export class Checks {
     this.#state = state;
     this.#isQuiet = false;
     this.#set.settledIn(state);
+    for (const { kind, ident, when } of this.#options.config.checks) {
+      if (kind === "custom" && when !== "pre" && isActive(when, state))
+        this.#awaitFirstResult(`custom.${ident}`);
+    }
     this.#decide();
+  }
+
+  #awaitFirstResult(name: string): void {
+    if (this.#firstResultTimers.has(name)) return;
+    const timer = this.#options.timers.after(FIRST_RESULT_MS_MAX, () => {
+      this.#firstResultTimers.set(name, null);
+      if (this.#isClosed || this.value(name) !== "init") return;
+      const detail = `no result after ${FIRST_RESULT_MS_MAX / 1_000} s; continuing without it`;
+      this.#options.onResource(name, "init", "init", detail);
+    });
+    this.#firstResultTimers.set(name, timer);
   }
 
   /** A person's command begins a new count of automatic actions. */
@@ -106,7 +128,14 @@ export class Checks {
   }
 
   evidence(name: string): CheckerEvidence {
-    return { name, status: this.value(name), detail: this.#known.get(name)?.result.detail ?? "" };
+    const { uncheckable = [] } = this.#options;
+    const isOptional = this.#firstResultTimers.get(name) === null || uncheckable.includes(name);
+    return {
+      name,
+      isOptional,
+      status: this.value(name),
+      detail: this.#known.get(name)?.result.detail ?? "",
+    };
   }
 
   /** A module's own program says what it found. */
@@ -168,6 +197,8 @@ export class Checks {
     const was = this.#known.get(resource);
     if (result === null) {
       this.#known.delete(resource);
+      this.#firstResultTimers.get(resource)?.cancel();
+      this.#firstResultTimers.delete(resource);
       // A process that was seen early in its start has exited: the report must not wait.
       if (was !== undefined && !this.#isQuiet && !this.#isClosed) {
         this.#options.onResource(resource, was.result.status, "init", "waiting for the next check");

@@ -57,6 +57,7 @@ export function machineParts(options: MachineParts): ServiceParts {
     units,
     timers: systemTimers,
     processes: new LinuxApplicationProcesses({
+      moduleId,
       config,
       containment,
       store,
@@ -81,6 +82,9 @@ export function machineParts(options: MachineParts): ServiceParts {
     newChecks: (reactions) =>
       new Checks({
         ...{ config, nowUnixMs, timers: systemTimers, ...reactions },
+        uncheckable: (config.errd?.procs ?? [])
+          .filter(({ isService }) => isService && systemd === null)
+          .map(({ name }) => `proc.${name}`),
         newSet: (onResult) =>
           new CheckerSet({
             ...{ config, moduleId, scripts, systemd, onResult },

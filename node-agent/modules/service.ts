@@ -202,6 +202,7 @@ export class Service {
    */
   adopt(state: ModuleState): void {
     this.#takeControl();
+    this.#options.parts.processes.adopt?.();
     this.#lifeCycle.adopt(state);
   }
 
@@ -215,8 +216,9 @@ export class Service {
     this.application.reset();
     if (!this.#isInControl) return;
     await this.#releaseAddresses(true);
-    await this.#fence.kill(KILL_MS_MAX);
+    const { isComplete } = await this.#fence.kill(KILL_MS_MAX);
     await this.#fence.thaw();
+    if (isComplete) this.#options.parts.store.update({ units: [] });
   }
 
   setTarget(target: ModuleState, action: ScriptAction): void {
