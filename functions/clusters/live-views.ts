@@ -144,6 +144,8 @@ export class LiveViews {
       operations: operations
         .map(({ value }) => value.operation)
         .filter((operation) => isShown(operation.finishedAtMs))
+        // Released clients reject a whole snapshot for one kind of operation that they do not know.
+        .filter(({ kind }) => !kind.startsWith("aside-"))
         .sort((a, b) => b.createdAtMs - a.createdAtMs),
       witness,
       lastFailovers,
