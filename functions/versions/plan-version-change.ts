@@ -12,6 +12,7 @@ export interface NodeSituation {
   readonly isRunning: boolean;
   /** By `module stop --node`: a version change does not start it. */
   readonly isStoppedByOperator: boolean;
+  readonly isHeld: boolean;
   readonly hasModule: boolean;
   readonly sha256: string | undefined;
 }
@@ -77,6 +78,12 @@ export function planVersionChange(
     const who = missing === undefined ? "no node reports" : `the primary ${missing.id} is silent`;
     const text = `cannot apply version ${target.version} of ${active.id}: ${who}`;
     return err(failure("refused", text, "retry when it reports again or after the failover"));
+  }
+  const held = reachable.find((node) => node.isHeld);
+  if (held !== undefined) {
+    const text = `cannot apply version ${target.version} of ${active.id}: ${held.id} is held for a backup`;
+    const remedy = `wait, or end the hold with: mirrorfarm module start ${active.id} --node ${held.id}`;
+    return err(failure("refused", text, remedy));
   }
   return change(restartPhases(situation, target));
 }

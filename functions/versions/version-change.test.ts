@@ -127,3 +127,9 @@ test("invalid rollbacks are refused and change nothing", async () => {
   expect((await command(rollback)).text).toContain("module zoo replicates");
   expect(await versionSentToNodes()).toBe(2);
 });
+
+test("a version change does not end the hold of a backup", async () => {
+  await sendReport(node2, { state: "STOP", heldUntilMs: Date.now() + 60_000 });
+  expect((await command({ kind: "restart" })).text).toContain("node2 is held for a backup");
+  expect(await versionSentToNodes()).toBe(1);
+});

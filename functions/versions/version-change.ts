@@ -43,6 +43,7 @@ export async function readSituation(
         isSilent: record === undefined || isSilent(record, cp.clock.nowMs()),
         isRunning: report !== null && report.state !== "STOP",
         isStoppedByOperator: last?.kind === "stop" && last.node === id,
+        isHeld: report?.heldUntilMs !== undefined,
         hasModule: report !== null,
         sha256: archiveOn({ cluster, reports }, active, id),
       };

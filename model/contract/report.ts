@@ -169,6 +169,8 @@ export const ModuleReport = z.object({
   preflight: z.optional(z.array(PreflightFinding).check(z.maxLength(100))),
   /** Mirrors only: files that resyncs have set aside on this node. */
   aside: z.optional(AsideFacts),
+  /** Present during `replication hold`. */
+  heldUntilMs: z.optional(UnixMs),
   /** Farms only. */
   farm: z.optional(FarmFacts),
   warnings: z.optional(z.array(Sentence).check(z.maxLength(20))),

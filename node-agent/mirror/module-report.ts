@@ -79,6 +79,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     },
     replication: replicationFacts(inputs),
     ...(inputs.aside ? { aside: inputs.aside } : {}),
+    ...(heldUntilMs === null ? {} : { heldUntilMs }),
     vips: addressFacts(module.service, disk.epoch),
     resources: resourceFacts(module.service),
     configurationVersion: inputs.version,
