@@ -9,8 +9,8 @@ export type IdentityMark = {
   readonly owner: string;
 };
 
-/** In rising order. `rm -rf dir/*` leaves hidden files behind. */
-const CONTENTS = ["none", "hidden", "files"] as const;
+/** In rising order. `rm -rf dir/*` leaves hidden files behind, and `prestart` may create directories. */
+const CONTENTS = ["none", "hidden", "directories", "files"] as const;
 export type Content = (typeof CONTENTS)[number];
 
 export const hasLess = (now: Content, before: Content): boolean =>
@@ -43,6 +43,8 @@ export type Directory = {
   readonly facts: DirectoryFacts | null;
   /** Where the directory's disk belongs, if nothing is mounted there. */
   readonly absentMount: string | null;
+  /** A release without identities replicated this path, so it is not new even without a record. */
+  readonly wasReplicated?: boolean;
 };
 
 export type Finding = {
@@ -52,7 +54,8 @@ export type Finding = {
   readonly hasFiles: boolean;
 };
 
-export function checkIdentity({ path, owner, record, facts, absentMount }: Directory): Finding {
+export function checkIdentity(directory: Directory): Finding {
+  const { path, owner, record, facts, absentMount } = directory;
   const hasFiles = facts !== null && facts.content !== "none";
   const finding = (kind: Finding["kind"], text: string): Finding => ({
     kind,
@@ -72,6 +75,9 @@ export function checkIdentity({ path, owner, record, facts, absentMount }: Direc
   const withoutDisk = hasFiles ? "unconfirmed" : "missing";
   if (absentMount !== null) {
     return finding(withoutDisk, `is missing its disk: nothing is mounted at ${absentMount}`);
+  }
+  if (record === null && directory.wasReplicated === true) {
+    return finding("unconfirmed", "is not the directory last replicated: its disk may be missing");
   }
   if (record === null) return finding("added", "has not been replicated before");
   if (facts?.isOnRootDisk === true && !record.isOnRootDisk) {

@@ -53,7 +53,7 @@ export class RemoteEngine implements ReplicationEngine {
   #cell: LeaseCell | null = null;
   #nextId = 1;
   #isClosing = false;
-  #isTakenOver = false;
+  #unmountsByPath = false;
 
   constructor(onProcess: (processId: number) => void) {
     this.#onProcess = onProcess;
@@ -64,9 +64,10 @@ export class RemoteEngine implements ReplicationEngine {
     link: DataLink,
     memory: ModuleMemory,
     onProcess: (processId: number) => void,
+    unmountsByPath = true,
   ): RemoteEngine {
     const engine = new RemoteEngine(onProcess);
-    engine.#isTakenOver = true;
+    engine.#unmountsByPath = unmountsByPath;
     engine.#use(link, memory);
     return engine;
   }
@@ -184,7 +185,7 @@ export class RemoteEngine implements ReplicationEngine {
     if (link === null) return;
     // Unless lazy, a process of the previous release unmounts twice: our mount, then the data disk.
     await this.#ask<unknown>(
-      { call: "close", lazy: lazy || this.#isTakenOver },
+      { call: "close", lazy: lazy || this.#unmountsByPath },
       null,
       CLOSE_MS_MAX,
     );

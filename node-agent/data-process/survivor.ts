@@ -87,7 +87,8 @@ export class DataProcesses {
           return await end(unfit);
         }
         const link = { lines, processId };
-        const engine = RemoteEngine.takeOver(link, memory, () => undefined);
+        const isPreviousRelease = hello.opened.uncovered === undefined;
+        const engine = RemoteEngine.takeOver(link, memory, () => undefined, isPreviousRelease);
         this.#add(processId, engine);
         return { engine, standing: hello.standing, ...hello.opened };
       },

@@ -1,4 +1,13 @@
-import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -78,9 +87,29 @@ test("an upgraded node adopts only directories with a durable-point mark", async
   skip(!lacksPointMark(folder), "needs extended attributes");
   joinedMarker(folder).set();
   setMark(open("a"), "point");
-  expect(await check("a", "b")).toEqual(["same", "added"]);
+  expect(await check("a", "b")).toEqual(["same", "unconfirmed"]);
   setMark(open("b"), "point");
   await adoptDirectories(moduleOf("a", "b"));
   rmSync(join(folder, "b/file"));
   expect(await check("a", "b")).toEqual(["same", "emptied"]);
+});
+
+test("a directory with only empty subdirectories left is emptied", async () => {
+  mkdirSync(join(folder, "a/db"));
+  renameSync(join(folder, "a/file"), join(folder, "a/db/file"));
+  await replicate("a");
+  expect(await check("a")).toEqual(["same"]);
+  rmSync(join(folder, "a/db/file"));
+  expect(await check("a")).toEqual(["emptied"]);
+});
+
+test("a directory that was emptied before the upgrade is emptied", async () => {
+  joinedMarker(folder).set();
+  for (const name of ["a", "b"]) setMark(open(name), "point");
+  writeFileSync(join(folder, "changes"), "");
+  utimesSync(join(folder, "changes"), 2000, 2000);
+  for (const name of ["a", "b"]) rmSync(join(folder, name, "file"));
+  // The application emptied this one before the module stopped.
+  utimesSync(join(folder, "b"), 1000, 1000);
+  expect(await check("a", "b")).toEqual(["emptied", "same"]);
 });

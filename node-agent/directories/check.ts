@@ -1,6 +1,6 @@
 /** Compares a module's unmounted directories with the records of what this node last replicated. */
 import { existsSync } from "node:fs";
-import { readFile, realpath } from "node:fs/promises";
+import { readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
   checkIdentity,
@@ -9,19 +9,26 @@ import {
   type Finding,
   fstabMountPoints,
 } from "#model/directories/identity.ts";
+import { hasLayoutChanged } from "../configuration/directory-layout.ts";
 import { clearStale } from "../fuse/mount-tree.ts";
+import { recordWrittenMs } from "../replication/change-store.ts";
 import type { OpenOptions, ReplicatedTree } from "../replication/engine.ts";
 import { joinedMarker } from "../replication/incomplete-marker.ts";
 import { lacksPointMark } from "../resync/copy-mark.ts";
 import { diskMountPoints, mountPointOf, ownerOf, readFacts } from "./facts.ts";
 import { type DirectoryRecords, readDirectoryRecords, writeDirectoryRecords } from "./records.ts";
 
+/** A change through the mount follows its entry in the change log. */
+const LOG_LEAD_MS = 1_000;
+
 export type ModuleDirectories = Pick<OpenOptions, "moduleId" | "stateDirectory" | "trees">;
 
 /** Rejects if a directory cannot be read or lacks a `<tocheck>` path. */
 export async function checkDirectories(module: ModuleDirectories): Promise<Finding[]> {
   const { moduleId, stateDirectory, trees } = module;
-  let records = readDirectoryRecords(stateDirectory) ?? (await recordUpgraded(module));
+  const stored = readDirectoryRecords(stateDirectory);
+  let records = stored ?? (await recordUpgraded(module));
+  const wasReplicated = stored === null && records !== null && !hasLayoutChanged(stateDirectory);
   const findings: Finding[] = [];
   for (const tree of trees) {
     const { path } = tree;
@@ -31,7 +38,7 @@ export async function checkDirectories(module: ModuleDirectories): Promise<Findi
     const mounted = ["/", ...diskMountPoints()];
     const absentMount = expected.find((mountPoint) => !mounted.includes(mountPoint)) ?? null;
     const owner = ownerOf(moduleId, path);
-    const finding = checkIdentity({ path, owner, record, facts, absentMount });
+    const finding = checkIdentity({ path, owner, record, facts, absentMount, wasReplicated });
     if (finding.kind === "emptied" && record !== null && record.wasEmptied !== true) {
       records = { ...records, [path]: { ...record, wasEmptied: true } };
       await writeDirectoryRecords(stateDirectory, records);
@@ -68,7 +75,13 @@ async function recordUpgraded(module: ModuleDirectories): Promise<DirectoryRecor
   for (const tree of trees) {
     const facts = await factsOf(tree);
     if (facts === null || lacksPointMark(tree.path)) continue;
-    records[tree.path] = { ...facts, mountPoint: mountPointOf(await realpath(tree.path)) };
+    const lastLoggedMs = recordWrittenMs(stateDirectory) ?? Number.POSITIVE_INFINITY;
+    const isEdited = (await stat(tree.path)).mtimeMs > lastLoggedMs + LOG_LEAD_MS;
+    records[tree.path] = {
+      ...facts,
+      mountPoint: mountPointOf(await realpath(tree.path)),
+      wasEmptied: facts.content !== "files" && isEdited,
+    };
   }
   if (trees.every(({ path }) => path in records)) {
     await writeDirectoryRecords(stateDirectory, records);

@@ -6,6 +6,9 @@ import { mountPoints } from "../adapters/linux/mount.ts";
 import type { ReplicatedTree } from "../replication/engine.ts";
 import { readIdentityMark } from "../resync/copy-mark.ts";
 
+/** Bounds the search for a file: a larger tree counts as having one. */
+const EMPTY_DIRECTORIES_MAX = 1_000;
+
 export const ownerOf = (moduleId: string, path: string): string =>
   createHash("sha256").update(`${moduleId}:${path}`).digest("hex").slice(0, 8);
 
@@ -22,17 +25,27 @@ export async function readFacts(path: string, tree: ReplicatedTree): Promise<Dir
   };
 }
 
-async function readContent(path: string, tree: ReplicatedTree): Promise<Content> {
+/** Searches depth first and stops at the first file. */
+async function readContent(root: string, tree: ReplicatedTree): Promise<Content> {
   let content: Content = "none";
-  for await (const entry of await opendir(path)) {
-    const { name } = entry;
-    if (name === "lost+found" || tree.notReplicated.includes(name)) continue;
-    // A `<tocheck>` file has a check of its own.
-    if (entry.isFile() && tree.toCheck?.includes(name)) continue;
-    if (!name.startsWith(".")) return "files";
-    content = "hidden";
-  }
-  return content;
+  let directories = 0;
+  const hasFile = async (prefix: string): Promise<boolean> => {
+    for await (const entry of await opendir(`${root}/${prefix}`)) {
+      const path = prefix + entry.name;
+      if (path === "lost+found" || tree.notReplicated.includes(path)) continue;
+      // A `<tocheck>` file has a check of its own.
+      if (entry.isFile() && tree.toCheck?.includes(path)) continue;
+      if (content === "none") content = "hidden";
+      if (entry.name.startsWith(".")) continue;
+      content = "directories";
+      directories += 1;
+      if (!entry.isDirectory() || directories > EMPTY_DIRECTORIES_MAX) return true;
+      // A subdirectory that cannot be read, or was just renamed, is not known to be empty.
+      if (await hasFile(`${path}/`).catch(() => true)) return true;
+    }
+    return false;
+  };
+  return (await hasFile("")) ? "files" : content;
 }
 
 /** Mount points, without replication mounts and automount triggers. */

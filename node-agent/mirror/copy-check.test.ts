@@ -46,3 +46,12 @@ test("a primary whose mount fails returns to WAIT with the cause, and retries", 
   expect(rig.files.recorded()).toEqual(["start_prim"]);
   expect(problems()).toEqual([]);
 });
+
+test("an added directory does not make the other directories foreign", async () => {
+  rig.findings = [
+    { kind: "same", path: "/data", text: "same", hasFiles: true },
+    { kind: "added", path: "/logs", text: "added", hasFiles: false },
+  ];
+  await rig.follow();
+  expect(rig.module.copy).toMatchObject({ status: { kind: "added" }, isForeign: false });
+});

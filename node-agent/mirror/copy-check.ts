@@ -62,7 +62,9 @@ export class CopyCheck {
 
   /** The change record does not describe these directories: a resync must compare everything. */
   get isForeign(): boolean {
-    return this.status?.kind === "replaced" || this.status?.kind === "added";
+    // A single added directory is a finding of the check for uncovered changes instead.
+    const { status } = this;
+    return status?.kind === "replaced" || (status?.kind === "added" && status.areAllNew);
   }
 
   /** `isMounted`: the directories stayed mounted while the agent was restarted. */

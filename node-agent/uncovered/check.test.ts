@@ -43,8 +43,8 @@ beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), "mirrorfarm-check-"));
   stateDirectory = join(folder, "state");
   shell("mkdir a b; touch a/file a/local b/file");
-  joinedMarker(stateDirectory).set();
   await cycle();
+  joinedMarker(stateDirectory).set();
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
@@ -76,3 +76,8 @@ test.each(["coverage", "inventory", "uncovered"])(
     expect(await cycle()).toBe("changed");
   },
 );
+
+test("a replicated copy without any record of its last mount counts as changed", async () => {
+  shell("rm state/coverage state/inventory state/uncovered");
+  expect(await cycle()).toBe("changed");
+});

@@ -135,7 +135,8 @@ function lastCoverage(stateDirectory: string, hasInventory: boolean): Coverage |
   const stamp = readStamp(stateDirectory);
   if (stamp !== null) return coverageOf(stamp, currentBoot());
   // The stamp is lost, or the last mount was made by a release that wrote none.
-  const writtenMs = recordWrittenMs(stateDirectory) ?? (hasInventory ? 0 : null);
+  const wasReplicated = hasInventory || joinedMarker(stateDirectory).isSet();
+  const writtenMs = recordWrittenMs(stateDirectory) ?? (wasReplicated ? 0 : null);
   if (writtenMs === null) return null;
   return {
     fromMs: 0,
