@@ -211,8 +211,15 @@ export const DATA: Record<string, Call> = {
       if (moved === 0 || copied === number(length)) return copied;
     }
   },
-  sendfile: (s, to = "", from = "", length = "0") =>
-    sendfile(s.fd(to), s.fd(from), null, number(length)),
+  /** Continues after a short transfer, which sendfile(2) allows on any file system. */
+  sendfile: (s, to = "", from = "", length = "0") => {
+    for (let total = 0; ; ) {
+      const sent = sendfile(s.fd(to), s.fd(from), null, number(length) - total);
+      if (sent < 0) return sent;
+      total += sent;
+      if (sent === 0 || total === number(length)) return total;
+    }
+  },
   /** What is in the file comes out of a pipe. */
   "splice-out": (s, f = "", length = "0") => {
     const bytes = new Uint8Array(number(length));
