@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, execFileSync, fork } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { closeSync, mkdirSync, openSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import path from "node:path";
 import { kill } from "../../../node-agent/data-process/process-end.ts";
 import type { EngineEvent } from "../../../node-agent/replication/engine.ts";
@@ -23,8 +23,8 @@ class NodeProcess {
   readonly folder: string;
   /** The mount point. */
   readonly tree: string;
-  /** Of the real directory, from before it was mounted over. */
-  readonly #real: number;
+  /** A read-only view of the directory beneath the mount. */
+  readonly real: string;
   #agent: ChildProcess;
   #dataProcess = -1;
   #asked = 0;
@@ -36,13 +36,12 @@ class NodeProcess {
     this.folder = folder;
     this.tree = path.join(folder, "tree0");
     mkdirSync(this.tree, { recursive: true });
-    this.#real = openSync(this.tree, "r");
+    this.real = path.join(folder, "beneath");
+    mkdirSync(this.real);
+    execFileSync("mount", ["--bind", "--make-private", "-o", "ro", this.tree, this.real]);
     this.#agent = this.#start();
   }
 
-  get real(): string {
-    return `/proc/${process.pid}/fd/${this.#real}`;
-  }
 
   #start(): ChildProcess {
     return fork(PROCESS, [this.name, this.folder], {
@@ -142,7 +141,7 @@ class NodeProcess {
   async close(): Promise<void> {
     await this.ask({ kind: "close" }).catch(() => undefined);
     await this.kill();
-    closeSync(this.#real);
+    execFileSync("umount", ["--lazy", this.real]);
   }
 }
 
