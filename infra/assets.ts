@@ -40,7 +40,10 @@ export async function buildAssets(
   const pages = join(folder, "pages");
   cpSync(console, pages, { recursive: true, filter: (path) => !basename(path).startsWith(".") });
   for (const [name, page] of Object.entries(DOC_PAGES)) {
-    writeFileSync(join(pages, page), docPage(readFileSync(join(ROOT, "docs", name), "utf8")));
+    writeFileSync(
+      join(pages, page),
+      docPage(readFileSync(join(ROOT, "docs/guides", name), "utf8")),
+    );
   }
   const functions = new Map<string, string>();
   for (const name of FUNCTIONS) {

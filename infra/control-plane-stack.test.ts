@@ -179,7 +179,7 @@ const Alarms = z.record(
   }),
 );
 
-test("a deployment that nobody uses costs six dollars a month at most, and what docs/DEPLOY.md says", () => {
+test("a deployment that nobody uses costs six dollars a month at most, and what docs/guides/deploy.md says", () => {
   const alarms = Object.values(Alarms.parse(template.findResources("AWS::CloudWatch::Alarm")));
   const metrics = alarms.flatMap(({ Properties: { Metrics = [{ MetricStat: true }] } }) =>
     Metrics.filter((one) => "MetricStat" in one),
@@ -192,7 +192,7 @@ test("a deployment that nobody uses costs six dollars a month at most, and what 
   ] as const;
   const sum = lines.reduce((all, [, usd]) => all + usd, 0);
   expect(sum).toBeLessThanOrEqual(6);
-  const page = readFileSync(join(import.meta.dirname, "../docs/DEPLOY.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../docs/guides/deploy.md"), "utf8");
   for (const [what, usd] of [...lines, ["together", sum] as const]) {
     expect(page).toContain(`| ${what} | ${usd.toFixed(2)} |`);
   }
@@ -243,7 +243,7 @@ test("addresses are moved by the rights that their settings need, on nothing but
 test("every alarm has its entry in the runbook, and every entry its alarm", () => {
   const alarms = template.findResources("AWS::CloudWatch::Alarm");
   const linked = Object.values(alarms).map((one) => JSON.stringify(one).match(/#([a-z-]+)"/)?.[1]);
-  const runbook = readFileSync(join(import.meta.dirname, "../docs/RUNBOOK.md"), "utf8");
+  const runbook = readFileSync(join(import.meta.dirname, "../docs/guides/runbook.md"), "utf8");
   const entries = [...runbook.matchAll(/^## (.+)$/gm)].map(([, heading]) => heading);
   expect([...linked, "budget"].toSorted()).toEqual(entries.toSorted());
 });

@@ -3,7 +3,7 @@ import { docPage } from "./doc-pages.ts";
 
 test("an alarm's entry is found by its anchor, and links lead to what is served", () => {
   const page = docPage(
-    "## votes-fail\n\n[move](DEPLOY.md#move), [see](#budget), [other](QUORUM.md), [AWS](https://aws.example)",
+    "## votes-fail\n\n[move](deploy.md#move), [see](#budget), [other](../internals/quorum.md), [AWS](https://aws.example)",
   );
   expect(page).toContain('<h2 id="votes-fail">');
   expect(page).toContain('<a href="deploy.html#move">move</a>, <a href="#budget">see</a>, other,');

@@ -1,8 +1,8 @@
 /** The runbook as a page: whoever is woken by an alarm has a browser, and no checkout. */
 import { Marked } from "marked";
 
-/** Pages of docs/ that are served beside the console, by their file there. */
-export const DOC_PAGES = { "RUNBOOK.md": "runbook.html", "DEPLOY.md": "deploy.html" } as const;
+/** Pages of docs/guides/ that are served beside the console, by their file there. */
+export const DOC_PAGES = { "runbook.md": "runbook.html", "deploy.md": "deploy.html" } as const;
 
 /** A heading's anchor, as code forges make it. */
 export const anchorOf = (heading: string): string =>

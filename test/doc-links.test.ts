@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { anchorOf } from "../infra/doc-pages.ts";
 
 const ROOT = join(import.meta.dirname, "..");
-const PAGES = ["*.md", "docs/*.md", "{model,functions,node-agent,console,infra,test}/**/*.md"];
+const PAGES = ["*.md", "docs/**/*.md", "{model,functions,node-agent,console,infra,test}/**/*.md"];
 
 const anchorsOf = (file: string): readonly string[] =>
   [...readFileSync(file, "utf8").matchAll(/^#{1,6} (.+)$/gm)].map(([, text = ""]) =>

@@ -9,7 +9,7 @@ const SUPPORT_MARKS: Readonly<Record<Support, string>> = {
 };
 
 /**
- * docs/MODULES.md, made from the table, so that it cannot say anything else than the parser does.
+ * docs/reference/modules.md, made from the table, so that it cannot say anything else than the parser does.
  * A test compares it with the file; `vitest run -u reference-document` writes it anew.
  */
 export function referenceDocument(): string {

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { FAMILIES } from "./families.ts";
 import { DOCUMENT, renewed } from "./posix-table.ts";
 
-test("docs/POSIX.md says of the suite what the suite says", () => {
+test("docs/reference/posix.md says of the suite what the suite says", () => {
   const document = readFileSync(DOCUMENT, "utf8");
   expect(renewed(document) === document, "stale: run node test/posix/posix-table.ts").toBe(true);
 });

@@ -1,5 +1,5 @@
 /**
- * What docs/POSIX.md says of the suite, from the suite itself. `node test/posix/posix-table.ts`
+ * What docs/reference/posix.md says of the suite, from the suite itself. `node test/posix/posix-table.ts`
  * writes it there; posix-table.test.ts fails while the file says something else.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import path from "node:path";
 import { FAMILIES } from "./families.ts";
 import type { Family } from "./language/parse.ts";
 
-export const DOCUMENT = path.join(import.meta.dirname, "../../docs/POSIX.md");
+export const DOCUMENT = path.join(import.meta.dirname, "../../docs/reference/posix.md");
 const BEGIN = "<!-- from the suite: node test/posix/posix-table.ts -->";
 const END = "<!-- end -->";
 
