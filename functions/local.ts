@@ -8,7 +8,7 @@
  *   --name NAME                a further name or address of this machine; may be repeated
  *   --cluster NAME             makes this cluster at the first start, with
  *   --nodes node1=ADDR,…       its nodes (addresses optional),
- *   --address-driver KIND      arp, local-proxy, none, or a cloud's (docs/CLOUDS.md) with
+ *   --address-driver KIND      arp, local-proxy, none, or a cloud's (docs/reference/address-drivers.md) with
  *   --address-settings FILE    its settings as JSON, and
  *   --timers PROFILE           fast, default or tolerant
  *   --proxy-admin URL --proxy-secret-file FILE   the proxy behind local-proxy

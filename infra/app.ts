@@ -1,5 +1,5 @@
 /**
- * The CDK app: `npm run synth`, `npm run deploy`. MIRRORFARM_DEPLOYMENT names the file of settings
+ * The CDK app: `npm run synth`, `npm run cdk -- deploy`. MIRRORFARM_DEPLOYMENT names the file of settings
  * (deployment.ts) when it is not `deployment.json`.
  */
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Of what in the control plane people must be told: docs/RUNBOOK.md has an entry for each. */
+/** Of what in the control plane people must be told: docs/guides/runbook.md has an entry for each. */
 import { Duration } from "aws-cdk-lib";
 import {
   type IMetric,

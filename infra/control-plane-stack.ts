@@ -159,7 +159,7 @@ export class ControlPlaneStack extends Stack {
     const { name, alarmEmail, monthlyBudgetUsd } = this.#deployment;
     new Alarms(this, "Alarms", {
       alarms: controlPlaneAlarms({ functions, work: this.#work, table: this.#state.table }),
-      runbookUrl: `${this.#door.url}/${DOC_PAGES["RUNBOOK.md"]}`,
+      runbookUrl: `${this.#door.url}/${DOC_PAGES["runbook.md"]}`,
       ...{ email: alarmEmail, monthlyBudgetUsd, costTag: { key: COST_TAG, value: name } },
     });
   }

@@ -29,7 +29,7 @@ test.each([
     {
       addresses: [{ addressDriver: "aws-secondary-ip", addressSettings: { region: "eu-west-1" } }],
     },
-    /addresses\.0: addressSettings\.nodes: .*: docs\/CLOUDS\.md/,
+    /addresses\.0: addressSettings\.nodes: .*: docs\/reference\/address-drivers\.md/,
   ],
   [
     "an address driver that there is none of",

@@ -21,7 +21,7 @@ export type MachineOptions = {
 type Node = { readonly hears: readonly NodeId[]; stop(): Promise<void> };
 
 /**
- * Sees to it that this node is one machine (docs/QUORUM.md, "One node, one machine"). Resolves when
+ * Sees to it that this node is one machine (docs/internals/quorum.md, "One node, one machine"). Resolves when
  * this one may act as the node: at once, but where its disk was last used by another machine, or was
  * refused as that of a second one. What it returns is called with the agent, before that does
  * anything: from then on every request says who sends it, and an agent that is told of another

@@ -24,7 +24,7 @@ export type AgentSettings = {
   readonly probe: { readonly host: string; readonly port: number } | null;
 };
 
-/** The ports that a firewall between the nodes must let through; see docs/ARCHITECTURE.md. */
+/** The ports that a firewall between the nodes must let through; see docs/internals/architecture.md. */
 export const DEFAULT_PORTS = {
   link: 7401,
   heartbeat: 7402,

@@ -122,7 +122,7 @@ const CLOUD_DRIVERS: Readonly<Record<string, CloudDriver>> = {
 
 /** Those that need no settings. */
 const PLAIN_DRIVERS = ["arp", "local-proxy", "none"];
-const SEE_DOCS = "docs/CLOUDS.md shows the settings of each driver";
+const SEE_DOCS = "docs/reference/address-drivers.md shows the settings of each driver";
 
 export const findCloudDriver = (kind: string): CloudDriver | null =>
   Object.hasOwn(CLOUD_DRIVERS, kind) ? (CLOUD_DRIVERS[kind] ?? null) : null;

@@ -1,5 +1,5 @@
 /**
- * How clients find the node that serves: as the address drivers of docs/CLOUDS.md want it, with the
+ * How clients find the node that serves: as the address drivers of docs/reference/address-drivers.md want it, with the
  * rights that the control plane needs for it.
  */
 import { Aws, Fn } from "aws-cdk-lib";

@@ -5,7 +5,7 @@ import { IpTarget } from "aws-cdk-lib/aws-elasticloadbalancingv2-targets";
 import { Construct } from "constructs";
 import type { NodeOnAws } from "./addresses.ts";
 
-/** Where each agent says whether clients shall come (docs/CLOUDS.md, `aws-target-group`). */
+/** Where each agent says whether clients shall come (docs/reference/address-drivers.md, `aws-target-group`). */
 const PROBE_PORT = 9010;
 /** The quickest that AWS has: a dead node is left after two of them. */
 const PROBE_INTERVAL = Duration.seconds(5);

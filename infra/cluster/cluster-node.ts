@@ -41,7 +41,7 @@ export class ClusterNode extends Construct implements NodeOnAws {
   readonly name: string;
   readonly interfaceId: string;
   readonly privateIp: string;
-  /** It may do nothing: it says who the machine is (docs/IDENTITY.md). */
+  /** It may do nothing: it says who the machine is (docs/guides/nodes.md). */
   readonly role: Role;
 
   constructor(scope: Construct, id: string, props: ClusterNodeProps) {

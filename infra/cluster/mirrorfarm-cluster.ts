@@ -52,7 +52,7 @@ export interface MirrorfarmClusterProps {
 
 /** Canonical keeps it up to date; it is looked up by the deployment. */
 const UBUNTU = "/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id";
-/** Between agents: "Ports" in docs/ARCHITECTURE.md. */
+/** Between agents: "Ports" in docs/internals/architecture.md. */
 const PEER_PORTS = [
   [Port.tcp(7401), "link between the agents"],
   [Port.udp(7402), "heartbeats"],

@@ -9,7 +9,7 @@ const SCRIPT = join(import.meta.dirname, "../agent-package/first-start.sh");
 export interface ControlPlaneFacts {
   /** `Url` of the control plane's stack. */
   readonly url: string;
-  /** SHA-256 of its authority's certificate, 64 digits: whom the nodes believe (docs/DEPLOY.md). */
+  /** SHA-256 of its authority's certificate, 64 digits: whom the nodes believe (docs/guides/deploy.md). */
   readonly caFingerprint: string;
   /** The agent's package: where it lies, and its SHA-256. */
   readonly agent: { readonly url: string; readonly sha256: string };

@@ -44,7 +44,7 @@ export class AddressRights extends Construct {
   }
 }
 
-/** Outbound identity federation (docs/CLOUDS.md): a token that Azure takes, and nobody else. */
+/** Outbound identity federation (docs/reference/address-drivers.md): a token that Azure takes, and nobody else. */
 const mayProveItselfToAzure = (): PolicyStatement =>
   new PolicyStatement({
     ...{ actions: ["sts:GetWebIdentityToken"], resources: ["*"] },

@@ -15,7 +15,7 @@ import { Topic } from "aws-cdk-lib/aws-sns";
 import { EmailSubscription } from "aws-cdk-lib/aws-sns-subscriptions";
 import { Construct } from "constructs";
 
-/** One thing that people must be told of. Its name is its heading in docs/RUNBOOK.md. */
+/** One thing that people must be told of. Its name is its heading in docs/guides/runbook.md. */
 export interface AlarmFacts {
   readonly name: string;
   /** What it means, for whoever is woken by it. */

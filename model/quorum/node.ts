@@ -33,7 +33,7 @@ import type { NodeEffect, NodeEvent } from "./types.ts";
  * The node's whole mind for one module: state and event in, state and effects out. It reads no
  * clock and does no I/O; the shell feeds it events one at a time and runs the effects in order.
  * What goes wrong between two effects is a crash, and every crash must be survivable: see
- * node/effects.ts for the order and docs/QUORUM.md for the protocol.
+ * node/effects.ts for the order and docs/internals/quorum.md for the protocol.
  */
 export type NodeDecision = {
   readonly state: NodeState;

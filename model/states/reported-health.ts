@@ -1,4 +1,4 @@
-/** Derives a module's health from node reports and control plane records. See docs/STATUS.md. */
+/** Derives a module's health from node reports and control plane records. See docs/reference/status.md. */
 import type { FailoverSummary } from "../contract/failover.ts";
 import type { ModuleReport, NodeReport } from "../contract/report.ts";
 import type { AddressView, ModuleOnNode } from "../contract/snapshot.ts";

@@ -17,7 +17,7 @@ export function addAddressCommands(program: Command, session: Session): void {
   address
     .command("use <driver>")
     .description(
-      "arp, local-proxy, none, or a cloud's: docs/CLOUDS.md has them with their settings",
+      "arp, local-proxy, none, or a cloud's: docs/reference/address-drivers.md has them with their settings",
     )
     .option("--settings <file>", "the driver's settings as JSON; - is standard input")
     .addOption(

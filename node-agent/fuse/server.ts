@@ -12,7 +12,7 @@
  *
  * What differs from the plain directory: locks are local to this node and end with its epoch;
  * chattr(1) flags cannot be set; sync(2) and syncfs(2) arrive only where the kernel offers
- * FUSE_HAS_SYNCFS (docs/DURABILITY.md); reading does not update atime on the peer; a file system
+ * FUSE_HAS_SYNCFS (docs/reference/durability.md); reading does not update atime on the peer; a file system
  * inside the directory is not followed into.
  */
 import type { MutationListener } from "#model/replication/dirty-set.ts";

@@ -1,7 +1,7 @@
 /**
  * A data thread's change record: what was touched since the last durable points, in memory (finely);
  * and, as primary, what is about to be touched (coarsely), which the peer is told in the stream, or
- * while there is none, the own disk. docs/REPLICATION.md has why this is enough to know, after the
+ * while there is none, the own disk. docs/internals/replication.md has why this is enough to know, after the
  * death of one node, where the two copies may differ.
  *
  * A record that cannot be kept (the state directory's disk fails, too much changed) is given up,

@@ -2,7 +2,7 @@ import type { NodeDisk } from "#model/quorum/disk.ts";
 import type { NodeEvent } from "#model/quorum/types.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 
-/** A promise of docs/QUORUM.md is broken; `message` begins with its name. */
+/** A promise of docs/internals/quorum.md is broken; `message` begins with its name. */
 export class BrokenPromise extends Error {
   override readonly name = "BrokenPromise";
 }

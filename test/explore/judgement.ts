@@ -1,5 +1,5 @@
 /**
- * The promises of docs/QUORUM.md, looked at in every state. An application writes all the time, so
+ * The promises of docs/internals/quorum.md, looked at in every state. An application writes all the time, so
  * whatever may be acknowledged now, is: that is the worst that can happen to a later promotion.
  */
 
@@ -41,7 +41,7 @@ export function takeServed(w: World, id: Id, epochs: readonly number[]): World {
 
 /**
  * A primary that a person forced without the witness, or an older one that a person passed by: what
- * it serves and acknowledges is not protected, as docs/QUORUM.md says.
+ * it serves and acknowledges is not protected, as docs/internals/quorum.md says.
  */
 function isIsland(w: World, id: Id, epoch: number): boolean {
   return diskOf(w.nodes[id])?.forced !== null || epoch < w.ledger.forcedEpoch;

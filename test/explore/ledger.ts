@@ -58,7 +58,7 @@ export const synced = (l: Ledger, id: NodeId): Ledger =>
 /**
  * `id` lost its page cache. What others in the set have as well they keep, the last one alone; if
  * there is none, the whole set has died, and what was on no disk of it is gone, as is said in
- * docs/QUORUM.md.
+ * docs/internals/quorum.md.
  */
 export function lostPower(l: Ledger, id: NodeId, othersInSet: readonly NodeId[]): Ledger {
   const places: readonly Place[] = l.places.flatMap((p) => {

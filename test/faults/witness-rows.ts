@@ -128,7 +128,7 @@ async function withStoreReplaced(world: World, script: string): Promise<void> {
 
 const putBack = `rm -f ${DATABASE}* && cp -a ${BACKUP}/* /srv/mirrorfarm/`;
 
-/** As docs/CONTROL-PLANE.md tells whoever restores: another identity, so that the nodes notice. */
+/** As docs/guides/self-host.md tells whoever restores: another identity, so that the nodes notice. */
 async function forgetStoreId(world: World): Promise<void> {
   const script = `const database = new (require("node:sqlite").DatabaseSync)("${DATABASE}");
     database.exec("DELETE FROM meta WHERE key='storeId'");

@@ -5,7 +5,7 @@ import { must, waitFor } from "./command.ts";
 import { readIfThere } from "./read-if-there.ts";
 import type { VirtualMachine } from "./virtual-machine.ts";
 
-/** `main` decides, `data` answers file operations: see docs/ARCHITECTURE.md. */
+/** `main` decides, `data` answers file operations: see docs/internals/architecture.md. */
 export type AgentThread = "main" | "data";
 
 const AGENT = join("node-agent", "main.ts");

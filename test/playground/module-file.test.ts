@@ -77,7 +77,7 @@ describe("a module of somebody's own", () => {
     expect(text).toContain("typo.safe cannot be used");
     expect(text).toContain('conf/userconfig.xml:7:10: error: <rfs> has no element "replicatd"');
     expect(text).toContain('did you mean "replicated"?');
-    expect(text).toContain("docs/MODULES.md");
+    expect(text).toContain("docs/reference/modules.md");
   });
 
   test("whose name no cluster would take is told so", async () => {

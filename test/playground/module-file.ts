@@ -52,7 +52,9 @@ export async function readModuleFile(file: string, from: string): Promise<Read> 
   const loaded = await loadModule(bytes, { environment, isOnNode: true, allowLoopback: true });
   if (!loaded.ok) {
     const text = formatModuleError(loaded.error);
-    return refused(`${file} cannot be used:\n${text}\ndocs/MODULES.md says what a file may hold`);
+    return refused(
+      `${file} cannot be used:\n${text}\ndocs/reference/modules.md says what a file may hold`,
+    );
   }
   const { config, warnings, files } = loaded.value;
   if (config.mode !== "mirror") {

@@ -25,7 +25,7 @@ type Kernel = {
 const KERNELS: readonly Kernel[] = [
   {
     // Up to SUBMOUNTS: no HANDLE_KILLPRIV_V2, no SETXATTR_EXT, no second word of flags. There the kernel
-    // takes suid away by itself, also in this case, where a later one leaves it (docs/POSIX.md).
+    // takes suid away by itself, also in this case, where a later one leaves it (docs/reference/posix.md).
     name: "5.10",
     limit: { minorMax: 32, flagsMask: 0x0fff_ffff, flags2Mask: 0 },
     differs: /^chown that changes nothing takes suid away/,

@@ -22,7 +22,7 @@ import type { ServeOptions } from "./serve-options.ts";
 export type PlaceName = "ordinary" | "small" | "read-only" | "secondary" | "failing" | "quota";
 
 type PlaceKind = {
-  /** For the table in docs/POSIX.md. */
+  /** For the table in docs/reference/posix.md. */
   readonly what: string;
   /** Of each file system; the copy's is the ordinary size, so that it holds what the first does. */
   readonly mebibytes: number;

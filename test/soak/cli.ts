@@ -1,4 +1,4 @@
-/** `npm run soak`: see docs/SOAK.md. */
+/** `npm run soak`: see docs/internals/soak.md. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";

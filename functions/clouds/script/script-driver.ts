@@ -1,6 +1,6 @@
 /**
  * A user's own program moves the address: `SCRIPT observe` and `SCRIPT step`, each with one JSON object
- * on standard input and one on standard output. docs/CLOUDS.md has the whole contract with an example.
+ * on standard input and one on standard output. docs/reference/address-drivers.md has the whole contract with an example.
  */
 import type { AddressDriver, AddressWant, Call, Trouble } from "../../reconciler/address-driver.ts";
 import { CallFailed } from "../call-failed.ts";

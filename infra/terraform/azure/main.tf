@@ -31,7 +31,7 @@ resource "azurerm_network_security_group" "nodes" {
   location            = var.location
 }
 
-# Between the agents: docs/ARCHITECTURE.md, "Ports".
+# Between the agents: docs/internals/architecture.md, "Ports".
 resource "azurerm_network_security_rule" "peers" {
   for_each = {
     Tcp = { priority = 100, ports = ["7401", "7410-7473"] }

@@ -37,7 +37,7 @@ variable "ssh_key" {
 }
 
 variable "control_plane" {
-  description = "What its stack printed as ForClusters, with caFingerprint (docs/DEPLOY.md)."
+  description = "What its stack printed as ForClusters, with caFingerprint (docs/guides/deploy.md)."
   type = object({
     url           = string
     caFingerprint = string

@@ -21,7 +21,7 @@ locals {
   tag     = "mirrorfarm-${var.cluster}"
 }
 
-# It has no role: it lets the machine say who it is (docs/IDENTITY.md).
+# It has no role: it lets the machine say who it is (docs/guides/nodes.md).
 resource "google_service_account" "node" {
   for_each     = local.nodes
   account_id   = "${var.cluster}-${each.key}"
@@ -85,7 +85,7 @@ resource "google_compute_instance" "node" {
   }
 }
 
-# Between the agents: docs/ARCHITECTURE.md, "Ports".
+# Between the agents: docs/internals/architecture.md, "Ports".
 resource "google_compute_firewall" "peers" {
   name        = "${local.tag}-peers"
   network     = var.network

@@ -1,7 +1,7 @@
 /**
  * The table of every element and attribute of `userconfig.xml` and `cluster.xml`, in one file per
  * part. It is the only place that knows names, types, units, defaults and what we do with them:
- * parser, writer, documentation (docs/MODULES.md) and tests all walk it. To add an attribute, add
+ * parser, writer, documentation (docs/reference/modules.md) and tests all walk it. To add an attribute, add
  * its row, then read it in `build-*.ts`, write it in `write-*.ts`, and give it a case in
  * `test-cases.ts`: a test names the row that lacks one.
  */

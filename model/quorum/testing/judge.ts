@@ -44,7 +44,7 @@ export function brokenOrder(
 
 /**
  * Looks at the world from outside, with every node's files in view, and throws at the first broken
- * promise. The names are those of docs/QUORUM.md.
+ * promise. The names are those of docs/internals/quorum.md.
  */
 export class Judge {
   readonly #acknowledged: { readonly op: number; readonly epoch: Epoch }[] = [];

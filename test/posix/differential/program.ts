@@ -6,7 +6,7 @@
  *
  * Only what must come out the same on every run is drawn: nothing that tells the time of day, an
  * inode's number, in which order two processes came, where a directory ends or what of a file is a
- * hole (both are the disk's own affair); and no known difference (docs/POSIX.md).
+ * hole (both are the disk's own affair); and no known difference (docs/reference/posix.md).
  */
 import { Prng } from "../../sim/prng.ts";
 import { ACTORS, type Actor, parseStep, type Step } from "../language/parse.ts";
