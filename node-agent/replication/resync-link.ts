@@ -48,7 +48,11 @@ export type ResyncSpec = {
   readonly wakeFd: number;
   readonly words: SharedArrayBuffer;
 } & (
-  | ({ readonly role: "source"; readonly stateDirectory: string } & SourceJob)
+  | ({
+      readonly role: "source";
+      /** Absent when a data process of the previous release loads the thread after an upgrade. */
+      readonly stateDirectory?: string;
+    } & SourceJob)
   | {
       readonly role: "target";
       readonly established: Established;

@@ -29,18 +29,20 @@ type TargetSpec = Extract<ResyncSpec, { role: "target" }>;
 function runSource(spec: SourceSpec, link: ResyncCoreLink): ResyncFailure | null {
   const channel = connectSource(spec, "resync", link);
   if (!(channel instanceof SealedChannel)) return channel;
+  const { stateDirectory } = spec;
+  const findings = stateDirectory === undefined ? null : readFindings(stateDirectory);
   const result = runResyncSource({
     trees: spec.trees,
     channel,
     core: coreOf(link),
-    findings: readFindings(spec.stateDirectory) ?? NO_FINDINGS,
+    findings: findings ?? NO_FINDINGS,
     clock: threadClock,
     bandwidthBytesPerSecond: spec.bytesPerSecond,
     progress: (progress) => link.report({ kind: "progress", progress }),
     isCancelled: () => link.isCancelled,
   });
   if (!result.ok) return failureOf(result.error, "sourceFault");
-  clearFindings(spec.stateDirectory);
+  if (stateDirectory !== undefined) clearFindings(stateDirectory);
   return null;
 }
 
