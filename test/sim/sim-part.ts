@@ -26,6 +26,8 @@ export class SimPart {
   /** When it last asked the witness for nothing but the record. */
   readMs = 0;
   #startedMs = 0;
+  /** The last one for each hosted module. */
+  readonly #maintenanceCommands = new WeakMap<object, Promise<void>>();
 
   constructor(node: SimNode, module: SimModule) {
     this.node = node;
@@ -130,7 +132,11 @@ export class SimPart {
       ...{ actor: "person:ann", ...more },
     };
     module.judge((checker) => checker.onOrdered?.(module.view(this.id), kind));
-    runCommand(command, hosted).then(
+    // Maintenance commands that queue up behind a start would undo each other before they are checked.
+    const isMaintenance = kind === "maintenance-on" || kind === "maintenance-off";
+    const previous = isMaintenance ? this.#maintenanceCommands.get(hosted) : undefined;
+    const run = () => runCommand(command, hosted);
+    const checked = (previous?.then(run) ?? run()).then(
       ({ outcome, text }) => {
         // One that died has told nobody anything.
         if (agent?.life.isAlive !== true) return;
@@ -141,6 +147,7 @@ export class SimPart {
       },
       (error: unknown) => node.world.bug(error),
     );
+    if (isMaintenance) this.#maintenanceCommands.set(hosted, checked);
   }
 
   enterPhase(phase: string): void {
