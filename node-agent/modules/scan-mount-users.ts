@@ -29,7 +29,6 @@ export async function scanMountUsers(
     worker.on("error", () => finish(false));
     worker.on("exit", () => finish(false));
   });
-  // Not awaited: a thread inside a hanging system call ends only when that call does.
-  void worker.terminate().catch(() => undefined);
-  return { users, isComplete };
+  // The thread exits by itself: terminating it while koffi is loading aborts the whole process.
+  return { users: [...users], isComplete };
 }

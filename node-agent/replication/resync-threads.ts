@@ -36,7 +36,10 @@ export class ResyncThreads {
   }
 
   async end(): Promise<void> {
-    await Promise.all([...this.#roles.keys()].map((worker) => worker.terminate()));
+    // A spare is left to its timer: terminating it while koffi is loading aborts the whole process.
+    this.#spare()?.unref();
+    const busy = [...this.#roles].filter(([, role]) => role !== null);
+    await Promise.all(busy.map(([worker]) => worker.terminate()));
   }
 
   #spare(): Worker | null {
