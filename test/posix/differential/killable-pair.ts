@@ -42,7 +42,6 @@ class NodeProcess {
     this.#agent = this.#start();
   }
 
-
   #start(): ChildProcess {
     return fork(PROCESS, [this.name, this.folder], {
       stdio: ["ignore", "inherit", "inherit", "ipc"],
