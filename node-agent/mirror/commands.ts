@@ -100,9 +100,12 @@ async function carryOut(command: NodeCommand, mirror: CommandTarget): Promise<Ou
 }
 
 /** Decided and on the disk before this returns. */
-function maintenance(command: NodeCommand, { module }: CommandTarget): Outcome {
+function maintenance(command: NodeCommand, { module, isEnding }: CommandTarget): Outcome {
   const { kind, operationId: id, actor: by, forMs = MAINTENANCE_MS_DEFAULT, reason = "" } = command;
   if (kind === "maintenance-off") {
+    // A module that is closed during its start has never read its stored state.
+    if (isEnding && !module.isInMaintenance)
+      return refused("the agent is shutting down: retry when it runs again");
     if (!module.isInMaintenance) return done("it is not in maintenance");
     module.command({ kind: "maintenanceOff", by });
     return module.isInMaintenance
