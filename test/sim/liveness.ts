@@ -149,7 +149,11 @@ async function comeToRest(world: World): Promise<void> {
   await world.quiet.awaitCalm(CALM_MS, QUIET_MS / 2);
   for (const module of world.modules) module.isIdle = module.isInSync;
   await world.quiet.awaitCalm(IDLE_MS, QUIET_MS);
-  // A late echo may still disturb; then it must have been mended.
+  // A late effect, such as the restart limit, may have stopped a node since the pair was in sync.
+  if (!world.isInSync()) {
+    startAll(world);
+    for (const module of world.modules) await awaitService(module);
+  }
   await world.runWhile(() => !world.isInSync(), NO_MOVE_MS);
   for (const module of world.modules) module.judge((checker) => checker.onEnd?.(module));
   await world.runFor(1);

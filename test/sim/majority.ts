@@ -30,6 +30,8 @@ export class Majority {
     if (isPairs && now.epoch > this.last.epoch) {
       const { primary, inSync, epoch } = now.pairDecision?.terms ?? now;
       world.see("decided by the pair");
+      // The pair may overrule a force whose answer was lost; recording that is no second force.
+      this.#historyId = now.historyId;
       if ((this.#module.record?.epoch ?? 0) < epoch) world.see("the pair's epoch above W's");
       this.#decided(epoch, primary ?? now.primary, inSync);
     }

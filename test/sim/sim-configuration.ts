@@ -25,13 +25,16 @@ const UNANSWERED = { kind: "unknown", detail: "no answer" } as const;
 export class SimConfiguration {
   readonly #world: World;
   readonly #cp: ControlPlane;
+  /** Asks the reconciler, as the route in functions/api/module-routes.ts does. */
+  readonly #onInstalled: (moduleId: string) => void;
   readonly #neverAborted = new AbortController().signal;
   /** Modules that the control plane has forgotten: it moves no address for them. */
   readonly forgotten = new Set<string>();
   /** What people do with the record takes its turn: one may try for long while the table fails. */
   #turn: Promise<void> = Promise.resolve();
 
-  constructor(world: World, cp: ControlPlane) {
+  constructor(world: World, cp: ControlPlane, onInstalled: (moduleId: string) => void) {
+    this.#onInstalled = onInstalled;
     this.#world = world;
     this.#cp = cp;
   }
@@ -138,6 +141,7 @@ export class SimConfiguration {
         async () => (await putModule(this.#cp, judge, CLUSTER, { ...upload, ...more })).ok,
       );
       this.forgotten.delete(id);
+      this.#onInstalled(id);
     }
   }
 

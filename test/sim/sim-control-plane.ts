@@ -78,7 +78,11 @@ export class SimControlPlane {
       blobs: memoryBlobStore(),
       logger: { log: (severity, text) => world.note(`W ${severity} ${text}`) },
     });
-    this.configuration = new SimConfiguration(world, this.#cp);
+    this.configuration = new SimConfiguration(
+      world,
+      this.#cp,
+      (id) => void this.#reconciler.ask(CLUSTER, id),
+    );
     this.#incumbents = new Incumbents(this.#cp);
     this.#arbiter = this.#newArbiter();
     this.#reconciler = this.#newReconciler();

@@ -13,6 +13,7 @@ import {
   ResyncRun,
 } from "./resync-run.ts";
 import { readRecord } from "./sim-change-store.ts";
+import { CELLS } from "./sim-server.ts";
 
 /** The side whose copy is made equal. */
 export class TargetRun extends ResyncRun {
@@ -94,6 +95,12 @@ export class TargetRun extends ResyncRun {
       const linked = tree.hasFile(stamp) ? tree.inode(stamp) : undefined;
       inode = linked ?? { stamp, cells: new Map() };
       tree.setNames([[name, inode]]);
+      // A new file must not inherit the blocks of the deleted one whose stamp it reuses.
+      if (linked === undefined)
+        tree.setCells(
+          inode,
+          Array.from({ length: CELLS }, (_, cell) => [cell, 0]),
+        );
     }
     const source = new Map(cells);
     const changed: [number, number][] = [];
