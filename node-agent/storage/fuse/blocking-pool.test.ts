@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ERRNO } from "../../platform/linux/errno.ts";
+import { FLUSHES_MAX } from "../../platform/linux/kernel-flushes.ts";
 import { POLLIN, PollSet } from "../../platform/linux/poll.ts";
 import { BlockingPool } from "./blocking-pool.ts";
 import { JOBS_MAX, READS_MAX } from "./blocking-ring.ts";
@@ -124,7 +125,7 @@ describe("the pool", () => {
       if (taken > 10 * JOBS_MAX) break;
     }
     // The threads have been at work meanwhile, but nobody has collected.
-    expect(taken).toBe(2 * JOBS_MAX);
+    expect(taken).toBe(FLUSHES_MAX + 2 * JOBS_MAX);
     finish(pool);
     expect(pool.submit("fdatasync", fd, () => undefined)).toBe(true);
     finish(pool);

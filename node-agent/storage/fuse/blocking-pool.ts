@@ -6,10 +6,13 @@
  * everything else. Each thread has a ring of its own (one writer, one reader, so no locks); a job
  * goes to the least busy one. A thread takes some 10 MB, so each but the first is started by the first
  * job that finds all others busy, and waits for it.
+ *
+ * fsync and fdatasync need no thread where the kernel runs them asynchronously (kernel-flushes.ts).
  */
 import { Worker } from "node:worker_threads";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import { close, read } from "../../platform/linux/file.ts";
+import { KernelFlushes } from "../../platform/linux/kernel-flushes.ts";
 import { eventfd } from "../../platform/linux/poll.ts";
 import {
   BLOCKING_KINDS,
@@ -64,6 +67,7 @@ const SLOW_LANE = 1;
 /** The kernel has 64 reads ahead out at most, and one more for each thread that reads. */
 const WAITING_READS_MAX = 1024;
 const STOP_TIMEOUT_MS = 5000;
+const FLUSH_IDS = 2 ** 30;
 const TWO_32 = 2 ** 32;
 
 export class BlockingPool implements BlockingReads {
@@ -71,6 +75,10 @@ export class BlockingPool implements BlockingReads {
   readonly descriptor: number;
   readonly #lanes: Lane[];
   readonly #lanesMax: number;
+  readonly #kernel: KernelFlushes | null;
+  /** Flushes that the kernel runs. Their ids are negative, unlike those of the lanes' calls. */
+  readonly #flushes = new Map<number, Job>();
+  #lastFlushId = 0;
   readonly #counter = new Uint8Array(8);
   readonly #freePipes: ReplyPipe[] = [];
   #pipeCount = 0;
@@ -82,25 +90,31 @@ export class BlockingPool implements BlockingReads {
     this.descriptor = eventfd();
     this.#lanesMax = options.threads ?? THREADS;
     this.#lanes = [startLane(this.descriptor)];
+    this.#kernel = KernelFlushes.open(this.descriptor);
   }
 
   /** Jobs under way. */
   get busyCount(): number {
-    return this.#lanes.reduce((sum, lane) => sum + lane.waiting.length, this.#reads.length);
+    return this.#jobs().length + this.#reads.length;
   }
 
-  /** What each thread is in, with a number that no other call has had for long. */
+  #jobs(): Job[] {
+    return [...this.#flushes.values(), ...this.#lanes.flatMap(({ waiting }) => waiting)];
+  }
+
+  /** The calls in progress, each with a number that no other call has had for long. */
   callsUnderWay(): readonly { readonly id: number; readonly fd: number }[] {
-    return this.#lanes.flatMap(({ waiting: [job], seen }, lane) =>
+    const inThreads = this.#lanes.flatMap(({ waiting: [job], seen }, lane) =>
       job === undefined ? [] : [{ id: seen * this.#lanes.length + lane, fd: job.fd }],
     );
+    return [...[...this.#flushes].map(([id, { fd }]) => ({ id, fd })), ...inThreads];
   }
 
   /** Calls with these files are answered with EIO from now on, those under way too; null: none. */
   giveUpOn(isGivenUp: ((fd: number) => boolean) | null): void {
     this.#isGivenUp = isGivenUp;
     if (isGivenUp === null) return;
-    for (const job of this.#lanes.flatMap(({ waiting }) => waiting)) {
+    for (const job of this.#jobs()) {
       if (job.done === null || !isGivenUp(job.fd)) continue;
       // Its pipe may never come back: others get one in its place.
       if (job.pipe !== null) this.#pipeCount -= 1;
@@ -117,12 +131,28 @@ export class BlockingPool implements BlockingReads {
       done(-ERRNO.EIO);
       return true;
     }
+    if (this.#startInKernel(kind, fd, done)) return true;
     const lane = this.#leastBusy(kind === "close" || kind === "writeback" ? SLOW_LANE : 0);
     if (lane === null) return false;
     lane.waiting.push({ fd, done, pipe: null });
     push(lane, BLOCKING_KINDS.indexOf(kind), fd);
     return true;
   }
+
+  #startInKernel(kind: BlockingKind, fd: number, done: Done): boolean {
+    if (this.#kernel === null || (kind !== "fsync" && kind !== "fdatasync")) return false;
+    do this.#lastFlushId = (this.#lastFlushId % FLUSH_IDS) - 1;
+    while (this.#flushes.has(this.#lastFlushId));
+    if (!this.#kernel.start(this.#lastFlushId, fd, kind === "fdatasync")) return false;
+    this.#flushes.set(this.#lastFlushId, { fd, done, pipe: null });
+    return true;
+  }
+
+  readonly #endFlush = (id: number, result: number): void => {
+    const job = this.#flushes.get(id);
+    this.#flushes.delete(id);
+    if (job !== undefined) tell(job, result);
+  };
 
   read(o: BlockingRead, done: WaitingRead["done"]): boolean {
     if (this.#isGivenUp?.(o.fd) === true) {
@@ -171,6 +201,7 @@ export class BlockingPool implements BlockingReads {
   /** Runs the `done` of every job that has ended. On the thread that submits. */
   handleReadable(): void {
     read(this.descriptor, this.#counter, this.#counter.length);
+    this.#kernel?.takeEnded(this.#endFlush);
     for (const lane of this.#lanes) {
       const ended = Atomics.load(lane.words, RING.ended);
       while (lane.seen !== ended) {
@@ -200,6 +231,7 @@ export class BlockingPool implements BlockingReads {
   /** Ends the threads once they have done what they have; no `done` runs any more. */
   close(): void {
     for (const lane of this.#lanes) push(lane, STOP, -1);
+    this.#kernel?.close();
     const outcomes = this.#lanes.map((lane) =>
       Atomics.wait(lane.words, RING.stopped, 0, STOP_TIMEOUT_MS),
     );
