@@ -33,7 +33,7 @@ const TICK_MS = 20;
 const TIMES_MS = 100;
 const REQUESTS_PER_TURN = 128;
 /** Nothing else is polled while one mount is served, so a mount with neighbours gets less time. */
-const TURN_MS = { alone: LINGER_MS, shared: 0.5 };
+const TURN_MS = { alone: 2, shared: 0.5 };
 
 /** Helper threads and how they wake the loop (BlockingPool). */
 export interface BlockingWakeups extends BlockingCalls {

@@ -20,10 +20,13 @@ import { encodeFrame, type Frame } from "./frame.ts";
 
 /** A batch is sent at the end of a turn, or as soon as it holds this much. */
 const BATCH_BYTES = 256 * 1024;
+/** Of small operations that nobody waits for: each batch interrupts the writer and wakes the peer. */
+const LINGERING_BATCH_BYTES = 1000 * 1024;
+const SMALL_WRITE_BYTES_MAX = 64 * 1024;
 /** A larger write travels in parts: the peer opens and writes one while the next is sealed here. */
 export const PART_BYTES = 256 * 1024;
 /** With `sync="disk"`, operations that nobody waits for are collected for this long. */
-export const LINGER_MS = 2;
+export const LINGER_MS = 10;
 /** What an operation without data is counted as in the window; an upper bound for most. */
 const SMALL_OPERATION_BYTES = 256;
 const NO_CHANGES = { changes: 0, bytes: 0 };
@@ -126,7 +129,9 @@ export class Sender implements OperationSink {
       const isAwaited = done !== undefined && need === "applied" && this.window.isPeerRequired;
       encodeFrame(this.#batch, this.#epoch, { kind: "operation", sequence, operation, isAwaited });
       if (isSync && done !== undefined) this.#syncs.set(sequence, operation);
-      if (this.#batch.length >= BATCH_BYTES) this.#sendBatch();
+      const mayLinger = !this.#isDue && data <= SMALL_WRITE_BYTES_MAX;
+      if (this.#batch.length >= (mayLinger ? LINGERING_BATCH_BYTES : BATCH_BYTES))
+        this.#sendBatch();
     }
     return !this.window.isFull;
   }
