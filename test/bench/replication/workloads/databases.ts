@@ -42,6 +42,9 @@ mkdir -p "$data"; chown postgres: "$data"; chmod 700 "$data"
 as_postgres "$bin/initdb" -D "$data" --auth trust --encoding UTF8 --locale C > /dev/null
 start; as_postgres "$bin/pgbench" -h ${RUN} -i -q -s ${SCALE} postgres > /dev/null 2>&1; stop
 `;
+/** Loading the tables on each target would take minutes where every write waits for a round trip. */
+const TEMPLATE = "/srv/postgresql-template";
+const COPY = `[ ! -s "$1/PG_VERSION" ] || exit 0; mkdir -p "$(dirname "$1")"; cp -a ${TEMPLATE} "$1"`;
 /** Reads the tables first: a VM may have reclaimed their cached pages while other targets ran. */
 const BENCH = `find "$data/base" -type f -size +1M -exec cat {} + > /dev/null
 as_postgres "$bin/psql" -q -h ${RUN} -c checkpoint postgres
@@ -101,7 +104,10 @@ async function runWithStandby(target: Target, bench: BenchLab): Promise<Figures>
   }
 }
 
-const initialise = inEachPlace((place) => place.shell(INITIALISE, databaseOf(place)));
+const initialise = inEachPlace(async (place) => {
+  await place.shell(INITIALISE, TEMPLATE);
+  await place.shell(COPY, databaseOf(place));
+});
 const runAlone = worstPlace([PGBENCH], (place, bench) => runPgbench(place, MEASURE, bench));
 
 const pgbench: Workload = {
