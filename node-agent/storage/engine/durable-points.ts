@@ -64,6 +64,8 @@ export class DurablePoints {
     const attachmentId = this.#attachmentId;
     if (attachmentId === null || this.#attempt !== null || !sender.window.isPeerRequired) return;
     const isIdle = sender.operationsSubmitted === this.#operations;
+    // The interval counts from the first change: a point at the start of a burst would cover nothing.
+    if (isIdle) this.#lastMs = nowMs;
     const isTime = nowMs - this.#lastMs >= this.#parts.durablePointMs;
     const isMuch = keeper.record.newestSize >= PATHS_PER_POINT;
     if (isIdle || !(isTime || isMuch)) return;
