@@ -76,6 +76,10 @@ export class DataThread {
     });
   }
 
+  expectResync(): void {
+    this.#resyncs.expect();
+  }
+
   /** One-way. */
   tell(message: ToCore): void {
     this.#port.postMessage(message);

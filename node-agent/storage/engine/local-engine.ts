@@ -73,6 +73,8 @@ export interface LocalEngine extends ReplicationEngine {
   standing(): Promise<Standing | null>;
   /** Accepts connections on another address; open ones continue. False if that failed. */
   moveListener(host: string): boolean;
+  /** Loads a resync thread ahead of time. Does nothing before `open` is called. */
+  expectResync(): void;
 }
 
 class MirrorEngine implements LocalEngine {
@@ -132,6 +134,10 @@ class MirrorEngine implements LocalEngine {
 
   moveListener(host: string): boolean {
     return this.#running !== null && moveListener(this.#listenerFd, host) >= 0;
+  }
+
+  expectResync(): void {
+    this.#running?.thread.expectResync();
   }
 
   setPeer(addresses: readonly PeerAddress[]): void {

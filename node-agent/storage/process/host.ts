@@ -177,7 +177,10 @@ export class DataHost {
 
   async #open(options: HostedOptions): Promise<unknown> {
     const leaseCell = { descriptor: this.#ports.memoryDescriptor };
-    const opened = await this.#ports.engine.open({ ...options, leaseCell });
+    const opening = this.#ports.engine.open({ ...options, leaseCell });
+    // Most starts lead to a resync, whose thread then loads in parallel with the data thread.
+    this.#ports.engine.expectResync();
+    const opened = await opening;
     if (opened.ok) {
       this.#held = { options, opened: opened.value };
       this.#moveListener();
