@@ -1,30 +1,25 @@
 import { expect, test } from "vitest";
-import { DurablePoints } from "./durable-points.ts";
+import { DurablePoints, type PointParts } from "./durable-points.ts";
 
 const POINT_MS = 10_000;
 const TICK_MS = 20;
 
 /** The times at which points begin, when an operation comes in each tick for which `writes` is true. */
-function pointTimes(writes, untilMs) {
-  const times = [];
+function pointTimes(writes: (nowMs: number) => boolean, untilMs: number) {
+  const times: number[] = [];
   let nowMs = 0;
   const sender = {
     operationsSubmitted: 0,
     window: { isPeerRequired: true, lastSequence: 0 },
     sendControl: () => times.push(nowMs),
   };
-  const points = new DurablePoints({
-    sender,
-    keeper: { record: { newestSize: 0 }, beginPoint: () => ({}), commitPoint: (_, done) => done() },
-    blocking: {
-      submit(_kind, _fd, done) {
-        done(0);
-        return true;
-      },
-    },
-    rootFds: [3],
-    durablePointMs: POINT_MS,
-  });
+  const keeper = {
+    record: { newestSize: 0 },
+    beginPoint: () => ({}),
+    commitPoint: (_point: unknown, done: () => void) => done(),
+  };
+  const parts = { sender, keeper, rootFds: [], durablePointMs: POINT_MS };
+  const points = new DurablePoints(parts as unknown as PointParts);
   points.start("a", nowMs);
   for (; nowMs <= untilMs; nowMs += TICK_MS) {
     if (writes(nowMs)) sender.operationsSubmitted += 1;
@@ -39,6 +34,6 @@ test("a steady writer gets a point per interval", () => {
 });
 
 test("a burst after a quiet period is flushed once, within an interval of its first write", () => {
-  const burst = (nowMs) => nowMs >= 60_000 && nowMs < 62_000;
+  const burst = (nowMs: number) => nowMs >= 60_000 && nowMs < 62_000;
   expect(pointTimes(burst, 120_000)).toEqual([10_000, 70_000 - TICK_MS]);
 });

@@ -48,6 +48,16 @@ describe("the pool", () => {
     expect(results.sort((a, b) => b - a)).toEqual([0, 0, 0, -ERRNO.EBADF]);
   });
 
+  test("runs many flushes at once, and lists each under its own id", () => {
+    const ended = new Map();
+    for (let flush = 0; flush < FLUSHES_MAX; flush += 1) {
+      pool.submit("fsync", fd, (result) => ended.set(flush, result));
+    }
+    expect(new Set(pool.callsUnderWay().map(({ id }) => id)).size).toBe(FLUSHES_MAX);
+    finish(pool);
+    expect([...ended.values()]).toEqual(Array(FLUSHES_MAX).fill(0));
+  });
+
   test("reads into the pipes of replies, however many ask at once", () => {
     const replies: string[] = [];
     for (let round = 0; round < READS_MAX * 3; round += 1) {

@@ -100,6 +100,19 @@ describe("a sender", () => {
     expect(answered.at(-1)).toBe("fsync");
   });
 
+  test("with sync=disk small writes leave in larger records than large writes do", () => {
+    const framesPerRecord = (bytes: number) => {
+      const { sender, connection } = attached("disk");
+      const data = Buffer.alloc(bytes);
+      for (let sent = 0; sent < 1024 * 1024; sent += bytes) {
+        sender.submit({ kind: "write", id: 5, offsetBytes: sent, data });
+      }
+      return connection.records.slice(1).map((frames) => frames.length);
+    };
+    expect(framesPerRecord(4096)).toEqual([248]);
+    expect(framesPerRecord(PART_BYTES)).toEqual([1, 1, 1, 1]);
+  });
+
   test("what a required peer never acknowledged stays unsettled when its stream ends", () => {
     const { sender } = attached("disk");
     for (let count = 0; count < 3; count += 1) sender.submit(truncate);
