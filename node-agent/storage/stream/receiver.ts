@@ -1,7 +1,7 @@
 /**
  * The secondary's end of the stream: judges each operation (model/replication/receiver-order.ts),
  * applies it, and acknowledges once per batch received, if anybody waits for it; what nobody waits
- * for is acknowledged with what comes next, or a little later. An fsync goes to a helper thread and is
+ * for is acknowledged with what comes next, or a little later. An fsync runs in the background and is
  * acknowledged by itself when the disk has answered, so that the stream does not wait for it.
  *
  * The acknowledgement is the promise on which the primary answers its application. So it leaves
@@ -49,7 +49,7 @@ export class Receiver {
   readonly #writeback: EarlyWriteback;
   readonly #answers = new WireWriter(4096);
   #connection: RecordSink | null = null;
-  /** Raised whenever the stream ends: a helper thread's answer to a former one is worth nothing. */
+  /** Raised whenever the stream ends: the result of a former stream's flush is ignored. */
   #generation = 0;
   #acknowledged = 0;
   /** Somebody waits for an acknowledgement of what has been applied since the last. */
