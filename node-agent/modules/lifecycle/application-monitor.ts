@@ -32,6 +32,8 @@ type MonitorOptions = {
   evidence(resource: string): CheckerEvidence;
   alarm(text: string): void;
   isInMaintenance(): boolean;
+  /** A mirror's secondary could take over now. */
+  hasHeir(): boolean;
   giveUp(action: "stop" | "stopstart", reason: string): void;
 };
 
@@ -69,6 +71,12 @@ export class ApplicationMonitor {
   get startError(): string | null {
     const { failure } = this.#options.store.record;
     return failure?.isCurrent === true ? failure.text : null;
+  }
+
+  /** The start has failed, and the action of `startfailure` is pending. */
+  get isGivingUp(): boolean {
+    const { startFailure = "noaction" } = this.#options.config.user ?? {};
+    return this.#start !== null && startFailure !== "noaction" && this.startError !== null;
   }
 
   /** The reason for a start, restart or switchover to fail. */
@@ -222,10 +230,10 @@ export class ApplicationMonitor {
   }
 
   #checkStart(start: Start): void {
-    const { config, view, alarm, giveUp, isInMaintenance } = this.#options;
+    const { config, view, alarm, giveUp, isInMaintenance, hasHeir } = this.#options;
     const { startFailure = "noaction", startTimeoutMs = 0 } = config.user ?? {};
     const { kind } = this.status;
-    const hasFailed = startFailure !== "noaction" && this.startError !== null;
+    const hasFailed = this.isGivingUp;
     const isWaiting = view().state === "WAIT" && !view().runsScripts;
     // A start that is already being stopped must not be restarted by `stopstart`.
     if (view().target === "STOP" || (!hasFailed && (kind === "up" || isWaiting))) {
@@ -235,7 +243,7 @@ export class ApplicationMonitor {
     if (start.seconds === SLOW_START_SECONDS && kind !== "failed") alarm(this.#slowText());
     const hasTimedOut = startTimeoutMs > 0 && start.seconds * 1_000 >= startTimeoutMs;
     if ((!hasFailed && !hasTimedOut) || isInMaintenance()) return;
-    if (view().target === "ALONE" && start.seconds < REJOIN_SECONDS_MAX) return;
+    if (isServing(view().target) && !hasHeir() && start.seconds < REJOIN_SECONDS_MAX) return;
     const timeout = `start timed out after ${startTimeoutMs / 1_000} s: ${this.progress}`;
     const reason = this.startError ?? this.#withOutput(timeout);
     if (this.startError === null) this.#fail(start.script, reason);

@@ -32,6 +32,7 @@ function open() {
     }),
     nowUnixMs: () => Date.now(),
     isInMaintenance: () => false,
+    isGivingUp: () => false,
     onAction,
     onBlocked,
     onHeldBack: ignore,

@@ -34,6 +34,8 @@ export type ChecksOptions = {
   /** An action that the rules ask for, with the sentence that says why. */
   onAction(action: CheckingAction, reason: string): void;
   isInMaintenance(): boolean;
+  /** `<user startfailure>` is about to act: a restart would delay it and use up `maxloop`. */
+  isGivingUp(): boolean;
   /** An action that the rules ask for in maintenance: told once, not done, not counted. */
   onHeldBack(action: string, reason: string): void;
   /** What holds the module in WAIT changed: a sentence, or null when nothing does. */
@@ -286,6 +288,7 @@ export class Checks {
     this.#tellBlocker(decision);
     const { action, reason } = decision;
     if (this.#isHeldBack(action, reason)) return;
+    if (action?.kind === "restart" && this.#options.isGivingUp()) return;
     this.#record = decision.record;
     if (action === null || action.kind === "wakeup") return;
     // The action changes the module's state; until that has settled nothing more is asked for.

@@ -6,16 +6,17 @@ import { readProcess, signal } from "../../platform/process-table.ts";
 import { Service, type ServiceEvent } from "./service.ts";
 import { machineParts } from "./service-parts.ts";
 import { moduleConfig } from "./testing/test-config.ts";
-import { TestModule, until } from "./testing/test-module.ts";
+import { TestModule, USER, until } from "./testing/test-module.ts";
 
 /** The parts of this folder as the agent joins them, with a real application. */
 let module: TestModule;
 let service: Service | null;
 let events: ServiceEvent[];
 let isInMaintenance = false;
+let hasHeir = false;
 beforeEach(() => {
   module = new TestModule();
-  [service, events, isInMaintenance] = [null, [], false];
+  [service, events, isInMaintenance, hasHeir] = [null, [], false, false];
 });
 afterEach(async () => {
   service?.close();
@@ -37,12 +38,15 @@ const PROC: ProcConfig = {
   startAfter: 0,
 };
 
-function open(action: ProcConfig["action"]): Service {
+function open(
+  action: ProcConfig["action"],
+  more: Parameters<typeof moduleConfig>[0] = {},
+): Service {
   service = new Service({
     parts: machineParts({
       moduleId: "shop",
       nodeId: "node1",
-      config: moduleConfig({ errd: { pollMs: 20, procs: [{ ...PROC, action }] } }),
+      config: moduleConfig({ errd: { pollMs: 20, procs: [{ ...PROC, action }] }, ...more }),
       directories: module.directories,
       containment: module.containment,
       mountPoints: [],
@@ -52,6 +56,7 @@ function open(action: ProcConfig["action"]): Service {
     }),
     beforeServing: async () => true,
     isInMaintenance: () => isInMaintenance,
+    hasHeir: () => hasHeir,
     save: () => undefined,
     onEvent: (event) => events.push(event),
   });
@@ -92,6 +97,25 @@ test("one that dies at every start leads to a stop at the fourth time", async ()
   expect(reasons("asked")).toEqual([expect.stringContaining("restart limit reached")]);
   expect(module.recorded()).toHaveLength(4);
 });
+
+// A primary is PRIM from the end of the resync, before its secondary may take over.
+test.each(["ALONE", "PRIM"] as const)(
+  "with startfailure, a failed start in %s waits for a successor and uses no restart",
+  async (state) => {
+    module.script("start_prim", "record start_prim; exit 5");
+    const user = { ...USER, startFailure: "stopstart" } as const;
+    const started = open({ kind: "restart" }, { user });
+    started.setTarget(state, "start");
+    await until(() => started.checks.facts()[0]?.value === "down");
+    // The monitor decides once per second.
+    await new Promise((resolve) => setTimeout(resolve, 1_500));
+    expect([reasons("acted"), reasons("asked")]).toEqual([[], []]);
+    hasHeir = true;
+    await until(() => reasons("asked").length > 0);
+    expect(reasons("asked")).toEqual([expect.stringMatching(/stopstart \(1 of 3\).*exited 5/)]);
+    expect(module.recorded()).toEqual(["start_prim"]);
+  },
+);
 
 test("in maintenance a dead application is told of once, and restarted when it is over", async () => {
   const started = open({ kind: "restart" });

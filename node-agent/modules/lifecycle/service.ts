@@ -57,7 +57,13 @@ export type NodeAddress = Pick<VirtualAddress, keyof VirtualAddress>;
 /** What follows from the checks, and what holds it back. */
 export type CheckReactions = Pick<
   ChecksOptions,
-  "store" | "isInMaintenance" | "onHeldBack" | "onAction" | "onBlocked" | "onResource"
+  | "store"
+  | "isInMaintenance"
+  | "isGivingUp"
+  | "onHeldBack"
+  | "onAction"
+  | "onBlocked"
+  | "onResource"
 >;
 
 /** What a service is made of: the machine's own in an agent (service-parts.ts). */
@@ -92,6 +98,8 @@ export type ServiceOptions = {
   beforeServing(): Promise<boolean>;
   /** A person works on the machines: checkers are watched and not obeyed. */
   isInMaintenance(): boolean;
+  /** A mirror's secondary could take over now. Other modules have no successor to wait for. */
+  hasHeir?(): boolean;
   /** Keeps how far the scripts are where the next agent finds it. */
   save(record: LifeCycleRecord): void;
   onEvent(event: ServiceEvent): void;
@@ -150,6 +158,7 @@ export class Service {
       view: () => this.view,
       evidence: (resource) => this.checks.evidence(resource),
       isInMaintenance: () => options.isInMaintenance(),
+      hasHeir: () => options.hasHeir?.() ?? true,
       alarm,
       giveUp: (action, reason) => this.#giveUpStart(action, reason),
     });
@@ -171,6 +180,7 @@ export class Service {
     this.checks = newChecks({
       store: options.parts.store,
       isInMaintenance: () => options.isInMaintenance(),
+      isGivingUp: () => this.application.isGivingUp,
       onHeldBack: (action, reason) => options.onEvent({ kind: "heldBack", action, reason }),
       onAction: (action, reason) => this.#onAction(action, reason),
       onBlocked: (blocker) => options.onEvent({ kind: "blocked", blocker }),

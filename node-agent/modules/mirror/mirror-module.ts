@@ -57,6 +57,7 @@ export type MirrorModuleOptions = {
     onEvent: (event: ServiceEvent) => void,
     beforeServing: () => Promise<boolean>,
     isInMaintenance: () => boolean,
+    hasHeir: () => boolean,
   ): Service;
   tell(happening: ModuleHappening): void;
   /** Something changed that a report should say soon. */
@@ -124,6 +125,7 @@ export class MirrorModule {
       (event) => this.#onService(event),
       () => this.#gate.passed(),
       () => this.isInMaintenance,
+      () => this.#loop.standing.heir !== null,
     );
     this.peerApplication = new PeerApplication(this.service, this.problems, (state) =>
       options.heartbeats.publish(options.moduleId, state),

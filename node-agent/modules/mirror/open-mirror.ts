@@ -130,9 +130,9 @@ export function openMirror(
           resyncBytesPerSecond: config.rfs?.resyncBandwidthMax ?? null,
         },
       }),
-    newService: (onEvent, beforeServing, isInMaintenance) =>
+    newService: (onEvent, beforeServing, isInMaintenance, hasHeir) =>
       new Service({
-        ...{ parts, beforeServing, isInMaintenance, onEvent },
+        ...{ parts, beforeServing, isInMaintenance, hasHeir, onEvent },
         save: (record) => lifeCycle.write(record),
       }),
   });

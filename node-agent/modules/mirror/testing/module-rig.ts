@@ -166,9 +166,9 @@ export class ModuleRig {
             ...{ listen: { host: "127.0.0.1", port: 0 }, stateDirectory: files.directory },
           },
         }),
-      newService: (onEvent, beforeServing, isInMaintenance) =>
+      newService: (onEvent, beforeServing, isInMaintenance, hasHeir) =>
         new Service({
-          ...{ onEvent, beforeServing, isInMaintenance },
+          ...{ onEvent, beforeServing, isInMaintenance, hasHeir },
           save: (record) => this.lifeCycle.write(record),
           parts: machineParts({
             ...{ moduleId: "shop", nodeId: "node1", config },
