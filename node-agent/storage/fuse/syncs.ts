@@ -120,6 +120,11 @@ export class Syncs {
     if (!this.#blocking.submit("syncfs", rootFd, local)) local(syncfs(rootFd));
   }
 
+  /** Whether the next call of `wrote` starts a flush. */
+  flushesAfterWrite({ rhythm }: Handle): boolean {
+    return rhythm.times >= RHYTHM_LEAST && rhythm.writes + 1 === rhythm.last;
+  }
+
   /** A write is in the stream: begins what will be asked for next, if the rhythm says so. */
   wrote(handle: Handle, id: FileId, bytes: number): void {
     const { node, rhythm } = handle;
@@ -127,8 +132,9 @@ export class Syncs {
       handle.busy += 1;
       this.#writeback.start(handle.fd, () => this.release(handle));
     }
+    const isExpected = this.flushesAfterWrite(handle);
     rhythm.writes += 1;
-    if (rhythm.times < RHYTHM_LEAST || rhythm.writes !== rhythm.last) return;
+    if (!isExpected) return;
     const flush = new Flush(rhythm.dataOnly);
     this.#begun.set(node, flush);
     this.#start(handle, { id, dataOnly: rhythm.dataOnly }, (error) => {

@@ -44,7 +44,7 @@ const entryStat = new Stat();
 
 /** The handler keeps the request: it is answered through a `Deferred`. */
 export const LATER = -1_000_000;
-/** The kernel expects no answer. */
+/** The kernel expects no answer, or already has it. */
 export const NO_REPLY = -1_000_001;
 
 /** Answers in `reply`; the payload's length, -errno, `LATER` or `NO_REPLY`. */
@@ -174,14 +174,19 @@ export class TreeContext {
     this.#sink.submit(operation);
   }
 
-  /** Carries an operation; the reply of `length` leaves when everybody who must have it has it. */
-  replicate(operation: Operation, length: number): number {
+  /**
+   * Carries an operation; the reply of `length` leaves when everybody who must have it has it.
+   * `repliesEarly`: a reply that need not wait leaves within this call, so the program wakes up
+   * while the operation is encoded. The handler must then return this call's result unchanged.
+   */
+  replicate(operation: Operation, length: number, repliesEarly = false): number {
     let isDone = false;
     let finish = () => {
       isDone = true;
+      if (repliesEarly) this.replies.send(length);
     };
     this.#sink.submit(operation, () => finish());
-    if (isDone) return length;
+    if (isDone) return repliesEarly ? NO_REPLY : length;
     const deferred = this.replies.defer(length);
     finish = () => this.replies.complete(deferred, 0);
     return LATER;

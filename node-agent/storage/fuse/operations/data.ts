@@ -89,30 +89,40 @@ export const write: Handler = (tree, node) => {
   if (id < 0) return tree.fault("bind", id);
   const data = request.data(WRITE_DATA_AT, size);
   const written = writeInPieces(handle.fd, data, offsetBytes);
-  if (written < 0) {
-    // A full disk refuses the data, and has already moved the time on.
-    tree.times.mark(node);
-    return written;
-  }
-  noteChange(tree, node, offsetBytes, written);
-  if ((request.u32(60) & WRITE_KILL_SUIDGID) !== 0) {
-    const stripped = stripPrivileges(tree, node, handle.fd, id);
-    if (stripped < 0) return tree.fault("write", stripped);
-  }
-  tree.reply.setU32(0, written);
-  tree.reply.setU32(4, 0);
+  // A full disk refuses the data, and has already moved the time on.
+  tree.times.mark(node);
+  if (written < 0) return written;
   // What was written, not what was asked: a full disk cuts a write short.
   const stored = written === size ? data : data.subarray(0, written);
-  const operation = { kind: "write", id, offsetBytes, data: stored } as const;
+  const outcome = replicateWrite(tree, handle, { kind: "write", id, offsetBytes, data: stored });
+  // Last, because neither the program nor the peer waits for it.
+  tree.reports.file(node, offsetBytes, written);
+  return outcome;
+};
+
+function replicateWrite(
+  tree: TreeContext,
+  handle: Handle,
+  operation: Extract<Operation, { kind: "write" }>,
+): number {
+  const { request, reply, syncs } = tree;
+  const { id, data } = operation;
+  if ((request.u32(60) & WRITE_KILL_SUIDGID) !== 0) {
+    const stripped = stripPrivileges(tree, handle.node, handle.fd, id);
+    if (stripped < 0) return tree.fault("write", stripped);
+  }
+  reply.setU32(0, data.length);
+  reply.setU32(4, 0);
   // These include the RWF_ flags of this one call (fuse_write_flags()).
   const flags = request.u32(72);
   if ((flags & O_DIRECT) !== 0 && (flags & O_DSYNC) !== 0)
     return commit(tree, handle, operation, WRITE_OUT_BYTES, flags);
   if (id === 0) return WRITE_OUT_BYTES;
-  const length = tree.replicate(operation, WRITE_OUT_BYTES);
-  tree.syncs.wrote(handle, id, written);
-  return length;
-};
+  // A flush starts first: the woken program may take this CPU, and will wait for the flush anyway.
+  const outcome = tree.replicate(operation, WRITE_OUT_BYTES, !syncs.flushesAfterWrite(handle));
+  syncs.wrote(handle, id, data.length);
+  return outcome;
+}
 
 /** Replicates a change to an open file. With O_DSYNC or O_SYNC the reply waits for both disks. */
 function commit(
@@ -128,11 +138,6 @@ function commit(
   if (id > 0) tree.submit(operation);
   tree.syncs.answerDurably(handle, { id, dataOnly: (flags & O_SYNC) !== O_SYNC }, replyLength);
   return LATER;
-}
-
-function noteChange(tree: TreeContext, node: Node, offsetBytes: number, length: number): void {
-  tree.times.mark(node);
-  tree.reports.file(node, offsetBytes, length);
 }
 
 /** FSYNC and FSYNCDIR. */
@@ -246,7 +251,10 @@ function copy(tree: TreeContext, isWide: boolean): number {
     return copied;
   }
   tree.syncs.outdate(to.node);
-  if (copied > 0) noteChange(tree, to.node, offsetBytes, copied);
+  if (copied > 0) {
+    tree.times.mark(to.node);
+    tree.reports.file(to.node, offsetBytes, copied);
+  }
   const stripped = stripForWriter(tree, to.node, to, id);
   if (stripped < 0) return tree.fault("copy", stripped);
   return replicateCopy(tree, { id, to, offsetBytes, copied, isWide });

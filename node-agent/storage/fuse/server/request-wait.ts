@@ -5,7 +5,7 @@
  */
 import { ERRNO } from "../../../platform/linux/errno.ts";
 
-export const WAIT_MS = 0.03;
+export const WAIT_MS = 0.06;
 export const SKIPS_MAX = 64;
 /** A lone program's request is never there at once, so that is checked only every so many requests. */
 export const UNCHECKED_MAX = 16;

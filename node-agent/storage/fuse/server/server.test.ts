@@ -44,6 +44,8 @@ describe("the server", () => {
   let touched: Touch[];
   let isGateOpen = true;
   let held: (() => void)[] = [];
+  let onAnnounced: () => void;
+  let onSubmitted: (operation: Operation) => void;
 
   beforeEach(() => {
     folder = mkdtempSync(path.join(tmpdir(), "mf-server-"));
@@ -58,6 +60,8 @@ describe("the server", () => {
     isGateOpen = true;
     isRecorded = true;
     touched = [];
+    onAnnounced = () => undefined;
+    onSubmitted = () => undefined;
     start();
   });
   function start(o: { readonly descriptorsMax?: number } = {}): void {
@@ -71,6 +75,7 @@ describe("the server", () => {
           operations.push(operation);
           if (done !== undefined && acknowledges) done();
           else if (done !== undefined) waiting.push(done);
+          onSubmitted(operation);
           return isWindowOpen;
         },
         hurry() {},
@@ -87,6 +92,7 @@ describe("the server", () => {
       changes: {
         announce: (touches) => {
           touched.push(...touches);
+          onAnnounced();
           return isRecorded;
         },
         born: () => undefined,
@@ -271,6 +277,42 @@ describe("the server", () => {
     write();
     sync();
     expect(kinds()).toEqual(["write", "fsync", "write", "fsync"]);
+  });
+
+  test("a write that need not wait is answered once, before the sink encodes it", () => {
+    const { nodeId, handle } = create("a");
+    const early: unknown[] = [];
+    onSubmitted = () => early.push(kernel.reply()?.payload.readUInt32LE(0));
+    expect(call(OPCODE.WRITE, nodeId, ...asWrite(handle, 0n, "xy"))).toBeNull();
+    expect(early).toEqual([3]);
+  });
+
+  test("the early reply to a write is held if the lease ends during the write", () => {
+    const { nodeId, handle } = create("a");
+    onAnnounced = () => {
+      isGateOpen = false;
+    };
+    expect(call(OPCODE.WRITE, nodeId, ...asWrite(handle, 0n, "xy"))).toBeNull();
+    isGateOpen = true;
+    for (const reply of held) reply();
+    expect([kernel.reply()?.payload.readUInt32LE(0), kernel.reply()]).toEqual([3, null]);
+  });
+
+  test("a write that starts a flush is answered after the flush was sent", () => {
+    const { nodeId, handle } = create("log");
+    for (let commit = 0; commit < 2; commit += 1) {
+      kernel.ask(OPCODE.WRITE, nodeId, body(...asWrite(handle, 0n, "x")));
+      kernel.ask(OPCODE.FSYNC, nodeId, body(handle, 1, 0));
+      server.handleReadable(2);
+    }
+    while (kernel.reply() !== null);
+    const seen: unknown[] = [];
+    onSubmitted = ({ kind }) => seen.push([kind, kernel.reply()]);
+    expect(call(OPCODE.WRITE, nodeId, ...asWrite(handle, 0n, "x"))?.error).toBe(0);
+    expect(seen).toEqual([
+      ["write", null],
+      ["fsync", null],
+    ]);
   });
 
   test("concurrent fsyncs of a file share one flush, unless it was written in between", () => {
