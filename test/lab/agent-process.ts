@@ -16,7 +16,9 @@ const DATA = "data-process-main.ts";
 const processIdsOf = (machine: VirtualMachine, program: string): readonly number[] =>
   machine.processIds().filter((id) => {
     const [, ...args] = readIfThere(`/proc/${id}/cmdline`).split("\0");
-    return args.find((arg) => !arg.startsWith("--"))?.endsWith(program) === true;
+    // In an installed package the programs are bundles.
+    const path = args.find((arg) => !arg.startsWith("--"))?.replace(/\.js$/, ".ts");
+    return path?.endsWith(program) === true;
   });
 
 /** Null while there is none. */

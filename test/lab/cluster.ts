@@ -59,6 +59,8 @@ export type ClusterOptions = {
   readonly addresses?: LabAddresses;
   /** Whose metadata service the nodes ask what is announced. @default none */
   readonly platform?: string;
+  /** The folder that the agents run from, such as an installed package. @default this checkout */
+  readonly program?: string;
   /** @default one process */
   readonly controlPlane?: "process" | "functions";
 };
@@ -79,7 +81,7 @@ export async function startNodes(
   for (const name of nodes) {
     say(`letting ${name} in`);
     await joinNode(lab, cluster, name);
-    startAgent(lab, name, { hasFaults: options.hasFaults, platform: options.platform });
+    startAgent(lab, name, options);
   }
   return cluster;
 }
@@ -175,12 +177,14 @@ export function startAgent(
     readonly machineId?: string;
     /** Whose metadata service is asked what is announced. @default none */
     readonly platform?: string | undefined;
+    readonly program?: string;
   } = {},
 ): void {
   const { hasFaults = false, machineId = machineIdOf(name), platform = "none" } = options;
+  const { program = ROOT } = options;
   const agent = [
-    ...[NODE, join(ROOT, "node-agent", "guard", "guard-main.ts"), "--"],
-    ...[NODE, join(ROOT, "node-agent", "main.ts"), "--state", STATE, "--machine", machineId],
+    ...[NODE, join(program, "node-agent", "guard", "guard-main.ts"), "--"],
+    ...[NODE, join(program, "node-agent", "main.ts"), "--state", STATE, "--machine", machineId],
     ...["--platform", platform],
   ];
   const machine = lab.machine(name);

@@ -1,4 +1,8 @@
 /** Modules of the bench: each is one replicated directory, with node1 as its primary. */
+import { symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { buildProgram } from "../../../packaging/program.ts";
+import { ROOT } from "../../../packaging/sources.ts";
 import { LabCluster, startCluster } from "../../lab/cluster.ts";
 import type { Lab } from "../../lab/lab.ts";
 import { packModule } from "../../setup/module-archive.ts";
@@ -13,14 +17,18 @@ const INSTALLED_MS = 30_000;
 
 type Settings = { readonly name: string; readonly folder: string; readonly sync: string };
 
-/** The cluster itself, with its first module. */
+/** The cluster itself, with its first module. Its agents run the bundles that users install. */
 export async function startFirstMirror(
   lab: Lab,
   { name, folder, sync }: Settings,
   say: (text: string) => void,
 ): Promise<LabCluster> {
   const macros = { DATA: folder, SYNC: sync };
-  const cluster = await startCluster(lab, { say, module: name, folder: MODULE, macros });
+  const program = join(lab.folder, "program");
+  say("bundling the agent");
+  await buildProgram(program);
+  symlinkSync(join(ROOT, "node_modules"), join(program, "node_modules"));
+  const cluster = await startCluster(lab, { say, module: name, folder: MODULE, macros, program });
   await settle(cluster);
   return cluster;
 }
