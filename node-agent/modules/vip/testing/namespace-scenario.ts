@@ -61,7 +61,8 @@ async function holders(address: string, prefix: string): Promise<readonly (strin
   };
   const before = await find();
   ip("address", "add", `${address}/${prefix}`, "dev", "far", "nodad");
-  const after = await find();
+  // The kernel activates an IPv6 address asynchronously, so the first probe may be too early.
+  const after = (await find()) ?? (await find()) ?? (await find());
   ip("address", "del", `${address}/${prefix}`, "dev", "far");
   return [before, after];
 }
