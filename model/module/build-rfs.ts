@@ -11,6 +11,7 @@ export function buildRfs(service: TypedElement): RfsConfig | null {
   return {
     replicated: rfs.childrenOf(REPLICATED).map(buildReplicated),
     sync: rfs.read(row.sync),
+    writeback: rfs.read(row.writeback),
     async: rfs.read(row.async),
     acl: rfs.read(row.acl),
     mountOverSuffix: rfs.read(row.mountoversuffix),

@@ -45,6 +45,8 @@ export type OpenOptions = {
   readonly stateDirectory: string;
   /** When a plain write is answered. @default "write" */
   readonly syncMode?: SyncMode;
+  /** Uses the kernel's writeback cache; for `syncMode` "disk" only. @default false */
+  readonly cachesWrites?: boolean;
   /** An operation unacknowledged for longer is reported as `stalled`. @default 2000 */
   readonly replTimeoutMs?: number;
   /** A gap in the data thread's own loop longer than this is reported. @default 100 */
@@ -211,6 +213,8 @@ export interface ReplicationEngine {
    */
   admitResync(attachmentId: string, isForeign: boolean): void;
 
+  /** Files whose writes the kernel may still cache, which `flush` misses. Absolute paths in latin1. */
+  cachedFiles(): Promise<readonly string[]>;
   /** Orderly stop of a primary: all operations acknowledged by the peer, both copies synced. */
   flush(): Promise<Result<void, EngineError>>;
 

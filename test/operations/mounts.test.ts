@@ -65,6 +65,28 @@ test("processes that would bypass the mount are named and block each node until 
   await run("module stop early");
 });
 
+test("a switchover and a stop keep the cached writes of a file that stays open", async () => {
+  await rig.protect("cached", { rfs: '<rfs sync="disk"><replicated dir="/srv/cached"/></rfs>' });
+  for (const [node, command] of [
+    ["node1", "switch"],
+    ["node2", "stop"],
+  ] as const) {
+    // A process would be killed, which writes its files back; a loop device outlasts the stop.
+    const device = await rig.on(node, `cd /srv/cached; truncate -s 1M é; losetup --show -f é`);
+    try {
+      const write = `dd of=${device} bs=512 conv=sync,notrunc oflag=direct status=none`;
+      await rig.on(node, `printf ${command} | ${write}`);
+      await run(`module ${command} cached`);
+    } finally {
+      await rig.on(node, `losetup --detach ${device}`);
+    }
+    if (command === "stop") await run("module start cached");
+    await rig.waitForHealth("cached", "Protected");
+    expect(await rig.onBoth("tr -d '\\0' < /srv/cached/é")).toEqual([command, command]);
+  }
+  await run("module stop cached");
+});
+
 test("every durability call survives a power cut of both nodes, in every sync mode", async () => {
   const modes = ["write", "fsync", "disk"];
   await rig.onBoth("mkdir /srv/{write,fsync,disk}");

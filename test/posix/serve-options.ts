@@ -11,6 +11,7 @@ export type ServeOptions = {
   readonly record?: boolean;
   readonly exclusions: readonly string[];
   readonly descriptorsMax?: number;
+  readonly cachesWrites?: boolean;
   readonly kernelLimit?: KernelLimit;
   /** Serve a file system with quotas (quota.ts) in place of a replicated directory. */
   readonly hasQuotas?: boolean;

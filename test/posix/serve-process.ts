@@ -48,6 +48,7 @@ function main(options: ServeOptions): void {
     gate,
     blocking,
     changes: { announce: () => true, born: () => undefined },
+    cachesWrites: options.cachesWrites ?? false,
     onDiskError: () => undefined,
     onRefusedWrite: () => undefined,
     onFault: (fault) => {

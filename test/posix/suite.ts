@@ -25,6 +25,8 @@ export type SuiteOptions = {
   readonly place: PlaceName;
   /** Pretends that the kernel offers less. */
   readonly kernelLimit?: KernelLimit;
+  /** Mounts with the writeback cache. */
+  readonly cachesWrites?: boolean;
 };
 
 /** Runs the cases in places of their kind. */
@@ -65,6 +67,7 @@ async function serveAndRun(cases: readonly Case[], o: SuiteOptions, place: Place
   const server = await ServedDirectory.start({
     path: place.served,
     role,
+    cachesWrites: o.cachesWrites ?? false,
     ...(isReadOnly ? {} : { copyTo: place.copy }),
     ...(o.kernelLimit === undefined ? {} : { kernelLimit: o.kernelLimit }),
   });

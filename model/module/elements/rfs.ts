@@ -58,6 +58,11 @@ const PROMISES = {
     "write",
     "Mirrorfarm extension. What waits for both nodes besides fsync. write: every change; fsync: metadata changes; disk: nothing, so a failover looks like a power cut.",
   ),
+  writeback: defaulted(
+    ON_OFF,
+    "on",
+    "Mirrorfarm extension. With sync=disk, the kernel caches writes until fsync or close.",
+  ),
   async: defaulted(
     oneOf("second", "none"),
     "second",

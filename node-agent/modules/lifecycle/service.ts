@@ -96,6 +96,8 @@ export type ServiceOptions = {
    * application, with false when the wait is given up.
    */
   beforeServing(): Promise<boolean>;
+  /** The application has stopped, and the replicated directories still accept writes. */
+  afterServing?(): Promise<void>;
   /** A person works on the machines: checkers are watched and not obeyed. */
   isInMaintenance(): boolean;
   /** A mirror's secondary could take over now. Other modules have no successor to wait for. */
@@ -408,7 +410,9 @@ export class Service {
   }
 
   async #afterMove(from: ModuleState, to: ModuleState): Promise<void> {
-    if (isServing(from) && !isServing(to)) await this.#releaseAddresses(false);
+    if (!isServing(from) || isServing(to)) return;
+    await this.#releaseAddresses(false);
+    await this.#options.afterServing?.();
   }
 
   #onChange(view: LifeCycleView): void {

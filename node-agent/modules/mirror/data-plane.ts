@@ -10,6 +10,7 @@ import type {
   SessionKey,
 } from "../../storage/engine-port.ts";
 import type { TakenOverEngine } from "../../storage/process/survivor-port.ts";
+import { writeBack } from "./write-back.ts";
 
 /** What happened in the data plane, in the words of the quorum protocol's events. */
 export type DataPlaneEvent =
@@ -204,6 +205,12 @@ export class DataPlane {
       if (done?.ok === false && engine === this.#engine) await this.#close(true);
       drained();
     }, drained);
+  }
+
+  /** Before a stop or switchover: an exiting process or a loop device may still hold cached writes. */
+  async writeBack(): Promise<void> {
+    if (this.#options.open.cachesWrites !== true || this.#isFenced) return;
+    await writeBack((await this.#engine?.cachedFiles()) ?? []);
   }
 
   flush(): void {

@@ -58,6 +58,7 @@ export type MirrorModuleOptions = {
     beforeServing: () => Promise<boolean>,
     isInMaintenance: () => boolean,
     hasHeir: () => boolean,
+    afterServing: () => Promise<void>,
   ): Service;
   tell(happening: ModuleHappening): void;
   /** Something changed that a report should say soon. */
@@ -126,6 +127,7 @@ export class MirrorModule {
       () => this.#gate.passed(),
       () => this.isInMaintenance,
       () => this.#loop.standing.heir !== null,
+      () => this.data.writeBack(),
     );
     this.peerApplication = new PeerApplication(this.service, this.problems, (state) =>
       options.heartbeats.publish(options.moduleId, state),

@@ -125,14 +125,19 @@ export function openMirror(
           listen: ports.replicationListen,
           stateDirectory: folder,
           syncMode: config.rfs?.sync ?? "write",
+          // Absent otherwise: a data process of an earlier release is kept only if its options match.
+          ...(config.rfs?.sync === "disk" && config.rfs.writeback !== false
+            ? { cachesWrites: true }
+            : {}),
           replTimeoutMs: quorum.value.timers.replTimeoutMs,
           hangAfterMs: quorum.value.timers.hangAfterMs,
           resyncBytesPerSecond: config.rfs?.resyncBandwidthMax ?? null,
         },
       }),
-    newService: (onEvent, beforeServing, isInMaintenance, hasHeir) =>
+    newService: (onEvent, beforeServing, isInMaintenance, hasHeir, afterServing) =>
       new Service({
         ...{ parts, beforeServing, isInMaintenance, hasHeir, onEvent },
+        afterServing,
         save: (record) => lifeCycle.write(record),
       }),
   });

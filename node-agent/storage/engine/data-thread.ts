@@ -136,6 +136,7 @@ function serve(
         device: tree.device,
         tree: { number, id: number + 1, rootFd: tree.rootFd, exclusions: tree.exclusions },
         ids,
+        cachesWrites: start.cachesWrites,
         sink: parts.sink,
         gate: parts.gate,
         blocking,

@@ -142,11 +142,11 @@ describe.skipIf(!canMount)('sync="disk" (needs root and FUSE)', { timeout: 120_0
   });
 
   /** The primary loses power with unsent changes and without its unflushed change log, then returns. */
-  async function crashWith(scenarios: readonly Scenario[]): Promise<void> {
+  async function crashWith(scenarios: readonly Scenario[], cachesWrites = false): Promise<void> {
     const run = (phase: "old" | "sent") =>
       Promise.all(scenarios.map((one, at) => shell(mounted(`${at}`), one[phase])));
     await run("old");
-    await pair.open(OPTIONS);
+    await pair.open({ options: { ...OPTIONS.options, cachesWrites } });
     await pair.attach();
     const logPath = join(pair.a.folder, "state", "changes");
     const flushedLog = readFileSync(logPath);
@@ -185,15 +185,18 @@ describe.skipIf(!canMount)('sync="disk" (needs root and FUSE)', { timeout: 120_0
     );
   });
 
-  test.each(Array.from({ length: CRASHES }, (_, at) => FIRST_SEED + at))(
-    "a delta resync finds random unsent changes, seed %i",
-    async (seed) => {
+  const seeds = Array.from({ length: CRASHES }, (_, at) => FIRST_SEED + at);
+
+  test.each(seeds.flatMap((seed) => [false, true].map((isCached) => [seed, isCached] as const)))(
+    "a delta resync finds random unsent changes, seed %i, writeback cache %s",
+    async (seed, isCached) => {
       await crashWith(
         Array.from({ length: 12 }, (_, at) => ({
           old: `mkdir d e; ${randomCommands(seed * 100 + at, 40)}`,
           sent: `echo > announced; ${randomCommands(seed * 100 + at + 20, at * 4)}`,
           unsent: `echo > unsent; ${randomCommands(seed * 100 + at + 40, 20)}`,
         })),
+        isCached,
       );
     },
   );

@@ -232,6 +232,17 @@ class MirrorEngine implements LocalEngine {
     return typeof value === "object" && "bytesSent" in value ? value : null;
   }
 
+  async cachedFiles(): Promise<readonly string[]> {
+    const trees = this.#running?.trees ?? [];
+    const done = await this.#running?.thread.ask({ kind: "cachedFiles" });
+    const byTree = done?.ok === true && Array.isArray(done.value) ? done.value : [];
+    return trees.flatMap(({ mount }, index) =>
+      (byTree[index] ?? []).map((path) =>
+        Buffer.concat([Buffer.from(`${mount.path}/`), path]).toString("latin1"),
+      ),
+    );
+  }
+
   async standing(): Promise<Standing | null> {
     const done = await this.#running?.thread.ask({ kind: "standing" });
     const value = done?.ok === true ? done.value : undefined;
@@ -280,6 +291,7 @@ class MirrorEngine implements LocalEngine {
         leaseCell: options.leaseCell,
         stateDirectory: options.stateDirectory,
         syncMode: options.syncMode ?? "write",
+        cachesWrites: options.cachesWrites ?? false,
         replTimeoutMs: options.replTimeoutMs ?? REPL_TIMEOUT_MS,
         gapMs: options.gapMs ?? GAP_MS,
         resyncBytesPerSecond: options.resyncBytesPerSecond ?? null,

@@ -140,6 +140,9 @@ export class CoreCommands {
       case "metrics":
         this.#parts.reply(id, ok(this.#metrics()));
         return;
+      case "cachedFiles":
+        this.#parts.reply(id, ok(this.#parts.servers.map((server) => server.cachedFiles())));
+        return;
       case "standing":
         this.#parts.reply(id, ok(this.#standing()));
         return;

@@ -32,9 +32,13 @@ export type Command =
     }
   /** Resolves when an attached peer has applied what was submitted, or after a short bound. */
   | { readonly kind: "sendRest" }
-  | { readonly kind: "drain" | "flush" | "metrics" | "standing" | "close" };
+  | { readonly kind: "drain" | "flush" | "metrics" | "cachedFiles" | "standing" | "close" };
 
-export type CommandResult = Result<number | EngineMetrics | Standing | undefined, EngineError>;
+/** `Uint8Array[][]`: `FuseService.cachedFiles` of each tree. */
+export type CommandResult = Result<
+  number | EngineMetrics | Standing | Uint8Array[][] | undefined,
+  EngineError
+>;
 
 export type ToCore =
   | { readonly kind: "command"; readonly id: number; readonly command: Command }
@@ -68,6 +72,7 @@ export type CoreStart = {
   readonly leaseCell: ModuleMemory;
   readonly stateDirectory: string;
   readonly syncMode: SyncMode;
+  readonly cachesWrites: boolean;
   readonly replTimeoutMs: number;
   readonly gapMs: number;
   readonly resyncBytesPerSecond: number | null;

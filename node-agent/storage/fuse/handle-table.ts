@@ -1,9 +1,11 @@
 /** Open files and directories: what the kernel's file handles (`fh`) stand for. */
-import { close } from "../../platform/linux/file.ts";
+import { close, O_ACCMODE, O_RDONLY } from "../../platform/linux/file.ts";
 import type { Node } from "./inode-table.ts";
 import { EntryReader } from "./protocol/directory-entries.ts";
 
 const ENTRIES_BYTES = 32 * 1024;
+
+export const isWriting = (flags: number): boolean => (flags & O_ACCMODE) !== O_RDONLY;
 
 /** One open file. */
 export class Handle {
@@ -11,6 +13,8 @@ export class Handle {
   readonly node: Node;
   /** As the application passed them to open(2). */
   readonly flags: number;
+  /** Of the user who opened the file. */
+  readonly uid: number;
   /** Calls on other threads that use `fd`: it is closed when the last has ended. */
   busy = 0;
   isReleased = false;
@@ -21,7 +25,8 @@ export class Handle {
   /** Of a directory: what was read and not yet passed on. */
   listing: Listing | null = null;
 
-  constructor(fd: number, node: Node, flags = 0) {
+  constructor(fd: number, node: Node, flags = 0, uid = 0) {
+    this.uid = uid;
     this.flags = flags;
     this.fd = fd;
     this.node = node;
@@ -45,9 +50,9 @@ export class HandleTable {
   }
 
   /** Takes over `fd`; the new handle's number. */
-  add(fd: number, node: Node, flags = 0): number {
+  add(fd: number, node: Node, flags = 0, uid = 0): number {
     this.#last += 1;
-    this.#handles.set(this.#last, new Handle(fd, node, flags));
+    this.#handles.set(this.#last, new Handle(fd, node, flags, uid));
     node.openCount += 1;
     return this.#last;
   }
@@ -64,6 +69,11 @@ export class HandleTable {
     handle.node.openCount -= 1;
     handle.isReleased = true;
     return handle;
+  }
+
+  openForWriting(): Set<Node> {
+    const writers = [...this.#handles.values()].filter(({ flags }) => isWriting(flags));
+    return new Set(writers.map(({ node }) => node));
   }
 
   closeAll(): void {

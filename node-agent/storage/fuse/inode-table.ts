@@ -36,7 +36,7 @@ import { ROOT_NODE_ID } from "./protocol/opcodes.ts";
  * open may keep it (`openCount`), and who has its changed times.
  */
 export class Node {
-  /** Given to the kernel; never reused, so that no generation is needed. */
+  /** Given to the kernel; never reused. */
   readonly id: number;
   readonly key: number | bigint;
   /** `mode & S_IFMT`; a file never changes its type. */
@@ -66,6 +66,8 @@ export class Node {
   hasChangedTimes = false;
   /** The kernel's pages of it were filled while we were primary, so they are still right. */
   hasTrustedPages = false;
+  /** The mtime that the writeback cache sent last, as utimensat(2) takes it. */
+  writeTime: Uint8Array | null = null;
   /** Where it lay when names had changed `pathNames` times (mutation-reports.ts). */
   path: Uint8Array | null = null;
   pathNames = -1;

@@ -109,6 +109,8 @@ export type FuseServerOptions = {
   readonly onRefusedWrite: (processId: number, operation: string) => void;
   /** Descriptors kept for files that the kernel knows but nobody has open. @default 8192 */
   readonly descriptorsMax?: number;
+  /** Turns on the kernel's writeback cache (write-cache.ts). @default false */
+  readonly cachesWrites?: boolean;
   /** Pretends that the kernel offers less, to test fallbacks. */
   readonly kernelLimit?: KernelLimit;
 };
@@ -145,6 +147,8 @@ export interface FuseService {
   mutations: MutationListener | null;
   /** Sends the modification times that changed since; call it about every 100 ms and when idle. */
   flushTimes(): void;
+  /** Relative paths of the files whose writes the kernel may still hold in its writeback cache. */
+  cachedFiles(): Uint8Array[];
   /** Answers every request that still waits (for a peer or the gate) with `errno`, for good. */
   failPending(errno: number): void;
   /** Requests taken from the kernel and not yet answered. */

@@ -31,6 +31,8 @@ type ReplyOptions = Pick<FuseServerOptions, "device" | "gate" | "onDiskError" | 
 
 /** Everything but READ and READDIR replies fits: an entry and an open file. */
 const SMALL_BYTES_MAX = 256;
+const NOTIFY_INVAL_INODE = 2;
+const INVALIDATION_BYTES = 24;
 
 export class Replies {
   readonly #device: number;
@@ -126,6 +128,16 @@ export class Replies {
     // here; the disk is not to blame either.
     this.#pending.delete(deferred);
     this.#writeDeferred(deferred, -ERRNO.EIO);
+  }
+
+  /** Makes the kernel ask for the attributes of the current request's file again. Never blocks. */
+  invalidateAttributes(): void {
+    const notice = this.#small;
+    notice.clear(0, INVALIDATION_BYTES);
+    notice.payload(0, 8).set(this.#request.data(16, 8));
+    // A negative offset leaves the pages alone.
+    notice.payload(8, 8).fill(0xff);
+    this.#write(notice.seal(0, 0, NOTIFY_INVAL_INODE, INVALIDATION_BYTES));
   }
 
   failAll(error: number): void {

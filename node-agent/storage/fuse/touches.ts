@@ -6,6 +6,7 @@ import type { Touch } from "#model/replication/hot-places.ts";
 import { S_IFDIR } from "../../platform/linux/file.ts";
 import { RENAME_EXCHANGE, RENAME_WHITEOUT } from "../rename-entry.ts";
 import type { Node } from "./inode-table.ts";
+import { isWriteTime } from "./operations/cached-time.ts";
 import { type FoundPath, joinPath } from "./paths.ts";
 import { FATTR, OPCODE } from "./protocol/opcodes.ts";
 import type { TreeContext } from "./tree-context.ts";
@@ -33,7 +34,8 @@ export function touchesOf(tree: TreeContext, node: Node): Touch[] {
     }
     case OPCODE.SETATTR:
       if ((request.u32(40) & FATTR.SIZE) !== 0) return content(tree, node, request.u64(56), END);
-      return attributes(tree, node);
+      // The announcement of the writes covers their time.
+      return isWriteTime(request) ? content(tree, node, 0, 0) : attributes(tree, node);
     case OPCODE.SETXATTR:
     case OPCODE.REMOVEXATTR:
       return attributes(tree, node);

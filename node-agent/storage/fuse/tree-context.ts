@@ -33,12 +33,13 @@ import {
   type Role,
   type ServedTree,
 } from "./ports.ts";
-import type { Validity } from "./protocol/attributes.ts";
+import { putEntryOut, type Validity } from "./protocol/attributes.ts";
 import type { Agreement } from "./protocol/negotiation.ts";
 import { DATA_BYTES_MAX, FOPEN_DIRECT_IO, FOPEN_KEEP_CACHE } from "./protocol/opcodes.ts";
 import { Reply, Request } from "./protocol/request.ts";
 import { Replies } from "./replies.ts";
 import { Syncs } from "./syncs.ts";
+import { WriteCache } from "./write-cache.ts";
 
 const entryStat = new Stat();
 
@@ -61,6 +62,7 @@ export class TreeContext {
   readonly reply = new Reply(DATA_BYTES_MAX);
   readonly stat = new Stat();
   readonly handles = new HandleTable();
+  readonly cache = new WriteCache();
   readonly nodes: InodeTable;
   readonly paths: PathFinder;
   readonly bindings: Bindings;
@@ -117,6 +119,12 @@ export class TreeContext {
   }
   get dataBytesMax(): number {
     return this.agreement?.dataBytesMax ?? DATA_BYTES_MAX;
+  }
+
+  /** Describes `node` with `stat` in the reply; the entry's length. */
+  putEntry(node: Node, at = 0): number {
+    const generation = this.cache.generationOf(node, this.stat, this.role);
+    return putEntryOut(this.reply, at, node.id, this.stat, this.validity, generation);
   }
 
   /** How the kernel may cache an open file. */

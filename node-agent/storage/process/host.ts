@@ -155,6 +155,8 @@ export class DataHost {
         return await engine.drain();
       case "flush":
         return await engine.flush();
+      case "cachedFiles":
+        return await engine.cachedFiles();
       case "metrics":
         return await engine.metrics();
       case "close":

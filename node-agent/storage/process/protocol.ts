@@ -47,7 +47,7 @@ export type ToHost =
       readonly epoch: number;
       readonly bytesPerSecond: number | null;
     }
-  | { readonly id: number; readonly call: "drain" | "flush" | "metrics" }
+  | { readonly id: number; readonly call: "drain" | "flush" | "metrics" | "cachedFiles" }
   | { readonly id: number; readonly call: "close"; readonly lazy: boolean }
   | { readonly call: "addSession"; readonly session: KeyText }
   | { readonly call: "dropSession"; readonly sessionId: string }

@@ -146,6 +146,10 @@ export class RemoteEngine implements ReplicationEngine {
     this.#tell({ call: "admitResync", attachmentId, isForeign });
   }
 
+  cachedFiles(): Promise<readonly string[]> {
+    return this.#ask<readonly string[]>({ call: "cachedFiles" }, [], METRICS_MS_MAX);
+  }
+
   flush(): Promise<Result<void, EngineError>> {
     return this.#done({ call: "flush" });
   }

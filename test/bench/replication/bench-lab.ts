@@ -81,8 +81,8 @@ export class BenchLab {
     const first = { name: "bench-write", folder: TARGETS.write.folder, sync: "write" };
     this.#mirrors.set(first.name, await startFirstMirror(this.#lab, first, this.say));
     await idle();
-    for (const sync of ["fsync", "disk"] as const)
-      if (wanted.has(sync)) await this.#startMode(sync);
+    for (const mode of ["fsync", "disk", "uncached"] as const)
+      if (wanted.has(mode)) await this.#startMode(mode);
     if (wanted.has("floor")) await startFloor(this.machine("node1"));
     if (this.options.peer === null) {
       this.skipped.glusterfs = "not asked for: --peer glusterfs";
@@ -152,12 +152,13 @@ export class BenchLab {
     await this.#lab.down();
   }
 
-  async #startMode(sync: "fsync" | "disk"): Promise<void> {
-    this.say(`starting a module with sync="${sync}"`);
-    const name = `bench-${sync}`;
+  async #startMode(mode: "fsync" | "disk" | "uncached"): Promise<void> {
+    const [sync, writeback] = mode === "uncached" ? ["disk", "off"] : [mode, "on"];
+    const name = `bench-${mode}`;
+    this.say(`starting the module ${name}`);
     this.#mirrors.set(
       name,
-      await addMirror(this.#lab, { name, folder: TARGETS[sync].folder, sync }),
+      await addMirror(this.#lab, { name, folder: TARGETS[mode].folder, sync, writeback }),
     );
   }
 

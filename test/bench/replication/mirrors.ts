@@ -15,7 +15,12 @@ const SETTLED_MS = 90_000;
 export const RESYNC_MS_MAX = 1_800_000;
 const INSTALLED_MS = 30_000;
 
-type Settings = { readonly name: string; readonly folder: string; readonly sync: string };
+type Settings = {
+  readonly name: string;
+  readonly folder: string;
+  readonly sync: string;
+  readonly writeback?: string;
+};
 
 /** The cluster itself, with its first module. Its agents run the bundles that users install. */
 export async function startFirstMirror(
@@ -34,9 +39,12 @@ export async function startFirstMirror(
 }
 
 /** One more module in the same two agents, with whatever lies in node1's folder already. */
-export async function addMirror(lab: Lab, { name, folder, sync }: Settings): Promise<LabCluster> {
+export async function addMirror(
+  lab: Lab,
+  { name, folder, sync, writeback = "on" }: Settings,
+): Promise<LabCluster> {
   const cluster = await LabCluster.connect(lab, name);
-  const archive = await packModule(MODULE, { DATA: folder, SYNC: sync });
+  const archive = await packModule(MODULE, { DATA: folder, SYNC: sync, WRITEBACK: writeback });
   const uploaded = await cluster.people.upload(name, archive);
   if (!uploaded.ok) throw new Error(`upload of ${name}: ${uploaded.status} ${uploaded.text}`);
   await cluster.waitForStates({ node1: "STOP", node2: "STOP" }, INSTALLED_MS);

@@ -94,7 +94,7 @@ export function readOptions(words: Words, known: readonly string[]): BenchOption
 /** Those that a goal needs, and the default mode. GlusterFS takes minutes to prepare pgbench. */
 const quickTargets = (workload: string): readonly TargetName[] =>
   workload === "pgbench"
-    ? ["write", "disk", "standby"]
+    ? ["write", "uncached", "standby"]
     : ["native", "write", "disk", "glusterfs", "floor"];
 
 /** The workloads that the options ask for, each with only the targets asked for. */

@@ -38,6 +38,8 @@ export function perform(session: Session, { call, words, name }: Order): Outcome
   if (typeof result === "string") return result;
   if (result < 0) return errnoName(result);
   if (name === null) return `${result}`;
+  const previous = session.files.get(name);
+  if (previous !== undefined && previous !== result) session.unnamed.push(previous);
   session.files.set(name, result);
   return "ok";
 }

@@ -18,6 +18,8 @@ const MODE = 0o644;
 
 export class Session {
   readonly files = new Map<string, number>();
+  /** Descriptors whose name was used again: open until the case ends. */
+  readonly unnamed: number[] = [];
   readonly maps = new Map<string, Mapping>();
   /** Stats to compare with later, by path. */
   readonly noted = new Map<string, readonly string[]>();
@@ -52,7 +54,7 @@ export class Session {
   /** Back to nothing, for the next case. */
   reset(): void {
     for (const map of this.maps.values()) map.unmap();
-    for (const fd of this.files.values()) linux.close(fd);
+    for (const fd of [...this.files.values(), ...this.unnamed.splice(0)]) linux.close(fd);
     this.maps.clear();
     this.files.clear();
     this.noted.clear();

@@ -50,6 +50,7 @@ async function open(): Promise<Opened> {
     ...{ moduleId: "test", nodeId: name, stateDirectory, leaseCell: cell.buffer },
     trees: [{ path: join(folder, "tree0"), notReplicated: [] }],
     syncMode: mode === "disk" ? "disk" : "write",
+    cachesWrites: mode === "disk",
     listen: { host: "127.0.0.1", port: 0 },
   };
   const taken = (await survivor?.takeOver(options)) ?? null;

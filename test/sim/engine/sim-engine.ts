@@ -180,6 +180,10 @@ export class SimEngine implements ReplicationEngine {
 
   cancelComparison(): void {}
 
+  cachedFiles(): Promise<readonly string[]> {
+    return Promise.resolve([]);
+  }
+
   async metrics(): Promise<EngineMetrics | null> {
     const done = await this.#command({ kind: "metrics" });
     const value = done.ok ? done.value : undefined;

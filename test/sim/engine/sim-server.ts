@@ -135,6 +135,10 @@ export class SimServer implements FuseService {
 
   flushTimes(): void {}
 
+  cachedFiles(): Uint8Array[] {
+    return [];
+  }
+
   failPending(errno: number): void {
     this.#isFaulted = true;
     for (const request of [...this.#pending]) this.#reply(request, { result: -errno, op: null });

@@ -72,6 +72,9 @@ export class FakeEngine implements ReplicationEngine {
   admitResync(attachmentId: string, isForeign: boolean): void {
     this.admitted.push({ attachmentId, isForeign });
   }
+  cachedFiles(): Promise<readonly string[]> {
+    return Promise.resolve([]);
+  }
   flush(): Promise<Outcome> {
     return this.#call("flush", "");
   }

@@ -21,6 +21,7 @@ import type { Node } from "../inode-table.ts";
 import { putAttrOut, putStatfsOut } from "../protocol/attributes.ts";
 import { FATTR } from "../protocol/opcodes.ts";
 import type { Handler, TreeContext } from "../tree-context.ts";
+import { isWriteTime, setWriteTime } from "./cached-time.ts";
 
 const PERMISSIONS = 0o7777;
 const S_ISUID = 0o4000;
@@ -28,10 +29,11 @@ const S_ISGID = 0o2000;
 const S_IXGRP = 0o010;
 const UNCHANGED = 0xffffffff;
 const STATFS_BYTES = 120;
+const ADDED = FATTR.FH | FATTR.CTIME;
 /** What chmod(1) and chown(1) ask for, in one request or two, with what the kernel adds to it. */
-const RIGHTS = FATTR.MODE | FATTR.UID | FATTR.GID | FATTR.KILL_SUIDGID | FATTR.FH;
+const RIGHTS = FATTR.MODE | FATTR.UID | FATTR.GID | FATTR.KILL_SUIDGID | ADDED;
 /** What utimensat(2) asks for, with what the kernel adds to it. */
-const TIMES = FATTR.ATIME | FATTR.ATIME_NOW | FATTR.MTIME | FATTR.MTIME_NOW | FATTR.FH;
+const TIMES = FATTR.ATIME | FATTR.ATIME_NOW | FATTR.MTIME | FATTR.MTIME_NOW | ADDED;
 
 export const getattr: Handler = (tree, node) => {
   const fd = tree.nodes.descriptor(node);
@@ -87,6 +89,7 @@ type Applied = {
 };
 
 export const setattr: Handler = (tree, node) => {
+  if (isWriteTime(tree.request)) return setWriteTime(tree, node);
   const valid = tree.request.u32(40);
   const fd = tree.nodes.descriptor(node);
   if (fd < 0) return fd;
@@ -149,6 +152,7 @@ function apply(tree: TreeContext, node: Node, fd: number, valid: number): Applie
     done.error = utimensat(fd, EMPTY_PATH, askedTimes(tree, valid), AT_EMPTY_PATH);
     if (done.error < 0) return done;
     done.hasTimes = true;
+    if ((valid & FATTR.MTIME) !== 0) node.writeTime = null;
   }
   return done;
 }

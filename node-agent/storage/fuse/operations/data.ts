@@ -20,9 +20,11 @@ import { writeInPieces } from "../../../platform/linux/write-in-pieces.ts";
 import type { FileId, Operation } from "../../operation.ts";
 import type { Handle } from "../handle-table.ts";
 import type { Node } from "../inode-table.ts";
-import { FSYNC_DATA_ONLY, WRITE_KILL_SUIDGID } from "../protocol/opcodes.ts";
+import { FSYNC_DATA_ONLY, OPCODE, WRITE_CACHE, WRITE_KILL_SUIDGID } from "../protocol/opcodes.ts";
+import type { Request } from "../protocol/request.ts";
 import { type Handler, LATER, type TreeContext } from "../tree-context.ts";
 import { stripPrivileges } from "./attributes.ts";
+import { restoreWriteTime } from "./cached-time.ts";
 
 /** Above that a second copy costs more than the way to another thread and back. */
 const READ_HERE_BYTES_MAX = 32 * 1024;
@@ -78,6 +80,9 @@ function readElsewhere(
   return tree.memory.readFromDisk(fd, offsetBytes, length);
 }
 
+export const isCachedWrite = (request: Request): boolean =>
+  request.opcode === OPCODE.WRITE && (request.u32(60) & WRITE_CACHE) !== 0;
+
 export const write: Handler = (tree, node) => {
   const { request } = tree;
   const handle = tree.handles.get(request.u64(40));
@@ -88,6 +93,8 @@ export const write: Handler = (tree, node) => {
   const id = tree.bindings.idOf(node);
   if (id < 0) return tree.fault("bind", id);
   const data = request.data(WRITE_DATA_AT, size);
+  if (isCachedWrite(request))
+    return writeCached(tree, handle, { kind: "write", id, offsetBytes, data });
   const written = writeInPieces(handle.fd, data, offsetBytes);
   // A full disk refuses the data, and has already moved the time on.
   tree.times.mark(node);
@@ -99,6 +106,35 @@ export const write: Handler = (tree, node) => {
   tree.reports.file(node, offsetBytes, written);
   return outcome;
 };
+
+/**
+ * Pages from the kernel's cache. The kernel ignores a short count here (fuse_writepage_end()), so a
+ * write that ends early must fail. The request names no user: quotas follow who opened the file.
+ */
+function writeCached(
+  tree: TreeContext,
+  handle: Handle,
+  operation: Extract<Operation, { kind: "write" }>,
+): number {
+  const { fd, node, uid } = handle;
+  const { id, offsetBytes, data } = operation;
+  let total = 0;
+  let written = 1;
+  const writeRest = (): number => writeInPieces(fd, data.subarray(total), offsetBytes + total);
+  while (total < data.length && written > 0) {
+    written = writeRest();
+    if (written === -ERRNO.EDQUOT && uid === 0) written = tree.caller.pastQuotas(writeRest);
+    total += Math.max(written, 0);
+  }
+  tree.times.mark(node);
+  const isWhole = total === data.length;
+  if (!isWhole && total > 0 && id > 0) tree.submit({ ...operation, data: data.subarray(0, total) });
+  const outcome = isWhole ? replicateWrite(tree, handle, operation) : written || -ERRNO.EIO;
+  if (!isWhole) tree.cache.fail(node, outcome);
+  restoreWriteTime(node, fd);
+  tree.reports.file(node, offsetBytes, total);
+  return outcome;
+}
 
 function replicateWrite(
   tree: TreeContext,
@@ -144,6 +180,8 @@ function commit(
 export const fsync: Handler = (tree, node) => {
   const handle = tree.handles.get(tree.request.u64(40));
   if (handle === undefined) return -ERRNO.EBADF;
+  const lost = tree.cache.errorOf(node);
+  if (lost < 0) return lost;
   const dataOnly = (tree.request.u32(48) & FSYNC_DATA_ONLY) !== 0;
   const id = tree.role === "secondary" ? 0 : tree.bindings.idOf(node);
   if (id < 0) return tree.fault("bind", id);
@@ -213,6 +251,9 @@ function stripForWriter(tree: TreeContext, node: Node, handle: Handle, id: FileI
 }
 
 export const lseek: Handler = (tree) => {
+  // The kernel does not write cached data back first, so that would look like a hole. After ENOSYS
+  // it answers by itself that files have no holes.
+  if (tree.cache.isOn) return -ERRNO.ENOSYS;
   const { request } = tree;
   const handle = tree.handles.get(request.u64(40));
   if (handle === undefined) return -ERRNO.EBADF;

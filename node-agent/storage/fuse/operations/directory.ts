@@ -4,7 +4,7 @@ import { ERRNO } from "../../../platform/linux/errno.ts";
 import { lseek } from "../../../platform/linux/file.ts";
 import { type Handle, Listing } from "../handle-table.ts";
 import type { Node } from "../inode-table.ts";
-import { ENTRY_OUT_BYTES, putEntryOut } from "../protocol/attributes.ts";
+import { ENTRY_OUT_BYTES } from "../protocol/attributes.ts";
 import {
   direntBytes,
   direntPlusBytes,
@@ -70,9 +70,7 @@ function putEntry(
   const { name } = o.entry;
   const isDots = name[0] === DOT && (name.length === 1 || (name.length === 2 && name[1] === DOT));
   const node = isDots ? 0 : tree.adopt(parent, o.directory, name);
-  if (typeof node !== "number") {
-    return putEntryOut(tree.reply, o.at, node.id, tree.stat, tree.validity);
-  }
+  if (typeof node !== "number") return tree.putEntry(node, o.at);
   tree.reply.clear(o.at, ENTRY_OUT_BYTES);
   return ENTRY_OUT_BYTES;
 }

@@ -2,16 +2,14 @@
 import { ERRNO } from "../../../platform/linux/errno.ts";
 import { close, EMPTY_PATH, readlinkat } from "../../../platform/linux/file.ts";
 import type { Node } from "../inode-table.ts";
-import { putEntryOut, putNegativeEntryOut } from "../protocol/attributes.ts";
+import { putNegativeEntryOut } from "../protocol/attributes.ts";
 import { type Handler, NO_REPLY, type TreeContext } from "../tree-context.ts";
 
 export const lookup: Handler = (tree, parent) => {
   const directory = tree.nodes.descriptor(parent);
   if (directory < 0) return directory;
   const node = tree.adopt(parent, directory, tree.request.name(40));
-  if (typeof node !== "number") {
-    return putEntryOut(tree.reply, 0, node.id, tree.stat, tree.validity);
-  }
+  if (typeof node !== "number") return tree.putEntry(node);
   const mayRemember = node === -ERRNO.ENOENT && tree.role === "primary";
   return mayRemember ? putNegativeEntryOut(tree.reply, tree.validity) : node;
 };
@@ -34,7 +32,7 @@ export function batchForget(tree: TreeContext): number {
   const { request } = tree;
   const count = request.u32(40);
   for (let at = 48; at < 48 + count * 16 && at + 16 <= request.length; at += 16) {
-    forget(tree, request.u64(at), request.u64(at + 8));
+    forget(tree, request.nodeIdAt(at), request.u64(at + 8));
   }
   return NO_REPLY;
 }
@@ -42,6 +40,7 @@ export function batchForget(tree: TreeContext): number {
 function remove(tree: TreeContext, node: Node): void {
   tree.times.forget(node);
   tree.bindings.forget(node);
+  tree.cache.forget(node);
   const fd = tree.nodes.remove(node);
   if (fd < 0) return;
   if (node.isUnlinked) tree.closeRemoved(fd);

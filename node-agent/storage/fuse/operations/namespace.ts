@@ -17,7 +17,6 @@ import {
 import type { FileId, Operation } from "../../operation.ts";
 import { RENAME_EXCHANGE, RENAME_WHITEOUT, renameEntry } from "../../rename-entry.ts";
 import { type Node, openPath } from "../inode-table.ts";
-import { putEntryOut } from "../protocol/attributes.ts";
 import type { Handler, TreeContext } from "../tree-context.ts";
 import { crossesExclusion } from "./crosses-exclusion.ts";
 
@@ -75,7 +74,7 @@ function makeNew(
   if (made < 0) return made;
   const born = bear(tree, parent, place, o.name);
   if (typeof born === "number") return born;
-  const length = putEntryOut(tree.reply, 0, born.node.id, tree.stat, tree.validity);
+  const length = tree.putEntry(born.node);
   return place > 0 ? tree.replicate(o.describe(born.born), length) : length;
 }
 
@@ -113,7 +112,7 @@ export const symlink: Handler = (tree, parent) => {
 };
 
 export const link: Handler = (tree, parent) => {
-  const node = tree.nodes.get(tree.request.u64(40));
+  const node = tree.nodes.get(tree.request.nodeIdAt(40));
   if (node === undefined) return -ERRNO.ESTALE;
   const name = tree.request.name(48);
   if (node.isLocal !== tree.isLocalPlace(parent, name)) return -ERRNO.EXDEV;
@@ -135,7 +134,7 @@ export const link: Handler = (tree, parent) => {
   if (linked !== node) return tree.fault("link", "resolves to a different file");
   tree.times.mark(parent);
   tree.reports.added(parent, name);
-  const length = putEntryOut(tree.reply, 0, node.id, tree.stat, tree.validity);
+  const length = tree.putEntry(node);
   if (place === 0 || id === 0) return length;
   return tree.replicate({ kind: "link", id, parent: place, name: name.slice() }, length);
 };

@@ -5,7 +5,6 @@ import {
   close,
   descriptorPath,
   ftruncate,
-  O_ACCMODE,
   O_CLOEXEC,
   O_CREAT,
   O_DIRECTORY,
@@ -22,13 +21,12 @@ import {
 } from "../../../platform/linux/file.ts";
 import { cString } from "../../../platform/linux/library.ts";
 import type { FileId } from "../../operation.ts";
+import { isWriting } from "../handle-table.ts";
 import type { Node } from "../inode-table.ts";
-import { ENTRY_OUT_BYTES, putEntryOut, putOpenOut } from "../protocol/attributes.ts";
+import { ENTRY_OUT_BYTES, putOpenOut } from "../protocol/attributes.ts";
 import type { Handler, TreeContext } from "../tree-context.ts";
 import { forget } from "./lookup.ts";
 import { bear } from "./namespace.ts";
-
-const isWriting = (flags: number): boolean => (flags & O_ACCMODE) !== O_RDONLY;
 
 /**
  * Opens the real file. Of the caller's flags only the access mode goes along: O_APPEND would make
@@ -57,7 +55,8 @@ export const open: Handler = (tree, node) => {
   const fd = tree.nodes.descriptor(node);
   const opened = fd < 0 ? fd : openReal(fd, flags);
   if (opened < 0) return opened;
-  return putOpenOut(tree.reply, 0, tree.handles.add(opened, node, flags), tree.openFlags(node));
+  const handle = tree.handles.add(opened, node, flags, tree.request.uid);
+  return putOpenOut(tree.reply, 0, handle, tree.openFlags(node));
 };
 
 const CURRENT = cString(".");
@@ -69,11 +68,25 @@ export const opendir: Handler = (tree, node) => {
   return putOpenOut(tree.reply, 0, tree.handles.add(opened, node), 0);
 };
 
+/**
+ * close(2). The kernel reports lost cached data only to the first caller, which may be a reader.
+ * Without the cache there is nothing to do, and after one ENOSYS the kernel never asks again.
+ */
+export const flush: Handler = (tree, node) => {
+  if (!tree.cache.isOn) return -ERRNO.ENOSYS;
+  const handle = tree.handles.get(tree.request.u64(40));
+  return handle !== undefined && isWriting(handle.flags) ? tree.cache.errorOf(node) : 0;
+};
+
 /** RELEASE and RELEASEDIR. */
 export const release: Handler = (tree, node) => {
   const handle = tree.handles.take(tree.request.u64(40));
   if (handle === undefined) return -ERRNO.EBADF;
-  if (node.openCount === 0) tree.syncs.outdate(node);
+  if (node.openCount === 0) {
+    tree.syncs.outdate(node);
+    if (tree.cache.closed(node)) tree.replies.invalidateAttributes();
+    node.writeTime = null;
+  }
   if (handle.busy > 0) return 0;
   if (node.isUnlinked) tree.closeRemoved(handle.fd);
   else close(handle.fd);
@@ -81,8 +94,8 @@ export const release: Handler = (tree, node) => {
 };
 
 function putEntryAndOpen(tree: TreeContext, node: Node, fd: number): number {
-  putEntryOut(tree.reply, 0, node.id, tree.stat, tree.validity);
-  const handle = tree.handles.add(fd, node, tree.request.u32(40));
+  tree.putEntry(node);
+  const handle = tree.handles.add(fd, node, tree.request.u32(40), tree.request.uid);
   return ENTRY_OUT_BYTES + putOpenOut(tree.reply, ENTRY_OUT_BYTES, handle, tree.openFlags(node));
 }
 

@@ -1,6 +1,6 @@
 /** `fuse_attr`, `fuse_attr_out`, `fuse_entry_out` and `fuse_kstatfs`, from what statx(2) found. */
 import type { Stat } from "../../../platform/linux/stat.ts";
-import { OUT_HEADER_BYTES } from "./opcodes.ts";
+import { GENERATION_SHIFT, OUT_HEADER_BYTES } from "./opcodes.ts";
 import type { Reply } from "./request.ts";
 
 export const ATTR_OUT_BYTES = 104;
@@ -37,15 +37,17 @@ export function putAttrOut(reply: Reply, stat: Stat, validity: Validity): number
   return ATTR_OUT_BYTES;
 }
 
-/** `fuse_entry_out` at `at`; the generation is always 0, because node ids are never reused. */
+/** `fuse_entry_out` at `at`. The generation is part of the node id: old kernels ignore its own field. */
 export function putEntryOut(
   reply: Reply,
   at: number,
   nodeId: number,
   stat: Stat,
   validity: Validity,
+  generation = 0,
 ): number {
   reply.setU64(at, nodeId);
+  reply.setU32(at + 4, Math.trunc(nodeId / 2 ** 32) | (generation << GENERATION_SHIFT));
   reply.setU64(at + 8, 0);
   reply.setU64(at + 16, validity.entrySeconds);
   reply.setU64(at + 24, validity.attributeSeconds);

@@ -3,7 +3,7 @@
  * what the file system must do itself; what is left out is left out for a reason:
  *
  * - `POSIX_LOCKS`, `FLOCK_LOCKS`: locks are the primary's kernel's and die with it.
- * - `WRITEBACK_CACHE`: the kernel would answer write(2) before we have seen the data.
+ * - `WRITEBACK_CACHE`, unless asked for: the kernel answers write(2) before we have seen the data.
  * - `ATOMIC_O_TRUNC`: the kernel sends the truncation as a SETATTR of its own, one operation.
  * - `AUTO_INVAL_DATA`: nobody writes to the real files but through this mount, so a page in the
  *   cache is never stale on a primary, and a secondary does not use the cache.
@@ -25,6 +25,7 @@ const FLAGS = {
   DO_READDIRPLUS: 1 << 13,
   READDIRPLUS_AUTO: 1 << 14,
   ASYNC_DIO: 1 << 15,
+  WRITEBACK_CACHE: 1 << 16,
   PARALLEL_DIROPS: 1 << 18,
   POSIX_ACL: 1 << 20,
   MAX_PAGES: 1 << 22,
@@ -80,6 +81,7 @@ export function negotiate(
   request: Request,
   reply: Reply,
   limit: KernelLimit = NO_LIMIT,
+  cachesWrites = false,
 ): { readonly agreement: Agreement; readonly length: number } | null {
   const major = request.u32(40);
   const minor = Math.min(request.u32(44), limit.minorMax, OWN_MINOR);
@@ -87,7 +89,7 @@ export function negotiate(
   const offered = request.u32(52) & limit.flagsMask;
   const hasExtension = (offered & FLAGS.INIT_EXT) !== 0;
   const offered2 = hasExtension ? request.u32(56) & limit.flags2Mask : 0;
-  const flags = offered & WANTED;
+  const flags = offered & (cachesWrites ? WANTED | FLAGS.WRITEBACK_CACHE : WANTED);
   const flags2 = offered2 & (DIRECT_IO_ALLOW_MMAP | HAS_SYNCFS);
   const dataBytesMax = (flags & FLAGS.MAX_PAGES) !== 0 ? DATA_BYTES_MAX : OLD_DATA_BYTES_MAX;
 
@@ -108,6 +110,9 @@ export function negotiate(
     length: INIT_OUT_BYTES,
   };
 }
+
+export const hasWritebackCache = ({ flags }: Agreement): boolean =>
+  (flags & FLAGS.WRITEBACK_CACHE) !== 0;
 
 export type KernelLimit = {
   readonly minorMax: number;

@@ -57,6 +57,9 @@ const NAMES = new Map<number, string>(Object.entries(OPCODE).map(([name, code]) 
 export const opcodeName = (opcode: number): string => NAMES.get(opcode) ?? `opcode ${opcode}`;
 
 export const ROOT_NODE_ID = 1;
+/** The kernel's node id is `Node.id` in 44 bits, below a generation (write-cache.ts). */
+export const GENERATION_SHIFT = 12;
+export const GENERATIONS = 2 ** (32 - GENERATION_SHIFT);
 export const IN_HEADER_BYTES = 40;
 export const OUT_HEADER_BYTES = 16;
 /** Largest WRITE: 256 pages. */
@@ -82,9 +85,12 @@ export const FATTR = {
   FH: 1 << 6,
   ATIME_NOW: 1 << 7,
   MTIME_NOW: 1 << 8,
+  CTIME: 1 << 10,
   KILL_SUIDGID: 1 << 11,
 } as const;
 
+/** The data comes from the page cache: a shared mapping, or the writeback cache. */
+export const WRITE_CACHE = 1 << 0;
 export const WRITE_KILL_SUIDGID = 1 << 2;
 export const FSYNC_DATA_ONLY = 1 << 0;
 export const SETXATTR_ACL_KILL_SGID = 1 << 0;

@@ -90,10 +90,11 @@ describe("requests", () => {
     const at = new DataView(request.bytes.buffer);
     at.setUint32(0, 60, true);
     at.setUint32(4, 12, true);
-    at.setBigUint64(16, 2n ** 45n + 9n, true);
+    at.setBigUint64(16, 0xf0003n * 2n ** 44n + 2n ** 43n + 9n, true);
     at.setBigInt64(40, -3n, true);
     request.bytes.set(Buffer.from("old\0new\0"), 48);
-    expect([request.length, request.opcode, request.nodeId]).toEqual([60, 12, 2 ** 45 + 9]);
+    expect([request.length, request.opcode, request.nodeId]).toEqual([60, 12, 2 ** 43 + 9]);
+    expect(request.generation).toBe(0xf0003);
     expect(request.s64(40)).toBe(-3);
     expect(Buffer.from(request.name(48)).toString()).toBe("old");
     expect(Buffer.from(request.name(52)).toString()).toBe("new");

@@ -2,7 +2,7 @@
  * One request from /dev/fuse, read in place: the buffer is allocated once, fields are read from
  * fixed offsets of typed arrays, nothing is copied and no object is made.
  */
-import { OUT_HEADER_BYTES, REQUEST_BYTES_MAX } from "./opcodes.ts";
+import { GENERATION_SHIFT, OUT_HEADER_BYTES, REQUEST_BYTES_MAX } from "./opcodes.ts";
 
 const TWO_32 = 2 ** 32;
 
@@ -27,7 +27,10 @@ export class Request {
     return this.#words[3] ?? 0;
   }
   get nodeId(): number {
-    return this.u64(16);
+    return this.nodeIdAt(16);
+  }
+  get generation(): number {
+    return this.u32(20) >>> GENERATION_SHIFT;
   }
   get uid(): number {
     return this.#words[6] ?? 0;
@@ -48,6 +51,10 @@ export class Request {
   u64(at: number): number {
     const index = at >>> 2;
     return (this.#words[index] ?? 0) + (this.#words[index + 1] ?? 0) * TWO_32;
+  }
+  /** A node id without its generation. */
+  nodeIdAt(at: number): number {
+    return this.u32(at) + (this.u32(at + 4) & ((1 << GENERATION_SHIFT) - 1)) * TWO_32;
   }
   s64(at: number): number {
     const index = at >>> 2;

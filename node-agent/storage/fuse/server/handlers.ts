@@ -24,7 +24,7 @@ import {
   symlink,
   unlink,
 } from "../operations/namespace.ts";
-import { create, open, opendir, release, tmpfile } from "../operations/open.ts";
+import { create, flush, open, opendir, release, tmpfile } from "../operations/open.ts";
 import { OPCODE } from "../protocol/opcodes.ts";
 import type { Handler } from "../tree-context.ts";
 
@@ -58,6 +58,7 @@ export const HANDLERS: ReadonlyMap<number, Entry> = new Map([
   [OPCODE.READ, reads(80, read)],
   [OPCODE.WRITE, mutates(80, write)],
   [OPCODE.STATFS, reads(40, statfs)],
+  [OPCODE.FLUSH, reads(64, flush)],
   [OPCODE.RELEASE, reads(64, release)],
   [OPCODE.FSYNC, reads(56, fsync)],
   [OPCODE.SETXATTR, mutates(50, setxattr)],
@@ -78,8 +79,6 @@ export const HANDLERS: ReadonlyMap<number, Entry> = new Map([
   [OPCODE.COPY_FILE_RANGE_64, mutates(96, copyRange64)],
   // chattr(1) and the like: their flags could not be replicated, so say that there are none.
   [OPCODE.IOCTL, refuses(ERRNO.ENOTTY)],
-  // ENOSYS once, and the kernel never asks again: nothing is left to do at close(2); permissions
-  // are checked by the kernel (`default_permissions`); interrupts do not undo what was begun.
-  [OPCODE.FLUSH, refuses(ERRNO.ENOSYS)],
+  // ENOSYS once, and the kernel never asks again: it checks permissions (`default_permissions`).
   [OPCODE.ACCESS, refuses(ERRNO.ENOSYS)],
 ]);

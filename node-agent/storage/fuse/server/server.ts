@@ -30,14 +30,18 @@ import {
 import { cString } from "../../../platform/linux/library.ts";
 import { yieldCpu } from "../../../platform/linux/poll.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import type { Node } from "../inode-table.ts";
+import { getattr } from "../operations/attributes.ts";
+import { isWriteTime, repeatsTime } from "../operations/cached-time.ts";
+import { isCachedWrite } from "../operations/data.ts";
 import { batchForget, forget } from "../operations/lookup.ts";
 import type { FuseServerOptions, FuseService, Role } from "../ports.ts";
-import { negotiate } from "../protocol/negotiation.ts";
+import { hasWritebackCache, negotiate } from "../protocol/negotiation.ts";
 import { OPCODE, opcodeName } from "../protocol/opcodes.ts";
 import type { Deferred } from "../replies.ts";
 import { touchesOf } from "../touches.ts";
 import { LATER, NO_REPLY, TreeContext } from "../tree-context.ts";
-import { HANDLERS } from "./handlers.ts";
+import { type Entry, HANDLERS } from "./handlers.ts";
 import { RequestWait } from "./request-wait.ts";
 
 /** Requests that wait for the record of changes; beyond this no more are taken. */
@@ -106,6 +110,12 @@ export class FuseServer implements FuseService {
 
   flushTimes(): void {
     this.#tree.times.flush();
+  }
+
+  cachedFiles(): Uint8Array[] {
+    const { cache, handles, paths } = this.#tree;
+    const nodes = cache.isOn ? [...handles.openForWriting()] : [];
+    return nodes.map((node) => paths.of(node)).filter((path) => path instanceof Uint8Array);
   }
 
   failPending(errno: number): void {
@@ -204,16 +214,24 @@ export class FuseServer implements FuseService {
     const node = this.#tree.nodes.get(request.nodeId);
     if (node === undefined) return -ERRNO.ESTALE;
     if (entry.mutates && role === "secondary") return -ERRNO.EROFS;
+    const { generation, opcode } = request;
+    if (role === "primary" && this.#tree.cache.isStale(node, generation, opcode, entry.mutates))
+      return -ERRNO.ESTALE;
+    return repeatsTime(this.#tree, node) ? getattr(this.#tree, node) : this.#perform(entry, node);
+  }
+
+  #perform(entry: Entry, node: Node): number {
+    const { request } = this.#tree;
     if (entry.mutates) {
       const touches = touchesOf(this.#tree, node);
       if (!this.#tree.changes.announce(touches)) return this.#park();
       this.#tree.reports.lostNames(touches);
       if (request.opcode === OPCODE.WRITE) this.#tree.syncs.outdateContent(node);
-      else this.#tree.syncs.outdate(node);
+      else if (!isWriteTime(request)) this.#tree.syncs.outdate(node);
     }
     const outcome = entry.handle(this.#tree, node);
     // Nothing of it was done, and who asks is one whom no quota stops.
-    const isRoots = outcome === -ERRNO.EDQUOT && request.uid === 0;
+    const isRoots = outcome === -ERRNO.EDQUOT && request.uid === 0 && !isCachedWrite(request);
     return isRoots ? this.#tree.caller.pastQuotas(() => entry.handle(this.#tree, node)) : outcome;
   }
 
@@ -227,7 +245,12 @@ export class FuseServer implements FuseService {
 
   #initialise(): number {
     const { request, reply } = this.#tree;
-    const negotiated = negotiate(request, reply, this.#options.kernelLimit);
+    const negotiated = negotiate(
+      request,
+      reply,
+      this.#options.kernelLimit,
+      this.#options.cachesWrites,
+    );
     if (negotiated === null) {
       this.#options.onFault({
         operation: "INIT",
@@ -236,6 +259,7 @@ export class FuseServer implements FuseService {
       return -ERRNO.EPROTO;
     }
     this.#tree.agreement = negotiated.agreement;
+    this.#tree.cache.isOn = hasWritebackCache(negotiated.agreement);
     return negotiated.length;
   }
 }

@@ -1,0 +1,48 @@
+/**
+ * With the writeback cache, the kernel stamps a file at write(2) and sends the time in a SETATTR of
+ * its own: after each writeback, and after each rename, link or unlink (fuse_flush_times()).
+ */
+import { AT_EMPTY_PATH, EMPTY_PATH, utimensat } from "../../../platform/linux/file.ts";
+import { type FileTime, timespecs } from "../../../platform/linux/stat.ts";
+import type { Node } from "../inode-table.ts";
+import { putAttrOut } from "../protocol/attributes.ts";
+import { FATTR, OPCODE } from "../protocol/opcodes.ts";
+import type { Request } from "../protocol/request.ts";
+import type { Handler, TreeContext } from "../tree-context.ts";
+
+const FLUSHED = FATTR.MTIME | FATTR.CTIME;
+
+const sentTime = (request: Request): FileTime => ({
+  seconds: request.s64(80),
+  nanoseconds: request.u32(100),
+});
+
+/** The time of cached writes. Only these requests carry a handle; those of utimensat(2) never do. */
+export const isWriteTime = (request: Request): boolean =>
+  request.opcode === OPCODE.SETATTR && request.u32(40) === (FLUSHED | FATTR.FH);
+
+/** The request would set the mtime that the file already has. */
+export function repeatsTime({ request, nodes, stat }: TreeContext, node: Node): boolean {
+  if (request.opcode !== OPCODE.SETATTR || request.u32(40) !== FLUSHED) return false;
+  if (stat.of(nodes.descriptor(node)) < 0) return false;
+  const { seconds, nanoseconds } = sentTime(request);
+  return stat.mtime.seconds === seconds && stat.mtime.nanoseconds === nanoseconds;
+}
+
+/** Replicated like the time of any write (changed-times.ts), so a flush in progress stays valid. */
+export const setWriteTime: Handler = (tree, node) => {
+  const fd = tree.nodes.descriptor(node);
+  if (fd < 0) return fd;
+  node.writeTime = timespecs(null, sentTime(tree.request));
+  const set = utimensat(fd, EMPTY_PATH, node.writeTime, AT_EMPTY_PATH);
+  if (set < 0) return set;
+  tree.times.mark(node);
+  tree.reports.attributes(node);
+  const described = tree.stat.of(fd);
+  return described < 0 ? described : putAttrOut(tree.reply, tree.stat, tree.validity);
+};
+
+/** The time can overtake its pages, and writing those stamps the real file again. */
+export function restoreWriteTime(node: Node, fd: number): void {
+  if (node.writeTime !== null) utimensat(fd, EMPTY_PATH, node.writeTime, AT_EMPTY_PATH);
+}
