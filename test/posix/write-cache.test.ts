@@ -8,7 +8,6 @@ import type { PlaceName } from "./places.ts";
 import { whyNotRun } from "./served-directory.ts";
 import { runSuite } from "./suite.ts";
 
-/** Listed in docs/reference/durability.md. */
 const KNOWN_DIFFERENCES = new Set([
   // The kernel keeps sizes and times.
   "times beyond what ext4 can store",
