@@ -4,6 +4,7 @@ import { Stat } from "../../platform/linux/stat.ts";
 import { extentsOf, hashOf, readAt } from "./content.ts";
 import { metaOf } from "./metadata.ts";
 import type { Answer } from "./outbox.ts";
+import { ReadAhead } from "./read-ahead.ts";
 import {
   contentOf,
   type OpenSource,
@@ -56,6 +57,9 @@ export function sendRanges(run: SourceRun, pending: PendingFile): void {
   if (fd === null) return;
   run.openFds.add(fd);
   const { sizeBytes } = stat;
+  const ahead = new ReadAhead(sizeBytes, (at, length) =>
+    file.fadvise(fd, at, length, file.FADV_WILLNEED),
+  );
   let items: RangeItem[] = [];
   let [hashedBytes, sentBytes] = [0, 0];
   const ask = () => {
@@ -77,6 +81,7 @@ export function sendRanges(run: SourceRun, pending: PendingFile): void {
       // A file without content needs no questions, and its holes are there already.
       if (isEmpty && isHole) continue;
       if (isEmpty) {
+        ahead.reach(offsetBytes);
         sendBlock(run, tree, path, fd, extent);
         sentBytes += lengthBytes;
         if (sentBytes % QUESTION_BYTES_MAX >= lengthBytes) continue;
