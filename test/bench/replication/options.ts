@@ -91,11 +91,14 @@ export function readOptions(words: Words, known: readonly string[]): BenchOption
   };
 }
 
+const WITH_UNCACHED = ["fsync-1", "buffered-1", "sequential-fresh", "sqlite-wal"];
+
 /** Those that a goal needs, and the default mode. GlusterFS takes minutes to prepare pgbench. */
-const quickTargets = (workload: string): readonly TargetName[] =>
-  workload === "pgbench"
-    ? ["write", "uncached", "standby"]
-    : ["native", "write", "disk", "glusterfs", "floor"];
+function quickTargets(workload: string): readonly TargetName[] {
+  if (workload === "pgbench") return ["write", "uncached", "standby"];
+  const targets = ["native", "write", "disk", "glusterfs", "floor"] as const;
+  return WITH_UNCACHED.includes(workload) ? [...targets, "uncached"] : targets;
+}
 
 /** The workloads that the options ask for, each with only the targets asked for. */
 export function selectWorkloads(all: readonly Workload[], options: BenchOptions): Workload[] {
