@@ -159,7 +159,7 @@ export type RfsConfig = {
   readonly replicated: readonly ReplicatedDirectory[];
   /** The mode of this product. SafeKit's `async` values both stand for `write` and stronger. */
   readonly sync: SyncMode;
-  /** With `sync="disk"`: the mount uses the kernel's writeback cache. @default true */
+  /** With `sync="disk"`: the mount uses the kernel's writeback cache. @default false */
   readonly writeback?: boolean;
   readonly async: "second" | "none";
   readonly acl: boolean;

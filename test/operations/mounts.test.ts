@@ -66,7 +66,9 @@ test("processes that would bypass the mount are named and block each node until 
 });
 
 test("a switchover and a stop keep the cached writes of a file that stays open", async () => {
-  await rig.protect("cached", { rfs: '<rfs sync="disk"><replicated dir="/srv/cached"/></rfs>' });
+  await rig.protect("cached", {
+    rfs: '<rfs sync="disk" writeback="on"><replicated dir="/srv/cached"/></rfs>',
+  });
   for (const [node, command] of [
     ["node1", "switch"],
     ["node2", "stop"],
@@ -88,14 +90,15 @@ test("a switchover and a stop keep the cached writes of a file that stays open",
 });
 
 test("every durability call survives a power cut of both nodes, in every sync mode", async () => {
-  const modes = ["write", "fsync", "disk"];
-  await rig.onBoth("mkdir /srv/{write,fsync,disk}");
+  const modes = ["write", "fsync", "disk", "writeback"];
+  await rig.onBoth("mkdir /srv/{write,fsync,disk,writeback}");
   await rig.on(
     "node1",
-    `head -c 4096 /dev/zero | tee /srv/{write,fsync,disk}/{${DURABILITY_FILES}} >/dev/null`,
+    `head -c 4096 /dev/zero | tee /srv/{write,fsync,disk,writeback}/{${DURABILITY_FILES}} >/dev/null`,
   );
   for (const mode of modes) {
-    await rig.install(mode, { rfs: `<rfs sync="${mode}"><replicated dir="/srv/${mode}"/></rfs>` });
+    const settings = mode === "writeback" ? 'sync="disk" writeback="on"' : `sync="${mode}"`;
+    await rig.install(mode, { rfs: `<rfs ${settings}><replicated dir="/srv/${mode}"/></rfs>` });
   }
   // Together, so that their periodic flushes of the shared disk coincide.
   await Promise.all(
@@ -112,10 +115,12 @@ test("every durability call survives a power cut of both nodes, in every sync mo
   await Promise.all(NODES.map((node) => rig.powerOff(node)));
   for (const node of NODES) {
     await rig.lab.machine(node).boot();
-    const kept = (await rig.on(node, "cd /srv; grep -l N {write,fsync,disk}/*")).split("\n");
+    const kept = (await rig.on(node, "cd /srv; grep -l N {write,fsync,disk,writeback}/*")).split(
+      "\n",
+    );
     for (const mode of modes) {
       const lost = DURABILITY_FILES.filter((name) => !kept.includes(`${mode}/${name}`));
-      expect(lost, `lost on ${node} with sync="${mode}"`).toEqual(["unsynced"]);
+      expect(lost, `lost on ${node} in ${mode} mode`).toEqual(["unsynced"]);
     }
   }
 });

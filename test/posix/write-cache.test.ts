@@ -67,6 +67,15 @@ other: close g -> ?
 close f -> 0 | mount ENOSPC
 why: as above
 
+## a later fsync reports the data that an exited writer lost
+fill ballast 6m -> ?
+fill a 64k -> ?
+unlink ballast
+f = open a RDWR
+fsync f -> 0 | mount ENOSPC
+fsync f -> 0
+why: as above
+
 ## other files can be overwritten and flushed
 fill a 512k
 fill b 6m -> ?

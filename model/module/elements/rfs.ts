@@ -60,8 +60,8 @@ const PROMISES = {
   ),
   writeback: defaulted(
     ON_OFF,
-    "on",
-    "Mirrorfarm extension. With sync=disk, the kernel caches writes until fsync or close.",
+    "off",
+    "Mirrorfarm extension. With sync=disk, the kernel caches writes until fsync or close. Faster, but a full disk loses writes that have returned.",
   ),
   async: defaulted(
     oneOf("second", "none"),

@@ -252,7 +252,7 @@ const RFS_CASES: Readonly<Record<string, ElementCase<ModuleConfig>>> = {
     pick: (config) => asMirror(config)?.rfs,
     attributes: {
       sync: may("sync", "fsync", "fsync", "write"),
-      writeback: may("writeback", "off", false, true),
+      writeback: may("writeback", "on", true, false),
       async: may("async", "none", "none", "second"),
       acl: may("acl", "on", true, false),
       mountoversuffix: may("mountOverSuffix", "_x", "_x", "_For_SafeKit_Replication"),

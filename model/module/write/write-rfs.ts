@@ -7,7 +7,7 @@ export function writeRfs(rfs: RfsConfig | null): string | null {
   const row = RFS.attributes;
   const attributes = [
     given(row.sync, rfs.sync),
-    given(row.writeback, rfs.writeback ?? true),
+    given(row.writeback, rfs.writeback ?? false),
     given(row.async, rfs.async),
     given(row.acl, rfs.acl),
     given(row.mountoversuffix, rfs.mountOverSuffix),

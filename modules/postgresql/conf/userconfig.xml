@@ -16,7 +16,7 @@
         <virtual_addr addr="%vip%" where="one_side_alias"/>
       </real_interface></interface></interface_list>
     </vip>
-    <rfs sync="%sync%" writeback="off">
+    <rfs sync="%sync%">
       <replicated dir="%data%"><notreplicated path="postmaster.pid"/></replicated>
       <replicated dir="/etc/postgresql/%version%/%instance%"/>
       <replicated each="extra_directories" dir="%extra_directories%"/>

@@ -126,7 +126,7 @@ export function openMirror(
           stateDirectory: folder,
           syncMode: config.rfs?.sync ?? "write",
           // Absent otherwise: a data process of an earlier release is kept only if its options match.
-          ...(config.rfs?.sync === "disk" && config.rfs.writeback !== false
+          ...(config.rfs?.sync === "disk" && config.rfs.writeback === true
             ? { cachesWrites: true }
             : {}),
           replTimeoutMs: quorum.value.timers.replTimeoutMs,

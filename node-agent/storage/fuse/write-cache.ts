@@ -26,6 +26,8 @@ export class WriteCache {
   readonly #generations = new Map<number, number>();
   /** Open files that have lost cached data, and why (-errno). */
   readonly #errors = new Map<Node, number>();
+  /** The same by inode, until an fsync has reported it: another process may flush for the writer. */
+  readonly #unreported = new Map<Node["key"], number>();
 
   /** For an entry that describes `node` with `stat`. */
   generationOf(node: Node, stat: Stat, role: Role): number {
@@ -55,13 +57,22 @@ export class WriteCache {
    */
   fail(node: Node, error: number): void {
     if (!this.isOn || this.#errors.has(node)) return;
-    this.#errors.set(node, error === -ERRNO.ENOSPC || error === -ERRNO.EDQUOT ? error : -ERRNO.EIO);
+    const reported = error === -ERRNO.ENOSPC || error === -ERRNO.EDQUOT ? error : -ERRNO.EIO;
+    this.#errors.set(node, reported);
+    this.#unreported.set(node.key, reported);
     logLine(
       `E cannot write cached data of inode ${node.key} (${errnoName(error)}): fsync fails until every process has closed the file`,
     );
   }
 
-  /** 0, or -errno. */
+  /** For fsync: 0, or -errno. */
+  takeError(node: Node): number {
+    const error = this.#errors.get(node) ?? this.#unreported.get(node.key) ?? 0;
+    this.#unreported.delete(node.key);
+    return error;
+  }
+
+  /** For close: 0, or -errno. */
   errorOf(node: Node): number {
     return this.#errors.get(node) ?? 0;
   }
@@ -75,5 +86,6 @@ export class WriteCache {
 
   forget(node: Node): void {
     this.#generations.delete(node.id);
+    if (node.isUnlinked) this.#unreported.delete(node.key);
   }
 }

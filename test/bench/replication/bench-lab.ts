@@ -81,7 +81,7 @@ export class BenchLab {
     const first = { name: "bench-write", folder: TARGETS.write.folder, sync: "write" };
     this.#mirrors.set(first.name, await startFirstMirror(this.#lab, first, this.say));
     await idle();
-    for (const mode of ["fsync", "disk", "uncached"] as const)
+    for (const mode of ["fsync", "disk", "writeback"] as const)
       if (wanted.has(mode)) await this.#startMode(mode);
     if (wanted.has("floor")) await startFloor(this.machine("node1"));
     if (this.options.peer === null) {
@@ -152,8 +152,8 @@ export class BenchLab {
     await this.#lab.down();
   }
 
-  async #startMode(mode: "fsync" | "disk" | "uncached"): Promise<void> {
-    const [sync, writeback] = mode === "uncached" ? ["disk", "off"] : [mode, "on"];
+  async #startMode(mode: "fsync" | "disk" | "writeback"): Promise<void> {
+    const [sync, writeback] = mode === "writeback" ? ["disk", "on"] : [mode, "off"];
     const name = `bench-${mode}`;
     this.say(`starting the module ${name}`);
     this.#mirrors.set(

@@ -76,7 +76,7 @@ test("--quick measures every goal's row on the targets that the goal compares", 
   const quick = selectWorkloads(workloads, options);
   for (const { row, mode, of } of GOALS) {
     const owner = quick.find(({ rows }) => rows.some(({ key }) => key === row));
-    expect(owner?.targets, row).toContain(mode === "best" ? "uncached" : mode);
+    expect(owner?.targets, row).toContain(mode === "best" ? "disk" : mode);
     if (of !== null) expect(owner?.targets, row).toContain(of);
   }
   const keys = workloads.flatMap(({ rows }) => rows.map(({ key }) => key));

@@ -24,7 +24,8 @@ export const GOALS: readonly Goal[] = [
   { row: "pgbench", mode: "best", of: "standby", must: 0.95, goal: 1.2 },
   { row: "fsync-1", mode: "best", of: "floor", must: 0.8, goal: 0.9 },
   { row: "sqlite-wal", mode: "disk", of: "glusterfs", must: 5, goal: 8 },
-  { row: "buffered-1", mode: "disk", of: "glusterfs", must: 10, goal: 40 },
+  // Without the cache each write is a FUSE request, which bounds `disk` near the must.
+  { row: "buffered-1", mode: "writeback", of: "glusterfs", must: 10, goal: 40 },
   { row: "small", mode: "disk", of: "glusterfs", must: 12, goal: 30 },
   { row: "untar", mode: "disk", of: "glusterfs", must: 12, goal: 30 },
   { row: "sequential-fresh", mode: "best", of: "glusterfs", must: 1.2, goal: 2 },

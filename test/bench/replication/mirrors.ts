@@ -41,7 +41,7 @@ export async function startFirstMirror(
 /** One more module in the same two agents, with whatever lies in node1's folder already. */
 export async function addMirror(
   lab: Lab,
-  { name, folder, sync, writeback = "on" }: Settings,
+  { name, folder, sync, writeback = "off" }: Settings,
 ): Promise<LabCluster> {
   const cluster = await LabCluster.connect(lab, name);
   const archive = await packModule(MODULE, { DATA: folder, SYNC: sync, WRITEBACK: writeback });

@@ -91,13 +91,11 @@ export function readOptions(words: Words, known: readonly string[]): BenchOption
   };
 }
 
-const WITH_UNCACHED = ["fsync-1", "buffered-1", "sequential-fresh", "sqlite-wal"];
-
 /** Those that a goal needs, and the default mode. GlusterFS takes minutes to prepare pgbench. */
 function quickTargets(workload: string): readonly TargetName[] {
-  if (workload === "pgbench") return ["write", "uncached", "standby"];
+  if (workload === "pgbench") return ["write", "disk", "standby"];
   const targets = ["native", "write", "disk", "glusterfs", "floor"] as const;
-  return WITH_UNCACHED.includes(workload) ? [...targets, "uncached"] : targets;
+  return workload === "buffered-1" ? [...targets, "writeback"] : targets;
 }
 
 /** The workloads that the options ask for, each with only the targets asked for. */

@@ -1,7 +1,7 @@
 /** What is measured beside each other. Data; what makes a target ready is in bench-lab.ts. */
 
 export type NodeName = "node1" | "node2";
-export const MODES = ["write", "fsync", "disk", "uncached"] as const;
+export const MODES = ["write", "fsync", "disk", "writeback"] as const;
 export const PEERS = ["native", "dual", "glusterfs", "standby", "floor"] as const;
 export type TargetName = (typeof MODES)[number] | (typeof PEERS)[number];
 
@@ -46,10 +46,10 @@ export const TARGETS: Readonly<Record<TargetName, Target>> = {
     folder: "/srv/disk",
     nodes: ["node1"],
   },
-  uncached: {
-    name: "uncached",
-    says: 'our mount, sync="disk" writeback="off", as in the database templates',
-    folder: "/srv/uncached",
+  writeback: {
+    name: "writeback",
+    says: 'our mount, sync="disk" writeback="on": the kernel caches writes',
+    folder: "/srv/writeback",
     nodes: ["node1"],
   },
   standby: {

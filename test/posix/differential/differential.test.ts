@@ -20,8 +20,9 @@ describe.skipIf(notRun !== null)(`a replicating pair ${notRun ?? ""}`, () => {
   test.each([
     ["write", 1],
     ["disk", 1 + SEEDS],
+    ["writeback", 1 + 2 * SEEDS],
   ] as const)(
-    "with sync=%s does what a bare directory does, through cut links, killed peers and killed agents",
+    "in %s mode does what a bare directory does, through cut links, killed peers and killed agents",
     async (syncMode, fixed) => {
       const first = IS_LONG ? FIRST_OF_LONG + Math.floor(Math.random() * FIRST_OF_LONG) : fixed;
       const seeds = Array.from({ length: cases(SEEDS) }, (_, at) => first + at);

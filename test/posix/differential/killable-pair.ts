@@ -7,7 +7,7 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import path from "node:path";
 import { Relay } from "../../../node-agent/storage/engine/testing/relay.ts";
-import type { EngineEvent, SyncMode } from "../../../node-agent/storage/engine-port.ts";
+import type { EngineEvent } from "../../../node-agent/storage/engine-port.ts";
 import { kill } from "../../../node-agent/storage/process/process-end.ts";
 import type { NodeOrder, Opened } from "./pair-process.ts";
 
@@ -18,6 +18,9 @@ const STARTS_MAX = 4;
 
 type Answer = { readonly id: number; readonly answer?: unknown; readonly error?: string };
 
+/** `writeback`: `sync="disk"` with the writeback cache. */
+export type PairMode = "write" | "disk" | "writeback";
+
 class NodeProcess {
   readonly name: string;
   readonly folder: string;
@@ -25,14 +28,14 @@ class NodeProcess {
   readonly tree: string;
   /** A read-only view of the directory beneath the mount. */
   readonly real: string;
-  readonly #syncMode: SyncMode;
+  readonly #syncMode: PairMode;
   #agent: ChildProcess;
   #dataProcess = -1;
   #asked = 0;
   readonly #events: EngineEvent[] = [];
   port = 0;
 
-  constructor(name: string, folder: string, syncMode: SyncMode) {
+  constructor(name: string, folder: string, syncMode: PairMode) {
     this.#syncMode = syncMode;
     this.name = name;
     this.folder = folder;
@@ -151,7 +154,7 @@ export class KillablePair {
   readonly b: NodeProcess;
   readonly #relay: Relay;
 
-  constructor(folder: string, syncMode: SyncMode = "write") {
+  constructor(folder: string, syncMode: PairMode = "write") {
     this.a = new NodeProcess("node1", path.join(folder, "a"), syncMode);
     this.b = new NodeProcess("node2", path.join(folder, "b"), syncMode);
     this.#relay = new Relay(() => this.b.port);

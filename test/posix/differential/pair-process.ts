@@ -49,8 +49,8 @@ async function open(): Promise<Opened> {
   const options: OpenOptions = {
     ...{ moduleId: "test", nodeId: name, stateDirectory, leaseCell: cell.buffer },
     trees: [{ path: join(folder, "tree0"), notReplicated: [] }],
-    syncMode: mode === "disk" ? "disk" : "write",
-    cachesWrites: mode === "disk",
+    syncMode: mode === "write" ? "write" : "disk",
+    cachesWrites: mode === "writeback",
     listen: { host: "127.0.0.1", port: 0 },
   };
   const taken = (await survivor?.takeOver(options)) ?? null;

@@ -4,7 +4,7 @@ import path from "node:path";
 import { Actors } from "../calls/actors.ts";
 import { Place } from "../places.ts";
 import { temporaryFolder } from "../served-directory.ts";
-import { KillablePair } from "./killable-pair.ts";
+import { KillablePair, type PairMode } from "./killable-pair.ts";
 import { generate, type Item, type Program } from "./program.ts";
 import { runProgram, type World } from "./run.ts";
 import { shrink } from "./shrink.ts";
@@ -22,7 +22,7 @@ export type Found = {
 export async function runSeeds(
   seeds: Iterable<number>,
   say: (text: string) => void,
-  syncMode: "write" | "disk",
+  syncMode: PairMode,
 ): Promise<Found | null> {
   const folder = temporaryFolder();
   const place = new Place("ordinary", folder.path, []);

@@ -180,7 +180,7 @@ function commit(
 export const fsync: Handler = (tree, node) => {
   const handle = tree.handles.get(tree.request.u64(40));
   if (handle === undefined) return -ERRNO.EBADF;
-  const lost = tree.cache.errorOf(node);
+  const lost = tree.cache.takeError(node);
   if (lost < 0) return lost;
   const dataOnly = (tree.request.u32(48) & FSYNC_DATA_ONLY) !== 0;
   const id = tree.role === "secondary" ? 0 : tree.bindings.idOf(node);

@@ -3,7 +3,7 @@
   <!-- One replicated directory and nothing else: the bench's own programs write into it. -->
   <macro name="DATA" value="/srv/write"/>
   <macro name="SYNC" value="write"/>
-  <macro name="WRITEBACK" value="on"/>
+  <macro name="WRITEBACK" value="off"/>
   <service mode="mirror">
     <heart>
       <heartbeat name="default"/>
