@@ -6,8 +6,8 @@ import type { Touch } from "#model/replication/hot-places.ts";
 import { S_IFDIR } from "../../platform/linux/file.ts";
 import { RENAME_EXCHANGE, RENAME_WHITEOUT } from "../rename-entry.ts";
 import type { Node } from "./inode-table.ts";
-import { isWriteTime } from "./operations/cached-time.ts";
 import { type FoundPath, joinPath } from "./paths.ts";
+import { isWriteTime } from "./protocol/cached-requests.ts";
 import { FATTR, OPCODE } from "./protocol/opcodes.ts";
 import type { TreeContext } from "./tree-context.ts";
 

@@ -19,9 +19,10 @@ import { type Stat, timespecs } from "../../../platform/linux/stat.ts";
 import type { FileId, Operation } from "../../operation.ts";
 import type { Node } from "../inode-table.ts";
 import { putAttrOut, putStatfsOut } from "../protocol/attributes.ts";
+import { isWriteTime } from "../protocol/cached-requests.ts";
 import { FATTR } from "../protocol/opcodes.ts";
 import type { Handler, TreeContext } from "../tree-context.ts";
-import { isWriteTime, setWriteTime } from "./cached-time.ts";
+import { setWriteTime } from "./cached-time.ts";
 
 const PERMISSIONS = 0o7777;
 const S_ISUID = 0o4000;

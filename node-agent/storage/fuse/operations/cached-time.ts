@@ -6,24 +6,19 @@ import { AT_EMPTY_PATH, EMPTY_PATH, utimensat } from "../../../platform/linux/fi
 import { type FileTime, timespecs } from "../../../platform/linux/stat.ts";
 import type { Node } from "../inode-table.ts";
 import { putAttrOut } from "../protocol/attributes.ts";
-import { FATTR, OPCODE } from "../protocol/opcodes.ts";
+import { FLUSHED_TIMES } from "../protocol/cached-requests.ts";
+import { OPCODE } from "../protocol/opcodes.ts";
 import type { Request } from "../protocol/request.ts";
 import type { Handler, TreeContext } from "../tree-context.ts";
-
-const FLUSHED = FATTR.MTIME | FATTR.CTIME;
 
 const sentTime = (request: Request): FileTime => ({
   seconds: request.s64(80),
   nanoseconds: request.u32(100),
 });
 
-/** The time of cached writes. Only these requests carry a handle; those of utimensat(2) never do. */
-export const isWriteTime = (request: Request): boolean =>
-  request.opcode === OPCODE.SETATTR && request.u32(40) === (FLUSHED | FATTR.FH);
-
 /** The request would set the mtime that the file already has. */
 export function repeatsTime({ request, nodes, stat }: TreeContext, node: Node): boolean {
-  if (request.opcode !== OPCODE.SETATTR || request.u32(40) !== FLUSHED) return false;
+  if (request.opcode !== OPCODE.SETATTR || request.u32(40) !== FLUSHED_TIMES) return false;
   if (stat.of(nodes.descriptor(node)) < 0) return false;
   const { seconds, nanoseconds } = sentTime(request);
   return stat.mtime.seconds === seconds && stat.mtime.nanoseconds === nanoseconds;

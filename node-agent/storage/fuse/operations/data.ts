@@ -20,8 +20,8 @@ import { writeInPieces } from "../../../platform/linux/write-in-pieces.ts";
 import type { FileId, Operation } from "../../operation.ts";
 import type { Handle } from "../handle-table.ts";
 import type { Node } from "../inode-table.ts";
-import { FSYNC_DATA_ONLY, OPCODE, WRITE_CACHE, WRITE_KILL_SUIDGID } from "../protocol/opcodes.ts";
-import type { Request } from "../protocol/request.ts";
+import { isCachedWrite } from "../protocol/cached-requests.ts";
+import { FSYNC_DATA_ONLY, WRITE_KILL_SUIDGID } from "../protocol/opcodes.ts";
 import { type Handler, LATER, type TreeContext } from "../tree-context.ts";
 import { stripPrivileges } from "./attributes.ts";
 import { restoreWriteTime } from "./cached-time.ts";
@@ -79,9 +79,6 @@ function readElsewhere(
   tree.replies.drop(deferred);
   return tree.memory.readFromDisk(fd, offsetBytes, length);
 }
-
-export const isCachedWrite = (request: Request): boolean =>
-  request.opcode === OPCODE.WRITE && (request.u32(60) & WRITE_CACHE) !== 0;
 
 export const write: Handler = (tree, node) => {
   const { request } = tree;
