@@ -10,7 +10,6 @@ import type {
   SessionKey,
 } from "../../storage/engine-port.ts";
 import type { TakenOverEngine } from "../../storage/process/survivor-port.ts";
-import { writeBack } from "./write-back.ts";
 
 /** What happened in the data plane, in the words of the quorum protocol's events. */
 export type DataPlaneEvent =
@@ -38,6 +37,8 @@ export type DataPlaneOptions = {
   takeOver(open: OpenOptions): Promise<TakenOverEngine | null>;
   /** Brings this node's copy to its disk; false when that failed, or nobody can tell. */
   sync(): Promise<boolean>;
+  /** See write-back.ts. */
+  readonly writeBack?: ((paths: readonly string[]) => Promise<void>) | undefined;
   readonly open: OpenOptions;
   readonly cell: LeaseCell;
   onEvent(event: DataPlaneEvent): void;
@@ -210,7 +211,7 @@ export class DataPlane {
   /** Before a stop or switchover: an exiting process or a loop device may still hold cached writes. */
   async writeBack(): Promise<void> {
     if (this.#options.open.cachesWrites !== true || this.#isFenced) return;
-    await writeBack((await this.#engine?.cachedFiles()) ?? []);
+    await this.#options.writeBack?.((await this.#engine?.cachedFiles()) ?? []);
   }
 
   flush(): void {

@@ -25,6 +25,7 @@ import { readCgroupFiles } from "../processes/cgroup.ts";
 import { openContainment } from "../processes/open-containment.ts";
 import { type LocalPreflightOptions, localPreflight } from "./local-preflight.ts";
 import { syncTrees } from "./sync-trees.ts";
+import { writeBack } from "./write-back.ts";
 
 /** What a mirror module finds on the machine that it runs on. */
 export interface MirrorMachine extends ModuleMachine {
@@ -42,6 +43,8 @@ export interface MirrorMachine extends ModuleMachine {
   };
   /** Brings the copies to their disks; false when a disk failed, or nobody can tell. */
   syncData(trees: readonly string[]): Promise<boolean>;
+  /** Absent on a simulated machine, which has no writeback cache. */
+  readonly writeBack?: typeof writeBack;
   /** A resync into the copies of the module with that folder began and has not ended. */
   isHalfWritten(folder: string): boolean;
   /** The next resync into those copies compares everything; durable when it returns. */
@@ -87,6 +90,7 @@ export const thisMachine: MirrorMachine = {
   mountProblem: (trees) => findMountProblem(readMounts(), trees),
   directories: { check: checkDirectories, adopt: adoptDirectories, forget: forgetDirectories },
   syncData: syncTrees,
+  writeBack,
   isHalfWritten: (folder) => incompleteMarker(folder).isSet(),
   wantFullResync: (folder) => fullWantedMarker(folder).set(),
   ...{ readComparison, writeComparison },

@@ -113,6 +113,7 @@ export function openMirror(
         newEngine: ports.newEngine,
         takeOver: async (open) => (await survivor?.takeOver(open)) ?? null,
         sync: () => machine.syncData(trees),
+        writeBack: machine.writeBack,
         cell,
         onEngineEvent: ports.onEngineEvent,
         onEvent: (event) => {
