@@ -234,6 +234,14 @@ describe("decisions", () => {
     expect(healed.record.pending).toBe(null);
   });
 
+  test("a clock that steps back by an hour delays an action by one handle time at most", () => {
+    const config = { ...web, failover: failover([]) };
+    const first = decide(config, "PRIM", { "tcp.web": "down" }, 3_601_000);
+    const stepped = decide(config, "PRIM", { "tcp.web": "down" }, 2_000, first.record);
+    const due = decide(config, "PRIM", { "tcp.web": "down" }, 17_000, stepped.record);
+    expect([stepped.action, due.action?.kind]).toEqual([null, "restart"]);
+  });
+
   test("a missing process acts at once even so, and names the services to restart", () => {
     const errd = { pollMs: 10_000, procs: [{ ...PROC, restartServices: "app" }] };
     const config = { ...MIRROR, errd, failover: failover([]) };

@@ -92,7 +92,8 @@ type Acted = Pick<CheckingDecision, "record" | "action" | "reason">;
 function act(was: CheckingRecord, rule: CheckRule, facts: CheckingFacts, nowMs: number): Acted {
   const { action } = rule;
   const key = `${action.kind} ${rule.services ?? ""}`;
-  const sinceMs = was.pending?.key === key ? was.pending.sinceMs : nowMs;
+  // A clock that stepped back restarts the wait instead of extending it by the step.
+  const sinceMs = was.pending?.key === key ? Math.min(was.pending.sinceMs, nowMs) : nowMs;
   const reason = whyOf([rule]);
   if (!rule.isImmediate && nowMs - sinceMs < facts.handleTimeMs) {
     const waited = `${reason}; ${action.kind} if the condition persists`;

@@ -243,6 +243,21 @@ test("a long poll ends with its signal", async () => {
   expect(await polled).toMatchObject({ ok: false, error: { kind: "unknown" } });
 });
 
+test.each([-3_600_000, -500, 3_600_000])(
+  "a clock that steps by %i ms during a report is measured as it is afterwards",
+  async (stepMs) => {
+    const paced = { nextReportMs: 1_000, configurationVersion: 0, commandsWaiting: 0 };
+    server.handler = (_, response) => {
+      const serverTimeMs = clockMs + 10;
+      clockMs += 20 + stepMs;
+      bootMs += 20;
+      answerJson(response, 200, { ...paced, serverTimeMs });
+    };
+    await client.report(report("PRIM"));
+    expect(client.clockOffset).toMatchObject({ offsetMs: -stepMs, errorMs: 10 });
+  },
+);
+
 test("a poll that is answered at once with nothing rests until a report's answer tells of more", async () => {
   const told = { serverTimeMs: clockMs, nextReportMs: 1_000, configurationVersion: 0 };
   let commandsWaiting = 0;

@@ -68,7 +68,6 @@ export class ControlPlaneClient {
   readonly #caller: HttpsCaller;
   readonly #signed: SignedCaller;
   readonly #isBehindWebDoor: boolean;
-  readonly #nowMs: () => number;
   readonly #bootMs: () => BootMs;
   readonly #push: PushListener;
   readonly #votePace: FailurePace;
@@ -85,7 +84,6 @@ export class ControlPlaneClient {
     const { clusterId, nodeId, keyPem } = identity;
     const signer = { clusterId, nodeId, key: signingKey(keyPem) };
     this.#signed = new SignedCaller(this.#caller, signer, nowMs);
-    this.#nowMs = nowMs;
     this.#bootMs = bootMs;
     this.#votePace = new FailurePace(bootMs, random);
     this.#push = new PushListener({
@@ -144,14 +142,14 @@ export class ControlPlaneClient {
 
   /** Sends the whole state of this node, and events to append (each has an id: repeats add none). */
   async report(report: NodeReport): Promise<Result<NodeReportAnswer, CallFailure>> {
-    const sentAtMs = this.#nowMs();
+    const sentAtMs = this.#bootMs();
     const answered = await this.#json(
       { method: "POST", path: "/v1/nodes/self/report", json: report, timeoutMs: CALL_MS_MAX },
       NodeReportAnswer,
     );
     if (answered.ok) {
       const { serverTimeMs, configurationVersion, commandsWaiting } = answered.value;
-      this.#signed.noteServerTime(serverTimeMs, sentAtMs, this.#nowMs());
+      this.#signed.noteServerTime(serverTimeMs, this.#bootMs() - sentAtMs);
       if (configurationVersion !== this.#knownVersion) this.#configurationPolls.wake();
       if (commandsWaiting > 0) this.#commandPolls.wake();
       this.#push.follow(answered.value.pushUrl);

@@ -3,7 +3,7 @@ import { betterSample, clockSample } from "./clock-offset.ts";
 
 /** The server's clock is `aheadMs` ahead, and is read 10 ms after the request left. */
 const answer = (sentAtMs: number, tookMs: number, aheadMs = 0) =>
-  clockSample(sentAtMs + 10 + aheadMs, sentAtMs, sentAtMs + tookMs);
+  clockSample(sentAtMs + 10 + aheadMs, sentAtMs + tookMs, tookMs);
 const quick = answer(0, 20);
 
 test("a slow answer does not spoil the estimate", () => {

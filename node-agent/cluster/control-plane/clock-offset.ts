@@ -7,9 +7,10 @@ export type ClockSample = ClockOffset & { readonly atMs: number };
 /** Clocks drift apart by a few milliseconds in this time. */
 const KEPT_MS_MAX = 120_000;
 
-export function clockSample(serverMs: number, sentAtMs: number, receivedAtMs: number): ClockSample {
-  const errorMs = Math.ceil((receivedAtMs - sentAtMs) / 2);
-  return { offsetMs: Math.round(serverMs - (sentAtMs + errorMs)), errorMs, atMs: receivedAtMs };
+/** `tookMs` must come from a monotonic clock: the wall clock may be stepped during a request. */
+export function clockSample(serverMs: number, receivedAtMs: number, tookMs: number): ClockSample {
+  const errorMs = Math.ceil(tookMs / 2);
+  return { offsetMs: Math.round(serverMs + errorMs - receivedAtMs), errorMs, atMs: receivedAtMs };
 }
 
 /** A slow answer, as from a cold function, replaces a more exact one only if that is old or refuted. */

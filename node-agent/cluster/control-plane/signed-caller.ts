@@ -75,9 +75,9 @@ export class SignedCaller {
     return this.#offset;
   }
 
-  /** Call with the server's time of an answer, and when its request left and it arrived. */
-  noteServerTime(serverTimeMs: number, sentAtMs: number, receivedAtMs: number): void {
-    this.#offset = betterSample(this.#offset, clockSample(serverTimeMs, sentAtMs, receivedAtMs));
+  /** Call as soon as an answer arrives, with the server's time in it and the request's duration. */
+  noteServerTime(serverTimeMs: number, tookMs: number): void {
+    this.#offset = betterSample(this.#offset, clockSample(serverTimeMs, this.#nowMs(), tookMs));
   }
 
   /** The body of a 2xx answer. Asks a second time where that is sure to be harmless and useful. */
@@ -90,7 +90,7 @@ export class SignedCaller {
     if (code !== "clockSkew" || serverTimeMs === undefined) return judged;
     const nowMs = this.#nowMs();
     // Its error is unknown, so the next measured answer must replace it.
-    this.#offset = { ...clockSample(serverTimeMs, nowMs, nowMs), atMs: Number.NEGATIVE_INFINITY };
+    this.#offset = { ...clockSample(serverTimeMs, nowMs, 0), atMs: Number.NEGATIVE_INFINITY };
     return judge(await this.#attempt(call));
   }
 
