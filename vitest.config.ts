@@ -28,6 +28,8 @@ const stage = (name: string, include: string[], testTimeout: number) => ({
     ...(SHARING_MODULES.includes(name)
       ? { isolate: false, setupFiles: ["test/setup/restore-globals.ts"] }
       : {}),
+    // Vite's module runner turns every imported name into a getter, which slows simulations by a third.
+    ...(name === "sim" ? { experimental: { viteModuleRunner: false } } : {}),
     testTimeout: bound(testTimeout),
     hookTimeout: bound(testTimeout),
     fileParallelism: name in FILES_AT_ONCE,

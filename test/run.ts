@@ -2,14 +2,14 @@
  * Runs the test stages, each within its budget; see HELP. The last line counts the tests that passed
  * and failed, or starts with NOT RUN and names what this machine could not run.
  */
-import { mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { closingLines, type NotBegun, type StageEnd } from "./setup/closing-lines.ts";
 import { TIMER_MS_MAX } from "./setup/length.ts";
 import { runCheck, runProject, stopStages } from "./setup/run-stage.ts";
 import { filesToRepeat, type Repeated, together } from "./setup/second-run.ts";
-import { sharingIn } from "./setup/shared-builds.ts";
+import { buildProgramIn, sharingIn } from "./setup/shared-builds.ts";
 import type { Failure } from "./setup/stage-report.ts";
 import { STAGES, type Stage } from "./setup/stages.ts";
 
@@ -138,6 +138,7 @@ async function runStage(stage: Stage, asked: Asked): Promise<StageEnd> {
 
 async function main(): Promise<void> {
   const asked = readArguments(process.argv.slice(2));
+  const isRoot = process.getuid?.() === 0;
   const ends: StageEnd[] = [];
   const notBegun: NotBegun[] = [];
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
@@ -150,9 +151,12 @@ async function main(): Promise<void> {
   const shared = mkdtempSync(join(tmpdir(), "mirrorfarm-builds-"));
   process.on("exit", () => rmSync(shared, { recursive: true, force: true, maxRetries: 3 }));
   Object.assign(process.env, sharingIn(shared));
+  // Module scripts in a lab may run the shared program as another user.
+  chmodSync(shared, 0o755);
+  if (isRoot && asked.stages.some(({ needsRoot }) => needsRoot)) await buildProgramIn(shared);
   const runLane = async (stages: readonly Stage[]): Promise<void> => {
     for (const stage of stages) {
-      if (stage.needsRoot && process.getuid?.() !== 0) {
+      if (stage.needsRoot && !isRoot) {
         notBegun.push({ name: stage.name, needs: "needs root" });
       } else {
         ends.push(await runStage(stage, asked));

@@ -9,7 +9,7 @@ import type { ModuleReport } from "#model/contract/report.ts";
 import type { ClusterSnapshot, ModuleView } from "#model/contract/snapshot.ts";
 import { MODULES_FOLDER, packModule } from "../setup/module-archive.ts";
 import { PeopleClient } from "../setup/people-client.ts";
-import { OWN_CODE_CACHE, SHARED_AGENT_CODE } from "../setup/shared-builds.ts";
+import { LAB_PROGRAM, OWN_CODE_CACHE, sharedAgentCode } from "../setup/shared-builds.ts";
 import { waitFor } from "./command.ts";
 import { FUNCTIONS_LOG, startFunctions, trustDoor, webTrust } from "./functions.ts";
 import { LAB_VIP, type Lab } from "./lab.ts";
@@ -21,6 +21,7 @@ import { WitnessDoor } from "./witness-door.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const NODE = join(ROOT, "node_modules", ".bin", "node");
+const CLI = join(LAB_PROGRAM, "node-agent", "cli", "cli-main.ts");
 const STATE = "/srv/mirrorfarm";
 /** The cloud functions and their emulators take 10 s of a core to start, beside other tests. */
 const START_MS_MAX = 120_000;
@@ -32,7 +33,7 @@ const PAIR = ["node1", "node2"] as const;
 const CLUSTER = "lab";
 
 /** What a person's shell in the control machine needs to speak to the control plane. */
-export const CLI_IN_CONTROL = `. ${STATE}/environment; exec ${NODE} ${join(ROOT, "node-agent", "cli", "cli-main.ts")}`;
+export const CLI_IN_CONTROL = `. ${STATE}/environment; exec ${NODE} ${CLI}`;
 
 /** What moves the addresses; the nodes themselves when nothing is said. */
 export type LabAddresses = {
@@ -59,7 +60,7 @@ export type ClusterOptions = {
   readonly addresses?: LabAddresses;
   /** Whose metadata service the nodes ask what is announced. @default none */
   readonly platform?: string;
-  /** The folder that the agents run from, such as an installed package. @default this checkout */
+  /** The folder that the agents run from, such as an installed package. @default LAB_PROGRAM */
   readonly program?: string;
   /** @default one process */
   readonly controlPlane?: "process" | "functions";
@@ -181,7 +182,8 @@ export function startAgent(
   } = {},
 ): void {
   const { hasFaults = false, machineId = machineIdOf(name), platform = "none" } = options;
-  const { program = ROOT } = options;
+  // A changeable release is made by rewriting sources as they load.
+  const { program = hasFaults ? ROOT : LAB_PROGRAM } = options;
   const agent = [
     ...[NODE, join(program, "node-agent", "guard", "guard-main.ts"), "--"],
     ...[NODE, join(program, "node-agent", "main.ts"), "--state", STATE, "--machine", machineId],
@@ -191,15 +193,15 @@ export function startAgent(
   const faults = hasFaults ? { ...steppableClock(machine), ...changeableRelease(machine) } : {};
   // For modules whose scripts need this Node themselves.
   const environment = { ...faults, ...webTrust(machine), ANSWER_NODE: NODE };
-  shareCodeCache(machine);
+  shareCodeCache(machine, sharedAgentCode(program));
   machine.start("agent", agent, { ...environment, ...OWN_CODE_CACHE });
 }
 
-function shareCodeCache(machine: VirtualMachine): void {
+function shareCodeCache(machine: VirtualMachine, shared: string | null): void {
   const cache = machine.path(join(STATE, "code-cache"));
-  if (SHARED_AGENT_CODE === null || !existsSync(machine.path(STATE))) return;
-  mkdirSync(SHARED_AGENT_CODE, { recursive: true });
-  if (!existsSync(cache)) symlinkSync(SHARED_AGENT_CODE, cache);
+  if (shared === null || !existsSync(machine.path(STATE))) return;
+  mkdirSync(shared, { recursive: true });
+  if (!existsSync(cache)) symlinkSync(shared, cache);
 }
 
 async function joinNode(lab: Lab, cluster: LabCluster, name: string): Promise<void> {
@@ -217,7 +219,7 @@ export async function joinAs(
 ): Promise<void> {
   await machine.mustExec(
     [
-      ...[NODE, join(ROOT, "node-agent", "cli", "cli-main.ts"), "join", "--state", STATE],
+      ...[NODE, CLI, "join", "--state", STATE],
       ...["--node", nodeId, "--token", token, "--url", url],
     ],
     { environment: webTrust(machine) },

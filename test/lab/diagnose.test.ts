@@ -4,11 +4,12 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ReplicationHistory } from "#model/contract/replication-history.ts";
 import { useRig } from "../operations/rig.ts";
+import { LAB_PROGRAM } from "../setup/shared-builds.ts";
 import { unzipTexts } from "../setup/unzip.ts";
 import { startNodes } from "./cluster.ts";
 import { waitFor } from "./command.ts";
 
-const CLI = `${process.execPath} ${join(import.meta.dirname, "../../node-agent/cli/cli-main.ts")}`;
+const CLI = `${process.execPath} ${join(LAB_PROGRAM, "node-agent/cli/cli-main.ts")}`;
 const SHOP = {
   elements: `<user><var name="DB_PASSWORD" value="planted-in-xml"/></user>
     <check><custom ident="health" exec="health" when="prim" action="restart"/></check>`,

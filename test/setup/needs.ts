@@ -23,10 +23,12 @@ export function whyNoFuse(): string | null {
   return null;
 }
 
-export const CHROMIUM = process.env["CHROMIUM"] ?? "/usr/bin/chromium";
+export const CHROMIUM = process.env["CHROMIUM"] ?? "/usr/bin/chromium-headless-shell";
 
 export const whyNoChromium = (): string | null =>
-  existsSync(CHROMIUM) ? null : "sudo apt-get install -y --no-install-recommends chromium";
+  existsSync(CHROMIUM)
+    ? null
+    : "sudo apt-get install -y --no-install-recommends chromium-headless-shell";
 
 /** For the name of a group of tests: nothing, or what it lacks. */
 export const lacking = (what: string, why: string | null): string =>

@@ -37,7 +37,10 @@ const DEBIAN = {
   },
   postgresql: { proof: ["/usr/bin/pg_lsclusters"], why: "the lab's real application" },
   "mariadb-server": { proof: ["/usr/bin/mariadbd-safe"], why: "a database of the soak test" },
-  chromium: { proof: ["/usr/bin/chromium"], why: "looks at the console" },
+  "chromium-headless-shell": {
+    proof: ["/usr/bin/chromium-headless-shell"],
+    why: "looks at the console",
+  },
   systemd: { proof: ["/lib/systemd/systemd"], why: "a machine that systemd runs" },
   dbus: { proof: ["/usr/bin/dbus-daemon"], why: "by which systemctl freezes a service" },
   "fonts-liberation": {
@@ -89,7 +92,7 @@ const PROFILES = {
   },
   test: { debian: Object.keys(DEBIAN).filter((name) => !BENCH_ONLY.includes(name)), console: true },
   package: { debian: ["rpm"], console: true },
-  screenshots: { debian: ["chromium", "fonts-liberation"], console: true },
+  screenshots: { debian: ["chromium-headless-shell", "fonts-liberation"], console: true },
   tools: { debian: [], console: false },
   infra: { debian: [], console: true },
 };

@@ -1,12 +1,22 @@
-/** What the tests of one run would otherwise build again and again: compiled code and Lambda bundles. */
+/** What the tests of one run would otherwise build again and again: compiled code and bundles. */
 import { randomUUID } from "node:crypto";
-import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import {
+  cpSync,
+  existsSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { basename, join } from "node:path";
 import type { FunctionName } from "../../functions/lambda/environment.ts";
 
 /** Set by test/run.ts; without it, every test builds its own. */
 const SHARED = process.env["MIRRORFARM_SHARED_BUILDS"];
+const ROOT = join(import.meta.dirname, "..", "..");
 const INPUTS = "inputs.txt";
+const PROGRAM = "program";
 
 /** The environment that lets a run's processes share `folder`. */
 export const sharingIn = (folder: string): NodeJS.ProcessEnv => ({
@@ -17,8 +27,22 @@ export const sharingIn = (folder: string): NodeJS.ProcessEnv => ({
 /** For an agent, which must find its own code cache as it does when installed. */
 export const OWN_CODE_CACHE = { NODE_COMPILE_CACHE: undefined } as const;
 
-/** A folder that lab agents can use as their code cache, so that only the first one compiles. */
-export const SHARED_AGENT_CODE = SHARED === undefined ? null : join(SHARED, "agent-code");
+/** A code cache for the lab agents of that program, so that only the first one compiles. */
+export const sharedAgentCode = (program: string): string | null =>
+  SHARED === undefined ? null : join(SHARED, `agent-code-${basename(program)}`);
+
+/** Builds the bundles that users install, as `program` below `folder`, and returns that path. */
+export async function buildProgramIn(folder: string): Promise<string> {
+  const { buildProgram } = await import("../../packaging/program.ts");
+  const program = join(folder, PROGRAM);
+  await buildProgram(program);
+  symlinkSync(join(ROOT, "node_modules"), join(program, "node_modules"));
+  return program;
+}
+
+/** What labs run: this run's bundles, which start twice as fast, or else the sources. */
+export const LAB_PROGRAM =
+  SHARED !== undefined && existsSync(join(SHARED, PROGRAM)) ? join(SHARED, PROGRAM) : ROOT;
 
 async function build(name: FunctionName, folder: string): Promise<readonly string[]> {
   const { bundle } = await import("../../infra/bundles.ts");

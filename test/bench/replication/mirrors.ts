@@ -1,11 +1,8 @@
 /** Modules of the bench: each is one replicated directory, with node1 as its primary. */
-import { symlinkSync } from "node:fs";
-import { join } from "node:path";
-import { buildProgram } from "../../../packaging/program.ts";
-import { ROOT } from "../../../packaging/sources.ts";
 import { LabCluster, startCluster } from "../../lab/cluster.ts";
 import type { Lab } from "../../lab/lab.ts";
 import { packModule } from "../../setup/module-archive.ts";
+import { buildProgramIn } from "../../setup/shared-builds.ts";
 
 const MODULE = `${import.meta.dirname}/module`;
 /** Each snapshot takes CPU time from the resync that is being measured. */
@@ -29,10 +26,8 @@ export async function startFirstMirror(
   say: (text: string) => void,
 ): Promise<LabCluster> {
   const macros = { DATA: folder, SYNC: sync };
-  const program = join(lab.folder, "program");
   say("bundling the agent");
-  await buildProgram(program);
-  symlinkSync(join(ROOT, "node_modules"), join(program, "node_modules"));
+  const program = await buildProgramIn(lab.folder);
   const cluster = await startCluster(lab, { say, module: name, folder: MODULE, macros, program });
   await settle(cluster);
   return cluster;
