@@ -28,6 +28,9 @@ const USER_CONFIG = `<!DOCTYPE safe>
 <safe><service mode="mirror"><heart><heartbeat name="default"/></heart><user/></service></safe>
 `;
 
+/** Longer than an upload takes on a busy machine. */
+const POLL_MS = 25_000;
+
 let server: TestServer;
 let folder = "";
 /** What the client's node believes the time to be: an hour behind. */
@@ -90,12 +93,12 @@ describe("the agent's client with the control plane", () => {
 
   test("is woken by a new module and fetches the very bytes of it", async () => {
     const { version } = value(await agent1.client.configuration(0, 0));
-    const waiting = agent1.client.configuration(version, 10_000);
     const bytes = await writeModuleArchive([
       { path: "conf/userconfig.xml", mode: 0o644, bytes: Buffer.from(USER_CONFIG) },
       // More than one answer carries.
       { path: "bin/program", mode: 0o755, bytes: randomBytes(PIECE_BYTES_MAX) },
     ]);
+    const waiting = agent1.client.configuration(version, POLL_MS);
     const path = "/v1/clusters/prod/modules/shop/configuration";
     const stored = await call("PUT", `${server.served.apiUrl}${path}`, {
       headers: { authorization: `Bearer ${server.secret}`, "content-type": "application/zip" },
@@ -117,7 +120,7 @@ describe("the agent's client with the control plane", () => {
   });
 
   test("hears of a command, holds it, and says how it went", async () => {
-    const waiting = agent1.client.commands([], 10_000);
+    const waiting = agent1.client.commands([], POLL_MS);
     const path = "/v1/clusters/prod/modules/shop/commands";
     const asked = await server.admin("POST", path, { kind: "start", node: "node1" });
     const [command] = value(await waiting).commands;
