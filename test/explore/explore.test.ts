@@ -4,8 +4,8 @@ import { explore } from "./explore.ts";
 import { storyOf } from "./story.ts";
 
 /**
- * The short form: every story with two faults under one clock, every story with one under free
- * clocks. `npm run test:long -- sim` allows one more of each.
+ * The short form: every story with two faults under one clock that starts with `a` leading, and every
+ * story with one under free clocks. `npm run test:long -- sim` takes both starts and one fault more.
  */
 const isLong = process.env["MIRRORFARM_LONG"] === "1";
 const MINUTES_MAX = isLong ? 240 : 5;
@@ -15,7 +15,8 @@ const searched = (clocks: "together" | "free", depthMax = Number.POSITIVE_INFINI
   const faults = budget.faults + (isLong ? 1 : 0);
   const bounds = { epochsMax, budget: { ...budget, faults }, statesMax: 60_000_000, depthMax };
   const areClocksTogether = clocks === "together";
-  return explore({ nodeCount: 2, areClocksTogether, isAgain: false, ...bounds });
+  const starts = areClocksTogether && !isLong ? { primaries: ["a"] as const } : {};
+  return explore({ nodeCount: 2, areClocksTogether, isAgain: false, ...bounds, ...starts });
 };
 
 describe("everything that can happen to a pair and its witness", () => {

@@ -10,10 +10,11 @@ import { idsOf } from "./explored-world.ts";
 import { Search, type Searched, type SearchOptions } from "./search.ts";
 import type { Said } from "./starts-worker.ts";
 
-type ExploreOptions = Omit<SearchOptions, "primaries" | "stop">;
+type ExploreOptions = Omit<SearchOptions, "primaries" | "stop"> &
+  Partial<Pick<SearchOptions, "primaries">>;
 
 export async function explore(options: ExploreOptions): Promise<Searched> {
-  const ids = idsOf(options.nodeCount);
+  const ids = options.primaries ?? idsOf(options.nodeCount);
   // Where stories go on, each start comes about from the others: there is one search.
   if (options.isAgain) return new Search({ ...options, primaries: ids }).run();
   const stop = new Int32Array(new SharedArrayBuffer(4));

@@ -47,11 +47,11 @@ export const STAGES: readonly Stage[] = [
     name: "sim",
     suite: "system",
     lane: "background",
-    minutes: 8,
+    minutes: 6,
     needsRoot: false,
     shortened: {
       short:
-        "all scenarios with two faults (one under free clocks; three nodes in one order), and 220 fixed seeds",
+        "all scenarios with two faults from one start (one under free clocks; three nodes in one order), and as many of 220 fixed seeds as fit the budget",
       long: "all scenarios with one fault more, which takes hours, and N (5) times as many seeds",
     },
   },
