@@ -42,9 +42,10 @@ export async function stallThread(
   if (id === null) throw new Error(`no agent runs on ${machine.name}`);
   const threadId = thread === "main" ? id : await dataThreadId(id);
   const script = join(import.meta.dirname, "stall-thread.ts");
-  const said = await must(process.execPath, [script, String(threadId), String(durationMs)], {
-    limitMs: durationMs + 30_000,
-  });
+  // The heartbeat thread shares the main thread's locks, and must go on.
+  const where = thread === "main" ? ["--idle"] : [];
+  const args = [script, String(threadId), String(durationMs), ...where];
+  const said = await must(process.execPath, args, { limitMs: durationMs + 30_000 });
   const { stoppedAtMs, endedAtMs }: { stoppedAtMs: number; endedAtMs: number } = JSON.parse(said);
   return endedAtMs - stoppedAtMs;
 }

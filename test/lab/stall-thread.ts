@@ -4,8 +4,14 @@
  * process needs to know nothing of it: PTRACE_SEIZE and PTRACE_INTERRUPT send no signal, and when
  * this program dies the kernel lets the thread go on.
  *
- *   node test/lab/stall-thread.ts THREAD_ID MILLISECONDS     one JSON line {"stoppedAtMs", "endedAtMs"}
+ * A thread that is stopped at any instruction may hold a lock of malloc or V8, and other threads
+ * then block too. With `--idle` it is stopped only in its event loop's wait, where it holds none.
+ *
+ *   node test/lab/stall-thread.ts THREAD_ID MILLISECONDS [--idle]
+ *
+ * Prints one JSON line: {"stoppedAtMs", "endedAtMs"}.
  */
+import { readFileSync } from "node:fs";
 import koffi from "koffi";
 
 const PTRACE_DETACH = 17;
@@ -13,6 +19,10 @@ const PTRACE_SEIZE = 0x4206;
 const PTRACE_INTERRUPT = 0x4207;
 /** waitpid(2): a thread of another process counts as a child only with this. */
 const WALL = 0x40000000;
+/** The system call that libuv waits in. */
+const EPOLL_PWAIT = process.arch === "arm64" ? 22 : 281;
+const ATTEMPTS_MAX = 500;
+const ATTEMPT_PAUSE_MS = 10;
 
 const libc = koffi.load("libc.so.6");
 const ptrace = libc.func("long ptrace(int request, int thread, void *address, void *data)");
@@ -20,14 +30,40 @@ const waitpid = libc.func("int waitpid(int thread, void *status, int options)");
 
 const [threadId = 0, durationMs = 0] = process.argv.slice(2).map(Number);
 
-function must(what: string, result: unknown): void {
-  if (Number(result) < 0) throw new Error(`${what} of thread ${threadId}: errno ${koffi.errno()}`);
+function fail(text: string): never {
+  console.error(`thread ${threadId}: ${text}`);
+  process.exit(1);
 }
 
-must("PTRACE_SEIZE", ptrace(PTRACE_SEIZE, threadId, null, null));
-must("PTRACE_INTERRUPT", ptrace(PTRACE_INTERRUPT, threadId, null, null));
-must("waitpid", waitpid(threadId, null, WALL));
+function must(what: string, result: unknown): void {
+  if (Number(result) < 0) fail(`${what} failed with errno ${koffi.errno()}`);
+}
+
+function pause(milliseconds: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
+}
+
+function stop(): void {
+  must("PTRACE_SEIZE", ptrace(PTRACE_SEIZE, threadId, null, null));
+  must("PTRACE_INTERRUPT", ptrace(PTRACE_INTERRUPT, threadId, null, null));
+  must("waitpid", waitpid(threadId, null, WALL));
+}
+
+function resume(): void {
+  if (ptrace(PTRACE_DETACH, threadId, null, null) < 0) fail("it was killed while it was stopped");
+}
+
+const isIdle = (): boolean =>
+  readFileSync(`/proc/${threadId}/syscall`, "utf8").startsWith(`${EPOLL_PWAIT} `);
+
+stop();
+for (let attempt = 1; process.argv.includes("--idle") && !isIdle(); attempt += 1) {
+  resume();
+  if (attempt === ATTEMPTS_MAX) fail(`it was busy at each of ${ATTEMPTS_MAX} attempts to stop it`);
+  pause(ATTEMPT_PAUSE_MS);
+  stop();
+}
 const stoppedAtMs = Date.now();
-Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
-must("PTRACE_DETACH", ptrace(PTRACE_DETACH, threadId, null, null));
+pause(durationMs);
+resume();
 console.log(JSON.stringify({ stoppedAtMs, endedAtMs: Date.now() }));
