@@ -19,7 +19,8 @@ import {
 } from "./provider/layout.ts";
 import { Workstation } from "./workstation.ts";
 
-const COMMITS = { "0.1.0": "e9c9a56", "0.2.0": "821a264" };
+const COMMITS = { "0.1.0": "e9c9a56", "0.2.0": "821a264", "0.3.0": "395a597f" };
+const TERRAFORM_RELEASES = ["0.2.0", "0.3.0"] as const;
 const hasReleases =
   (await run("git", ["-C", ROOT, "show", "--no-patch", ...Object.values(COMMITS)])).code === 0;
 const COMMON = {
@@ -53,9 +54,7 @@ beforeEach(async () => {
 }, 300_000);
 
 const checkOut = (version: keyof typeof COMMITS): Promise<string> =>
-  workstation.type(
-    `git -C ${ROOT} archive ${COMMITS[version]} package.json cdk.json infra model functions node-agent | tar -x`,
-  );
+  workstation.type(`git -C ${ROOT} archive ${COMMITS[version]} | tar -x`);
 
 const tofu = (cloud: string, line: string): Promise<string> =>
   workstation.type(`tofu -chdir=infra/terraform/${cloud} ${line}`);
@@ -81,7 +80,7 @@ const send = (method: string, url: string, body: object): Promise<string> =>
 describe.skipIf(!hasReleases)(
   `released stacks${hasReleases ? "" : " (needs the Git history)"}`,
   () => {
-    test.each(["0.1.0", "0.2.0"] as const)("AWS, from %s", async (version) => {
+    test.each(["0.1.0", "0.2.0", "0.3.0"] as const)("AWS, from %s", async (version) => {
       await checkOut(version);
       const diff =
         await workstation.type(`ln -s ${ROOT}/node_modules; cp ${import.meta.dirname}/synthesize.txt app.mjs
@@ -90,13 +89,14 @@ describe.skipIf(!hasReleases)(
       for file in old/*.template.json; do
         node_modules/.bin/cdk diff --no-notices --app new --template $file $(basename $file .template.json)
       done`);
-      expect(diff).toContain("[+] AWS::EC2::SecurityGroupIngress");
+      expect(diff).toMatch(/^Stack /m);
+      if (version !== "0.3.0") expect(diff).toContain("[+] AWS::EC2::SecurityGroupIngress");
       expect(diff.match(/^\[[~-]\] .*(replace|replaced|destroy|orphan)$/gm) ?? []).toEqual([]);
     });
 
-    test("Azure, from 0.2.0", async () => {
+    test.each(TERRAFORM_RELEASES)("Azure, from %s", async (version) => {
       const group = `/subscriptions/${SUBSCRIPTION}/resourceGroups/shop`;
-      await checkOut("0.2.0");
+      await checkOut(version);
       await send("PUT", `https://${AZURE_HOST}${group}`, { location: "westeurope" });
       const deleted = await deletedByUpdate("azure", {
         subscription: SUBSCRIPTION,
@@ -112,35 +112,38 @@ describe.skipIf(!hasReleases)(
       expect(await tofu("azure", "show update")).not.toContain("# azurerm_linux_virtual_machine");
     });
 
-    test("Google Cloud, from 0.2.0; an old VM is replaced, and the identity is created again", async () => {
-      const project = `${API_URL}/google/compute/v1/projects/${PROJECT}`;
-      await checkOut("0.2.0");
-      await send("POST", `${project}/regions/europe-west1/subnetworks`, {
-        name: "shop",
-        network: `projects/${PROJECT}/global/networks/shop`,
-      });
-      const deleted = await deletedByUpdate("gcp", {
-        project: PROJECT,
-        region: "europe-west1",
-        zones: ["europe-west1-b", "europe-west1-c"],
-        network: "shop",
-        subnetwork: "shop",
-        aws_account: ACCOUNT,
-      });
-      expect(deleted).toEqual([]);
-      await tofu("gcp", `apply -replace='google_compute_instance.node["node2"]'`);
-      expect(
-        await send(
-          "POST",
-          `${project}/zones/europe-west1-c/instanceGroups/shop-node2/listInstances`,
-          {},
-        ),
-      ).toContain("instances/shop-node2");
-      await tofu("gcp", "destroy -target=google_service_account.control_plane");
-      expect(await workstation.resources("gcp")).not.toContainEqual(
-        expect.stringContaining("workloadIdentityPools"),
-      );
-      expect(await tofu("gcp", "apply")).toContain("Apply complete");
-    });
+    test.each(TERRAFORM_RELEASES)(
+      "Google Cloud, from %s; an old VM is replaced, and the identity is created again",
+      async (version) => {
+        const project = `${API_URL}/google/compute/v1/projects/${PROJECT}`;
+        await checkOut(version);
+        await send("POST", `${project}/regions/europe-west1/subnetworks`, {
+          name: "shop",
+          network: `projects/${PROJECT}/global/networks/shop`,
+        });
+        const deleted = await deletedByUpdate("gcp", {
+          project: PROJECT,
+          region: "europe-west1",
+          zones: ["europe-west1-b", "europe-west1-c"],
+          network: "shop",
+          subnetwork: "shop",
+          aws_account: ACCOUNT,
+        });
+        expect(deleted).toEqual([]);
+        await tofu("gcp", `apply -replace='google_compute_instance.node["node2"]'`);
+        expect(
+          await send(
+            "POST",
+            `${project}/zones/europe-west1-c/instanceGroups/shop-node2/listInstances`,
+            {},
+          ),
+        ).toContain("instances/shop-node2");
+        await tofu("gcp", "destroy -target=google_service_account.control_plane");
+        expect(await workstation.resources("gcp")).not.toContainEqual(
+          expect.stringContaining("workloadIdentityPools"),
+        );
+        expect(await tofu("gcp", "apply")).toContain("Apply complete");
+      },
+    );
   },
 );

@@ -15,6 +15,7 @@ import { eventually, useSite } from "../site/use-site.ts";
 const RELEASES = [
   { version: "0.1.0", commit: "e9c9a56" },
   { version: "0.2.0", commit: "821a264" },
+  { version: "0.3.0", commit: "395a597f" },
 ].slice(IS_LONG ? 0 : -1);
 const ROOT = join(import.meta.dirname, "..", "..");
 const FILES = "package.json model node-agent functions";
@@ -134,6 +135,7 @@ describe.skipIf(!hasReleases).each(RELEASES)(
       return startRelease(commit);
     });
     useSite(ownSite);
+    const lacksBackups = version === "0.1.0" || version === "0.2.0";
 
     test("of the control plane keeps users, keys, history and running modules", async () => {
       const [password, key] = await Promise.all([
@@ -147,7 +149,8 @@ describe.skipIf(!hasReleases).each(RELEASES)(
       startControlPlane(site.lab, "default");
       await expectUndisturbed();
 
-      await expect(site.cli(ENABLE_BACKUPS)).rejects.toThrow("does not support backups");
+      if (lacksBackups)
+        await expect(site.cli(ENABLE_BACKUPS)).rejects.toThrow("does not support backups");
       const after = await storedRecords();
       for (const record of before) expect(after).toContainEqual(expect.objectContaining(record));
       expect(await previousCli("status", key)).toContain("shop");
@@ -176,7 +179,8 @@ describe.skipIf(!hasReleases).each(RELEASES)(
     if (IS_LONG) {
       test("takes backups once the secondary's module has restarted", async () => {
         await site.cli(ENABLE_BACKUPS);
-        await expect(site.cli("backup now shop")).rejects.toThrow("stop and start the module");
+        const first = site.cli("backup now shop");
+        await (lacksBackups ? expect(first).rejects.toThrow("stop and start the module") : first);
         await site.cli("module stop shop --node node2");
         await site.cli("module start shop --node node2");
         await expectUndisturbed();
