@@ -37,9 +37,9 @@ import { findMountProblem } from "../fuse/mount-problem.ts";
 import { discardTree, type MountedTree } from "../fuse/mount-tree.ts";
 import { type OwnMount, unmountOwn } from "../fuse/unmount.ts";
 import { removeEmptyAsideFolder } from "../resync/aside-disk.ts";
+import { removeJournal } from "../resync-journal/journal-file.ts";
 import { type CheckVerdict, checkUncovered } from "../uncovered/check.ts";
 import { areMounted, CoverageStamper } from "../uncovered/coverage-stamp.ts";
-import { forgetResyncAttempts } from "../uncovered/resync-attempts.ts";
 import { DataThread } from "./data-thread-handle.ts";
 import type { Command } from "./loop-messages.ts";
 import { Rollbacks } from "./rollbacks.ts";
@@ -168,7 +168,7 @@ class MirrorEngine implements LocalEngine {
       const settled = await this.#running.rollbacks.beforePromotion(o.epoch);
       if (!settled.ok) return settled;
     }
-    if (this.#running !== null) forgetResyncAttempts(this.#running.options.stateDirectory);
+    if (this.#running !== null) removeJournal(this.#running.options.stateDirectory);
     // An application must not start on a path that no longer leads to the mount.
     for (const { path } of this.#role === "primary" ? [] : (this.#running?.trees ?? [])) {
       const problem = findMountProblem(readMounts(), [path]);

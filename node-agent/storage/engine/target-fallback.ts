@@ -4,7 +4,8 @@ import { keepFallback, markerWithFallback } from "../fallback/keep-fallback.ts";
 import type { ResyncTargetOptions } from "../resync/resync.ts";
 import { NO_ROOM } from "../undo/undo-set.ts";
 import { UndoWriter } from "../undo/undo-writer.ts";
-import type { ResyncCoreLink, ResyncFailure, ResyncSpec } from "./resync-link.ts";
+import type { ResyncFailure } from "./resync-link.ts";
+import type { TargetCopy, TargetLink } from "./target-options.ts";
 
 export type FallbackTarget = Pick<ResyncTargetOptions, "trees" | "marker">;
 
@@ -12,8 +13,8 @@ export type FallbackTarget = Pick<ResyncTargetOptions, "trees" | "marker">;
 const COPY_MS_MAX = 60_000;
 
 export function withFallback(
-  { stateDirectory, trees }: Extract<ResyncSpec, { role: "target" }>,
-  link: ResyncCoreLink,
+  { stateDirectory, trees }: TargetCopy,
+  link: TargetLink,
   run: (target: FallbackTarget) => ResyncFailure | null,
 ): ResyncFailure | null {
   const copy = { stateDirectory, rootFds: trees.map(({ rootFd }) => rootFd) };

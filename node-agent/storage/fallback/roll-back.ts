@@ -6,7 +6,7 @@ import { type KeptFallback, writeFallback } from "../change-log/fallback-state.t
 import { incompleteMarker } from "../change-log/incomplete-marker.ts";
 import { removeCheckpointMark } from "../copy-mark.ts";
 import { removeEmptyAsideFolder } from "../resync/aside-disk.ts";
-import { forgetResyncAttempts } from "../uncovered/resync-attempts.ts";
+import { removeJournal } from "../resync-journal/journal-file.ts";
 import { type Copy, removeStores } from "../undo/fallback-store.ts";
 import { must } from "../undo/inodes.ts";
 import { openFallback, removeFallback } from "./keep-fallback.ts";
@@ -37,7 +37,7 @@ function restoreTrees(copy: Copy, state: KeptFallback, step: () => void): void {
     for (const log of set.logs) restorers.push(new TreeRestorer(log, step));
     for (const restorer of restorers) restorer.check(state.sets);
     // Neither describes the copy from here on, so its next resync is a full one.
-    forgetResyncAttempts(copy.stateDirectory);
+    removeJournal(copy.stateDirectory);
     removeRecordNow(copy.stateDirectory);
     writeFallback(copy.stateDirectory, { ...state, kind: "restoring" });
     for (const restorer of restorers) restorer.restore();

@@ -28,8 +28,9 @@ export class SourceAnswerer {
   run(apply: (message: Message) => boolean, prepare?: (message: Message) => void): void {
     for (let isOver = false; !isOver; ) {
       const messages = prepare === undefined ? decode(this.#receive()) : this.#receiveBatch();
-      for (const message of messages) prepare?.(message);
-      for (const message of messages) isOver = this.#handle(message, apply) || isOver;
+      applyBatch(messages, prepare, (message) => {
+        isOver = this.#handle(message, apply) || isOver;
+      });
     }
   }
 
@@ -85,6 +86,18 @@ export class SourceAnswerer {
       if (!(thrown instanceof ChannelClosed)) throw thrown;
     }
   }
+}
+
+/** What is prepared depends on `begin`, so the messages up to that one are applied first. */
+export function applyBatch(
+  messages: readonly Message[],
+  prepare: ((message: Message) => void) | undefined,
+  apply: (message: Message) => void,
+): void {
+  const start = messages.findLastIndex(({ kind }) => kind === "begin") + 1;
+  for (const message of messages.slice(0, start)) apply(message);
+  for (const message of messages.slice(start)) prepare?.(message);
+  for (const message of messages.slice(start)) apply(message);
 }
 
 function decode(record: Uint8Array): readonly Message[] {

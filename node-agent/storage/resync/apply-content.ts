@@ -1,14 +1,11 @@
 /** The target's side of a file's content: compare ranges, take blocks, set the end state. */
 import { rangeAt } from "#model/replication/byte-ranges.ts";
-import * as file from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { beforeTruncate } from "../undo-changes.ts";
-import { hasData, hashOf, punchHole, readAt, writeAt } from "./content.ts";
-import { makeEqual } from "./metadata.ts";
-import { discard } from "./remove.ts";
+import { hasData, hashOf, readAt } from "./content.ts";
+import { discard } from "./discard.ts";
 import type { ResyncPlace } from "./resync.ts";
 import type { TargetRun } from "./target-run.ts";
-import { check, joinPath, OPEN_DIRECTORY, splitPath, type Tree } from "./tree.ts";
+import { check, OPEN_DIRECTORY, splitPath, type Tree } from "./tree.ts";
 import { BLOCK_BYTES, type RangeItem, type SourceMessage, VERDICT } from "./wire.ts";
 
 const stat = new Stat();
@@ -38,9 +35,7 @@ export function applyRanges(
     }
     if (!hasData(fd, offsetBytes, lengthBytes)) return VERDICT.equal;
     run.keepContent(tree, path, fd, rangeAt(offsetBytes, lengthBytes));
-    check(stat.of(fd), "statx", place);
-    tree.undo?.beforeContent(fd, offsetBytes, lengthBytes, 0);
-    punchHole(fd, offsetBytes, lengthBytes, stat.sizeBytes, place);
+    run.writer.punchHole({ tree, path, fd }, offsetBytes, lengthBytes);
     return VERDICT.equal;
   });
   return Uint8Array.from(verdicts);
@@ -58,10 +53,9 @@ export function applyData(run: TargetRun, tree: Tree, { path, offsetBytes, bytes
   const { policy } = run;
   const place = { tree: tree.index, path };
   const mayGrow = policy.keepsContent(tree.index, path) && !policy.keepsLength(tree.index, path);
-  if (mayGrow && onlyAppends(fd, bytes, offsetBytes, place)) run.changing();
-  else run.keepContent(tree, path, fd, rangeAt(offsetBytes, bytes.length));
-  tree.undo?.beforeContent(fd, offsetBytes, bytes.length, bytes.length);
-  writeAt(fd, bytes, offsetBytes, place);
+  const isAppend = mayGrow && onlyAppends(fd, bytes, offsetBytes, place);
+  if (!isAppend) run.keepContent(tree, path, fd, rangeAt(offsetBytes, bytes.length));
+  run.writer.write({ tree, path, fd }, bytes, offsetBytes);
   run.written(offsetBytes, bytes.length);
 }
 
@@ -90,12 +84,10 @@ export function applyFileEnd(run: TargetRun, tree: Tree, { path, meta }: End): v
   if (stat.sizeBytes !== meta.sizeBytes) {
     const cutBytes = stat.sizeBytes - meta.sizeBytes;
     if (cutBytes > 0) run.keepContent(tree, path, fd, rangeAt(meta.sizeBytes, cutBytes));
-    run.changing();
-    beforeTruncate(tree.undo, fd, meta.sizeBytes);
-    check(file.ftruncate(fd, meta.sizeBytes), "ftruncate", place);
+    run.writer.truncate({ tree, path, fd }, meta.sizeBytes);
     check(stat.of(fd), "statx", place);
   }
-  if (makeEqual(fd, stat, meta, place, run.changingAttributes(tree, fd))) run.filesChanged += 1;
+  if (run.writer.setAttributes({ tree, path, fd }, stat, meta)) run.filesChanged += 1;
   run.policy.endEntry(tree.index, path);
 }
 
@@ -104,7 +96,7 @@ export function applyDirectoryEnd(run: TargetRun, tree: Tree, { path, meta }: En
   const done = tree.with(path, OPEN_DIRECTORY, (fd) => {
     const place = { tree: tree.index, path };
     check(stat.of(fd), "statx", place);
-    makeEqual(fd, stat, meta, place, run.changingAttributes(tree, fd));
+    run.writer.setAttributes({ tree, path, fd }, stat, meta);
     return true;
   });
   if (done === null) run.dropped.changedSubtree(tree.index, path);
@@ -113,9 +105,8 @@ export function applyDirectoryEnd(run: TargetRun, tree: Tree, { path, meta }: En
 
 /** A name that the source no longer has. */
 export function applyRemove(run: TargetRun, tree: Tree, path: Uint8Array): void {
-  const { directory, name } = splitPath(path);
   run.closeContent();
-  tree.with(directory, OPEN_DIRECTORY, (fd) => {
-    discard(run, tree, fd, joinPath(directory, name));
+  tree.with(splitPath(path).directory, OPEN_DIRECTORY, (directoryFd) => {
+    discard(run, { tree, path, directoryFd });
   });
 }

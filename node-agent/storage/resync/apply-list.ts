@@ -4,14 +4,13 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { beforeTruncate } from "../undo-changes.ts";
 import { hashOf, readAt } from "./content.ts";
-import { copyContent } from "./local-copy.ts";
-import { isSameTime, makeEqual, symlinkTarget, thaw } from "./metadata.ts";
-import { discard, prepareRemovals } from "./remove.ts";
+import { discard } from "./discard.ts";
+import { isSameTime, symlinkTarget, thaw } from "./metadata.ts";
 import { forEachEntry } from "./source-walk.ts";
 import { Stop } from "./stop.ts";
-import { makeUsable, type OpenListing, type TargetRun } from "./target-run.ts";
+import type { OpenListing, TargetRun } from "./target-run.ts";
+import type { TargetFile, TargetName } from "./target-writer.ts";
 import {
   check,
   joinPath,
@@ -40,7 +39,7 @@ export function applyList(run: TargetRun, tree: Tree, message: Lists): Uint8Arra
     const verdicts =
       message.kind === "list"
         ? applyEntries(run, listing, listing.fd, message.compare, message.entries)
-        : message.names.map((name) => applyName(run, listing, name));
+        : message.names.map((name) => applyName(listing, name));
     if (message.ends) removeUnnamed(run, listing, listing.fd);
     return Uint8Array.from(verdicts);
   } finally {
@@ -61,7 +60,7 @@ function openListing(run: TargetRun, tree: Tree, message: Lists): OpenListing {
   }
   if (ends && !begins)
     throw new Stop({ kind: "malformed", detail: "directory list without a start" });
-  const fd = openDirectory(tree, path);
+  const fd = openDirectory(run, tree, path);
   const unnamed = new Map<string, number>();
   if (begins && fd !== null) {
     forEachEntry(fd, tree.place(path), ({ name, type }) => {
@@ -75,11 +74,11 @@ function openListing(run: TargetRun, tree: Tree, message: Lists): OpenListing {
 
 const stat = new Stat();
 
-function openDirectory(tree: Tree, path: Uint8Array): number | null {
+function openDirectory(run: TargetRun, tree: Tree, path: Uint8Array): number | null {
   const fd = tree.open(path, OPEN_DIRECTORY);
   if (fd === -ERRNO.ENOENT || fd === -ERRNO.ENOTDIR || fd === -ERRNO.ELOOP) return null;
   check(fd, "open", tree.place(path));
-  if (stat.of(fd) === 0) makeUsable(fd, stat.mode);
+  run.writer.grantAccess({ tree, path, fd });
   return fd;
 }
 
@@ -91,23 +90,16 @@ function nameIn(listing: OpenListing, name: Uint8Array): number | undefined {
   return type;
 }
 
-function applyName(run: TargetRun, listing: OpenListing, { name, type }: TypedName): Verdict {
+function applyName(listing: OpenListing, { name, type }: TypedName): Verdict {
   const own = nameIn(listing, name);
-  if (own === type || own === 0) return VERDICT.equal;
-  if (run.isFirstPass) run.willCreate(listing.tree, joinPath(listing.path, name));
-  return VERDICT.empty;
+  return own === type || own === 0 ? VERDICT.equal : VERDICT.empty;
 }
 
 function removeUnnamed(run: TargetRun, { tree, path, unnamed }: OpenListing, fd: number): void {
-  prepareRemovals(
-    tree,
-    fd,
-    path,
-    Array.from(unnamed.keys(), (key) => Buffer.from(key, "latin1")),
-  );
-  for (const key of unnamed.keys()) {
-    discard(run, tree, fd, joinPath(path, Buffer.from(key, "latin1")));
-  }
+  const names = Array.from(unnamed.keys(), (key) => Buffer.from(key, "latin1"));
+  const deleted = names.filter((name) => !run.awaitsSetAside(tree, joinPath(path, name)));
+  run.writer.expectRemovals({ tree, path, fd }, deleted);
+  for (const name of names) discard(run, { tree, path: joinPath(path, name), directoryFd: fd });
 }
 
 function applyEntries(
@@ -126,7 +118,6 @@ function applyEntries(
   });
 }
 
-const CREATE = file.O_RDWR | file.O_CREAT | file.O_EXCL | file.O_NOFOLLOW | file.O_CLOEXEC;
 const block = new Uint8Array(BLOCK_BYTES);
 
 /** One entry: `stat` holds the target's own while `#exists`. */
@@ -135,6 +126,7 @@ class EntryApplier {
   readonly #tree: Tree;
   readonly #directoryFd: number;
   readonly #path: Uint8Array;
+  readonly #at: TargetName;
   readonly #entry: Entry;
   readonly #name: Uint8Array;
   readonly #type: number;
@@ -145,6 +137,7 @@ class EntryApplier {
     this.#tree = tree;
     this.#directoryFd = directoryFd;
     this.#path = path;
+    this.#at = { tree, path, directoryFd };
     this.#entry = entry;
     this.#name = withNul(entry.name);
     this.#type = entry.meta.mode & file.S_IFMT;
@@ -174,9 +167,7 @@ class EntryApplier {
       this.#run.policy.beginDirectory(this.#tree.index, this.#path);
       return VERDICT.equal;
     }
-    this.#beforeCreation();
-    this.#check(file.mkdirat(this.#directoryFd, this.#name, 0o700), "mkdir");
-    this.#tree.undo?.created(this.#directoryFd, this.#entry.name);
+    this.#run.writer.createDirectory(this.#at);
     return VERDICT.empty;
   }
 
@@ -188,11 +179,7 @@ class EntryApplier {
       if (stat.type !== this.#type) return null;
       if (stat.inodeKey === inode) return true;
       if (this.#exists) this.#discard();
-      this.#beforeCreation();
-      this.#tree.undo?.beforeAttributes(leader);
-      const path = file.descriptorPath(leader);
-      const flags = file.AT_SYMLINK_FOLLOW;
-      this.#check(file.linkat(file.AT_FDCWD, path, this.#directoryFd, this.#name, flags), "link");
+      this.#run.writer.link(this.#at, leader);
       return true;
     });
     // Its leader has moved meanwhile, so this name cannot be made what it should be in this pass.
@@ -202,24 +189,15 @@ class EntryApplier {
 
   #applySpecial(): Verdict {
     if (this.#exists && (this.#isWronglyShared() || !this.#isSameSpecial())) this.#discard();
-    if (!this.#exists) {
-      const { target, meta } = this.#entry;
-      this.#beforeCreation();
-      const made =
-        target === null
-          ? file.mknodat(this.#directoryFd, this.#name, this.#type | 0o600, meta.rdev)
-          : file.symlinkat(withNul(target), this.#directoryFd, this.#name);
-      this.#check(made, target === null ? "mknod" : "symlink");
-      this.#tree.undo?.created(this.#directoryFd, this.#entry.name);
-    }
+    if (!this.#exists) this.#run.writer.createSpecial(this.#at, this.#entry);
     this.#makeEqual();
     return VERDICT.equal;
   }
 
   #applyRegular(compare: Compare): Verdict {
-    if (this.#exists && this.#isWronglyShared()) this.#separate();
+    if (!this.#exists) this.#create();
+    else if (this.#isWronglyShared()) this.#separate();
     if (!this.#exists) {
-      this.#create();
       if (this.#entry.meta.sizeBytes === 0) this.#makeEqual();
       return VERDICT.empty;
     }
@@ -250,20 +228,14 @@ class EntryApplier {
     return claimedBy !== undefined && claimedBy !== group;
   }
 
-  /** Gives this name an inode of its own with the same content. */
+  /** Gives this name an inode of its own with the same content, or an empty one on a full disk. */
   #separate(): void {
-    const { sizeBytes } = stat;
     const old = file.openat(this.#directoryFd, this.#name, OPEN_TO_READ, 0);
     this.#check(old, "open");
     try {
-      this.#run.willCreate(this.#tree, this.#path);
       this.#discard();
-      const created = this.#create();
-      copyContent(old, created, sizeBytes, this.#tree.place(this.#path), () =>
-        this.#tree.undo?.makeRoom(sizeBytes),
-      );
+      this.#exists = this.#run.writer.copy(this.#open(this.#create()), old);
       this.#check(stat.at(this.#directoryFd, this.#name), "statx");
-      this.#exists = true;
     } finally {
       file.close(old);
       this.#run.closeContent();
@@ -272,10 +244,7 @@ class EntryApplier {
 
   /** The new file's descriptor, which is the run's to close. */
   #create(): number {
-    this.#beforeCreation();
-    const created = file.openat(this.#directoryFd, this.#name, CREATE, 0o600);
-    this.#check(created, "create");
-    this.#tree.undo?.created(this.#directoryFd, this.#entry.name);
+    const created = this.#run.writer.createFile(this.#at);
     if (this.#entry.group !== 0 && stat.of(created) === 0) {
       this.#run.claims.set(`${this.#tree.index}/${stat.inodeKey}`, this.#entry.group);
     }
@@ -289,8 +258,7 @@ class EntryApplier {
     this.#check(fd, "open");
     try {
       this.#run.keepContent(this.#tree, this.#path, fd);
-      beforeTruncate(this.#tree.undo, fd, sizeBytes);
-      this.#check(file.ftruncate(fd, sizeBytes), "ftruncate");
+      this.#run.writer.truncate(this.#open(fd), sizeBytes);
     } finally {
       file.close(fd);
     }
@@ -310,8 +278,7 @@ class EntryApplier {
       const length = readAt(fd, bytes, 0, place);
       const isEqual = length === meta.sizeBytes && Buffer.compare(hashOf(bytes), hash) === 0;
       if (!isEqual) return VERDICT.differs;
-      if (makeEqual(fd, stat, meta, place, this.#run.changingAttributes(this.#tree, fd)))
-        this.#run.filesChanged += 1;
+      if (this.#run.writer.setAttributes(this.#open(fd), stat, meta)) this.#run.filesChanged += 1;
       return VERDICT.equal;
     } finally {
       file.close(fd);
@@ -332,31 +299,23 @@ class EntryApplier {
   }
 
   #makeEqual(): void {
-    const place = this.#tree.place(this.#path);
     const fd = file.openat(this.#directoryFd, this.#name, OPEN_ENTRY, 0);
     this.#check(fd, "open");
     try {
       this.#check(stat.of(fd), "statx");
-      const changed = makeEqual(
-        fd,
-        stat,
-        this.#entry.meta,
-        place,
-        this.#run.changingAttributes(this.#tree, fd),
-      );
+      const changed = this.#run.writer.setAttributes(this.#open(fd), stat, this.#entry.meta);
       if (changed) this.#run.filesChanged += 1;
     } finally {
       file.close(fd);
     }
   }
 
-  #beforeCreation(): void {
-    this.#run.changing();
-    this.#tree.undo?.beforeCreation(this.#directoryFd, this.#entry.name);
+  #open(fd: number): TargetFile {
+    return { tree: this.#tree, path: this.#path, fd };
   }
 
   #discard(): void {
-    discard(this.#run, this.#tree, this.#directoryFd, this.#path);
+    discard(this.#run, this.#at);
     this.#exists = false;
   }
 

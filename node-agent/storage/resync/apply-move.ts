@@ -1,10 +1,6 @@
 /** The target's side of a rename that the source remembers. */
-import * as file from "../../platform/linux/file.ts";
-import { withNul } from "../../platform/linux/library.ts";
 import type { TargetRun } from "./target-run.ts";
 import { OPEN_DIRECTORY, splitPath, type Tree } from "./tree.ts";
-
-const RENAME_NOREPLACE = 1;
 
 /**
  * Moves what lies at `from`, if nothing lies at `to`. Only so that it need not be sent: this copy may
@@ -19,11 +15,10 @@ export function applyMove(run: TargetRun, tree: Tree, from: Uint8Array, to: Uint
   const [source, destination] = [splitPath(from), splitPath(to)];
   tree.with(source.directory, OPEN_DIRECTORY, (fromFd) => {
     tree.with(destination.directory, OPEN_DIRECTORY, (toFd) => {
-      run.changing();
-      tree.undo?.beforeName(fromFd, source.name);
-      tree.undo?.beforeName(toFd, destination.name);
-      const [name, newName] = [withNul(source.name), withNul(destination.name)];
-      file.renameat2(fromFd, name, toFd, newName, RENAME_NOREPLACE);
+      run.writer.move(
+        { tree, path: from, directoryFd: fromFd },
+        { tree, path: to, directoryFd: toFd },
+      );
     });
   });
 }

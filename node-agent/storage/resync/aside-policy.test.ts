@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { EVERYTHING, NOTHING } from "#model/replication/dirty-set.ts";
-import { forgetResyncAttempts, ResyncAttempts } from "../uncovered/resync-attempts.ts";
+import { forgetResyncProgress } from "../resync-journal/journal-file.ts";
+import { ResyncJournal } from "../resync-journal/resync-journal.ts";
 import { AsidePolicy } from "./aside-policy.ts";
 import { wholly } from "./find-names.ts";
 
@@ -13,16 +14,16 @@ test("a retry copies every file except those that an earlier attempt created or 
   const state = mkdtempSync(join(tmpdir(), "mirrorfarm-attempts-"));
   onTestFinished(() => rmSync(state, { recursive: true }));
   const isKeptByRetry = (path: Uint8Array): boolean => {
-    const policy = new AsidePolicy(EVERYTHING, new ResyncAttempts(state));
+    const policy = new AsidePolicy(EVERYTHING, new ResyncJournal(state, []).rewritten);
     policy.beginFile(0, path, false);
     return policy.keepsContent(0, path);
   };
-  const first = new ResyncAttempts(state);
-  first.keepPoint("ab12:7");
-  new AsidePolicy(EVERYTHING, first).release(0, FILE);
+  const first = new ResyncJournal(state, []);
+  first.beginFullPass("ab12:7");
+  new AsidePolicy(EVERYTHING, first.rewritten).release(0, FILE);
   expect([FILE, Buffer.from("db/other")].map(isKeptByRetry)).toEqual([false, true]);
-  expect(new ResyncAttempts(state).point).toBe("ab12:7");
-  forgetResyncAttempts(state);
+  expect(new ResyncJournal(state, []).found.point).toBe("ab12:7");
+  forgetResyncProgress(state);
   expect(isKeptByRetry(FILE)).toBe(true);
 });
 

@@ -1,39 +1,21 @@
 /** Taking away what the source does not have. */
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
+import { effectiveUid } from "../../platform/linux/identity.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { thaw } from "./metadata.ts";
-import { entriesOf, forEachEntry } from "./source-walk.ts";
-import { makeUsable, type TargetRun } from "./target-run.ts";
+import { forEachEntry } from "./source-walk.ts";
 import { check, isGone, joinPath, OPEN_DIRECTORY, splitPath, type Tree } from "./tree.ts";
 
 const stat = new Stat();
+const isRoot = effectiveUid() === 0;
 
-/** Removes the entry (with all below it), or keeps it aside when the run says so. */
-export function discard(run: TargetRun, tree: Tree, directoryFd: number, path: Uint8Array): void {
-  if (tree.isExcluded(path)) return;
-  run.changing();
-  run.closeContent();
-  const aside = run.asideFor(tree, path);
-  const name = withNul(splitPath(path).name);
-  if (aside === null || isGone(stat.at(directoryFd, name))) {
-    remove(tree, directoryFd, path);
-  } else if (stat.type === file.S_IFDIR && tree.hasExcludedBelow(path)) {
-    // What is local to this node stays, so the rest is set aside entry by entry.
-    tree.with(path, OPEN_DIRECTORY, (fd) => {
-      const children = Array.from(entriesOf(fd, tree.place(path)), (child) =>
-        joinPath(path, child.name),
-      );
-      for (const child of children) discard(run, tree, fd, child);
-    });
-    removeEmptied(tree, path);
-  } else {
-    thaw(directoryFd, name, stat);
-    aside.move(tree, directoryFd, path);
-  }
-  run.policy.endEntry(tree.index, path);
-  run.entriesRemoved += 1;
+/** Root may change any entry. Another user needs the owner's permissions. */
+export const isUsable = (mode: number): boolean => isRoot || (mode & 0o700) === 0o700;
+
+export function makeUsable(fd: number, mode: number): void {
+  if (!isUsable(mode)) file.chmod(file.descriptorPath(fd), (mode & 0o7777) | 0o700);
 }
 
 /** Removes the entry `path` of the directory `directoryFd`, with everything below it. */
@@ -113,7 +95,7 @@ function thawDirectory(tree: Tree, path: Uint8Array): void {
   });
 }
 
-function removeEmptied(tree: Tree, path: Uint8Array): void {
+export function removeEmptied(tree: Tree, path: Uint8Array): void {
   withParent(tree, path, (fd, name) => {
     tree.undo?.beforeRemoval(fd, splitPath(path).name);
     const removed = file.unlinkat(fd, name, file.AT_REMOVEDIR);

@@ -230,10 +230,6 @@ export interface OfferedRecord {
   activity?(): OfferedActivity | null;
   /** Durably: a comparison of everything begins, and where it will change this copy nobody knows. */
   forget(): void;
-  /** Durably: a delta is about to create these entries, so a retry must compare them wholly. */
-  noteCreated(places: readonly ResyncPlace[]): void;
-  /** What an earlier attempt has stored. */
-  readonly checkpoint: Checkpoint | null;
   /** Durably. */
   storeCheckpoint(checkpoint: Checkpoint): void;
   /** Durably: the copy equals the source's at the start of the live stream, all of it on disk. */
@@ -246,10 +242,31 @@ export interface RewrittenFiles {
   add(key: string): void;
 }
 
+/** What resyncs have done to an incomplete copy (resync-journal/resync-journal.ts). */
+export interface TargetJournal {
+  /** What earlier attempts have left. `unfinished` holds their changes after the checkpoint. */
+  readonly found: { readonly checkpoint: Checkpoint | null; readonly unfinished: DirtySnapshot };
+  readonly rewritten: RewrittenFiles;
+  /** The name will lead to another inode, or to none: a retry compares it with all below it. */
+  noteName(tree: number, path: Uint8Array): void;
+  /**
+   * The entry will get the source's content or attributes: a retry compares its size and attributes.
+   * Content is written only where the copies may differ, and a retry compares those ranges anyway.
+   */
+  noteEntry(tree: number, path: Uint8Array): void;
+  /** A file with several names will change: a retry compares it under each of them. */
+  noteInode(tree: number, inode: InodeKey): void;
+  /** Returns when everything noted is durable. */
+  flush(): void;
+  /** The copy is complete. */
+  finish(clearMarker: () => void): void;
+}
+
 export type ResyncTargetOptions = {
   readonly trees: readonly ResyncTree[];
   readonly channel: RecordChannel;
   readonly record: OfferedRecord;
+  readonly journal: TargetJournal;
   /** Set before the first change, cleared after syncfs(2) of every tree at the end. */
   readonly marker: IncompleteMarker;
   /**
@@ -261,8 +278,6 @@ export type ResyncTargetOptions = {
   readonly isDiscarding?: () => boolean;
   /** Changes to this copy that bypassed the mount. Absent: nothing in this copy is accounted for. */
   readonly findings?: Findings;
-  /** Shared with earlier attempts that were interrupted. @default none */
-  readonly rewritten?: RewrittenFiles;
   /** This copy has been replicated before, so it can hold acknowledged writes. @default false */
   readonly wasReplicated?: boolean;
   /** Called at the end of a run that set something aside, even a failed one, with the first paths. */

@@ -52,7 +52,7 @@ export class TargetBackfill {
       case "digestsAsked":
         return { kind: "digests", digests: this.#digestsOf(message.number, message.extents) };
       case "cursorAsked":
-        return { kind: "cursor", cursor: this.#options.record.checkpoint?.cursor ?? null };
+        return { kind: "cursor", cursor: this.#cursor() };
       case "checkpoint":
         this.#storeCheckpoint(message);
         return answerOf();
@@ -64,6 +64,11 @@ export class TargetBackfill {
     }
   }
 
+  #cursor(): ResyncPlace | null {
+    const { checkpoint, unfinished } = this.#options.journal.found;
+    return unfinished.everything ? null : (checkpoint?.cursor ?? null);
+  }
+
   /** Whether the stream may overwrite the file. It may not while the file could need a whole copy. */
   #defer(tree: Tree, path: Uint8Array): boolean {
     const run = this.#run;
@@ -72,14 +77,15 @@ export class TargetBackfill {
     check(stat.of(fd), "statx", tree.place(path));
     const key = `${tree.index}/${stat.inodeKey}`;
     // An interrupted pass leaves its deferred files at full size, without data.
-    const isUnfilled = this.#options.record.checkpoint !== null && !hasData(fd, 0, stat.sizeBytes);
+    const isUnfilled =
+      this.#options.journal.found.checkpoint !== null && !hasData(fd, 0, stat.sizeBytes);
     const hasOwnContent = stat.sizeBytes > 0 && !isUnfilled && !this.#deferred.has(key);
     const isKept = hasOwnContent && run.policy.keepsContent(tree.index, path);
     if (isKept) {
       const kept = run.keptBlocksOf(tree, path, fd);
       if (kept === null || this.#options.keepBlocks?.(kept) !== true) return false;
     }
-    run.changing();
+    run.writer.leaveToBackfill({ tree, path, fd });
     if (!isKept) run.policy.release(tree.index, path);
     if (this.#deferred.size === 0) this.#options.setBackfilling?.(true);
     this.#deferred.add(key);

@@ -3,13 +3,12 @@
 import { type ByteRange, DirtySet, type DirtySnapshot } from "#model/replication/dirty-set.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
-import { effectiveUid } from "../../platform/linux/identity.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import type { IncompleteMarker } from "../change-log/incomplete-marker.ts";
 import type { Aside } from "./aside.ts";
 import type { AsidePolicy } from "./aside-policy.ts";
 import { type KeptFile, keepBlocks } from "./kept-blocks.ts";
-import type { OfferedRecord, ResyncPlace, ResyncTargetOptions } from "./resync.ts";
+import type { ResyncTargetOptions } from "./resync.ts";
+import { TargetWriter } from "./target-writer.ts";
 import { check, isGone, OPEN_ENTRY, OPEN_TO_CHANGE, type Tree } from "./tree.ts";
 
 /** A directory whose entries arrive in several messages. */
@@ -43,12 +42,10 @@ const BEGIN_TO_WRITE = 2;
 const WHOLE_COPY_BYTES_MAX = 64 * 1024 * 1024;
 
 const stat = new Stat();
-const isRoot = effectiveUid() === 0;
 
 export class TargetRun {
   readonly trees: readonly Tree[];
-  readonly #marker: IncompleteMarker;
-  readonly #record: OfferedRecord;
+  readonly writer: TargetWriter;
   readonly #aside: Aside | null;
   readonly policy: AsidePolicy;
   /** Inode (`tree/inode`) → the source's link group whose content it holds. */
@@ -57,10 +54,8 @@ export class TargetRun {
   isDelta = false;
   listing: OpenListing | null = null;
   #content: OpenContent | null = null;
-  #isMarked = false;
-  /** The names that later passes find missing are new, so the source has recorded them. */
-  isFirstPass = true;
-  readonly #toCreate: ResyncPlace[] = [];
+  /** This pass visits every name. */
+  isFullPass = false;
   /** Paths for which a message of this pass found no file or directory. */
   readonly dropped = new DirtySet();
   filesChanged = 0;
@@ -68,36 +63,14 @@ export class TargetRun {
 
   constructor(
     trees: readonly Tree[],
-    { marker, record }: Pick<ResyncTargetOptions, "marker" | "record">,
+    { marker, journal }: Pick<ResyncTargetOptions, "marker" | "journal">,
     aside: Aside | null,
     policy: AsidePolicy,
   ) {
     this.trees = trees;
-    this.#marker = marker;
-    this.#record = record;
+    this.writer = new TargetWriter(journal, marker);
     this.#aside = aside;
     this.policy = policy;
-  }
-
-  /** Called before every change: the first one is preceded by the durable mark. */
-  readonly changing = (): void => {
-    if (this.#toCreate.length > 0) this.#record.noteCreated(this.#toCreate.splice(0));
-    if (this.#isMarked) return;
-    this.#marker.set();
-    this.#isMarked = true;
-  };
-
-  /** `changing`, for the attributes of `fd`. */
-  changingAttributes(tree: Tree, fd: number): () => void {
-    return () => {
-      this.changing();
-      tree.undo?.beforeAttributes(fd);
-    };
-  }
-
-  /** The entry may be in no change record. It is noted on disk before the next change. */
-  willCreate(tree: Tree, path: Uint8Array): void {
-    if (this.isDelta) this.#toCreate.push(tree.place(path));
   }
 
   /** Where the entry must be moved instead of being deleted; null if it may be deleted. */
@@ -105,8 +78,13 @@ export class TargetRun {
     return this.policy.keepsEntry(tree.index, path) ? this.#aside : null;
   }
 
+  /** Such an entry is not journaled ahead, or a retry would take its difference for a resync's. */
+  awaitsSetAside(tree: Tree, path: Uint8Array): boolean {
+    return this.isDelta && this.asideFor(tree, path) !== null;
+  }
+
   endPass(): DirtySnapshot {
-    this.isFirstPass = false;
+    this.isFullPass = false;
     this.policy.endPass();
     this.closeContent();
     return this.dropped.take();
@@ -117,11 +95,6 @@ export class TargetRun {
     for (const tree of this.trees) {
       check(file.syncfs(tree.rootFd), "syncfs", tree.place(new Uint8Array()));
     }
-  }
-
-  /** Everything is in place and on stable storage. */
-  markComplete(): void {
-    this.#marker.clear();
   }
 
   closeContent(): void {
@@ -139,7 +112,7 @@ export class TargetRun {
     const open = this.#content;
     if (open !== null && open.tree === tree && isSamePath(open.path, path)) return open.fd;
     this.closeContent();
-    const fd = openToChange(tree, path);
+    const fd = openToChange(this.writer, tree, path);
     if (fd !== null) this.adoptContent(tree, path, fd);
     return fd;
   }
@@ -184,7 +157,6 @@ export class TargetRun {
 
   /** Called before a file's content is changed: keeps a copy of what was there before. */
   keepContent(tree: Tree, path: Uint8Array, fd: number, changed?: ByteRange): void {
-    this.changing();
     const aside = this.#aside;
     if (aside === null || !this.policy.keepsContent(tree.index, path)) return;
     check(stat.of(fd), "statx", tree.place(path));
@@ -201,10 +173,10 @@ export class TargetRun {
 const isSamePath = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
 
 /** Null when there is no regular file there (any more). */
-function openToChange(tree: Tree, path: Uint8Array): number | null {
+function openToChange(writer: TargetWriter, tree: Tree, path: Uint8Array): number | null {
   let fd = tree.open(path, OPEN_TO_CHANGE);
-  if (fd === -ERRNO.EACCES && !isRoot) {
-    tree.with(path, OPEN_ENTRY, (entry) => file.chmod(file.descriptorPath(entry), 0o600));
+  if (fd === -ERRNO.EACCES) {
+    tree.with(path, OPEN_ENTRY, (entry) => writer.grantAccess({ tree, path, fd: entry }));
     fd = tree.open(path, OPEN_TO_CHANGE);
   }
   if (isGone(fd) || fd === -ERRNO.EISDIR || fd === -ERRNO.ENXIO) return null;
@@ -212,9 +184,4 @@ function openToChange(tree: Tree, path: Uint8Array): number | null {
   if (stat.of(fd) === 0 && stat.type === file.S_IFREG) return fd;
   file.close(fd);
   return null;
-}
-
-/** Root may write into any directory; its owner needs the permission, which comes back at the end. */
-export function makeUsable(directoryFd: number, mode: number): void {
-  if (!isRoot && (mode & 0o700) !== 0o700) file.fchmod(directoryFd, (mode & 0o7777) | 0o700);
 }

@@ -1,7 +1,12 @@
 /** The secondary's side of a resync: answers questions in order, applies what it is sent. */
 
 import { answerTo } from "#model/contract/protocol.ts";
-import { type DirtySnapshot, EVERYTHING, NOTHING } from "#model/replication/dirty-set.ts";
+import {
+  concatenated,
+  type DirtySnapshot,
+  EVERYTHING,
+  NOTHING,
+} from "#model/replication/dirty-set.ts";
 import { NO_FINDINGS, unionOf } from "#model/replication/findings.ts";
 import type { PossibleLoss } from "#model/replication/superseded.ts";
 import { ok, type Result } from "#model/shared/result.ts";
@@ -40,32 +45,17 @@ import { isBackfillMessage } from "./wire-backfill.ts";
 
 /** See `RunResyncTarget`. */
 export const runResyncTarget: RunResyncTarget = (options) => {
-  const trees = options.trees.map((tree, index) => new Tree(index, tree));
-  const uncovered = options.findings?.uncovered ?? EVERYTHING;
-  const policy = new AsidePolicy(
-    uncovered,
-    options.rewritten ?? new Set<string>(),
-    options.isDiscarding,
-  );
-  const isSourceSuspect = (): boolean => options.wasReplicated === true && policy.mayHoldLostWrites;
-  const aside = options.setAside === null ? null : new Aside(options.setAside, isSourceSuspect);
-  const run = new TargetRun(trees, options, aside, policy);
+  const target = new ResyncTarget(options);
   try {
-    return outcomeOf("targetFault", () => new TargetLoop(options, run, aside).run());
+    return outcomeOf("targetFault", () => target.run());
   } finally {
-    run.closeListing();
-    run.closeContent();
-    aside?.closeAll();
-    if (aside !== null && aside.entries > 0) {
-      options.onSetAside?.(aside.entries, aside.paths, aside.mayHoldLostWrites);
-    }
-    options.channel.close();
+    target.close();
   }
 };
 
 type RecordPart = Extract<TargetMessage, { kind: "record" }>;
 
-class TargetLoop {
+export class ResyncTarget {
   readonly #options: ResyncTargetOptions;
   readonly #run: TargetRun;
   readonly #aside: Aside | null;
@@ -80,32 +70,49 @@ class TargetLoop {
   #activityParts: RecordPart[] | null = null;
   #sourceVersion = 0;
 
-  constructor(options: ResyncTargetOptions, run: TargetRun, aside: Aside | null) {
+  constructor(options: ResyncTargetOptions) {
+    const { findings, journal, setAside, wasReplicated = false } = options;
+    const trees = options.trees.map((tree, index) => new Tree(index, tree));
+    const uncovered = findings?.uncovered ?? EVERYTHING;
+    const policy = new AsidePolicy(uncovered, journal.rewritten, options.isDiscarding);
+    const isSourceSuspect = (): boolean => wasReplicated && policy.mayHoldLostWrites;
     this.#options = options;
-    this.#run = run;
-    this.#aside = aside;
+    this.#aside = setAside === null ? null : new Aside(setAside, isSourceSuspect);
+    this.#run = new TargetRun(trees, options, this.#aside, policy);
     this.#source = new SourceAnswerer(options);
-    this.#backfill = new TargetBackfill(run, options);
+    this.#backfill = new TargetBackfill(this.#run, options);
   }
 
   run(): Result<ResyncTargetSummary, ResyncError> {
-    const { trees } = this.#run;
-    const prepare = trees[0]?.undo
-      ? (message: Message) => prepareMessage(trees, message)
-      : undefined;
-    try {
-      this.#source.run((message) => {
-        this.#apply(message);
+    this.#source.run(
+      (message) => {
+        this.apply(message);
         return this.#isFinished;
-      }, prepare);
-    } finally {
-      this.#backfill.closeAll();
-    }
+      },
+      (message) => this.prepare(message),
+    );
     const { filesChanged, entriesRemoved } = this.#run;
     return ok({ filesChanged, entriesRemoved, entriesSetAside: this.#aside?.entries ?? 0 });
   }
 
-  #apply(message: Message): void {
+  close(): void {
+    const aside = this.#aside;
+    this.#backfill.closeAll();
+    this.#run.closeListing();
+    this.#run.closeContent();
+    aside?.closeAll();
+    if (aside !== null && aside.entries > 0) {
+      this.#options.onSetAside?.(aside.entries, aside.paths, aside.mayHoldLostWrites);
+    }
+    this.#options.channel.close();
+  }
+
+  /** The message will be applied soon. */
+  prepare(message: Message): void {
+    prepareMessage(this.#run, message);
+  }
+
+  apply(message: Message): void {
     const run = this.#run;
     if (isBackfillMessage(message)) {
       const answer = this.#backfill.handle(message, (index) => this.#tree(index));
@@ -136,6 +143,7 @@ class TargetLoop {
         return;
       case "begin":
         run.isDelta = message.isDelta;
+        run.isFullPass = !message.isDelta;
         if (message.isDelta) return;
         run.policy.beginFullPass();
         this.#options.record.forget();
@@ -191,8 +199,10 @@ class TargetLoop {
   }
 
   #sendRemaining(): void {
-    const { point = "", remaining = [] } = this.#options.record.checkpoint ?? {};
-    this.#remainingParts ??= partsOf({ ...NOTHING, entries: remaining }, point);
+    const { checkpoint, unfinished } = this.#options.journal.found;
+    const { point = "", remaining = [] } = checkpoint ?? {};
+    const paths = concatenated(unfinished, { ...NOTHING, entries: remaining });
+    this.#remainingParts ??= partsOf(this.#named(paths), point);
     this.#sendNext(this.#remainingParts);
   }
 
@@ -200,7 +210,7 @@ class TargetLoop {
   #finish(): void {
     this.#run.flush();
     this.#options.record.complete();
-    this.#run.markComplete();
+    this.#run.writer.finish();
     this.#source.send({ kind: "finished" });
     this.#isFinished = true;
   }

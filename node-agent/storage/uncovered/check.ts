@@ -22,6 +22,7 @@ import type { CopyNotice } from "../engine-port.ts";
 import { isPattern } from "../exclusions.ts";
 import type { ResyncPlace } from "../resync/resync.ts";
 import { FileFailure, showPath, Tree } from "../resync/tree.ts";
+import { forgetResyncProgress, removeJournal } from "../resync-journal/journal-file.ts";
 import { dropFallback } from "../undo/fallback-store.ts";
 import { type CoverageStamper, currentBoot, readStamp } from "./coverage-stamp.ts";
 import {
@@ -32,7 +33,6 @@ import {
   writeFindings,
 } from "./findings-file.ts";
 import { readInventory, writeInventory } from "./inventory.ts";
-import { forgetResyncAttempts } from "./resync-attempts.ts";
 import { Scan } from "./scan.ts";
 
 const PROGRESS_EVERY_MS = 1000;
@@ -86,7 +86,8 @@ async function runCheck(options: CheckOptions): Promise<CheckVerdict> {
     doubtful: unionOf(carried(stored?.doubtful), scan.doubtful.snapshot()),
   };
   const isRenumbered = directories.some(({ path }, at) => stored?.directories[at]?.path !== path);
-  if (!scan.uncovered.isEmpty || isRenumbered) forgetResyncAttempts(stateDirectory);
+  if (isRenumbered) removeJournal(stateDirectory);
+  else if (!scan.uncovered.isEmpty) forgetResyncProgress(stateDirectory);
   if (fallbackFile(stateDirectory).isSet() && !isFallbackIntact(stateDirectory, scan)) {
     dropFallback({ stateDirectory, rootFds }, "the copy was changed outside the resync");
   }

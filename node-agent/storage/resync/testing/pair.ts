@@ -8,6 +8,7 @@ import type { TargetRecord } from "#model/replication/decide-resync.ts";
 import { DirtySet, EVERYTHING } from "#model/replication/dirty-set.ts";
 import type { Result } from "#model/shared/result.ts";
 import { incompleteMarker } from "../../change-log/incomplete-marker.ts";
+import { removeJournal } from "../../resync-journal/journal-file.ts";
 import type { RecordChannel } from "../../transport/record-channel.ts";
 import type {
   ResyncCore,
@@ -71,6 +72,7 @@ export class Pair {
       execFileSync("rm", ["-rf", path]);
     }
     incompleteMarker(this.state).clear();
+    removeJournal(this.state);
     mkdirSync(this.source);
     mkdirSync(this.target);
   }

@@ -3,6 +3,7 @@ import { closeSync, openSync } from "node:fs";
 import { type MessagePort, parentPort } from "node:worker_threads";
 import type { TargetRecord } from "#model/replication/decide-resync.ts";
 import { incompleteMarker } from "../../change-log/incomplete-marker.ts";
+import { ResyncJournal } from "../../resync-journal/resync-journal.ts";
 import { runResyncTarget } from "../target.ts";
 import { PortChannel } from "./port-channel.ts";
 
@@ -22,8 +23,6 @@ parentPort?.on("message", (job: TargetJob) => {
   const record = {
     offer: () => job.record,
     forget: () => undefined,
-    noteCreated: () => undefined,
-    checkpoint: null,
     storeCheckpoint: () => undefined,
     complete: () => undefined,
   };
@@ -34,6 +33,7 @@ parentPort?.on("message", (job: TargetJob) => {
       trees,
       channel: new PortChannel(port, signals, 1),
       record,
+      journal: new ResyncJournal(stateDirectory, []),
       marker: incompleteMarker(stateDirectory),
       setAside,
       isCancelled: () => false,

@@ -1,0 +1,134 @@
+/** Connects one attempt of a resync's target to the state directory and to the data thread. */
+import { join } from "node:path";
+import { pointOf } from "#model/replication/change-record.ts";
+import type { TargetRecord } from "#model/replication/decide-resync.ts";
+import { concatenated, EVERYTHING, NOTHING } from "#model/replication/dirty-set.ts";
+import { NO_FINDINGS } from "#model/replication/findings.ts";
+import { evacuateFullDisks } from "../aside/evacuate.ts";
+import { notePointNow, readRecordNow, removeRecordNow } from "../change-log/change-store.ts";
+import {
+  discardMarker,
+  fullWantedMarker,
+  joinedMarker,
+  removeComparison,
+} from "../change-log/incomplete-marker.ts";
+import { offeredActivity } from "../change-log/recovery.ts";
+import { markOf } from "../copy-mark.ts";
+import type { CopyNotice } from "../engine-port.ts";
+import { identityOf } from "../resync/kept-blocks.ts";
+import type { OfferedRecord, ResyncTargetOptions } from "../resync/resync.ts";
+import type { JournalState } from "../resync-journal/journal-format.ts";
+import { ResyncJournal } from "../resync-journal/resync-journal.ts";
+import { clearFindings, readFindings } from "../uncovered/findings-file.ts";
+import type { ResyncCoreLink, ResyncSpec } from "./resync-link.ts";
+
+export type TargetCopy = Pick<
+  Extract<ResyncSpec, { role: "target" }>,
+  "stateDirectory" | "attachmentId" | "trees"
+>;
+export type TargetLink = Pick<ResyncCoreLink, "call" | "report" | "isCancelled">;
+
+const rootFdsOf = ({ trees }: TargetCopy): number[] => trees.map(({ rootFd }) => rootFd);
+
+export function targetOptions(
+  copy: TargetCopy,
+  link: TargetLink,
+): Omit<ResyncTargetOptions, "trees" | "marker" | "channel"> {
+  const { stateDirectory, attachmentId } = copy;
+  const rootFds = rootFdsOf(copy);
+  const asideRoot = join(stateDirectory, "aside");
+  const notify = (notice: CopyNotice): void => link.report({ kind: "copyNotice", notice });
+  const crowding = evacuateFullDisks(asideRoot, rootFds);
+  if (crowding !== null) notify({ kind: "noRoom", path: "", folder: crowding });
+  const journal = new ResyncJournal(stateDirectory, rootFds);
+  const findings = readFindings(stateDirectory) ?? NO_FINDINGS;
+  const isAccountedFor =
+    joinedMarker(stateDirectory).isSet() || journal.found.checkpoint?.cursor === null;
+  return {
+    record: offeredRecord(copy, journal),
+    journal,
+    setAside: join(asideRoot, attachmentId),
+    isDiscarding: discardMarker(stateDirectory).isSet,
+    // No recorded operation accounts for anything in a new copy, or in one of another history.
+    findings: isAccountedFor ? findings : { ...findings, uncovered: EVERYTHING },
+    setBackfilling: (isBackfilling) => link.call({ kind: "setBackfilling", isBackfilling }),
+    keepBlocks: (file) =>
+      link.call({ kind: "keepBlocks", file, identity: identityOf(file) }) === true,
+    wasReplicated: rootFds.every((rootFd) => markOf(rootFd) !== null),
+    onSetAside: (count, paths, mayHoldLostWrites) =>
+      notify({ kind: "setAside", count, paths, mayHoldLostWrites }),
+    isCancelled: () => link.isCancelled,
+  };
+}
+
+function offeredRecord(copy: TargetCopy, journal: ResyncJournal): OfferedRecord {
+  const { stateDirectory, attachmentId } = copy;
+  const rootFds = rootFdsOf(copy);
+  const fullWanted = fullWantedMarker(stateDirectory);
+  const stored = withUnfinished(storedRecord(copy, journal.found), journal.found);
+  let isWhole = false;
+  const forgetCauses = (): void => {
+    // Whatever a comparison found to differ has been repaired, or is in the checkpoint.
+    if (isWhole) removeComparison(stateDirectory);
+    if (isWhole) fullWanted.clear();
+    clearFindings(stateDirectory);
+  };
+  return {
+    storeCheckpoint: (next) => {
+      journal.storeCheckpoint(next);
+      if (next.cursor !== null) return;
+      // Should the checkpoint be lost, the old record alone would miss unfinished files.
+      removeRecordNow(stateDirectory);
+      forgetCauses();
+    },
+    offer: () => {
+      if (!fullWanted.isSet()) return stored;
+      const why = "requested by an operator";
+      return stored.kind === "none" ? { kind: "none", why } : { ...stored, whyFull: why };
+    },
+    activity: () => {
+      const found = readRecordNow(stateDirectory, rootFds);
+      return found.kind === "none" ? null : offeredActivity(found);
+    },
+    forget: () => {
+      isWhole = true;
+      journal.beginFullPass(stored.kind === "record" ? stored.point : null);
+      removeRecordNow(stateDirectory);
+    },
+    complete: () => {
+      discardMarker(stateDirectory).clear();
+      forgetCauses();
+      notePointNow(stateDirectory, rootFds, pointOf(attachmentId, 0));
+      joinedMarker(stateDirectory).set();
+    },
+  };
+}
+
+/** The newest state that the copy is known to have reached. */
+function storedRecord(copy: TargetCopy, { point, checkpoint }: JournalState): TargetRecord {
+  // Only the source that made the checkpoint knows its point.
+  if (checkpoint?.cursor === null) {
+    const hot = { ...NOTHING, entries: checkpoint.remaining };
+    return { kind: "record", point: checkpoint.point, hot };
+  }
+  if (!joinedMarker(copy.stateDirectory).isSet()) {
+    return { kind: "none", why: "the copy is new or has an unrelated history" };
+  }
+  const found = readRecordNow(copy.stateDirectory, rootFdsOf(copy));
+  if (found.kind === "none") {
+    return point === null ? found : { kind: "record", point, hot: NOTHING, whyFull: found.why };
+  }
+  const { role, isStrict, changes } = found.record;
+  // Its peer can only have been promoted by voters that had forgotten this.
+  if (role === "primary" && isStrict) {
+    return { kind: "none", why: "the node ran alone, so the primary may lack its writes" };
+  }
+  return { kind: "record", point: found.point, hot: changes };
+}
+
+/** Adds what interrupted attempts have changed since that state. */
+function withUnfinished(record: TargetRecord, { unfinished }: JournalState): TargetRecord {
+  if (record.kind === "none" || record.whyFull !== undefined) return record;
+  if (!unfinished.everything) return { ...record, hot: concatenated(record.hot, unfinished) };
+  return { ...record, whyFull: "the changes of an interrupted resync are unknown" };
+}

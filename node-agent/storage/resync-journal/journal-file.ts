@@ -1,0 +1,98 @@
+/** Reads, replaces and removes the resync journal, and ties its checkpoint to the data disks. */
+import { randomUUID } from "node:crypto";
+import { mkdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { EVERYTHING, NOTHING } from "#model/replication/dirty-set.ts";
+import { writeFileDurably } from "../../platform/atomic-file.ts";
+import { fsync } from "../../platform/linux/file.ts";
+import { incompleteMarker, markerFile } from "../change-log/incomplete-marker.ts";
+import { CHECKPOINT_MARK, markOf, setMark } from "../copy-mark.ts";
+import type { Checkpoint } from "../resync/resync.ts";
+import {
+  decodeJournal,
+  EMPTY_JOURNAL,
+  encodeState,
+  type JournalState,
+  type StoredCheckpoint,
+} from "./journal-format.ts";
+import { RELEASED_FILES, readReleasedFiles } from "./released-files.ts";
+
+/** A data process of release 0.3.0 also deletes a file of this name when it is promoted. */
+const FILE = "resync-started";
+
+export const journalPath = (stateDirectory: string): string => join(stateDirectory, FILE);
+
+export function readJournal(stateDirectory: string, rootFds: readonly number[]): JournalState {
+  const bytes = readBytes(stateDirectory);
+  const state = decodeJournal(bytes.toString());
+  if (state === null) {
+    const released = readReleasedFiles(stateDirectory, rootFds, bytes.toString("latin1"));
+    // An incomplete copy without a journal may have been changed anywhere.
+    const isChanged = incompleteMarker(stateDirectory).isSet();
+    return { ...released, unfinished: isChanged ? EVERYTHING : NOTHING };
+  }
+  const { checkpoint } = state;
+  const isOnDisks =
+    checkpoint === null ||
+    rootFds.every((rootFd) => markedNumber(rootFd, checkpoint.id) >= checkpoint.number);
+  return isOnDisks ? state : { ...state, checkpoint: null, unfinished: EVERYTHING };
+}
+
+/** Durable. */
+export function writeJournal(stateDirectory: string, state: JournalState): void {
+  mkdirSync(stateDirectory, { recursive: true, mode: 0o700 });
+  writeFileDurably(journalPath(stateDirectory), encodeState(state));
+  removeReleasedFiles(stateDirectory);
+}
+
+/** Durable. If the copy is incomplete, its next resync is a full one. */
+export function removeJournal(stateDirectory: string): void {
+  removeReleasedFiles(stateDirectory);
+  markerFile(stateDirectory, FILE).clear();
+}
+
+/** Another program has written to the copy, so nothing counts as finished or rewritten. Durable. */
+export function forgetResyncProgress(stateDirectory: string): void {
+  const state = decodeJournal(readBytes(stateDirectory).toString());
+  removeJournal(stateDirectory);
+  if (state === null || state.checkpoint !== null) return;
+  try {
+    writeJournal(stateDirectory, { ...EMPTY_JOURNAL, unfinished: state.unfinished });
+  } catch {
+    // A full state disk costs only a full resync.
+  }
+}
+
+/**
+ * Marks the flushed directories before the journal takes the checkpoint. After a crash in between,
+ * the previous checkpoint is still valid. Without extended attributes, a retry starts again.
+ */
+export function markCheckpoint(
+  rootFds: readonly number[],
+  checkpoint: Checkpoint,
+  id: string = randomUUID(),
+): StoredCheckpoint {
+  const number = Math.max(0, ...rootFds.map((rootFd) => markedNumber(rootFd, id))) + 1;
+  for (const rootFd of rootFds) {
+    if (setMark(rootFd, `${id} ${number}`, CHECKPOINT_MARK) === 0) fsync(rootFd);
+  }
+  return { ...checkpoint, id, number };
+}
+
+/** -1 if the directory has no checkpoint with this id. */
+function markedNumber(rootFd: number, id: string): number {
+  const [markedId, number = 0] = markOf(rootFd, CHECKPOINT_MARK)?.split(" ") ?? [];
+  return markedId === id ? Number(number) : -1;
+}
+
+function removeReleasedFiles(stateDirectory: string): void {
+  for (const name of RELEASED_FILES) markerFile(stateDirectory, name).clear();
+}
+
+function readBytes(stateDirectory: string): Buffer {
+  try {
+    return readFileSync(journalPath(stateDirectory));
+  } catch {
+    return Buffer.alloc(0);
+  }
+}
