@@ -72,3 +72,7 @@ export const errnoName = (code: number): string =>
 /** Whether the disk is to blame, and not the request: takes an errno or -errno. */
 export const isDiskError = (code: number): boolean => DISK_ERRORS.includes(Math.abs(code));
 const DISK_ERRORS: readonly number[] = [ERRNO.EIO, ERRNO.ENXIO, ERRNO.EUCLEAN];
+
+/** For -errno: the disk or a quota is full. */
+export const isSpaceError = (result: number): boolean =>
+  result === -ERRNO.ENOSPC || result === -ERRNO.EDQUOT;

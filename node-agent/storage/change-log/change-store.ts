@@ -23,6 +23,7 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import { fsync } from "../../platform/linux/file.ts";
 import { markedPoint, setMark } from "../copy-mark.ts";
 import type { BlockingCalls } from "../fuse/ports.ts";
+import { Headroom } from "../headroom.ts";
 import {
   decodeLog,
   encodeAppend,
@@ -151,12 +152,19 @@ export class FileChangeStore implements ChangeStore {
   readonly #stateDirectory: string;
   readonly #rootFds: readonly number[];
   readonly #blocking: BlockingCalls;
+  readonly #headroom: Headroom;
   #log: Log | null = null;
   /** Written, and not yet in the old one's place. */
   #next: Log | null = null;
   #clock = { readAtMs: 0, unixMs: 0 };
 
-  constructor(stateDirectory: string, rootFds: readonly number[], blocking: BlockingCalls) {
+  constructor(
+    stateDirectory: string,
+    rootFds: readonly number[],
+    blocking: BlockingCalls,
+    headroom = new Headroom([]),
+  ) {
+    this.#headroom = headroom;
     this.#stateDirectory = stateDirectory;
     this.#rootFds = rootFds;
     this.#blocking = blocking;
@@ -179,7 +187,8 @@ export class FileChangeStore implements ChangeStore {
 
   append(append: LogAppend): number {
     for (const log of [this.#log, this.#next]) {
-      const written = log === null ? 0 : write(log, encodeAppend(append, log.number));
+      const written =
+        log === null ? 0 : this.#headroom.lend(() => write(log, encodeAppend(append, log.number)));
       if (written < 0) return written;
     }
     return 0;
@@ -204,7 +213,7 @@ export class FileChangeStore implements ChangeStore {
     // Left by a `replace` that failed.
     if (this.#next !== null) retire(this.#next);
     this.#next = null;
-    const opened = this.#write(start);
+    const opened = this.#headroom.lend(() => this.#write(start));
     if (typeof opened === "number") {
       done(opened);
       return;
@@ -218,9 +227,10 @@ export class FileChangeStore implements ChangeStore {
 
   /** The new log, beside the old one. */
   #write(start: LogStart): Log | number {
+    let fd = -1;
     try {
       mkdirSync(this.#stateDirectory, { recursive: true, mode: 0o700 });
-      const fd = openSync(this.#path(BESIDE), "w", 0o600);
+      fd = openSync(this.#path(BESIDE), "w", 0o600);
       const log: Log = { fd, sizeBytes: 0, filledBytes: 0, number: 0, users: 0, isClosed: false };
       const written = write(log, encodeStart(start, bootId()));
       log.sizeBytes = Math.ceil(log.sizeBytes / LOG_BLOCK_BYTES) * LOG_BLOCK_BYTES;
@@ -229,6 +239,7 @@ export class FileChangeStore implements ChangeStore {
       closeSync(fd);
       return written;
     } catch (error) {
+      if (fd >= 0) closeSync(fd);
       return errnoOf(error);
     }
   }
@@ -249,6 +260,7 @@ export class FileChangeStore implements ChangeStore {
         retire(directory);
         if (this.#next !== next) return done(-ERRNO.EBADF);
         if (this.#log !== null) retire(this.#log);
+        this.#headroom.refill();
         this.#log = next;
         this.#next = null;
         done(result);
@@ -260,7 +272,7 @@ export class FileChangeStore implements ChangeStore {
 
   mark(point: PointId, done: (result: number) => void): void {
     const markOne = (rootFd: number, ended: (result: number) => void): void => {
-      const set = setMark(rootFd, point);
+      const set = this.#headroom.lend(() => setMark(rootFd, point));
       if (set < 0) ended(set);
       else if (!this.#blocking.submit("fsync", rootFd, ended)) ended(-ERRNO.EAGAIN);
     };

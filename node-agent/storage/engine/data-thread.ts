@@ -21,6 +21,7 @@ import { FileChangeStore } from "../change-log/change-store.ts";
 import { BlockingPool } from "../fuse/blocking-pool.ts";
 import { FileIdAllocator } from "../fuse/ports.ts";
 import { FuseServer } from "../fuse/server/server.ts";
+import { Headroom } from "../headroom.ts";
 import { BlockSender } from "../resync/block-sender.ts";
 import { Applier } from "../stream/applier.ts";
 import { LoopUndo } from "../undo/loop-undo.ts";
@@ -41,12 +42,14 @@ async function run(start: CoreStart): Promise<void> {
   const post = (message: FromCore): void => start.port.postMessage(message);
   prepareThread();
   const blocking = new BlockingPool({ threads: HELPER_THREADS });
-  const core = assemble(start, blocking, post);
+  const headroom = new Headroom(start.trees.map((tree) => tree.rootFd));
+  const core = assemble(start, blocking, headroom, post);
   post({ kind: "ready" });
   try {
     // V8 gives memory back by tasks of the event loop, which this thread would otherwise never see.
     await core.run(() => new Promise((resolve) => setImmediate(resolve)));
   } finally {
+    headroom.close((fd) => blocking.submit("close", fd, () => undefined) || close(fd));
     blocking.close();
     start.port.close();
   }
@@ -63,6 +66,7 @@ function prepareThread(): void {
 function assemble(
   start: CoreStart,
   blocking: BlockingPool,
+  headroom: Headroom,
   post: (message: FromCore) => void,
 ): Core {
   const rootFds = start.trees.map((tree) => tree.rootFd);
@@ -85,8 +89,8 @@ function assemble(
       closeRemoved: (fd) => closeElsewhere(blocking, fd),
       exclusions: start.trees.map((tree) => tree.exclusions),
     }),
-    changeStore: new FileChangeStore(start.stateDirectory, rootFds, blocking),
-    newServers: (parts) => serve(start, { ...parts, ids, undo }, blocking, post),
+    changeStore: new FileChangeStore(start.stateDirectory, rootFds, blocking, headroom),
+    newServers: (parts) => serve(start, { ...parts, ids, undo, headroom }, blocking, post),
     newBlockSource: (submit) => new BlockSender(ids, submit),
     startResync: (job) => startResync(start, job),
     emit: (event) => post({ kind: "event", event }),
@@ -135,7 +139,11 @@ function inboxOf({ port, wakeFd }: CoreStart): CoreInbox {
 
 function serve(
   start: CoreStart,
-  parts: ServerParts & { readonly ids: FileIdAllocator; readonly undo: LoopUndo },
+  parts: ServerParts & {
+    readonly ids: FileIdAllocator;
+    readonly undo: LoopUndo;
+    readonly headroom: Headroom;
+  },
   blocking: BlockingPool,
   post: (message: FromCore) => void,
 ): FuseServer[] {
@@ -152,6 +160,7 @@ function serve(
         blocking,
         changes: parts.changes,
         undo: parts.undo,
+        headroom: parts.headroom,
         onDiskError: parts.onDiskError,
         onRefusedWrite: (processId, operation) => refusals.note(processId, operation),
         onFault: ({ operation, detail }) => parts.onFault(`${operation}: ${detail}`),

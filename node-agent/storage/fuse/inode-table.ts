@@ -153,7 +153,8 @@ export class InodeTable {
     const directory = this.descriptor(parent);
     const fd = directory < 0 ? directory : openPath(directory, node.name);
     if (fd < 0) return fd;
-    if (this.#stat.of(fd) === 0 && this.#stat.inodeKey === node.key) return fd;
+    if (this.#stat.of(fd) === 0 && this.#stat.inodeKey === node.key && !isSuccessor(node, fd))
+      return fd;
     close(fd);
     return -ERRNO.ESTALE;
   }
@@ -164,7 +165,9 @@ export class InodeTable {
    */
   remember(fd: number, stat: Stat, parent: Node, isLocal: boolean): Node {
     const known = this.find(stat.inodeKey);
-    if (known !== undefined) {
+    // The kernel gets ESTALE for the deleted file's node id from now on.
+    if (known !== undefined && isSuccessor(known, fd)) this.#drop(known);
+    else if (known !== undefined) {
       const isStale = known.fd < 0 || known.hasLostName;
       const spare = isStale ? known.fd : fd;
       if (spare >= 0) close(spare);
@@ -285,6 +288,12 @@ export class InodeTable {
     const { inodeKey, type, linkCount } = this.#stat;
     return inodeKey === node.key && (type === S_IFDIR || linkCount === 1);
   }
+}
+
+/** On a secondary, the stream can delete a node's file and give its inode number to the file `fd`. */
+function isSuccessor(node: Node, fd: number): boolean {
+  if (node.fd >= 0 || node.handle === null) return false;
+  return Buffer.compare(handleOf(fd) ?? node.handle, node.handle) !== 0;
 }
 
 /** A file without a name lives only as long as somebody has it open: us. */

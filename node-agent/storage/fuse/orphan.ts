@@ -23,6 +23,7 @@ const CHUNK_BYTES = 256 * 1024;
 /** XATTR_LIST_MAX and XATTR_SIZE_MAX of linux/limits.h. */
 const XATTR_BYTES_MAX = 65_536;
 const SEEK_DATA = 3;
+const SEEK_HOLE = 4;
 
 const list = new Uint8Array(XATTR_BYTES_MAX);
 const value = new Uint8Array(XATTR_BYTES_MAX);
@@ -59,7 +60,9 @@ function sendContents(sink: OperationSink, id: FileId, fd: number, sizeBytes: nu
     if (found === -ERRNO.ENXIO) return 0;
     // A file system that does not tell has no holes.
     const offsetBytes = found < 0 ? at : found;
-    const length = pread(fd, bytes, bytes.length, offsetBytes);
+    const dataBytes = lseek(fd, offsetBytes, SEEK_HOLE) - offsetBytes;
+    const wanted = dataBytes > 0 ? Math.min(dataBytes, bytes.length) : bytes.length;
+    const length = pread(fd, bytes, wanted, offsetBytes);
     if (length <= 0) return length;
     sink.submit({ kind: "write", id, offsetBytes, data: bytes.subarray(0, length) });
     at = offsetBytes + length;

@@ -107,6 +107,7 @@ export type FuseServerOptions = {
   readonly blocking: BlockingReads;
   readonly changes: ChangeGuard;
   readonly undo?: UndoSwitch;
+  readonly headroom?: { keep(): void };
   readonly onFault: (fault: FuseFault) => void;
   /** The disk beneath failed a call, given as errno: once, however many fail. */
   readonly onDiskError: (errno: number, operation: string) => void;

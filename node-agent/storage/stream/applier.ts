@@ -52,7 +52,7 @@ import { LARGE_BYTES } from "../fuse/ports.ts";
 import { type Birth, type FileId, type Operation, UNCHANGED_ID } from "../operation.ts";
 import { renameEntry } from "../rename-entry.ts";
 import type { TreeUndo, UndoSwitch } from "../undo-port.ts";
-import { allocate } from "./allocate.ts";
+import { allocate, trimBeforeHole } from "./allocate.ts";
 import { AppliedReports } from "./applied-reports.ts";
 import { type CloseRemoved, FileTable } from "./file-table.ts";
 import { displace, isLocalEntry } from "./local-entries.ts";
@@ -202,6 +202,7 @@ export class Applier {
   #write(o: Of<"write">): number {
     const fd = this.files.opened(o.id);
     if (fd < 0) return fd;
+    trimBeforeHole(fd, o.offsetBytes);
     let at = 0;
     while (at < o.data.length) {
       const rest = at === 0 ? o.data : o.data.subarray(at);
@@ -356,6 +357,7 @@ export class Applier {
   #resize(o: Of<"truncate" | "fallocate">): number {
     const fd = this.files.opened(o.id);
     if (fd < 0) return fd;
+    trimBeforeHole(fd, o.kind === "truncate" ? o.sizeBytes : o.offsetBytes);
     if (o.kind === "truncate") return ftruncate(fd, o.sizeBytes);
     return allocate(fd, o.mode, o.offsetBytes, o.lengthBytes);
   }

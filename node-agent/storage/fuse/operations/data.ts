@@ -5,11 +5,9 @@
  * fuse_cache_write_iter() in fs/fuse/file.c. It does not after asynchronous direct I/O (libaio,
  * io_uring), copy_file_range(2) or fallocate(2), so those handlers flush before they reply.
  */
-import { ERRNO } from "../../../platform/linux/errno.ts";
+import { ERRNO, isDiskError } from "../../../platform/linux/errno.ts";
 import {
-  copyFileRange,
   fallocate as fallocateCall,
-  ftruncate,
   lseek as lseekCall,
   O_DIRECT,
   O_DSYNC,
@@ -17,21 +15,19 @@ import {
   pread,
 } from "../../../platform/linux/file.ts";
 import { writeInPieces } from "../../../platform/linux/write-in-pieces.ts";
-import { allocatedLength, type FileId, type Operation } from "../../operation.ts";
+import { allocatedLength, type Operation } from "../../operation.ts";
 import type { Handle } from "../handle-table.ts";
-import type { Node } from "../inode-table.ts";
 import { isCachedWrite } from "../protocol/cached-requests.ts";
 import { FSYNC_DATA_ONLY, WRITE_KILL_SUIDGID } from "../protocol/opcodes.ts";
 import { type Handler, LATER, type TreeContext } from "../tree-context.ts";
 import { restoreWriteTime } from "./cached-time.ts";
+import { replicateCleared, reserveForZeroing, restoreSize } from "./failed-allocation.ts";
 import { stripPrivileges, stripUnlessCapable } from "./privileges.ts";
 
 /** Above that a second copy costs more than the way to another thread and back. */
 const READ_HERE_BYTES_MAX = 32 * 1024;
 const WRITE_DATA_AT = 80;
 const WRITE_OUT_BYTES = 8;
-const FALLOC_FL_PUNCH_HOLE = 2;
-const FALLOC_FL_ZERO_RANGE = 16;
 /** One request copies no more, so that it does not keep others waiting; callers go on by themselves. */
 export const COPIED_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -89,13 +85,20 @@ export const write: Handler = (tree, node) => {
   if (!Number.isSafeInteger(offsetBytes + size)) return -ERRNO.EFBIG;
   const id = tree.bindings.idOf(node);
   if (id < 0) return tree.fault("bind", id);
+  if ((request.u32(60) & WRITE_KILL_SUIDGID) !== 0) {
+    const stripped = stripPrivileges(tree, node, handle.fd, id);
+    if (stripped < 0) return stripped;
+  }
   const data = request.data(WRITE_DATA_AT, size);
   if (isCachedWrite(request))
     return writeCached(tree, handle, { kind: "write", id, offsetBytes, data });
   const written = writeInPieces(handle.fd, data, offsetBytes);
   // A full disk refuses the data, and has already moved the time on.
   tree.times.mark(node);
-  if (written < 0) return written;
+  if (written < 0) {
+    tree.reports.attributes(node);
+    return written;
+  }
   // What was written, not what was asked: a full disk cuts a write short.
   const stored = written === size ? data : data.subarray(0, written);
   const outcome = replicateWrite(tree, handle, { kind: "write", id, offsetBytes, data: stored });
@@ -140,10 +143,6 @@ function replicateWrite(
 ): number {
   const { request, reply, syncs } = tree;
   const { id, data } = operation;
-  if ((request.u32(60) & WRITE_KILL_SUIDGID) !== 0) {
-    const stripped = stripPrivileges(tree, handle.node, handle.fd, id);
-    if (stripped < 0) return tree.fault("write", stripped);
-  }
   reply.setU32(0, data.length);
   reply.setU32(4, 0);
   // These include the RWF_ flags of this one call (fuse_write_flags()).
@@ -204,43 +203,26 @@ export const fallocate: Handler = (tree, node) => {
   const described = tree.stat.of(handle.fd);
   if (described < 0) return described;
   const { sizeBytes } = tree.stat;
-  const done = fallocateCall(handle.fd, mode, offsetBytes, lengthBytes);
-  if (!REFUSALS.includes(-done)) {
-    tree.reports.file(node, offsetBytes, allocatedLength(mode, lengthBytes));
-  }
-  if (done < 0) return takeBack(tree, node, { fd: handle.fd, sizeBytes, mode, error: done });
+  const operation = { kind: "fallocate", id, mode, offsetBytes, lengthBytes } as const;
+  const reserved = reserveForZeroing(handle.fd, operation);
+  const done = reserved || fallocateCall(handle.fd, mode, offsetBytes, lengthBytes);
+  const restored = done < 0 ? restoreSize(tree, handle.fd, operation, sizeBytes) : 0;
+  if (restored < 0) return tree.fault("fallocate", restored);
   tree.times.mark(node);
+  const isRefused = REFUSALS.includes(-done);
+  tree.reports.file(node, offsetBytes, isRefused ? 0 : allocatedLength(mode, lengthBytes));
+  if (reserved === 0 && done < 0 && !isRefused && !isDiskError(done))
+    replicateCleared(tree, handle, operation, sizeBytes);
+  if (done < 0) return done;
   const stripped = stripUnlessCapable(tree, node, handle.fd, id);
-  if (stripped < 0) return tree.fault("fallocate", stripped);
-  return commit(tree, handle, { kind: "fallocate", id, mode, offsetBytes, lengthBytes }, 0);
+  if (stripped === 0) return commit(tree, handle, operation, 0);
+  if (id > 0) tree.submit(operation);
+  tree.replies.invalidateAttributes();
+  return stripped;
 };
 
-const CLEARING = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE;
-/** Refused before anything was done (fallocate(2)). */
+/** Refused before any content was changed (fallocate(2)). */
 const REFUSALS: readonly number[] = [ERRNO.EOPNOTSUPP, ERRNO.EINVAL, ERRNO.ENODEV, ERRNO.EFBIG];
-
-/**
- * ext4 may stop in the middle and leave the file longer than it was; neither the kernel nor the
- * secondary would know. What was cleared in the middle cannot be taken back.
- */
-function takeBack(
-  tree: TreeContext,
-  node: Node,
-  o: {
-    readonly fd: number;
-    readonly sizeBytes: number;
-    readonly mode: number;
-    readonly error: number;
-  },
-): number {
-  if (REFUSALS.includes(-o.error)) return o.error;
-  tree.times.mark(node);
-  const described = tree.stat.of(o.fd);
-  const isLonger = described === 0 && tree.stat.sizeBytes !== o.sizeBytes;
-  const cut = isLonger ? ftruncate(o.fd, o.sizeBytes) : described;
-  if (cut < 0 || (o.mode & CLEARING) !== 0) tree.fault("fallocate", o.error);
-  return o.error;
-}
 
 export const lseek: Handler = (tree) => {
   // The kernel does not write cached data back first, so that would look like a hole. After ENOSYS
@@ -255,12 +237,13 @@ export const lseek: Handler = (tree) => {
   return 8;
 };
 
-/** COPY_FILE_RANGE: replicated as writes of what came to be in the target. */
-export const copyRange: Handler = (tree) => copy(tree, false);
-/** The same with 64 bits in its answer (Linux 6.18). */
-export const copyRange64: Handler = (tree) => copy(tree, true);
+let copyBuffer: Uint8Array | undefined;
 
-function copy(tree: TreeContext, isWide: boolean): number {
+/**
+ * COPY_FILE_RANGE and its 64-bit form, whose replies are alike for small counts. The real call would
+ * share blocks on XFS and btrfs, so that the primary could store more than its secondary.
+ */
+export const copyRange: Handler = (tree) => {
   const { request } = tree;
   const from = tree.handles.get(request.u64(40));
   const to = tree.handles.get(request.u64(64));
@@ -271,63 +254,22 @@ function copy(tree: TreeContext, isWide: boolean): number {
   if (!Number.isSafeInteger(Math.max(fromOffset, offsetBytes) + asked)) return -ERRNO.EFBIG;
   const id = tree.bindings.idOf(to.node);
   if (id < 0) return tree.fault("bind", id);
-  const copied = copyFileRange(
-    from.fd,
-    offsetWord(fromOffset),
-    to.fd,
-    offsetWord(offsetBytes),
-    asked,
-    0,
-  );
-  if (copied < 0) {
-    tree.times.mark(to.node);
-    return copied;
-  }
-  tree.syncs.outdate(to.node);
-  if (copied > 0) {
-    tree.times.mark(to.node);
-    tree.reports.file(to.node, offsetBytes, copied);
-  }
   const stripped = stripUnlessCapable(tree, to.node, to.fd, id);
-  if (stripped < 0) return tree.fault("copy", stripped);
-  return replicateCopy(tree, { id, to, offsetBytes, copied, isWide });
-}
-
-const offsetWord = (offset: number): Uint8Array =>
-  new Uint8Array(new BigInt64Array([BigInt(offset)]).buffer);
-
-function replicateCopy(
-  tree: TreeContext,
-  o: {
-    readonly id: FileId;
-    readonly to: Handle;
-    readonly offsetBytes: number;
-    readonly copied: number;
-    readonly isWide: boolean;
-  },
-): number {
-  const pieceMax = tree.dataBytesMax;
-  const data = new Uint8Array(Math.min(o.copied, pieceMax));
-  const needsCommit = o.id > 0 || (o.to.flags & O_DSYNC) !== 0;
-  for (let at = 0; needsCommit && at < o.copied; ) {
-    const wanted = Math.min(pieceMax, o.copied - at);
-    const length = pread(o.to.fd, data, wanted, o.offsetBytes + at);
-    if (length <= 0) return tree.fault("copy", length);
-    const operation = {
-      kind: "write",
-      id: o.id,
-      offsetBytes: o.offsetBytes + at,
-      data: data.subarray(0, length),
-    } as const;
-    at += length;
-    if (at >= o.copied) return commit(tree, o.to, operation, putCopied(tree, o.copied, o.isWide));
-    if (o.id > 0) tree.submit(operation);
-  }
-  return putCopied(tree, o.copied, o.isWide);
-}
-
-/** `fuse_write_out` has a u32 and padding, `fuse_copy_file_range_out` a u64: alike when small. */
-function putCopied(tree: TreeContext, copied: number, isWide: boolean): number {
+  if (stripped < 0) return stripped;
+  copyBuffer ??= new Uint8Array(COPIED_BYTES_MAX);
+  const length = pread(from.fd, copyBuffer, asked, fromOffset);
+  if (length < 0) return length;
+  const copied = writeInPieces(to.fd, copyBuffer.subarray(0, length), offsetBytes);
+  tree.syncs.outdate(to.node);
+  tree.times.mark(to.node);
+  tree.reports.file(to.node, offsetBytes, Math.max(copied, 0));
+  if (copied < 0) return copied;
   tree.reply.setU64(0, copied);
-  return isWide ? 8 : WRITE_OUT_BYTES;
-}
+  for (let at = 0; at < copied; at += tree.dataBytesMax) {
+    const data = copyBuffer.subarray(at, Math.min(copied, at + tree.dataBytesMax));
+    const operation = { kind: "write", id, offsetBytes: offsetBytes + at, data } as const;
+    if (at + data.length === copied) return commit(tree, to, operation, WRITE_OUT_BYTES);
+    if (id > 0) tree.submit(operation);
+  }
+  return WRITE_OUT_BYTES;
+};

@@ -96,7 +96,7 @@ export const setxattr: Handler = (tree, node) => {
   if (!mustKill) return tree.replicate({ ...operation, kind: "setxattr" }, 0);
   tree.submit({ ...operation, kind: "setxattr" });
   const mode = dropSetgid(tree, fd);
-  return mode < 0 ? tree.fault("setxattr", mode) : tree.replicate({ kind: "setattr", id, mode }, 0);
+  return mode < 0 ? mode : tree.replicate({ kind: "setattr", id, mode }, 0);
 };
 
 const isAccessAcl = (name: Uint8Array): boolean =>

@@ -22,7 +22,7 @@ export function strippedMode({ stat, request }: TreeContext): number | null {
   return stripped === mode ? null : stripped;
 }
 
-/** Clears setuid and setgid after a write: here, on the peer and in the kernel's cache. */
+/** Clears setuid and setgid for a write: here, on the peer and in the kernel's cache. */
 export function stripPrivileges(tree: TreeContext, node: Node, fd: number, id: FileId): number {
   const described = tree.stat.of(fd);
   if (described < 0) return described;

@@ -48,7 +48,7 @@ export function putEntryOut(
 ): number {
   reply.setU64(at, nodeId);
   reply.setU32(at + 4, Math.trunc(nodeId / 2 ** 32) | (generation << GENERATION_SHIFT));
-  reply.setU64(at + 8, 0);
+  reply.setU64(at + 8, reply.handleGeneration);
   reply.setU64(at + 16, validity.entrySeconds);
   reply.setU64(at + 24, validity.attributeSeconds);
   reply.setU64(at + 32, 0);

@@ -56,7 +56,7 @@ describe("replies", () => {
     const at = view(reply);
     expect([0, 8, 16, 24].map((place) => at.getBigUint64(place, true))).toEqual([
       2n ** 40n + 3n,
-      0n,
+      BigInt(reply.handleGeneration),
       5n,
       7n,
     ]);

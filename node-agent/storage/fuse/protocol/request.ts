@@ -2,6 +2,7 @@
  * One request from /dev/fuse, read in place: the buffer is allocated once, fields are read from
  * fixed offsets of typed arrays, nothing is copied and no object is made.
  */
+import { randomInt } from "node:crypto";
 import { GENERATION_SHIFT, OUT_HEADER_BYTES, REQUEST_BYTES_MAX } from "./opcodes.ts";
 
 const TWO_32 = 2 ** 32;
@@ -76,6 +77,11 @@ export class Request {
 
 /** A reply under construction: the header is written last, by `seal`. */
 export class Reply {
+  /**
+   * A file handle consists of a node id and this number. Each mount reuses the same node ids, so the
+   * number makes the kernel refuse another mount's handles (fuse_get_dentry() in fs/fuse/inode.c).
+   */
+  readonly handleGeneration = randomInt(1, TWO_32);
   readonly bytes: Uint8Array;
   readonly words: Uint32Array;
   readonly #signed: Int32Array;

@@ -1,16 +1,7 @@
 /** Which handler answers which request. What is not in the table is answered with ENOSYS. */
 import { ERRNO } from "../../../platform/linux/errno.ts";
 import { getattr, setattr, statfs } from "../operations/attributes.ts";
-import {
-  copyRange,
-  copyRange64,
-  fallocate,
-  fsync,
-  lseek,
-  read,
-  syncfs,
-  write,
-} from "../operations/data.ts";
+import { copyRange, fallocate, fsync, lseek, read, syncfs, write } from "../operations/data.ts";
 import { readdir, readdirplus } from "../operations/directory.ts";
 import { getxattr, listxattr, removexattr, setxattr } from "../operations/extended-attributes.ts";
 import { lookup, readlink } from "../operations/lookup.ts";
@@ -76,7 +67,7 @@ export const HANDLERS: ReadonlyMap<number, Entry> = new Map([
   [OPCODE.FALLOCATE, mutates(72, fallocate)],
   [OPCODE.LSEEK, reads(64, lseek)],
   [OPCODE.COPY_FILE_RANGE, mutates(96, copyRange)],
-  [OPCODE.COPY_FILE_RANGE_64, mutates(96, copyRange64)],
+  [OPCODE.COPY_FILE_RANGE_64, mutates(96, copyRange)],
   // chattr(1) and the like: their flags could not be replicated, so say that there are none.
   [OPCODE.IOCTL, refuses(ERRNO.ENOTTY)],
   // ENOSYS once, and the kernel never asks again: it checks permissions (`default_permissions`).

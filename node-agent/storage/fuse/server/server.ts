@@ -227,6 +227,7 @@ export class FuseServer implements FuseService {
     if (entry.mutates) {
       const touches = touchesOf(this.#tree, node);
       if (!this.#tree.changes.announce(touches)) return this.#park();
+      this.#options.headroom?.keep();
       this.#tree.reports.lostNames(touches);
       if (request.opcode === OPCODE.WRITE) this.#tree.syncs.outdateContent(node);
       else if (!isWriteTime(request)) this.#tree.syncs.outdate(node);

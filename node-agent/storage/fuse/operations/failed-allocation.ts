@@ -1,0 +1,82 @@
+/** Keeps both copies equal when fallocate(2) runs out of space halfway. */
+import { ALLOCATE, diskExtentsOf } from "../../../platform/linux/allocation.ts";
+import { isSpaceError } from "../../../platform/linux/errno.ts";
+import { fallocate, ftruncate } from "../../../platform/linux/file.ts";
+import type { Operation } from "../../operation.ts";
+import { extentsOf, readAt } from "../../resync/content.ts";
+import { BLOCK_BYTES } from "../../resync/wire.ts";
+import type { Handle } from "../handle-table.ts";
+import type { TreeContext } from "../tree-context.ts";
+
+type Allocation = Extract<Operation, { kind: "fallocate" }>;
+
+const SECTOR_BYTES = 512;
+const block = new Uint8Array(BLOCK_BYTES);
+
+/**
+ * XFS zeroes a range by freeing it and allocating it again. Filling the range's holes first lets a
+ * full disk refuse the call before any content has changed. Returns 0, -ENOSPC or -EDQUOT.
+ */
+export function reserveForZeroing(fd: number, o: Allocation): number {
+  if ((o.mode & ALLOCATE.zeroRange) === 0) return 0;
+  const reserve = (from: number, to: number): number => {
+    const result = from < to ? fallocate(fd, o.mode & ALLOCATE.keepSize, from, to - from) : 0;
+    return isSpaceError(result) ? result : 0;
+  };
+  const endBytes = o.offsetBytes + o.lengthBytes;
+  let at = o.offsetBytes;
+  for (const extent of diskExtentsOf(fd, at, endBytes)) {
+    const reserved = reserve(at, extent.startBytes);
+    if (reserved < 0) return reserved;
+    at = extent.endBytes;
+  }
+  // A range without extents has no content to lose.
+  return at === o.offsetBytes ? 0 : reserve(at, endBytes);
+}
+
+/** ext4 may leave the file longer than the kernel and the secondary believe. Returns 0 or -errno. */
+export function restoreSize(
+  tree: TreeContext,
+  fd: number,
+  o: Allocation,
+  sizeBytes: number,
+): number {
+  const described = tree.stat.of(fd);
+  if (described < 0 || tree.stat.sizeBytes === sizeBytes) return described;
+  const cut = ftruncate(fd, sizeBytes);
+  if (!isSpaceError(cut)) return cut;
+  if (o.id > 0) tree.submit({ kind: "truncate", id: o.id, sizeBytes: tree.stat.sizeBytes });
+  tree.replies.invalidateAttributes();
+  return 0;
+}
+
+/** A failed call can only have turned sectors into zeros, so the secondary clears those that are zero here. */
+export function replicateCleared(
+  tree: TreeContext,
+  { fd, node }: Handle,
+  o: Allocation,
+  sizeBytes: number,
+): void {
+  if ((o.mode & ~ALLOCATE.keepSize) === 0) return;
+  node.hasTrustedPages = false;
+  if (o.id === 0) return;
+  const place = { tree: tree.number, path: node.path ?? new Uint8Array() };
+  const endBytes = Math.min(o.offsetBytes + o.lengthBytes, sizeBytes);
+  let zerosFrom = o.offsetBytes;
+  const clearUpTo = (to: number): void => {
+    const range = { offsetBytes: zerosFrom, lengthBytes: to - zerosFrom };
+    if (to > zerosFrom) tree.submit({ ...o, mode: ALLOCATE.punchHole, ...range });
+  };
+  for (const { offsetBytes, lengthBytes, isHole } of extentsOf(fd, zerosFrom, endBytes, place)) {
+    const length = isHole ? 0 : readAt(fd, block.subarray(0, lengthBytes), offsetBytes, place);
+    for (let at = 0; at < length; ) {
+      const next = Math.min(length, at + SECTOR_BYTES - ((offsetBytes + at) % SECTOR_BYTES));
+      if (block.subarray(at, next).some((byte) => byte !== 0)) {
+        clearUpTo(offsetBytes + at);
+        zerosFrom = offsetBytes + next;
+      }
+      at = next;
+    }
+  }
+  clearUpTo(endBytes);
+}

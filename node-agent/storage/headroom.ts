@@ -1,0 +1,102 @@
+/**
+ * Makes a primary's disk fill up slightly before an equal secondary's. The same files never take
+ * exactly the same space on two disks, because extent trees and directories depend on their history.
+ * The primary therefore allocates a file without a name, which also gives its change log room.
+ */
+import { diskSpaceOf } from "../platform/linux/allocation.ts";
+import { ERRNO, isSpaceError } from "../platform/linux/errno.ts";
+import * as file from "../platform/linux/file.ts";
+import { cString } from "../platform/linux/library.ts";
+import { Stat } from "../platform/linux/stat.ts";
+
+const MIB = 1024 * 1024;
+const STEP_BYTES = 128 * 1024;
+const HERE = cString(".");
+
+const wholeSteps = (bytes: number): number => bytes - (bytes % STEP_BYTES);
+const headroomBytesOf = (diskBytes: number): number =>
+  wholeSteps(Math.min(Math.max(diskBytes / 1000, 2 * MIB), 256 * MIB));
+
+class DiskHeadroom {
+  readonly #rootFd: number;
+  fd = -1;
+  #heldBytes = 0;
+  #targetBytes = 0;
+  /** Complete, or not supported by the file system. */
+  #isSettled = false;
+
+  constructor(rootFd: number) {
+    this.#rootFd = rootFd;
+  }
+
+  keep(): void {
+    const space = this.#isSettled ? null : diskSpaceOf(this.#rootFd);
+    if (space === null) return;
+    const fullBytes = headroomBytesOf(space.totalBytes);
+    const usableBytes = space.freeBytes + this.#heldBytes;
+    // An application that starts on a nearly full disk keeps half of the free space.
+    const fairBytes = Math.min(fullBytes, wholeSteps(usableBytes / 2));
+    this.#targetBytes = Math.max(this.#targetBytes, fairBytes);
+    const result = this.#growTo(Math.min(this.#targetBytes, wholeSteps(usableBytes)));
+    this.#isSettled = this.#heldBytes >= fullBytes || (result < 0 && !isSpaceError(result));
+  }
+
+  refill(): void {
+    while (this.#heldBytes < this.#targetBytes && this.#growTo(this.#heldBytes + STEP_BYTES) === 0);
+  }
+
+  /** False if there is nothing to free. */
+  shrink(bytes: number): boolean {
+    if (this.#heldBytes === 0) return false;
+    this.#heldBytes = Math.max(0, this.#heldBytes - bytes);
+    this.#isSettled = false;
+    return file.ftruncate(this.fd, this.#heldBytes) === 0;
+  }
+
+  #growTo(bytes: number): number {
+    if (bytes <= this.#heldBytes) return 0;
+    const flags = file.O_TMPFILE | file.O_RDWR | file.O_CLOEXEC;
+    if (this.fd < 0) this.fd = file.openat(this.#rootFd, HERE, flags, 0o600);
+    if (this.fd < 0) return this.fd;
+    const result = file.fallocate(this.fd, 0, this.#heldBytes, bytes - this.#heldBytes);
+    if (result === 0) this.#heldBytes = bytes;
+    return result;
+  }
+}
+
+/** Belongs to the data thread, so no request can take the space while it is lent. */
+export class Headroom {
+  readonly #disks: DiskHeadroom[];
+
+  constructor(rootFds: readonly number[]) {
+    const stat = new Stat();
+    const byDevice = new Map(rootFds.map((fd) => [stat.of(fd) || stat.device, fd]));
+    this.#disks = [...byDevice.values()].map((fd) => new DiskHeadroom(fd));
+  }
+
+  /** Called before each change on a primary, and not at its promotion, which a frozen disk must not delay. */
+  keep(): void {
+    for (const disk of this.#disks) disk.keep();
+  }
+
+  /** Repeats `call` with more free space while it returns -ENOSPC. */
+  lend<T>(call: () => T | number): T | number {
+    let result = call();
+    if (result !== -ERRNO.ENOSPC) return result;
+    for (let bytes = 2 * STEP_BYTES; result === -ERRNO.ENOSPC; bytes *= 2) {
+      if (this.#disks.filter((disk) => disk.shrink(bytes)).length === 0) break;
+      result = call();
+    }
+    this.refill();
+    return result;
+  }
+
+  /** Takes lent space back, including blocks that statfs(2) shows as free only after a journal commit. */
+  refill(): void {
+    for (const disk of this.#disks) disk.refill();
+  }
+
+  close(closeFd: (fd: number) => void): void {
+    for (const { fd } of this.#disks.splice(0)) if (fd >= 0) closeFd(fd);
+  }
+}
