@@ -1,17 +1,16 @@
 /** Keeps both copies equal when fallocate(2) runs out of space halfway. */
 import { ALLOCATE, diskExtentsOf } from "../../../platform/linux/allocation.ts";
-import { isSpaceError } from "../../../platform/linux/errno.ts";
-import { fallocate, ftruncate } from "../../../platform/linux/file.ts";
+import { ERRNO, isSpaceError } from "../../../platform/linux/errno.ts";
+import { fallocate, ftruncate, lseek, pread } from "../../../platform/linux/file.ts";
 import type { Operation } from "../../operation.ts";
-import { extentsOf, readAt } from "../../resync/content.ts";
-import { BLOCK_BYTES } from "../../resync/wire.ts";
 import type { Handle } from "../handle-table.ts";
 import type { TreeContext } from "../tree-context.ts";
 
 type Allocation = Extract<Operation, { kind: "fallocate" }>;
 
 const SECTOR_BYTES = 512;
-const block = new Uint8Array(BLOCK_BYTES);
+const SEEK_DATA = 3;
+const block = new Uint8Array(128 * 1024);
 
 /**
  * XFS zeroes a range by freeing it and allocating it again. Filling the range's holes first lets a
@@ -60,23 +59,34 @@ export function replicateCleared(
   if ((o.mode & ~ALLOCATE.keepSize) === 0) return;
   node.hasTrustedPages = false;
   if (o.id === 0) return;
-  const place = { tree: tree.number, path: node.path ?? new Uint8Array() };
   const endBytes = Math.min(o.offsetBytes + o.lengthBytes, sizeBytes);
   let zerosFrom = o.offsetBytes;
   const clearUpTo = (to: number): void => {
     const range = { offsetBytes: zerosFrom, lengthBytes: to - zerosFrom };
     if (to > zerosFrom) tree.submit({ ...o, mode: ALLOCATE.punchHole, ...range });
   };
-  for (const { offsetBytes, lengthBytes, isHole } of extentsOf(fd, zerosFrom, endBytes, place)) {
-    const length = isHole ? 0 : readAt(fd, block.subarray(0, lengthBytes), offsetBytes, place);
-    for (let at = 0; at < length; ) {
-      const next = Math.min(length, at + SECTOR_BYTES - ((offsetBytes + at) % SECTOR_BYTES));
-      if (block.subarray(at, next).some((byte) => byte !== 0)) {
-        clearUpTo(offsetBytes + at);
-        zerosFrom = offsetBytes + next;
-      }
-      at = next;
+  for (let at = zerosFrom; at < endBytes; ) {
+    const dataAt = lseek(fd, at, SEEK_DATA);
+    if (dataAt === -ERRNO.ENXIO || dataAt >= endBytes) break;
+    at = Math.max(at, dataAt);
+    const length = pread(fd, block, Math.min(block.length, endBytes - at), at);
+    if (length <= 0) {
+      tree.fault("fallocate", length);
+      return;
     }
+    for (const [from, to] of nonZeroSectors(block.subarray(0, length), at)) {
+      clearUpTo(from);
+      zerosFrom = to;
+    }
+    at += length;
   }
   clearUpTo(endBytes);
+}
+
+function* nonZeroSectors(bytes: Uint8Array, offsetBytes: number): Generator<[number, number]> {
+  for (let at = 0; at < bytes.length; ) {
+    const next = Math.min(bytes.length, at + SECTOR_BYTES - ((offsetBytes + at) % SECTOR_BYTES));
+    if (bytes.subarray(at, next).some(Boolean)) yield [offsetBytes + at, offsetBytes + next];
+    at = next;
+  }
 }

@@ -32,8 +32,8 @@ import { bear } from "./namespace.ts";
 /**
  * Opens the real file. Of the caller's flags only the access mode goes along: O_APPEND would make
  * pwrite(2) ignore offsets (the kernel sends right ones), O_DIRECT would want aligned buffers, and
- * O_SYNC would make this node alone durable, twice (see data.ts). A writer may read, because a copied
- * range is read back to be replicated.
+ * O_SYNC would make this node alone durable, twice (see data.ts). A writer may read, because the
+ * writeback cache and a failed fallocate(2) read through its handle.
  */
 function openReal(fd: number, flags: number): number {
   const noAccessTime = flags & O_NOATIME;
