@@ -29,10 +29,16 @@ export const ComparisonResult = z.object({
   durationMs: Count,
   /** The first ones, in the order in which they were found. */
   first: z.array(FoundDifference).check(z.maxLength(NAMED_MAX)),
-  /** All of them; at `DIFFERENCES_MAX` it stopped. */
+  /** All of them; at `DIFFERENCES_MAX` paths it stopped. */
   differences: Count,
   /** Places that were being written each time they were looked at: nothing is said of them. */
   unsettled: Count,
+  /** Differences of which a node could not set its version aside. Absent unless both run 0.4.0. */
+  unkept: z.optional(Count),
+  /** A repair has compared only its own paths and the known differences. */
+  isRepair: z.optional(z.boolean()),
+  /** There may be more differences: a limit was reached, or a known one could not be located. */
+  isPartial: z.optional(z.boolean()),
 });
 export type ComparisonResult = z.infer<typeof ComparisonResult>;
 
@@ -70,5 +76,7 @@ export const ComparisonFacts = z.object({
   last: z.nullable(LastComparison),
   /** When the next one is due by itself, at the earliest; null: never. */
   dueAtMs: z.nullable(UnixMs),
+  /** Absent before release 0.4.0, whose agents reject the command `repair`. */
+  canRepair: z.optional(z.boolean()),
 });
 export type ComparisonFacts = z.infer<typeof ComparisonFacts>;

@@ -7,7 +7,7 @@ import { Stat } from "../../platform/linux/stat.ts";
 import { removePartialCopy } from "../resync/aside.ts";
 import { copyEntry } from "../resync/local-copy.ts";
 import { check, FileFailure, OPEN_ENTRY, OPEN_TO_READ, showPath, Tree } from "../resync/tree.ts";
-import { childrenOf, forEachBelow } from "../resync/visit.ts";
+import { childrenOf, flushBelow } from "../resync/visit.ts";
 
 export type RestoreJob = {
   readonly copies: readonly { readonly from: string; readonly to: string }[];
@@ -46,9 +46,7 @@ function copy(from: Tree, path: Uint8Array, to: Tree, toPath: Uint8Array): boole
     removePartialCopy(to, toPath);
     throw error;
   }
-  forEachBelow(to, toPath, (below, { type }) => {
-    if (type === file.S_IFREG || type === file.S_IFDIR) flush(to, below);
-  });
+  flushBelow(to, toPath);
   return true;
 }
 

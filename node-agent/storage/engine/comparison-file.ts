@@ -11,6 +11,13 @@ export function readComparison(stateDirectory: string): LastComparison | null {
   return parsed.success ? parsed.data : null;
 }
 
+/** Whether this copy may hold the only good version of a file that was found to differ. */
+export function hasUnkeptDifferences(stateDirectory: string): boolean {
+  const last = readComparison(stateDirectory);
+  if (last?.outcome !== "different" || last.isMended) return false;
+  return last.result?.unkept !== 0 || last.result.isPartial === true;
+}
+
 export function writeComparison(stateDirectory: string, last: LastComparison): void {
   writeRecord(comparisonPath(stateDirectory), last);
 }

@@ -1,4 +1,6 @@
 /** Entry of a thread that only compares both copies: see node-agent/storage/verify. */
+import { readFileSync } from "node:fs";
+import { dirname } from "node:path";
 import type { ComparisonResult } from "#model/contract/comparison.ts";
 import { EVERYTHING } from "#model/replication/dirty-set.ts";
 import type { Result } from "#model/shared/result.ts";
@@ -24,6 +26,7 @@ function compareAsSource(spec: SourceSpec, link: ResyncCoreLink): ResyncFailure 
   if (!(channel instanceof SealedChannel)) return channel;
   const result = runComparisonSource({
     trees: spec.trees,
+    stateDirectory: stateDirectoryOf(spec),
     channel,
     core: coreOf(link),
     clock: threadClock,
@@ -38,8 +41,20 @@ function compareAsSource(spec: SourceSpec, link: ResyncCoreLink): ResyncFailure 
 function compareAsTarget(spec: TargetSpec, link: ResyncCoreLink): ResyncFailure | null {
   const isCancelled = (): boolean => link.isCancelled;
   const channel = new SealedChannel(spec.established, isCancelled);
-  const result = runComparisonTarget({ trees: spec.trees, channel, isCancelled });
+  const result = runComparisonTarget({
+    trees: spec.trees,
+    stateDirectory: stateDirectoryOf(spec),
+    channel,
+    isCancelled,
+  });
   return told(result, "targetFault", link);
+}
+
+/** A data process before release 0.4.0 does not pass it, but its last argument is a socket there. */
+function stateDirectoryOf({ stateDirectory }: SourceSpec | TargetSpec): string {
+  return (
+    stateDirectory ?? dirname(readFileSync("/proc/self/cmdline", "utf8").split("\0").at(-2) ?? "")
+  );
 }
 
 function told(

@@ -42,6 +42,7 @@ export class PrimaryComparison {
     if (session === null) return "the peer link is down";
     this.#link = this.#context.startResync({
       role: "comparisonSource",
+      stateDirectory: this.#context.stateDirectory,
       moduleId,
       nodeId,
       address,
@@ -124,7 +125,11 @@ export class SecondaryComparison {
   start(established: Established): void {
     // The primary has begun anew, so that nobody waits for the one before.
     this.end();
-    this.#link = this.#context.startResync({ role: "comparisonTarget", established });
+    this.#link = this.#context.startResync({
+      role: "comparisonTarget",
+      stateDirectory: this.#context.stateDirectory,
+      established,
+    });
   }
 
   end(): void {

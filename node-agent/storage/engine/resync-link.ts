@@ -61,8 +61,12 @@ export type ResyncSpec = {
       readonly stateDirectory: string;
     }
   /** Both copies are compared, and neither is changed (node-agent/storage/verify). */
-  | ({ readonly role: "comparisonSource" } & SourceJob)
-  | { readonly role: "comparisonTarget"; readonly established: Established }
+  | ({ readonly role: "comparisonSource"; readonly stateDirectory?: string } & SourceJob)
+  | {
+      readonly role: "comparisonTarget";
+      readonly stateDirectory?: string;
+      readonly established: Established;
+    }
 );
 
 export type ResyncCall =

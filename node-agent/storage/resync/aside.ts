@@ -1,5 +1,6 @@
 /**
- * Keeps files that a resync would otherwise delete or overwrite. One resync writes one set.
+ * Keeps files that a resync would otherwise delete or overwrite. One resync writes one set, and so
+ * does one verification (verify/evidence.ts).
  *
  * A set has one directory per tree (`1`, `2`, ...) with the same paths below it, the tree's own path
  * in `1.path`, `2.path`, ..., and a file `LIST` with one line per entry: `moved` or `copied`, the tree's
@@ -32,22 +33,35 @@ import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { createPart, pathThrough } from "./aside-disk.ts";
 import { ON_DATA_DISK } from "./aside-sets.ts";
+import { writeAt } from "./content.ts";
 import { CREATE, copyEntry, copyOpenFile } from "./local-copy.ts";
 import { remove } from "./remove.ts";
-import { check, joinPath, OPEN_DIRECTORY, OPEN_ENTRY, showPath, splitPath, Tree } from "./tree.ts";
-import { forEachBelow } from "./visit.ts";
+import {
+  check,
+  joinPath,
+  OPEN_DIRECTORY,
+  OPEN_ENTRY,
+  OPEN_TO_CHANGE,
+  showPath,
+  splitPath,
+  Tree,
+} from "./tree.ts";
+import { flushBelow, forEachBelow } from "./visit.ts";
 
 const RENAME_NOREPLACE = 1;
 const SAME_NAME_MAX = 1000;
 const PATHS_MAX = 10;
 const STAT_BLOCK_BYTES = 512;
-const BLOCKS_SUFFIX = Buffer.from(".blocks");
-/** Leaves room for that suffix and a number. */
+/** Leaves room for a suffix and a number. */
 const STEM_BYTES_MAX = 240;
+/** Of a larger entry, a verification keeps only the parts that differ. */
+const EVIDENCE_BYTES_MAX = 4 * 1024 ** 3;
 const OPERATION = "set aside";
 
 /** Keeps an entry as `free` in `part`. Returns 0 or -errno. */
 type Attempt = (part: Tree, parentFd: number, free: Uint8Array) => number;
+
+type Keeping = "moved" | "copied" | "reserved";
 
 type BlocksFile = {
   readonly fd: number;
@@ -63,6 +77,8 @@ export class Aside {
   readonly #parts = new Map<number, Tree[]>();
   /** Bounded by the activity log. */
   readonly #blockFiles = new Map<string, BlocksFile>();
+  /** The files that `keepPart` has created. */
+  readonly #partFiles = new Map<string, { readonly part: Tree; readonly path: Uint8Array }>();
   /** The folder was made here and holds no entry yet. */
   #isUnused: boolean;
   entries = 0;
@@ -108,15 +124,58 @@ export class Aside {
     });
   }
 
+  /**
+   * For a verification: copies an entry if that leaves half of a disk's spare space. The state disk
+   * comes first, because the application needs the space on the data disk.
+   */
+  copyIfRoom(tree: Tree, path: Uint8Array): boolean {
+    const bytes = allocatedBytes(tree, path);
+    const copy: Attempt = (part, _parentFd, free) => {
+      if (bytes > Math.min(EVIDENCE_BYTES_MAX, spareBytes(part.rootFd) / 2)) return -ERRNO.ENOSPC;
+      const copied = copyDurably(part, free, () => copyEntry(tree, path, part, free), flushEntry);
+      // The application may have renamed the entry before it was opened.
+      return part.with(free, OPEN_ENTRY, () => copied) ?? -ERRNO.ENOENT;
+    };
+    return this.#tryToKeep("copied", tree, path, copy, true) === 0;
+  }
+
+  /** For a verification: durably writes `bytes` to a file that is named like the entry, plus `suffix`. */
+  keepPart(
+    tree: Tree,
+    path: Uint8Array,
+    suffix: string,
+    offsetBytes: number,
+    bytes: Uint8Array,
+  ): void {
+    const key = `${keyOf(tree.index, path)}/${suffix}`;
+    const write = (part: Tree, to: Uint8Array): number =>
+      part.with(to, OPEN_TO_CHANGE, (fd) => {
+        if (spareBytes(fd) < bytes.length) return -ERRNO.ENOSPC;
+        writeAt(fd, bytes, offsetBytes, tree.place(path));
+        return file.fsync(fd);
+      }) ?? -ERRNO.ENOENT;
+    const create: Attempt = (part, parentFd, free) =>
+      copyDurably(part, free, () => {
+        const result =
+          file.mknodat(parentFd, withNul(splitPath(free).name), file.S_IFREG | 0o600, 0) ||
+          write(part, free);
+        if (result === 0) this.#partFiles.set(key, { part, path: free });
+        return result;
+      });
+    const known = this.#partFiles.get(key);
+    const result = known
+      ? write(known.part, known.path)
+      : this.#tryToKeep("copied", tree, withSuffix(path, suffix), create, true);
+    check(result, OPERATION, tree.place(path));
+  }
+
   /** The sparse file `NAME.blocks` (kept-blocks.ts). It becomes an entry once it has content. */
   blocksFd(tree: Tree, path: Uint8Array): number {
     const key = keyOf(tree.index, path);
     const known = this.#blockFiles.get(key);
     if (known !== undefined) return known.fd;
-    const { directory, name } = splitPath(path);
-    const ownName = Buffer.concat([name.subarray(0, STEM_BYTES_MAX), BLOCKS_SUFFIX]);
     let fd = -1;
-    this.#keep("reserved", tree, joinPath(directory, ownName), (part, parentFd, free) => {
+    this.#keep("reserved", tree, withSuffix(path, ".blocks"), (part, parentFd, free) => {
       fd = file.openat(parentFd, withNul(splitPath(free).name), CREATE, 0o600);
       if (fd >= 0) this.#blockFiles.set(key, { fd, tree, part, path: free, isListed: false });
       return Math.min(fd, 0);
@@ -154,25 +213,29 @@ export class Aside {
     if (this.#isUnused) rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  #keep(
-    what: "moved" | "copied" | "reserved",
+  #keep(what: Keeping, tree: Tree, path: Uint8Array, attempt: Attempt): void {
+    // Whichever call failed, it is reported as a failure to set this entry aside.
+    check(this.#tryToKeep(what, tree, path, attempt, false), OPERATION, tree.place(path));
+  }
+
+  #tryToKeep(
+    what: Keeping,
     tree: Tree,
     path: Uint8Array,
     attempt: Attempt,
-  ): void {
-    const result = resultOf(() => {
+    prefersStateDisk: boolean,
+  ): number {
+    return resultOf(() => {
       const parts = this.#parts.get(tree.index) ?? this.#createParts(tree);
       if (what !== "reserved" && this.#isSourceSuspect()) this.#markLostWrites();
       let kept = 0;
-      for (const part of parts) {
+      for (const part of prefersStateDisk ? parts.toReversed() : parts) {
         kept = resultOf(() => keepUnderFreeName(part, path, attempt));
         if (kept === 0) break;
       }
       if (kept === 0 && what !== "reserved") this.#list(what, tree, path);
       return kept;
     });
-    // Whichever call failed, it is reported as a failure to set this entry aside.
-    check(result, OPERATION, tree.place(path));
   }
 
   #markLostWrites(): void {
@@ -238,12 +301,25 @@ function keepUnderFreeName(part: Tree, path: Uint8Array, attempt: Attempt): numb
   }
 }
 
+function withSuffix(path: Uint8Array, suffix: string): Uint8Array {
+  const { directory, name } = splitPath(path);
+  return joinPath(
+    directory,
+    Buffer.concat([name.subarray(0, STEM_BYTES_MAX), Buffer.from(suffix)]),
+  );
+}
+
+function allocatedBytes(tree: Tree, path: Uint8Array): number {
+  let bytes = 0;
+  forEachBelow(tree, path, (_path, stat) => {
+    bytes += stat.blocks * STAT_BLOCK_BYTES;
+  });
+  return bytes;
+}
+
 /** Throws unless a copy of the entry fits on the disk of `to`. */
 export function requireRoom(tree: Tree, path: Uint8Array, to: Tree): void {
-  let neededBytes = 0;
-  forEachBelow(tree, path, (_path, stat) => {
-    neededBytes += stat.blocks * STAT_BLOCK_BYTES;
-  });
+  const neededBytes = allocatedBytes(tree, path);
   if (fstatSync(tree.rootFd).dev === fstatSync(to.rootFd).dev) tree.undo?.makeRoom(neededBytes);
   if (neededBytes > spareBytes(to.rootFd)) check(-ERRNO.ENOSPC, OPERATION, tree.place(path));
 }
@@ -271,12 +347,25 @@ function removeIfEmpty(rootFd: number): void {
   });
 }
 
+/** Unlike syncfs(2), this does not wait for a running application's writes. */
+function flushEntry(tree: Tree, path: Uint8Array): number {
+  flushBelow(tree, path);
+  return (
+    tree.with(splitPath(path).directory, OPEN_DIRECTORY, (fd) => file.fsync(fd)) ?? -ERRNO.ENOENT
+  );
+}
+
 /** Returns 0, or -EEXIST if the name is taken. */
-export function copyDurably(to: Tree, path: Uint8Array, copy: () => number): number {
+export function copyDurably(
+  to: Tree,
+  path: Uint8Array,
+  copy: () => number,
+  flush: typeof flushEntry = ({ rootFd }) => file.syncfs(rootFd),
+): number {
   if (to.with(path, OPEN_ENTRY, () => true) !== null) return -ERRNO.EEXIST;
   try {
     const result = copy();
-    return check(result < 0 ? result : file.syncfs(to.rootFd), OPERATION, to.place(path));
+    return check(result < 0 ? result : flush(to, path), OPERATION, to.place(path));
   } catch (error) {
     removePartialCopy(to, path);
     throw error;

@@ -123,7 +123,7 @@ export class Outbox {
     this.drain();
     const answers: Answer[] = [];
     this.ask(message, (answer) => answers.push(answer));
-    const flushes = message.kind === "finish" || message.kind === "checkpoint";
+    const flushes = ["finish", "checkpoint", "keep"].includes(message.kind);
     const patienceMs = flushes ? FINISH_MS_MAX : ANSWER_MS_MAX;
     while (answers[0] === undefined) this.#awaitAnswer(patienceMs);
     return answers[0];
@@ -271,6 +271,8 @@ function answerIn(record: Uint8Array): Answer {
     case "listed":
     case "digests":
     case "cursor":
+    case "entry":
+    case "bytes":
     case "passDone":
     case "finished":
       return message;

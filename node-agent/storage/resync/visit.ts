@@ -1,8 +1,8 @@
 /** Walks part of a tree without following symlinks. */
-import { S_IFDIR } from "../../platform/linux/file.ts";
+import { fsync, S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { forEachEntry } from "./source-walk.ts";
-import { check, joinPath, OPEN_DIRECTORY, OPEN_ENTRY, type Tree } from "./tree.ts";
+import { check, joinPath, OPEN_DIRECTORY, OPEN_ENTRY, OPEN_TO_READ, type Tree } from "./tree.ts";
 
 export function childrenOf(tree: Tree, directory: Uint8Array): Uint8Array[] {
   const children: Uint8Array[] = [];
@@ -29,4 +29,11 @@ export function forEachBelow(
     if (stat.type === S_IFDIR) for (const child of childrenOf(tree, path)) pending.push(child);
     visit(path, stat);
   }
+}
+
+export function flushBelow(tree: Tree, top: Uint8Array): void {
+  forEachBelow(tree, top, (path, { type }) => {
+    if (type !== S_IFREG && type !== S_IFDIR) return;
+    tree.with(path, OPEN_TO_READ, (fd) => check(fsync(fd), "fsync", tree.place(path)));
+  });
 }

@@ -35,6 +35,15 @@ import {
   writeEntry,
   writeMeta,
 } from "./wire-entry.ts";
+import {
+  isVerifyKind,
+  isVerifyMessage,
+  readVerifyMessage,
+  VERIFY_KINDS,
+  type VerifyAnswer,
+  type VerifyRequest,
+  writeVerifyMessage,
+} from "./wire-verify.ts";
 
 /**
  * A greeting with this version offers the messages `findingsAsked` and `unaccounted`. A peer that
@@ -90,6 +99,7 @@ type Place = { readonly tree: number; readonly path: Uint8Array };
 
 export type SourceMessage =
   | BackfillRequest
+  | VerifyRequest
   /** Answered by `record` parts: of the stored checkpoint, or the paths counted in `passDone`. */
   | { readonly kind: "remainingAsked" | "droppedAsked" }
   | { readonly kind: "hello"; readonly version: number; readonly trees: number }
@@ -137,6 +147,7 @@ export type SourceMessage =
 
 export type TargetMessage =
   | BackfillAnswer
+  | VerifyAnswer
   | { readonly kind: "welcome"; readonly version: number; readonly trees: number }
   /** A part of what the target's disk says of its copy. No point: no record, and `why`. */
   | {
@@ -194,6 +205,7 @@ const KINDS = [
   "droppedAsked",
   ...BACKFILL_KINDS,
   "activityAsked",
+  ...VERIFY_KINDS,
 ] as const;
 const OPERATION_BYTES_MAX = 64;
 
@@ -204,10 +216,15 @@ export function writeMessage(writer: RecordWriter, message: Message): void {
     writer.u8(message.tree);
     writer.bytes(message.path);
   }
-  if (isBackfillMessage(message)) {
-    writeBackfillMessage(writer, message);
-    return;
-  }
+  if (isBackfillMessage(message)) writeBackfillMessage(writer, message);
+  else if (isVerifyMessage(message)) writeVerifyMessage(writer, message);
+  else writeBody(writer, message);
+}
+
+function writeBody(
+  writer: RecordWriter,
+  message: Exclude<Message, BackfillRequest | BackfillAnswer | VerifyRequest | VerifyAnswer>,
+): void {
   switch (message.kind) {
     case "hello":
     case "welcome":
@@ -355,6 +372,7 @@ export function decodeRecord(record: Uint8Array): Result<readonly Message[], str
 
 function readMessage(reader: RecordReader): Message {
   const kind = KINDS[reader.u8()];
+  if (isVerifyKind(kind)) return readVerifyMessage(reader, kind);
   if (isBackfillKind(kind)) return readBackfillMessage(reader, kind);
   switch (kind) {
     case undefined:

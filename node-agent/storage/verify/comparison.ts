@@ -1,7 +1,7 @@
 /**
  * Comparing both copies of a module while the application goes on writing and the secondary stays in
- * the in-sync set. Nothing is changed: what differs is told, and a person has it mended
- * (`mirrorfarm replication resync NAME --full --node N`).
+ * the in-sync set. Neither copy is changed: both nodes set aside their version of what differs
+ * (evidence.ts), and an operator chooses one (../repair).
  *
  * Two threads, one per node, over a channel of their own, in the messages of a resync
  * (node-agent/storage/resync/wire.ts): the *source* on the primary (source.ts) walks its directories and
@@ -33,6 +33,7 @@ export interface ComparisonCore {
 }
 
 export type ComparisonSourceOptions = {
+  readonly stateDirectory: string;
   readonly trees: readonly ResyncTree[];
   readonly channel: RecordChannel;
   readonly core: ComparisonCore;
@@ -44,6 +45,7 @@ export type ComparisonSourceOptions = {
 };
 
 export type ComparisonTargetOptions = {
+  readonly stateDirectory: string;
   readonly trees: readonly ResyncTree[];
   readonly channel: RecordChannel;
   readonly isCancelled: () => boolean;

@@ -1,5 +1,4 @@
 /** A second look at places that differed. */
-import * as file from "../../platform/linux/file.ts";
 import type { Answer, Outbox } from "../resync/outbox.ts";
 import { Progress } from "../resync/progress.ts";
 import type { ResyncClock } from "../resync/resync.ts";
@@ -60,7 +59,7 @@ function askForStranger({ outbox }: SourceRun, tree: Tree, { path }: Suspect, fo
 function askForEntry(run: SourceRun, tree: Tree, suspect: Suspect, found: Found): void {
   const { directory, name } = splitPath(suspect.path);
   const read = tree.with(directory, OPEN_DIRECTORY, (fd) =>
-    readEntry(run, { tree, path: directory }, fd, name, true, file.S_IFREG >> 12),
+    readEntry(run, { tree, path: directory }, fd, name, true),
   );
   if (read === null) return;
   const how = { begins: false, ends: false, compare: COMPARE.content, entries: [read.entry] };

@@ -5,8 +5,11 @@ import {
   type FoundDifference,
   NAMED_MAX,
 } from "#model/contract/comparison.ts";
-import { isSpoken, SPOKEN } from "#model/contract/protocol.ts";
+import { isSpoken } from "#model/contract/protocol.ts";
 import { ok, type Result } from "#model/shared/result.ts";
+import { RoundFiles } from "../repair/round-files.ts";
+import { Stage } from "../repair/stage.ts";
+import { withDirectory } from "../resync/aside-disk.ts";
 import { Bandwidth } from "../resync/bandwidth.ts";
 import { countTree } from "../resync/counting.ts";
 import { type Answer, Outbox } from "../resync/outbox.ts";
@@ -17,16 +20,22 @@ import {
   type Handling,
   type OpenSource,
   type PlacedPath,
+  readEntry,
   type SourceEntry,
   SourceRun,
 } from "../resync/source-run.ts";
-import { sendPendingFiles, walk } from "../resync/source-walk.ts";
+import { count, finishPendingFiles, walk } from "../resync/source-walk.ts";
 import { outcomeOf, Stop } from "../resync/stop.ts";
-import { joinPath, showPath, Tree } from "../resync/tree.ts";
-import { type RangeItem, VERDICT } from "../resync/wire.ts";
-import { judgeDifference, type Suspect } from "./classify-difference.ts";
+import { joinPath, OPEN_DIRECTORY, showPath, splitPath, Tree } from "../resync/tree.ts";
+import { COMPARE, type RangeItem, VERDICT } from "../resync/wire.ts";
+import { VERSION_WITH_EVIDENCE } from "../resync/wire-verify.ts";
+import { judgeDifference, type Suspect, type Verdict } from "./classify-difference.ts";
 import type { ComparisonSourceOptions } from "./comparison.ts";
+import { remoteCopy } from "./copy-reader.ts";
+import { Findings } from "./findings.ts";
+import { listsAllDifferences } from "./flagged-paths.ts";
 import { differsStill } from "./recheck.ts";
+import { type Scope, scopeOf } from "./scope.ts";
 
 /** Places that differed and wait for a second look: then it is time for one. */
 const SUSPECTS_MAX = 512;
@@ -70,59 +79,117 @@ class Comparison implements Handling {
   readonly #reading: Bandwidth;
   #readBytes = 0;
   #suspects: Suspect[] = [];
-  readonly #first: FoundDifference[] = [];
-  #differences = 0;
+  readonly #findings: Findings;
+  /** Suspects beyond a bound, which were neither rechecked nor set aside. */
+  #skipped = 0;
   #unsettled = 0;
 
   constructor(options: ComparisonSourceOptions, parts: Parts) {
     this.#options = options;
     this.#parts = parts;
+    this.#findings = new Findings(options.stateDirectory, parts.outbox);
     this.#run = new SourceRun({ ...parts, handling: this });
     this.#reading = new Bandwidth(options.bytesPerSecond, options.clock);
   }
 
   close(): void {
     this.#run.closeAll();
+    this.#findings.close();
   }
 
   run(): ComparisonResult {
     const { clock } = this.#options;
     const { trees, outbox, progress } = this.#parts;
     const sinceMs = clock.nowMs();
-    this.#greet();
-    progress.enter("counting");
-    for (const tree of trees) this.#count(tree);
-    progress.enter("comparing");
-    this.#run.links.beginPass();
-    for (const tree of trees) {
-      walk(this.#run, tree, ROOT, () => this.#betweenDirectories());
+    const files = new RoundFiles(this.#options.stateDirectory);
+    const round = files.readRequest();
+    const findings = this.#findings;
+    findings.doesPeerKeep = this.#greet();
+    if (round !== null && !findings.doesPeerKeep) {
+      throw new Stop({ kind: "incompatible", detail: "upgrade the secondary to 0.4.0 or later" });
     }
-    do {
-      sendPendingFiles(this.#run);
-      outbox.drain();
-    } while (this.#run.files.length > 0);
+    const scope = round && scopeOf(round, findings.paths.readPrevious(trees));
+    this.#run.links.beginPass();
+    if (scope === null) this.#compareAll();
+    else this.#compareScope(scope);
+    finishPendingFiles(this.#run);
     this.#settle();
+    if (round !== null) {
+      withDirectory(files.folder, (fd) =>
+        files.writeSteps(new Stage(round, trees, remoteCopy(outbox), fd).steps(findings.all)),
+      );
+    }
     const result: ComparisonResult = {
       files: progress.filesChecked,
       bytes: progress.bytesChecked,
       durationMs: Math.round(clock.nowMs() - sinceMs),
-      first: this.#first,
-      differences: this.#differences,
-      unsettled: this.#unsettled,
+      first: findings.all.slice(0, NAMED_MAX).map(describeFinding),
+      differences: findings.all.length,
+      unsettled: this.#unsettled + this.#skipped,
+      ...(findings.doesPeerKeep ? { unkept: findings.unkeptCount + this.#skipped } : {}),
+      ...(scope === null ? {} : { isRepair: true }),
+      ...(scope?.isComplete === false || this.#hasFoundEnough ? { isPartial: true } : {}),
     };
+    findings.paths.save(listsAllDifferences(result));
     outbox.settle({ kind: "compared", result: JSON.stringify(result) });
     return result;
   }
 
-  #greet(): void {
+  /** Returns whether the secondary knows the messages of wire-verify.ts. */
+  #greet(): boolean {
     const { outbox, trees } = this.#parts;
-    const hello = { kind: "hello", version: SPOKEN.newest, trees: trees.length } as const;
+    const hello = { kind: "hello", version: VERSION_WITH_EVIDENCE, trees: trees.length } as const;
     const welcome = outbox.settle(hello);
-    const isFit =
-      welcome.kind === "welcome" && isSpoken(welcome.version) && welcome.trees === trees.length;
-    if (!isFit) {
-      throw new Stop({ kind: "incompatible", detail: "the peer runs a different version" });
+    if (welcome.kind === "welcome" && welcome.trees === trees.length) {
+      if (welcome.version === VERSION_WITH_EVIDENCE) return true;
+      if (isSpoken(welcome.version)) return false;
     }
+    throw new Stop({ kind: "incompatible", detail: "the peer runs a different version" });
+  }
+
+  #compareAll(): void {
+    const { trees, progress } = this.#parts;
+    progress.enter("counting");
+    for (const tree of trees) this.#count(tree);
+    progress.enter("comparing");
+    for (const tree of trees) walk(this.#run, tree, ROOT, () => this.#betweenDirectories());
+  }
+
+  #compareScope({ named, others }: Scope): void {
+    this.#parts.progress.enter("comparing");
+    for (const place of [...named, ...others]) {
+      const tree = this.#parts.trees[place.tree];
+      if (tree === undefined || tree.isExcluded(place.path)) continue;
+      if (place.path.length > 0) this.#compareEntry(tree, place.path);
+      if (named.includes(place))
+        walk(this.#run, tree, place.path, () => this.#betweenDirectories());
+      finishPendingFiles(this.#run);
+    }
+  }
+
+  #compareEntry(tree: Tree, path: Uint8Array): void {
+    const run = this.#run;
+    const { directory, name } = splitPath(path);
+    const parent = { tree, path: directory };
+    const read = tree.with(directory, OPEN_DIRECTORY, (fd) =>
+      readEntry(run, parent, fd, name, true),
+    );
+    if (read === null) {
+      this.#suspect({ ...tree.place(path), kind: "extra", inode: null, range: null });
+      return;
+    }
+    const list = { begins: false, ends: false, compare: COMPARE.content, entries: [read.entry] };
+    run.outbox.ask({ kind: "list", ...tree.place(directory), ...list }, (answer) =>
+      this.listed(run, parent, [read], answer),
+    );
+    count(run, [read]);
+  }
+
+  get #hasFoundEnough(): boolean {
+    return (
+      this.#findings.paths.count >= DIFFERENCES_MAX ||
+      this.#findings.all.length >= SUSPECTS_HELD_MAX
+    );
   }
 
   #count(tree: Tree): void {
@@ -144,7 +211,7 @@ class Comparison implements Handling {
       this.#parts.outbox.drain();
       this.#settle();
     }
-    return this.#differences < DIFFERENCES_MAX;
+    return !this.#hasFoundEnough;
   }
 
   /**
@@ -160,7 +227,7 @@ class Comparison implements Handling {
       const again: Suspect[] = [];
       for (let at = 0; at < left.length; at += atOnce) {
         again.push(...this.#lookAgain(left.slice(at, at + atOnce), isHeld));
-        if (this.#differences >= DIFFERENCES_MAX) return;
+        if (this.#hasFoundEnough) return;
       }
       left = again;
     }
@@ -169,32 +236,25 @@ class Comparison implements Handling {
 
   /** Those that were written meanwhile. */
   #lookAgain(suspects: readonly Suspect[], isHeld: boolean): readonly Suspect[] {
+    const verdicts = this.#recheck(suspects, isHeld);
+    for (const [at, suspect] of suspects.entries()) {
+      const tree = this.#parts.trees[suspect.tree];
+      if (verdicts[at] === "different" && tree !== undefined) this.#findings.add(tree, suspect);
+    }
+    return suspects.filter((_, at) => verdicts[at] === "lookAgain");
+  }
+
+  #recheck(suspects: readonly Suspect[], isHeld: boolean): readonly Verdict[] {
     const { core, clock } = this.#options;
     if (isHeld && !core.pause()) throw ended();
     try {
       if (!core.mark()) throw ended();
       const differs = differsStill(this.#parts, clock, suspects);
       const touched = core.touched();
-      return suspects.filter((suspect, at) => {
-        const verdict = judgeDifference(suspect, differs[at] === true, touched);
-        if (verdict === "different") this.#tell(suspect);
-        return verdict === "lookAgain";
-      });
+      return suspects.map((suspect, at) => judgeDifference(suspect, differs[at] === true, touched));
     } finally {
       if (isHeld) core.resume();
     }
-  }
-
-  #tell({ tree, path, kind, range }: Suspect): void {
-    this.#differences += 1;
-    if (this.#first.length >= NAMED_MAX) return;
-    this.#first.push({
-      tree,
-      path: showPath(path).slice(0, PATH_CHARACTERS_MAX),
-      kind,
-      offsetBytes: range?.startBytes ?? null,
-      lengthBytes: range === null ? null : range.endBytes - range.startBytes,
-    });
   }
 
   listed(
@@ -219,7 +279,7 @@ class Comparison implements Handling {
       const place = { tree: tree.index, path: joinPath(path, name), inode: null, range: null };
       this.#suspect({ ...place, kind: "extra" });
     }
-    this.#unsettled += answer.moreStrangers;
+    this.#skipped += answer.moreStrangers;
   }
 
   compared(
@@ -242,7 +302,7 @@ class Comparison implements Handling {
   /** Within an answer nothing can be asked: so many may come of one file until that is over. */
   #suspect(suspect: Suspect): void {
     if (this.#suspects.length < SUSPECTS_HELD_MAX) this.#suspects.push(suspect);
-    else this.#unsettled += 1;
+    else this.#skipped += 1;
   }
 
   /** Keeps what is read on each node within the limit. */
@@ -253,6 +313,14 @@ class Comparison implements Handling {
     outbox.rest(this.#reading.spend(readBytes));
   }
 }
+
+const describeFinding = ({ tree, path, kind, range }: Suspect): FoundDifference => ({
+  tree,
+  path: showPath(path).slice(0, PATH_CHARACTERS_MAX),
+  kind,
+  offsetBytes: range?.startBytes ?? null,
+  lengthBytes: range === null ? null : range.endBytes - range.startBytes,
+});
 
 const KIND_OF: Readonly<Record<number, Suspect["kind"]>> = {
   [VERDICT.empty]: "missing",

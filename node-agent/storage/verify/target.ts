@@ -1,4 +1,4 @@
-/** The secondary's side of a comparison: reads and answers, and never changes anything. */
+/** The secondary's side of a comparison: reads and answers, and never changes its copy. */
 import { ComparisonResult } from "#model/contract/comparison.ts";
 import { answerTo } from "#model/contract/protocol.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -28,12 +28,17 @@ import {
   type RangeItem,
   type SourceMessage,
   STRANGERS_MAX,
+  type TargetMessage,
   type TypedName,
   VERDICT,
   type Verdict,
 } from "../resync/wire.ts";
 import type { Entry, Meta } from "../resync/wire-entry.ts";
+import { CHILDREN_MAX, VERSION_WITH_EVIDENCE, type VerifyRequest } from "../resync/wire-verify.ts";
 import type { ComparisonTargetOptions } from "./comparison.ts";
+import { localCopy } from "./copy-reader.ts";
+import { Evidence } from "./evidence.ts";
+import { FlaggedPaths, listsAllDifferences } from "./flagged-paths.ts";
 
 type List = Extract<SourceMessage, { kind: "list" }>;
 
@@ -41,9 +46,11 @@ type List = Extract<SourceMessage, { kind: "list" }>;
 export function runComparisonTarget(
   options: ComparisonTargetOptions,
 ): Result<ComparisonResult, ResyncError> {
+  const evidence = new Evidence(options.stateDirectory);
   try {
-    return outcomeOf("targetFault", () => new Answers(options).run());
+    return outcomeOf("targetFault", () => new Answers(options, evidence).run());
   } finally {
+    evidence.close();
     options.channel.close();
   }
 }
@@ -54,8 +61,12 @@ class Answers {
   /** Own names of the directory that is being listed and that have not been named yet. */
   #unnamed = new Map<string, number>();
   #result: ComparisonResult | null = null;
+  readonly #evidence: Evidence;
+  readonly #flagged: FlaggedPaths;
 
-  constructor(options: ComparisonTargetOptions) {
+  constructor(options: ComparisonTargetOptions, evidence: Evidence) {
+    this.#evidence = evidence;
+    this.#flagged = new FlaggedPaths(options.stateDirectory);
     this.#trees = options.trees.map((tree, index) => new Tree(index, tree));
     this.#source = new SourceAnswerer(options);
   }
@@ -73,7 +84,10 @@ class Answers {
       case "hello":
         this.#source.send({
           kind: "welcome",
-          version: answerTo(message.version),
+          version:
+            message.version >= VERSION_WITH_EVIDENCE
+              ? VERSION_WITH_EVIDENCE
+              : answerTo(message.version),
           trees: this.#trees.length,
         });
         return;
@@ -102,10 +116,16 @@ class Answers {
         });
         return;
       }
+      case "keep":
+      case "entryAsked":
+      case "bytesAsked":
+        this.#source.send(this.#answerAboutEntry(this.#tree(message.tree), message));
+        return;
       case "compared": {
         const result = ComparisonResult.safeParse(parsed(message.result));
         if (!result.success) throw malformed("invalid comparison result");
         this.#result = result.data;
+        this.#flagged.save(listsAllDifferences(result.data));
         this.#source.send({ kind: "finished" });
         return;
       }
@@ -116,6 +136,21 @@ class Answers {
       default:
         throw malformed(`unexpected ${message.kind} message in a comparison`);
     }
+  }
+
+  #answerAboutEntry(tree: Tree, message: VerifyRequest): TargetMessage {
+    const { path } = message;
+    if (message.kind === "bytesAsked")
+      return { kind: "bytes", bytes: localCopy.bytes(tree, path, message.offsetBytes) };
+    if (message.kind === "entryAsked") {
+      const children = localCopy.children(tree, path).splice(message.skippedChildren, CHILDREN_MAX);
+      return { kind: "entry", entry: localCopy.entry(tree, path), children };
+    }
+    this.#flagged.add(tree, path);
+    const verdict = this.#evidence.keep(tree, path, message.range)
+      ? VERDICT.equal
+      : VERDICT.differs;
+    return { kind: "answer", isMissing: false, verdicts: Uint8Array.of(verdict) };
   }
 
   #answerList(tree: Tree, { path, begins, ends, entries }: List): void {

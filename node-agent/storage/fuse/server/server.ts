@@ -31,6 +31,7 @@ import {
 import { cString } from "../../../platform/linux/library.ts";
 import { yieldCpu } from "../../../platform/linux/poll.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import { WriteGuard } from "../../repair/write-guard.ts";
 import type { Node } from "../inode-table.ts";
 import { getattr } from "../operations/attributes.ts";
 import { repeatsTime } from "../operations/cached-time.ts";
@@ -61,6 +62,7 @@ export class FuseServer implements FuseService {
     nowMs: () => performance.now(),
     yieldCpu,
   });
+  readonly #repairGuard = new WriteGuard();
   #parked: Parked[] = [];
   #parkedBytes = 0;
   #isClosed = false;
@@ -225,6 +227,8 @@ export class FuseServer implements FuseService {
   #perform(entry: Entry, node: Node): number {
     const { request } = this.#tree;
     if (entry.mutates) {
+      const intercepted = this.#repairGuard.intercept(this.#tree, node);
+      if (intercepted !== null) return intercepted;
       const touches = touchesOf(this.#tree, node);
       if (!this.#tree.changes.announce(touches)) return this.#park();
       this.#options.headroom?.keep();

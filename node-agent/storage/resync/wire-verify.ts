@@ -1,0 +1,104 @@
+/** The messages with which a verification keeps both versions of a file, and a repair reads one. */
+import type { ByteRange } from "#model/replication/byte-ranges.ts";
+import type { ResyncPlace } from "./resync.ts";
+import type { RecordReader, RecordWriter } from "./wire-bytes.ts";
+import { Malformed } from "./wire-bytes.ts";
+import {
+  type Entry,
+  isName,
+  NAME_BYTES_MAX,
+  readEntry,
+  readMany,
+  readPlace,
+  writeEntry,
+} from "./wire-entry.ts";
+
+/** A verification that greets with this version offers these messages. Since release 0.4.0. */
+export const VERSION_WITH_EVIDENCE = 16;
+export const CHILDREN_MAX = 1024;
+export const READ_BYTES_MAX = 128 * 1024;
+
+export type KeepRequest = ResyncPlace & {
+  /** The content that differs. Null if the other node has no entry of this name and type. */
+  readonly range: ByteRange | null;
+};
+
+export type VerifyRequest =
+  /** The verdict `equal` means that the target has kept its version. */
+  | (KeepRequest & { readonly kind: "keep" })
+  | (ResyncPlace & { readonly kind: "entryAsked"; readonly skippedChildren: number })
+  | (ResyncPlace & { readonly kind: "bytesAsked"; readonly offsetBytes: number });
+
+export type VerifyAnswer =
+  | {
+      readonly kind: "entry";
+      readonly entry: Entry | null;
+      readonly children: readonly Uint8Array[];
+    }
+  | { readonly kind: "bytes"; readonly bytes: Uint8Array };
+
+type VerifyMessage = VerifyRequest | VerifyAnswer;
+
+export const VERIFY_KINDS = ["keep", "entryAsked", "entry", "bytesAsked", "bytes"] as const;
+
+export const isVerifyKind = (kind: string | undefined): kind is VerifyMessage["kind"] =>
+  VERIFY_KINDS.some((known) => known === kind);
+
+export const isVerifyMessage = (message: { readonly kind: string }): message is VerifyMessage =>
+  isVerifyKind(message.kind);
+
+/** Writes what follows the message's kind and path. */
+export function writeVerifyMessage(writer: RecordWriter, message: VerifyMessage): void {
+  switch (message.kind) {
+    case "keep":
+      writer.u8(message.range === null ? 0 : 1);
+      if (message.range === null) return;
+      writer.integer(message.range.startBytes);
+      writer.integer(message.range.endBytes);
+      return;
+    case "entryAsked":
+      writer.integer(message.skippedChildren);
+      return;
+    case "bytesAsked":
+      writer.integer(message.offsetBytes);
+      return;
+    case "entry":
+      writer.u8(message.entry === null ? 0 : 1);
+      if (message.entry !== null) writeEntry(writer, message.entry);
+      writer.u16(message.children.length);
+      for (const name of message.children) writer.bytes(name);
+      return;
+    case "bytes":
+      writer.bytes(message.bytes);
+  }
+}
+
+export function readVerifyMessage(
+  reader: RecordReader,
+  kind: VerifyMessage["kind"],
+): VerifyMessage {
+  switch (kind) {
+    case "keep": {
+      const place = readPlace(reader);
+      if (reader.u8() === 0) return { kind, ...place, range: null };
+      const startBytes = reader.integer(0);
+      return { kind, ...place, range: { startBytes, endBytes: reader.integer(startBytes) } };
+    }
+    case "entryAsked":
+      return { kind, ...readPlace(reader), skippedChildren: reader.integer(0) };
+    case "bytesAsked":
+      return { kind, ...readPlace(reader), offsetBytes: reader.integer(0) };
+    case "entry": {
+      const entry = reader.u8() === 0 ? null : readEntry(reader);
+      return { kind, entry, children: readMany(reader, CHILDREN_MAX, readName) };
+    }
+    case "bytes":
+      return { kind, bytes: reader.bytes(READ_BYTES_MAX) };
+  }
+}
+
+function readName(reader: RecordReader): Uint8Array {
+  const name = reader.bytes(NAME_BYTES_MAX);
+  if (!isName(name)) throw new Malformed("invalid file name");
+  return name;
+}

@@ -1,0 +1,131 @@
+/**
+ * Sets aside this node's version of an entry as soon as a verification finds that it differs. The
+ * copy is outside the replicated directory, so no later write, rename or resync can destroy it.
+ */
+import { createHash, randomBytes } from "node:crypto";
+import { appendFileSync, globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { ByteRange } from "#model/replication/byte-ranges.ts";
+import { keyOf } from "#model/replication/dirty-set.ts";
+import { S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
+import { Aside } from "../resync/aside.ts";
+import { extentsOf } from "../resync/content.ts";
+import { OPEN_TO_READ, type Tree } from "../resync/tree.ts";
+import { forEachBelow } from "../resync/visit.ts";
+import type { Entry } from "../resync/wire-entry.ts";
+import { localCopy, typeOf } from "./copy-reader.ts";
+
+/** In a set: a hash of each version that it holds, so that the next verification skips them. */
+const FINGERPRINTS = "FINGERPRINTS";
+
+export class Evidence {
+  readonly #folder: string;
+  readonly #aside: Aside;
+  readonly #setsFolder: string;
+  #fingerprints: Set<string> | null = null;
+  /** Whether this verification's copy of an entry is whole. */
+  readonly #isWhole = new Map<string, boolean>();
+
+  constructor(stateDirectory: string) {
+    this.#setsFolder = join(stateDirectory, "aside");
+    this.#folder = join(this.#setsFolder, randomBytes(16).toString("hex"));
+    this.#aside = new Aside(this.#folder);
+  }
+
+  /** False if the version could not be kept. See `KeepRequest` for `range`. */
+  keep(tree: Tree, path: Uint8Array, range: ByteRange | null): boolean {
+    try {
+      const entry = localCopy.entry(tree, path);
+      if (entry === null) return range === null;
+      this.#fingerprints ??= readFingerprints(this.#setsFolder);
+      const fingerprint = fingerprintOf(tree, path, entry, range);
+      if (this.#fingerprints.has(fingerprint)) return true;
+      if (!this.#copy(tree, path, entry, range)) return false;
+      appendFileSync(join(this.#folder, FINGERPRINTS), `${fingerprint}\n`, { mode: 0o600 });
+      return true;
+    } catch (error) {
+      // A full or failing disk must not hide the difference.
+      if (error instanceof Error && "errno" in error) return false;
+      throw error;
+    }
+  }
+
+  close(): void {
+    this.#aside.closeAll();
+  }
+
+  #copy(tree: Tree, path: Uint8Array, entry: Entry, range: ByteRange | null): boolean {
+    const key = keyOf(tree.index, path);
+    if (!this.#isWhole.has(key)) {
+      const isCommonDirectory = typeOf(entry) === S_IFDIR && range !== null;
+      const isWhole = !isCommonDirectory && this.#aside.copyIfRoom(tree, path);
+      if (!isWhole && range === null) return false;
+      if (!isWhole) this.#aside.keepPart(tree, path, ".attributes", 0, attributesOf(entry));
+      this.#isWhole.set(key, isWhole);
+    }
+    if (this.#isWhole.get(key) === true) return true;
+    if (range === null) return false;
+    forEachBlock(tree, path, entry, range, (offsetBytes, bytes) =>
+      this.#aside.keepPart(tree, path, ".blocks", offsetBytes, bytes),
+    );
+    return true;
+  }
+}
+
+function readFingerprints(setsFolder: string): Set<string> {
+  const files = globSync(`*/${FINGERPRINTS}`, { cwd: setsFolder });
+  return new Set(files.flatMap((name) => readFileSync(join(setsFolder, name), "utf8").split("\n")));
+}
+
+/** Leaves out the size and mtime, which the application changes without affecting the difference. */
+function fingerprintOf(
+  tree: Tree,
+  path: Uint8Array,
+  entry: Entry,
+  range: ByteRange | null,
+): string {
+  const meta = { ...entry.meta, sizeBytes: 0, mtime: { seconds: 0, nanoseconds: 0 } };
+  const hash = createHash("sha256").update(`${keyOf(tree.index, path)}\0${range?.startBytes}`);
+  hash.update(attributesOf({ ...entry, meta }));
+  if (range !== null)
+    forEachBlock(tree, path, entry, range, (at, bytes) => hash.update(`${at}`).update(bytes));
+  else
+    forEachBelow(tree, path, (below, { ctime }) =>
+      hash.update(below).update(JSON.stringify(ctime)),
+    );
+  return hash.digest("hex");
+}
+
+function forEachBlock(
+  tree: Tree,
+  path: Uint8Array,
+  entry: Entry,
+  { startBytes, endBytes }: ByteRange,
+  use: (offsetBytes: number, bytes: Uint8Array) => void,
+): void {
+  if (typeOf(entry) !== S_IFREG) return;
+  tree.with(path, OPEN_TO_READ, (fd) => {
+    for (const { offsetBytes, lengthBytes, isHole } of extentsOf(
+      fd,
+      startBytes,
+      endBytes,
+      tree.place(path),
+    )) {
+      if (!isHole)
+        use(offsetBytes, localCopy.bytes(tree, path, offsetBytes).subarray(0, lengthBytes));
+    }
+  });
+}
+
+function attributesOf({ meta, target }: Entry): Buffer {
+  const xattrs = meta.xattrs.map(
+    ({ name, value }) => `${Buffer.from(name)}=0x${Buffer.from(value).toString("hex")}`,
+  );
+  const attributes = {
+    ...meta,
+    mode: meta.mode.toString(8),
+    xattrs,
+    target: target && `${Buffer.from(target)}`,
+  };
+  return Buffer.from(`${JSON.stringify(attributes)}\n`);
+}
