@@ -5,8 +5,10 @@ import { hasData, hashOf, readAt } from "./content.ts";
 import { discard } from "./discard.ts";
 import type { ResyncPlace } from "./resync.ts";
 import type { TargetRun } from "./target-run.ts";
+import type { TargetFile } from "./target-writer.ts";
 import { check, OPEN_DIRECTORY, splitPath, type Tree } from "./tree.ts";
 import { BLOCK_BYTES, type RangeItem, type SourceMessage, VERDICT } from "./wire.ts";
+import type { Meta } from "./wire-entry.ts";
 
 const stat = new Stat();
 const block = new Uint8Array(BLOCK_BYTES);
@@ -55,7 +57,7 @@ export function applyData(run: TargetRun, tree: Tree, { path, offsetBytes, bytes
   const mayGrow = policy.keepsContent(tree.index, path) && !policy.keepsLength(tree.index, path);
   const isAppend = mayGrow && onlyAppends(fd, bytes, offsetBytes, place);
   if (!isAppend) run.keepContent(tree, path, fd, rangeAt(offsetBytes, bytes.length));
-  run.writer.write({ tree, path, fd }, bytes, offsetBytes);
+  run.shortage.attempt(tree, path, () => run.writer.write({ tree, path, fd }, bytes, offsetBytes));
   run.written(offsetBytes, bytes.length);
 }
 
@@ -87,7 +89,7 @@ export function applyFileEnd(run: TargetRun, tree: Tree, { path, meta }: End): v
     run.writer.truncate({ tree, path, fd }, meta.sizeBytes);
     check(stat.of(fd), "statx", place);
   }
-  if (run.writer.setAttributes({ tree, path, fd }, stat, meta)) run.filesChanged += 1;
+  if (setAttributes(run, { tree, path, fd }, meta)) run.filesChanged += 1;
   run.policy.endEntry(tree.index, path);
 }
 
@@ -96,12 +98,16 @@ export function applyDirectoryEnd(run: TargetRun, tree: Tree, { path, meta }: En
   const done = tree.with(path, OPEN_DIRECTORY, (fd) => {
     const place = { tree: tree.index, path };
     check(stat.of(fd), "statx", place);
-    run.writer.setAttributes({ tree, path, fd }, stat, meta);
+    setAttributes(run, { tree, path, fd }, meta);
     return true;
   });
   if (done === null) run.dropped.changedSubtree(tree.index, path);
   run.policy.endEntry(tree.index, path);
 }
+
+/** Of the entry in `stat`. Extended attributes take space, and a new owner may be over quota. */
+const setAttributes = (run: TargetRun, of: TargetFile, meta: Meta): boolean | null =>
+  run.shortage.attempt(of.tree, of.path, () => run.writer.setAttributes(of, stat, meta));
 
 /** A name that the source no longer has. */
 export function applyRemove(run: TargetRun, tree: Tree, path: Uint8Array): void {

@@ -114,7 +114,8 @@ function applyEntries(
     const path = joinPath(listing.path, entry.name);
     // Only the source applies patterns: one of release 0.1.0 replicates what they match.
     if (listing.tree.exclusions.excludesByPath(path)) return VERDICT.equal;
-    return new EntryApplier(run, listing.tree, fd, path, entry).apply(compare);
+    const applier = new EntryApplier(run, listing.tree, fd, path, entry);
+    return run.shortage.attempt(listing.tree, path, () => applier.apply(compare)) ?? VERDICT.equal;
   });
 }
 

@@ -111,7 +111,8 @@ export class TargetBackfill {
   #storeCheckpoint({ point, cursor }: Omit<Checkpoint, "remaining">): void {
     const dropped = this.#run.dropped.snapshot();
     const remaining = [...this.remaining.splice(0), ...dropped.entries];
-    if (dropped.everything) return;
+    // A postponed file is listed under only one of its names.
+    if (dropped.everything || this.#run.shortage.isShort) return;
     this.#run.flush();
     this.#options.record.storeCheckpoint({ point, cursor, remaining });
     // A large copy should not displace the caches of other programs.

@@ -8,6 +8,7 @@ import type { Aside } from "./aside.ts";
 import type { AsidePolicy } from "./aside-policy.ts";
 import { type KeptFile, keepBlocks } from "./kept-blocks.ts";
 import type { ResyncTargetOptions } from "./resync.ts";
+import { SpaceShortage } from "./space-shortage.ts";
 import { TargetWriter } from "./target-writer.ts";
 import { check, isGone, OPEN_ENTRY, OPEN_TO_CHANGE, type Tree } from "./tree.ts";
 
@@ -58,17 +59,19 @@ export class TargetRun {
   isFullPass = false;
   /** Paths for which a message of this pass found no file or directory. */
   readonly dropped = new DirtySet();
+  readonly shortage: SpaceShortage;
   filesChanged = 0;
   entriesRemoved = 0;
 
   constructor(
     trees: readonly Tree[],
-    { marker, journal }: Pick<ResyncTargetOptions, "marker" | "journal">,
+    { marker, journal, wasReplicated }: ResyncTargetOptions,
     aside: Aside | null,
     policy: AsidePolicy,
   ) {
     this.trees = trees;
     this.writer = new TargetWriter(journal, marker);
+    this.shortage = new SpaceShortage(this.dropped, !wasReplicated && !marker.isSet());
     this.#aside = aside;
     this.policy = policy;
   }
@@ -85,6 +88,7 @@ export class TargetRun {
 
   endPass(): DirtySnapshot {
     this.isFullPass = false;
+    this.shortage.endPass();
     this.policy.endPass();
     this.closeContent();
     return this.dropped.take();

@@ -2,16 +2,20 @@
 import { closeSync, openSync } from "node:fs";
 import { assert } from "#model/shared/assert.ts";
 import { FileIdAllocator } from "../../fuse/ports.ts";
+import type { Operation } from "../../operation.ts";
 import { Applier } from "../../stream/applier.ts";
+import type { UndoSwitch } from "../../undo-port.ts";
 import { BlockSender } from "../block-sender.ts";
 import type { BackfillCore, PinnedFile } from "../resync.ts";
 
 export class DirectStream {
   readonly #rootFd: number;
   readonly #applier: Applier;
+  readonly #applied: (operation: Operation) => void;
   readonly #blocks = new BlockSender(new FileIdAllocator(1), (operation) => {
     const result = this.#applier.apply(operation);
     assert(result === 0, `${operation.kind} failed with ${result}`);
+    this.#applied(operation);
   });
 
   readonly core: BackfillCore = {
@@ -26,9 +30,14 @@ export class DirectStream {
     end: () => {},
   };
 
-  constructor(target: string) {
+  constructor(
+    target: string,
+    undo: UndoSwitch = { trees: null },
+    applied: (operation: Operation) => void = () => {},
+  ) {
+    this.#applied = applied;
     this.#rootFd = openSync(target, "r");
-    this.#applier = new Applier([this.#rootFd]);
+    this.#applier = new Applier([this.#rootFd], { undo });
   }
 
   attach(backlog: readonly PinnedFile[] | null): true {
