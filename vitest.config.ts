@@ -82,7 +82,7 @@ export default defineConfig({
       stage("posix", ["test/posix/**/*.test.ts"], 120_000),
       stage("contract", ["test/{contract,cloud-emulator}/**/*.test.ts"], 60_000),
       stage("lab", ["test/lab/**/*.test.ts"], 300_000),
-      stage("faults", ["test/faults/**/*.test.ts"], 300_000),
+      stage("faults", ["test/{faults,interruptions}/**/*.test.ts"], 300_000),
       stage("operations", ["test/operations/**/*.test.ts"], 300_000),
       stage("drivers", [`test/drivers/${IS_LONG ? "*" : "{aws,anywhere}"}.test.ts`], 300_000),
       stage("outside", ["test/outside/**/*.test.ts"], 300_000),

@@ -5,10 +5,11 @@
 import { registerHooks } from "node:module";
 import { fileURLToPath } from "node:url";
 import { mutate } from "./mutant.ts";
+import { RESYNC } from "./resync.ts";
 import { MUTANTS } from "./table.ts";
 
 const id = process.env["MIRRORFARM_MUTANT"] ?? "";
-const mutant = MUTANTS.find((one) => one.id === id);
+const mutant = [...MUTANTS, ...RESYNC].find((one) => one.id === id);
 if (mutant === undefined) throw new Error(`no mutant "${id}"`);
 const path = fileURLToPath(new URL(`../../${mutant.file}`, import.meta.url));
 let isLoaded = false;

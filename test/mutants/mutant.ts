@@ -3,7 +3,7 @@
  * is loaded. No product file has a switch for it. A place that matches other than once means that
  * the product has moved on, and the mutant must be thought about again.
  */
-export type Mutant = {
+export type Mutant<Finder = CaughtBy> = {
   readonly id: string;
   /** What is wrong with it, as a person would say. */
   readonly wrong: string;
@@ -11,7 +11,7 @@ export type Mutant = {
   readonly file: string;
   readonly find: string;
   readonly replace: string;
-  readonly caughtBy: CaughtBy;
+  readonly caughtBy: Finder;
 };
 
 /** What must notice it, and the smallest run that does. */
@@ -27,7 +27,7 @@ export type CaughtBy =
   | { readonly scenario: string };
 
 /** The source with the mutant's place rewritten. */
-export function mutate(mutant: Mutant, source: string): string {
+export function mutate(mutant: Mutant<unknown>, source: string): string {
   const parts = source.split(mutant.find);
   if (parts.length !== 2) {
     const times = parts.length - 1;
