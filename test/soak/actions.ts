@@ -8,6 +8,7 @@ import type { SystemdNode } from "../systemd/systemd-node.ts";
 import { BACKUP_ACTIONS } from "./backup-actions.ts";
 import { DISTURBANCES } from "./disturbances.ts";
 import { FARM } from "./farm.ts";
+import { STORE } from "./file-store/setup.ts";
 import { both, DOWNTIME, FAILOVER, NOTHING, pause } from "./impact.ts";
 import { awaitService, checkDisks, checkNotProtected } from "./invariants.ts";
 import { MACHINE_ACTIONS } from "./machine-actions.ts";
@@ -70,6 +71,9 @@ async function stopOneNode(step: Step): Promise<void> {
     site.cli(`module start ${service.name} --node ${name}`),
   );
 }
+
+const switchStore = (step: Step): Promise<void> =>
+  perform(step, only(STORE, FAILOVER), () => step.site.cli(`module switch ${STORE.name}`));
 
 /** A rolling restart. */
 const restartFarm = (step: Step): Promise<void> =>
@@ -237,6 +241,7 @@ export const ACTIONS: readonly Action[] = [
   { name: "stop-start", run: stopAndStart },
   { name: "stop-one-node", run: stopOneNode },
   { name: "switch", run: (step) => restartBy(step, "switch") },
+  { name: "switch-files", run: switchStore },
   { name: "restart-farm", run: restartFarm },
   { name: "new-version", run: newVersion },
   { name: "rollback", run: rollback },

@@ -42,7 +42,9 @@ function packageOf(checkout: string): string {
 }
 
 const program = new Command("npm run soak --")
-  .description("Runs PostgreSQL, MariaDB and a web farm under a seeded operator (needs root).")
+  .description(
+    "Runs PostgreSQL, MariaDB, a file store and a web farm under a seeded operator (needs root).",
+  )
   .option("--seed <n>", "determines the operator's actions", integerFrom(0), 1)
   .option("--minutes <n>", "begin no step after this time", integerFrom(1), 20)
   .option("--steps <n>", "end after this many steps", integerFrom(1))
@@ -68,12 +70,12 @@ const { agent, ...options } = program.opts<SoakOptions & { agent?: string }>();
 const soak = new Soak({ ...options, deb: agent && packageOf(agent) });
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => soak.interrupt());
 try {
-  const { steps, commits } = await soak.run();
+  const { steps, commits, rotations } = await soak.run();
   const counts = Object.entries(commits).map(([name, count]) => `${name} ${count}`);
   const unused = options.actions.filter(({ name }) => !steps.includes(name));
   if (unused.length > 0) console.log(`Actions not reached: ${namesOf(unused)}`);
   console.log(
-    `PASSED: seed ${options.seed}, ${steps.length} steps, no commit lost (${counts.join(", ")})`,
+    `PASSED: seed ${options.seed}, ${steps.length} steps, no commit lost (${counts.join(", ")}), ${rotations} snapshots rotated`,
   );
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);

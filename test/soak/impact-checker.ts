@@ -67,7 +67,7 @@ export class ImpactChecker {
     const isComplete =
       this.#agents.size === this.#site.nodes.length &&
       [...impacts.values()].every(({ starts }) => starts > 0) &&
-      this.#site.services.every(({ name }) => impacts.get(name)?.resyncs);
+      this.#site.mirrors.every(({ name }) => impacts.get(name)?.resyncs);
     if (!isComplete) throw new Error("the setup's agents, starts or resyncs were not observed");
   }
 

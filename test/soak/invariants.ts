@@ -1,13 +1,14 @@
 /** The checks that run after every step, and the monitor that runs during steps. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Violation } from "../site/violation.ts";
+import { STORE } from "./file-store/setup.ts";
 import { revisionFile } from "./module-file.ts";
-import { POLL_MS, type Service, type SoakSite, viewOf } from "./soak-site.ts";
+import { type Mirror, POLL_MS, type Service, type SoakSite, viewOf } from "./soak-site.ts";
 
 /** When both nodes die at once, the control plane learns it only from 15 s without reports. */
 const UNNOTICED_OUTAGE_MS_MAX = 20_000;
 
-function checkSingleInstance({ nodes }: SoakSite, { name, processName }: Service): void {
+function checkSingleInstance({ nodes }: SoakSite, { name, processName }: Mirror): void {
   // Each node twice, so that a handover between two samples does not count as an overlap.
   if ([...nodes, ...nodes].every((node) => node.isRunning(processName))) {
     throw new Violation("two instances", `${name} runs on both nodes`);
@@ -83,6 +84,7 @@ export async function awaitService(site: SoakSite, service: Service): Promise<vo
 export async function awaitProtected(site: SoakSite): Promise<void> {
   await site.until("all modules to be Protected", async (snapshot) => {
     if (snapshot.modules.some(({ health }) => health !== "Protected")) return false;
+    checkSingleInstance(site, STORE);
     for (const service of site.services) {
       service.isStrayExpected = false;
       checkSingleInstance(site, service);

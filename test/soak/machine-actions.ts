@@ -63,7 +63,7 @@ async function restoreSnapshotAlone(step: Step): Promise<void> {
     await secondary.restoreSnapshot();
     await site.bootNode(secondary);
     await sleep(RESTORED_WAIT_MS, null, { signal: site.signal });
-    const stale = site.services.find(({ processName }) => secondary.isRunning(processName));
+    const stale = site.mirrors.find(({ processName }) => secondary.isRunning(processName));
     if (stale !== undefined)
       throw new Violation("data safety", `${stale.name} runs on the restored ${secondary.name}`);
     await site.bootNode(primary);

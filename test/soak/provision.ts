@@ -2,6 +2,7 @@
 
 import type { SystemdNode } from "../systemd/systemd-node.ts";
 import { FARM } from "./farm.ts";
+import { fillStore, installStore, STORE } from "./file-store/setup.ts";
 import { type SoakSite, viewOf } from "./soak-site.ts";
 
 const FIRST_PRIMARY = "node1";
@@ -10,6 +11,7 @@ const FIRST_PRIMARY = "node1";
 const LOG_UNIT_NAMES = "echo StatusUnitFormat=name >>/etc/systemd/system.conf";
 
 export async function installApplications(site: SoakSite, node: SystemdNode): Promise<void> {
+  await installStore(site, node.name);
   for (const { mountPoint, install, exportDirectories } of site.services) {
     await site.on(
       node.name,
@@ -27,7 +29,8 @@ async function createData(site: SoakSite, node: SystemdNode): Promise<void> {
   }
 }
 
-export async function provision(site: SoakSite): Promise<void> {
+/** Returns the first listing of the file store. */
+export async function provision(site: SoakSite): Promise<string[]> {
   for (const address of FARM.clientAddresses)
     await site.on("client", `ip address add ${address}/24 dev eth0`);
   await Promise.all(
@@ -48,4 +51,9 @@ export async function provision(site: SoakSite): Promise<void> {
   await site.cli(
     `module create ${FARM.name} --template farm --set services=${FARM.unit} --set ports=80 --set vip=${FARM.address} --start`,
   );
+  const listing = await fillStore(site, FIRST_PRIMARY);
+  await site.cli(
+    `module create ${STORE.name} --template mirror --set services=${STORE.unit} --set directories=${STORE.dataDirectory} --set ports=${STORE.port} --set vip=${STORE.address} --data-from ${FIRST_PRIMARY}`,
+  );
+  return listing;
 }

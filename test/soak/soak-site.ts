@@ -7,10 +7,13 @@ import { Site, type SiteOptions } from "../site/site.ts";
 import type { SqlClient } from "../site/sql-client.ts";
 import { Violation, type ViolationKind } from "../site/violation.ts";
 import type { SystemdNode } from "../systemd/systemd-node.ts";
+import { STORE } from "./file-store/setup.ts";
 import { moduleFile, moduleOptions, type ScriptOverrides } from "./module-file.ts";
 
 export const POLL_MS = 400;
 const WAIT_MS_MAX = 180_000;
+
+export type Mirror = Pick<Database, "name" | "processName">;
 
 export type Service = Database & {
   readonly sql: SqlClient;
@@ -23,7 +26,7 @@ export type Service = Database & {
   isStrayExpected: boolean;
 };
 
-export function viewOf(snapshot: ClusterSnapshot, { name }: Database): ModuleView {
+export function viewOf(snapshot: ClusterSnapshot, { name }: Mirror): ModuleView {
   const view = snapshot.modules.find(({ id }) => id === name);
   if (view === undefined) throw new Error(`status has no module ${name}`);
   return view;
@@ -41,12 +44,16 @@ export class SoakSite extends Site {
     this.log = log;
   }
 
-  async view(service: Service): Promise<ModuleView> {
+  get mirrors(): readonly Mirror[] {
+    return [...this.services, STORE];
+  }
+
+  async view(service: Mirror): Promise<ModuleView> {
     return viewOf(await this.snapshot(), service);
   }
 
   /** By where the application runs. */
-  roles(service: Service): { primary: SystemdNode; secondary: SystemdNode } {
+  roles(service: Mirror): { primary: SystemdNode; secondary: SystemdNode } {
     const primary = this.nodes.find((node) => node.isRunning(service.processName));
     const secondary = this.nodes.find((node) => node !== primary);
     if (!primary || !secondary)

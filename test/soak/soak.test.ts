@@ -22,8 +22,9 @@ test.skipIf(LACKING !== "")(
       failover: "power-cut",
     });
     signal.addEventListener("abort", () => soak.interrupt());
-    const { steps, commits } = await soak.run();
+    const { steps, commits, rotations } = await soak.run();
     expect(steps.toSorted()).toEqual(STEPS.toSorted());
     expect(Math.min(...Object.values(commits))).toBeGreaterThan(100);
+    expect(rotations).toBeGreaterThan(10);
   },
 );

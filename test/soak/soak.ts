@@ -9,6 +9,9 @@ import { SqlClient } from "../site/sql-client.ts";
 import { Violation } from "../site/violation.ts";
 import { deal } from "./deck.ts";
 import { FARM, FarmClients } from "./farm.ts";
+import { checkStore } from "./file-store/check.ts";
+import { StoreClient } from "./file-store/client.ts";
+import { STORE } from "./file-store/setup.ts";
 import { ImpactChecker } from "./impact-checker.ts";
 import { awaitProtected, monitor } from "./invariants.ts";
 import { provision } from "./provision.ts";
@@ -35,6 +38,7 @@ export type SoakResult = {
   /** The action of each completed step. */
   readonly steps: readonly string[];
   readonly commits: Readonly<Record<string, number>>;
+  readonly rotations: number;
 };
 
 export class Soak {
@@ -56,14 +60,14 @@ export class Soak {
     console.log(`seed ${this.#options.seed}: logs in ${this.#folder}`);
     const { deb, root } = this.#options;
     const databases = installedDatabases(root);
-    const disks = databases.map(({ mountPoint }) => mountPoint);
+    const disks = [...databases, STORE].map(({ mountPoint }) => mountPoint);
     const log = (line: string): void => this.#log("operator", line);
     const site = new SoakSite({ deb, root, disks, diskMiB: DISK_MIB }, this.#end.signal, log);
     await site.bootMachines();
     try {
       site.services.push(...databases.map((database) => this.#createService(site, database)));
-      await provision(site);
-      const result = await this.#operateUnderLoad(site);
+      const listing = await provision(site);
+      const result = await this.#operateUnderLoad(site, listing);
       rmSync(this.#folder, { recursive: true });
       return result;
     } catch (error) {
@@ -85,17 +89,20 @@ export class Soak {
     };
   }
 
-  async #operateUnderLoad(site: SoakSite): Promise<SoakResult> {
+  async #operateUnderLoad(site: SoakSite, listing: readonly string[]): Promise<SoakResult> {
+    const network = site.lab.network.namespacePath("client");
+    const store = new StoreClient(network, listing, (line) => this.#log("files-requests", line));
     const farm = new FarmClients();
     const impact = new ImpactChecker(site, [
       ...site.services.map(({ name, unit, sql }) => ({ name, unit, clients: [sql.record] })),
+      { ...STORE, clients: [store.record] },
       { ...FARM, clients: farm.records },
     ]);
-    const operator = this.#operate(site, impact);
-    const network = site.lab.network.namespacePath("client");
+    const operator = this.#operate(site, impact, store);
     const observers = [
       ...site.services.flatMap((service) => [service.sql.run(site.signal), monitor(site, service)]),
       farm.run(network, (line) => this.#log("web-requests", line), site.signal),
+      store.run(site.signal),
       impact.observe(),
     ];
     const tasks = [operator, ...observers];
@@ -110,11 +117,16 @@ export class Soak {
     await Promise.all(observers);
     return {
       steps: await operator,
+      rotations: store.rotations,
       commits: Object.fromEntries(site.services.map(({ name, sql }) => [name, sql.commits])),
     };
   }
 
-  async #operate(site: SoakSite, impact: ImpactChecker): Promise<readonly string[]> {
+  async #operate(
+    site: SoakSite,
+    impact: ImpactChecker,
+    store: StoreClient,
+  ): Promise<readonly string[]> {
     const { seed, minutes, steps, actions, failover } = this.#options;
     await awaitProtected(site);
     await impact.begin();
@@ -129,9 +141,11 @@ export class Soak {
       const step = { site, impact, service, random: random.fork(title), ...site.roles(service) };
       await action.run(step);
       await awaitProtected(site);
+      await checkStore(site, store);
       await impact.check();
       this.#enter(`the failover check after ${title}`);
       await checkFailover(step, failover);
+      await checkStore(site, store);
       done.push(action.name);
       console.log(`${title}: passed in ${Math.round((performance.now() - startMs) / 1000)} s`);
     }

@@ -5,7 +5,7 @@ import { FARM } from "./farm.ts";
 import { type Allowance, DOWNTIME, FAILOVER, NOTHING, pause } from "./impact.ts";
 import type { Declaration, ImpactChecker } from "./impact-checker.ts";
 import { awaitProtected, awaitService, checkNotProtected } from "./invariants.ts";
-import type { Service, SoakSite } from "./soak-site.ts";
+import type { Mirror, Service, SoakSite } from "./soak-site.ts";
 
 export type Step = {
   readonly site: SoakSite;
@@ -25,18 +25,18 @@ const SECONDARY_LOSS_MS = 2500;
 
 export const RESYNC: Allowance = { ...NOTHING, resyncs: 1 };
 
-export const only = ({ name }: Service, allowance: Allowance): Declaration => ({
+export const only = ({ name }: Mirror, allowance: Allowance): Declaration => ({
   modules: { [name]: allowance },
 });
 
 export const declare = (
-  { services }: SoakSite,
+  { mirrors }: SoakSite,
   farm: Allowance,
-  mirror: (service: Service) => Allowance = () => farm,
+  mirror: (service: Mirror) => Allowance = () => farm,
 ): Declaration => ({
   modules: {
     [FARM.name]: farm,
-    ...Object.fromEntries(services.map((service) => [service.name, mirror(service)])),
+    ...Object.fromEntries(mirrors.map((service) => [service.name, mirror(service)])),
   },
 });
 
@@ -97,11 +97,11 @@ export async function checkFailover(step: Step, method: FailoverMethod): Promise
     return await perform(
       step,
       declare(site, NOTHING, () => FAILOVER),
-      () => Promise.all(site.services.map(({ name }) => site.cli(`module switch ${name}`))),
+      () => Promise.all(site.mirrors.map(({ name }) => site.cli(`module switch ${name}`))),
     );
   }
   // The changed service first: a reboot of its secondary could repair what the step damaged.
-  for (const node of new Set([service, ...site.services].map((one) => site.roles(one).primary))) {
+  for (const node of new Set([service, ...site.mirrors].map((one) => site.roles(one).primary))) {
     await takeDown(step, node, "power cut");
     await bringBack(step, node);
   }

@@ -152,6 +152,10 @@ export class SystemdNode extends VirtualMachine {
     return readIfThere(this.path("/run/boot_id")).trim();
   }
 
+  deviceOf(mountPoint: string): string {
+    return this.#disks.get(mountPoint) ?? "";
+  }
+
   isDiskMounted(mountPoint: string): boolean {
     return readIfThere(`/proc/${this.initPid}/mounts`).includes(` ${mountPoint} ext4 `);
   }

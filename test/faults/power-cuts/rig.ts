@@ -14,8 +14,8 @@ import {
   signalApplication,
 } from "../../lab/bare-mirror.ts";
 import { type LabCluster, startAgent, startNodes } from "../../lab/cluster.ts";
-import { run, waitFor } from "../../lab/command.ts";
-import { WITHOUT_HOST_MOUNTS } from "../../lab/host-mounts.ts";
+import { waitFor } from "../../lab/command.ts";
+import { compareDisks } from "../../lab/compare-disks.ts";
 import { LAB_VIP, type Lab } from "../../lab/lab.ts";
 import { readIfThere } from "../../lab/read-if-there.ts";
 import { DATA_DISK } from "../../lab/virtual-machine.ts";
@@ -32,13 +32,6 @@ const CANARY = `${DATA_DISK}/unflushed`;
 const WAIT_MS_MAX = 120_000;
 /** For the last operations of the paused application to reach the secondary. */
 const DRAIN_MS_MAX = 20_000;
-/**
- * Mounts both disks a second time, and compares content, hard links, owners, modes, nanosecond mtimes
- * and extended attributes.
- */
-const COMPARE = `cd "$0"; mkdir -p first second; mount -t ext4 "$1" first; mount -t ext4 "$2" second
-  rsync -naHXci --delete --numeric-ids --modify-window=-1 --exclude=/.mirrorfarm-aside \\
-    --filter='-x trusted.mirrorfarm.*' first/data/ second/data/`;
 
 export class PowerCutRig {
   readonly #lab: Lab;
@@ -143,20 +136,7 @@ export class PowerCutRig {
       for (const machine of machines) signalApplication(machine, "SIGSTOP");
       await sleep(200);
       await this.#awaitSync();
-      const { code, stdout, stderr } = await run(
-        "unshare",
-        [
-          "--mount",
-          ...WITHOUT_HOST_MOUNTS,
-          "sh",
-          "-ec",
-          COMPARE,
-          this.#lab.folder,
-          ...disks.map(String),
-        ],
-        { limitMs: WAIT_MS_MAX },
-      );
-      found = code === 0 ? stdout : `rsync exited ${code}: ${stderr}`;
+      found = await compareDisks(this.#lab.folder, disks.map(String));
     } while (found !== "" && performance.now() < deadlineMs);
     for (const machine of machines) signalApplication(machine, "SIGCONT");
     return found;
