@@ -1,4 +1,5 @@
 /** How much space a file system has, and which blocks a file occupies. */
+import type { ByteRange } from "#model/replication/byte-ranges.ts";
 import { fstatfs } from "./file.ts";
 import { systemCall } from "./library.ts";
 
@@ -14,9 +15,11 @@ export type DiskSpace = {
   /** Includes the blocks that are reserved for root. */
   readonly freeBytes: number;
   readonly isXfs: boolean;
+  readonly hasReflinks: boolean;
 };
 
 const XFS_SUPER_MAGIC = 0x58465342;
+const BTRFS_SUPER_MAGIC = 0x9123683e;
 const statfs = Buffer.alloc(120);
 const u64 = (bytes: Buffer, at: number): number => Number(bytes.readBigUInt64LE(at));
 
@@ -27,6 +30,7 @@ export function diskSpaceOf(fd: number): DiskSpace | null {
     totalBytes: blockBytes * u64(statfs, 16),
     freeBytes: blockBytes * u64(statfs, 24),
     isXfs: u64(statfs, 0) === XFS_SUPER_MAGIC,
+    hasReflinks: [XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC].includes(u64(statfs, 0)),
   };
 }
 
@@ -87,3 +91,24 @@ export const hasOnlySpeculativeBlocks = (fd: number): boolean =>
   diskSpaceOf(fd)?.isXfs === true &&
   ioctl(fd, FS_IOC_FSGETXATTR, fsxattr) === 0 &&
   (fsxattr.readUInt32LE(0) & FS_XFLAG_PREALLOC) === 0;
+
+/** The parts of a range that have no blocks. Without FIEMAP, that is the whole range. */
+export function* unallocatedRangesOf(fd: number, range: ByteRange): Generator<ByteRange> {
+  let startBytes = range.startBytes;
+  for (const extent of diskExtentsOf(fd, startBytes, range.endBytes)) {
+    if (startBytes < extent.startBytes) yield { startBytes, endBytes: extent.startBytes };
+    startBytes = extent.endBytes;
+  }
+  if (startBytes < range.endBytes) yield { startBytes, endBytes: range.endBytes };
+}
+
+const FIDEDUPERANGE = 0xc0189436;
+
+export type FileOffset = { readonly fd: number; readonly offsetBytes: number };
+
+/** Makes `to` share the blocks of `from`, if the kernel finds their content equal. */
+export function deduplicate(from: FileOffset, to: FileOffset, lengthBytes: number): void {
+  // struct file_dedupe_range with one destination.
+  const fields = [from.offsetBytes, lengthBytes, 1, to.fd, to.offsetBytes, 0, 0];
+  ioctl(from.fd, FIDEDUPERANGE, new Uint8Array(BigUint64Array.from(fields, BigInt).buffer));
+}

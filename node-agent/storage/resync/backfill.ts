@@ -85,6 +85,7 @@ export class Backfill {
     progress.enter("backfilling");
     // A full resync has deleted the target's record, so a retry could not explain streamed changes.
     if (progress.comparison?.kind === "full") this.#checkpoint();
+    this.#punchHoles();
     let finishPrevious = (): void => undefined;
     for (const step of this.#steps()) {
       const digests = this.#prepare(step);
@@ -96,6 +97,15 @@ export class Backfill {
     this.awaitStream();
     if (hasBackfillMessages) outbox.settle({ kind: "backfilled" });
     this.#core.end();
+  }
+
+  /** The data of one file may need the space that the holes of a later one have freed. */
+  #punchHoles(): void {
+    for (const step of this.#steps()) {
+      const holes = { ...step, extents: step.extents.filter(({ isHole }) => isHole) };
+      this.#send(holes, this.#differing(holes, this.#askForDigests(step.number, holes.extents)()));
+      this.#run.progress.tick();
+    }
   }
 
   *#steps(): Generator<Step> {
@@ -257,9 +267,21 @@ function* dirtyExtents({ tree, path, fd, ranges }: BacklogFile): Generator<Exten
   for (const { startBytes, endBytes } of eachRange(ranges)) {
     const lengthBytes = endBytes - startBytes;
     if (lengthBytes > UNSEARCHED_BYTES_MAX) yield* extentsOf(fd, startBytes, endBytes, place);
-    else
-      yield { offsetBytes: startBytes, lengthBytes, isHole: !hasData(fd, startBytes, lengthBytes) };
+    else yield* probedExtents(fd, startBytes, endBytes);
   }
+}
+
+function probedExtents(fd: number, startBytes: number, endBytes: number): Extent[] {
+  const extents: Extent[] = [];
+  for (let offsetBytes = startBytes; offsetBytes < endBytes; offsetBytes += PAGE_BYTES) {
+    const lengthBytes = Math.min(PAGE_BYTES, endBytes - offsetBytes);
+    appendExtent(extents, {
+      offsetBytes,
+      lengthBytes,
+      isHole: !hasData(fd, offsetBytes, lengthBytes),
+    });
+  }
+  return extents;
 }
 
 const lengthOf = (extents: readonly Extent[]): number =>
@@ -277,7 +299,7 @@ function addPages(pages: Map<Extent, Uint8Array>, offsetBytes: number, block: Ui
 
 function appendExtent(extents: Extent[], page: Extent): void {
   const last = extents.at(-1);
-  if (last?.isHole === false && last.offsetBytes + last.lengthBytes === page.offsetBytes) {
+  if (last?.isHole === page.isHole && last.offsetBytes + last.lengthBytes === page.offsetBytes) {
     extents[extents.length - 1] = { ...last, lengthBytes: last.lengthBytes + page.lengthBytes };
   } else extents.push(page);
 }

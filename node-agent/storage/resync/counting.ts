@@ -21,7 +21,7 @@ const stat = new Stat();
 export function countTree(
   tree: Tree,
   path: Uint8Array,
-  counted: (sizeBytes: number) => boolean,
+  counted: (sizeBytes: number, path: Uint8Array) => boolean,
 ): void {
   const pending = [path];
   let goesOn = true;
@@ -33,7 +33,7 @@ export function countTree(
         const below = joinPath(directory, name);
         if (tree.isExcluded(below)) return;
         if (stat.type === file.S_IFDIR) pending.push(below);
-        goesOn = counted(stat.type === file.S_IFREG ? stat.sizeBytes : 0);
+        goesOn = counted(stat.type === file.S_IFREG ? stat.sizeBytes : 0, below);
       });
     });
   }

@@ -5,6 +5,7 @@ import {
   eachRange,
   pack,
   type Ranges,
+  rangeAt,
 } from "#model/replication/byte-ranges.ts";
 import * as file from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
@@ -51,6 +52,8 @@ export function sendSmall(run: SourceRun, tree: Tree, source: SourceEntry): void
         ? source.bytes
         : block.subarray(0, readAt(fd, block.subarray(0, meta.sizeBytes), 0, place));
     if (bytes.length > 0) run.outbox.post({ kind: "data", ...place, offsetBytes: 0, bytes });
+    const whole = rangeAt(0, bytes.length);
+    if (run.space?.sharesBlocks(place, fd, [whole])) run.space.postShared(place, fd, whole);
     run.outbox.post({ kind: "fileEnd", ...place, meta });
   } finally {
     file.close(fd);
@@ -73,7 +76,11 @@ export function sendFile(run: SourceRun, pending: PendingFile): void {
   // An older target cannot report what it must set aside, and has no hashes for the backfill.
   const isSupported =
     run.hasBackfillMessages || pending.isEmpty || (!isFirstPass && pending.ranges !== null);
-  const mayDefer = isSupported && !isUrgent && !isSecondLook;
+  const place = tree.place(source.path);
+  if (!pending.isEmpty) run.space?.postUnallocated(place, fd, pending.ranges);
+  // The stream cannot share blocks.
+  const isShared = run.space?.sharesBlocks(place, fd, ranges) === true;
+  const mayDefer = isSupported && !isShared && !isUrgent && !isSecondLook;
   if (mayDefer && run.backlog?.wants(tree, stat, bytesIn(ranges), isFirstPass)) {
     defer(run, pending, fd, ranges);
   } else sendRanges(run, pending, fd, ranges);
@@ -170,6 +177,7 @@ function sendBlock(run: SourceRun, tree: Tree, path: Uint8Array, fd: number, spa
   if (length === 0) return;
   const { offsetBytes } = span;
   run.outbox.post({ kind: "data", ...place, offsetBytes, bytes: bytes.subarray(0, length) });
+  run.space?.postShared(place, fd, rangeAt(offsetBytes, length));
 }
 
 /**
@@ -191,10 +199,15 @@ export function sendWanted(
   }
   const mayLookAgain =
     run.progress.pass === 1 && !run.isWholePass && run.files.length < WAITING_FILES_MAX;
+  const place = tree.place(source.path);
   const wanted: Span[] = [];
   const doubtful: Span[] = [];
   asked.forEach((item, at) => {
-    if (verdicts[at] === VERDICT.equal || item.hash === null) return;
+    if (item.hash === null) return;
+    if (verdicts[at] === VERDICT.equal) {
+      run.space?.postShared(place, fd, rangeAt(item.offsetBytes, item.lengthBytes));
+      return;
+    }
     const mayShare = verdicts[at] === VERDICT.differs && item.lengthBytes > PAGE_BYTES;
     append(mayLookAgain && mayShare ? doubtful : wanted, item);
   });

@@ -1,7 +1,7 @@
 /** What the parts of the source share during one run, and how it reads one entry. */
 
 import { hash } from "node:crypto";
-import type { Ranges } from "#model/replication/byte-ranges.ts";
+import type { ByteRange, Ranges } from "#model/replication/byte-ranges.ts";
 import { DirtySet } from "#model/replication/dirty-set.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
@@ -68,6 +68,15 @@ export interface Handling {
   compared(run: SourceRun, file: OpenSource, asked: readonly RangeItem[], answer: Answer): void;
 }
 
+/** Implemented in source-space.ts. */
+export interface SpaceReports {
+  /** Whether the ranges share blocks with a replicated file. Must precede `postShared`. */
+  sharesBlocks(place: Place, fd: number, ranges: Ranges): boolean;
+  /** The target has the range's content by now. */
+  postShared(place: Place, fd: number, range: ByteRange): void;
+  postUnallocated(place: Place, fd: number, ranges: Ranges | null): void;
+}
+
 export class SourceRun {
   readonly trees: readonly Tree[];
   readonly outbox: Outbox;
@@ -87,6 +96,8 @@ export class SourceRun {
   isWholePass = true;
   /** Null: the passes copy all content. */
   backlog: Backlog | null = null;
+  /** Null in a verification, and for a target before release 0.4.0. */
+  space: SpaceReports | null = null;
   /** False for a target of release 0.2.0. */
   hasBackfillMessages = false;
   /** Where an interrupted attempt left this full pass. */

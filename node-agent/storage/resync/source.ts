@@ -23,6 +23,7 @@ import { SourceCheckpoints } from "./source-checkpoints.ts";
 import { handleSnapshot } from "./source-dirty.ts";
 import { sendWanted } from "./source-file.ts";
 import { type Handling, SourceRun } from "./source-run.ts";
+import { SourceSpace } from "./source-space.ts";
 import { finishPendingFiles, sendListed, walk } from "./source-walk.ts";
 import { outcomeOf, Stop } from "./stop.ts";
 import { Tree } from "./tree.ts";
@@ -32,6 +33,7 @@ import {
   VERSION_WITH_FINDINGS,
   VERSION_WITH_SUPERSEDED,
 } from "./wire.ts";
+import { VERSION_WITH_SPACE } from "./wire-space.ts";
 
 /** Then the run fails: it must not go on for ever against a busy application. */
 export const PASSES_MAX = 24;
@@ -90,6 +92,9 @@ class Course {
     try {
       this.#version = this.#greet();
       this.#run.hasBackfillMessages = this.#version >= VERSION_WITH_BACKFILL;
+      if (this.#version >= VERSION_WITH_SPACE) {
+        this.#run.space = new SourceSpace(this.#run, this.#options.isCancelled);
+      }
       const plan = this.#plan();
       this.#count(plan.places);
       this.#yielding(() => this.#pass(plan.places));
@@ -120,13 +125,13 @@ class Course {
   /** Returns the version that both sides speak. */
   #greet(): number {
     const { trees, outbox } = this.#run;
-    const newest = Math.max(SPOKEN.newest, VERSION_WITH_SUPERSEDED);
+    const newest = Math.max(SPOKEN.newest, VERSION_WITH_SPACE);
     const hello = { kind: "hello", version: newest, trees: trees.length } as const;
     const welcome = outbox.settle(hello);
     if (welcome.kind !== "welcome")
       throw incompatible("the secondary did not complete the handshake");
     const { version } = welcome;
-    if (!isSpoken(version) && ![VERSION_WITH_FINDINGS, VERSION_WITH_SUPERSEDED].includes(version)) {
+    if (!isSpoken(version) && (version < VERSION_WITH_FINDINGS || version > newest)) {
       throw incompatible(`the secondary uses protocol ${version}, not ${spokenText()}`);
     }
     if (welcome.trees !== trees.length) {

@@ -3,11 +3,14 @@
  * in the journal, marks the copy incomplete, and saves the old state for the fallback.
  * Every method throws `FileFailure` if the change fails.
  */
+import type { ByteRange } from "#model/replication/byte-ranges.ts";
+import { deduplicate, type FileOffset } from "../../platform/linux/allocation.ts";
 import { spareBytes } from "../../platform/linux/disk-space.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import type { IncompleteMarker } from "../change-log/incomplete-marker.ts";
+import { trimBeforeHole } from "../stream/allocate.ts";
 import { beforeTruncate } from "../undo-changes.ts";
 import type { Aside } from "./aside.ts";
 import { punchHole, writeAt } from "./content.ts";
@@ -121,6 +124,7 @@ export class TargetWriter {
   write(to: TargetFile, bytes: Uint8Array, offsetBytes: number): void {
     this.#beforeEntry(to);
     to.tree.undo?.beforeContent(to.fd, offsetBytes, bytes.length, bytes.length);
+    trimBeforeHole(to.fd, offsetBytes);
     writeAt(to.fd, bytes, offsetBytes, placeOf(to));
   }
 
@@ -134,6 +138,11 @@ export class TargetWriter {
     return true;
   }
 
+  /** Changes neither content nor attributes, so there is nothing to record, and it may fail. */
+  share({ fd }: TargetFile, { startBytes, endBytes }: ByteRange, original: FileOffset): void {
+    deduplicate(original, { fd, offsetBytes: startBytes }, endBytes - startBytes);
+  }
+
   punchHole(of: TargetFile, offsetBytes: number, lengthBytes: number): void {
     this.#beforeEntry(of);
     of.tree.undo?.beforeContent(of.fd, offsetBytes, lengthBytes, 0);
@@ -143,6 +152,7 @@ export class TargetWriter {
   truncate(of: TargetFile, sizeBytes: number): void {
     this.#beforeEntry(of);
     beforeTruncate(of.tree.undo, of.fd, sizeBytes);
+    trimBeforeHole(of.fd, sizeBytes);
     check(file.ftruncate(of.fd, sizeBytes), "ftruncate", placeOf(of));
   }
 

@@ -33,6 +33,7 @@ import type {
 import { outcomeOf } from "./stop.ts";
 import { TargetBackfill } from "./target-backfill.ts";
 import { TargetRun } from "./target-run.ts";
+import { applySpace } from "./target-space.ts";
 import { Tree } from "./tree.ts";
 import type { Message } from "./wire.ts";
 import {
@@ -42,6 +43,7 @@ import {
   VERSION_WITH_SUPERSEDED,
 } from "./wire.ts";
 import { isBackfillMessage } from "./wire-backfill.ts";
+import { VERSION_WITH_SPACE } from "./wire-space.ts";
 
 /** See `RunResyncTarget`. */
 export const runResyncTarget: RunResyncTarget = (options) => {
@@ -158,6 +160,10 @@ export class ResyncTarget {
       case "data":
         applyData(run, this.#tree(message.tree), message);
         return;
+      case "shared":
+      case "unallocated":
+        applySpace(run, message, (index) => this.#tree(index));
+        return;
       case "fileEnd":
         applyFileEnd(run, this.#tree(message.tree), message);
         return;
@@ -217,7 +223,7 @@ export class ResyncTarget {
 
   #welcome(offered: number): void {
     this.#sourceVersion = offered;
-    const version = Math.max(answerTo(offered), Math.min(offered, VERSION_WITH_SUPERSEDED));
+    const version = Math.max(answerTo(offered), Math.min(offered, VERSION_WITH_SPACE));
     this.#source.send({ kind: "welcome", version, trees: this.#run.trees.length });
   }
 

@@ -36,6 +36,14 @@ import {
   writeMeta,
 } from "./wire-entry.ts";
 import {
+  isSpaceKind,
+  isSpaceMessage,
+  readSpaceMessage,
+  SPACE_KINDS,
+  type SpaceMessage,
+  writeSpaceMessage,
+} from "./wire-space.ts";
+import {
   isVerifyKind,
   isVerifyMessage,
   readVerifyMessage,
@@ -100,6 +108,7 @@ type Place = { readonly tree: number; readonly path: Uint8Array };
 export type SourceMessage =
   | BackfillRequest
   | VerifyRequest
+  | SpaceMessage
   /** Answered by `record` parts: of the stored checkpoint, or the paths counted in `passDone`. */
   | { readonly kind: "remainingAsked" | "droppedAsked" }
   | { readonly kind: "hello"; readonly version: number; readonly trees: number }
@@ -206,6 +215,7 @@ const KINDS = [
   ...BACKFILL_KINDS,
   "activityAsked",
   ...VERIFY_KINDS,
+  ...SPACE_KINDS,
 ] as const;
 const OPERATION_BYTES_MAX = 64;
 
@@ -218,12 +228,16 @@ export function writeMessage(writer: RecordWriter, message: Message): void {
   }
   if (isBackfillMessage(message)) writeBackfillMessage(writer, message);
   else if (isVerifyMessage(message)) writeVerifyMessage(writer, message);
+  else if (isSpaceMessage(message)) writeSpaceMessage(writer, message);
   else writeBody(writer, message);
 }
 
 function writeBody(
   writer: RecordWriter,
-  message: Exclude<Message, BackfillRequest | BackfillAnswer | VerifyRequest | VerifyAnswer>,
+  message: Exclude<
+    Message,
+    BackfillRequest | BackfillAnswer | VerifyRequest | VerifyAnswer | SpaceMessage
+  >,
 ): void {
   switch (message.kind) {
     case "hello":
@@ -372,6 +386,7 @@ export function decodeRecord(record: Uint8Array): Result<readonly Message[], str
 
 function readMessage(reader: RecordReader): Message {
   const kind = KINDS[reader.u8()];
+  if (isSpaceKind(kind)) return readSpaceMessage(reader, kind);
   if (isVerifyKind(kind)) return readVerifyMessage(reader, kind);
   if (isBackfillKind(kind)) return readBackfillMessage(reader, kind);
   switch (kind) {

@@ -1,5 +1,6 @@
 /** Keeps both copies equal when fallocate(2) runs out of space halfway. */
-import { ALLOCATE, diskExtentsOf } from "../../../platform/linux/allocation.ts";
+import { rangeAt } from "#model/replication/byte-ranges.ts";
+import { ALLOCATE, unallocatedRangesOf } from "../../../platform/linux/allocation.ts";
 import { ERRNO, isSpaceError } from "../../../platform/linux/errno.ts";
 import { fallocate, ftruncate, lseek, pread } from "../../../platform/linux/file.ts";
 import type { Operation } from "../../operation.ts";
@@ -18,19 +19,14 @@ const block = new Uint8Array(128 * 1024);
  */
 export function reserveForZeroing(fd: number, o: Allocation): number {
   if ((o.mode & ALLOCATE.zeroRange) === 0) return 0;
-  const reserve = (from: number, to: number): number => {
-    const result = from < to ? fallocate(fd, o.mode & ALLOCATE.keepSize, from, to - from) : 0;
-    return isSpaceError(result) ? result : 0;
-  };
-  const endBytes = o.offsetBytes + o.lengthBytes;
-  let at = o.offsetBytes;
-  for (const extent of diskExtentsOf(fd, at, endBytes)) {
-    const reserved = reserve(at, extent.startBytes);
-    if (reserved < 0) return reserved;
-    at = extent.endBytes;
+  for (const hole of unallocatedRangesOf(fd, rangeAt(o.offsetBytes, o.lengthBytes))) {
+    const lengthBytes = hole.endBytes - hole.startBytes;
+    // A range without blocks has no content to lose.
+    if (lengthBytes === o.lengthBytes) break;
+    const result = fallocate(fd, o.mode & ALLOCATE.keepSize, hole.startBytes, lengthBytes);
+    if (isSpaceError(result)) return result;
   }
-  // A range without extents has no content to lose.
-  return at === o.offsetBytes ? 0 : reserve(at, endBytes);
+  return 0;
 }
 
 /** ext4 may leave the file longer than the kernel and the secondary believe. Returns 0 or -errno. */

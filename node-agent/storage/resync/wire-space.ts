@@ -1,0 +1,41 @@
+/** The resync protocol's messages that save space on the target. They change no content and get no answer. */
+import type { ByteRange } from "#model/replication/byte-ranges.ts";
+import type { ResyncPlace } from "./resync.ts";
+import type { RecordReader, RecordWriter } from "./wire-bytes.ts";
+import { readPlace } from "./wire-entry.ts";
+
+export const VERSION_WITH_SPACE = 5;
+export const SPACE_KINDS = ["shared", "unallocated"] as const;
+
+export type SpaceMessage = ResyncPlace &
+  ByteRange &
+  /** On the source, the range has the same blocks as `original` has from `originalBytes` on. */
+  (
+    | { readonly kind: "shared"; readonly original: ResyncPlace; readonly originalBytes: number }
+    /** On the source, the range has no blocks. A `fileEnd` follows. */
+    | { readonly kind: "unallocated" }
+  );
+
+export const isSpaceKind = (kind: string | undefined): kind is SpaceMessage["kind"] =>
+  SPACE_KINDS.some((known) => known === kind);
+
+export const isSpaceMessage = (message: { readonly kind: string }): message is SpaceMessage =>
+  isSpaceKind(message.kind);
+
+/** Writes what follows the message's kind and path. */
+export function writeSpaceMessage(writer: RecordWriter, message: SpaceMessage): void {
+  writer.integer(message.startBytes);
+  writer.integer(message.endBytes);
+  if (message.kind !== "shared") return;
+  writer.u8(message.original.tree);
+  writer.bytes(message.original.path);
+  writer.integer(message.originalBytes);
+}
+
+export function readSpaceMessage(reader: RecordReader, kind: SpaceMessage["kind"]): SpaceMessage {
+  const place = readPlace(reader);
+  const startBytes = reader.integer(0);
+  const range = { ...place, startBytes, endBytes: reader.integer(startBytes + 1) };
+  if (kind === "unallocated") return { kind, ...range };
+  return { kind, ...range, original: readPlace(reader), originalBytes: reader.integer(0) };
+}
