@@ -16,7 +16,10 @@ import { DURATIONS, planMaintenance, planMaintenanceEnd } from "./maintenance-pl
 /** What was clicked. */
 export interface ActionAsk {
   readonly moduleId: string;
-  readonly kind: Exclude<CommandKind, "full-resync" | "hold" | `${"aside" | "checker"}-${string}`>;
+  readonly kind: Exclude<
+    CommandKind,
+    "full-resync" | "hold" | "repair" | `${"aside" | "checker"}-${string}`
+  >;
   readonly node: string | null;
 }
 export interface ActionPlan {

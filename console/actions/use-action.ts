@@ -4,7 +4,7 @@
  * back through the cluster's stream, as it does for everyone else who looks.
  */
 import { useCallback, useState } from "react";
-import type { CommandRequest } from "#model/contract/commands.ts";
+import type { CommandRequest, Operation } from "#model/contract/commands.ts";
 import type { ApiProblem } from "../api/client.ts";
 import { useSession } from "../shell/session.tsx";
 
@@ -12,6 +12,8 @@ export interface Sending {
   readonly isSending: boolean;
   /** Why the last one was refused. */
   readonly problem: ApiProblem | null;
+  /** The last operation, as it was when it was accepted. */
+  readonly accepted: Operation | null;
   /** Resolves to true once it is accepted. */
   readonly send: (moduleId: string, request: CommandRequest) => Promise<boolean>;
   readonly forget: () => void;
@@ -22,6 +24,7 @@ export function useAction(clusterId: string): Sending {
   const { api } = useSession();
   const [isSending, setIsSending] = useState(false);
   const [problem, setProblem] = useState<ApiProblem | null>(null);
+  const [accepted, setAccepted] = useState<Operation | null>(null);
   const send = useCallback(
     async (moduleId: string, request: CommandRequest) => {
       setIsSending(true);
@@ -34,12 +37,13 @@ export function useAction(clusterId: string): Sending {
       }
       setIsSending(false);
       if (!answer.ok) setProblem(answer.error);
+      setAccepted(answer.ok ? answer.value : null);
       return answer.ok;
     },
     [api, clusterId],
   );
   const forget = useCallback(() => setProblem(null), []);
-  return { isSending, problem, send, forget };
+  return { isSending, problem, accepted, send, forget };
 }
 
 /** 128 random bits. `crypto.randomUUID` is missing where the page came over plain HTTP. */

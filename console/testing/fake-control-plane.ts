@@ -178,6 +178,10 @@ export class FakeControlPlane {
       this.change({ part: "operation", revision: 50, operation });
       return c.json(operation, 202);
     });
+    app.get("/v1/operations/:id", (c) => {
+      const found = this.#snapshot.operations.find((one) => one.operation.id === c.req.param("id"));
+      return found ? c.json(found.operation) : answer("notFound", "operation not found", "");
+    });
     app.all("/v1/*", () => answer("notFound", "route not found", ""));
   }
 

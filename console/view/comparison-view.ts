@@ -1,6 +1,7 @@
 /** The comparison of a module's two copies, as words and a share. Pure. */
 import type { ComparisonFacts, RunningComparison } from "#model/contract/comparison.ts";
 import type { ModuleView } from "#model/contract/snapshot.ts";
+import { copiesDiffer } from "#model/states/copies-differ.ts";
 import type { Tone } from "#model/states/node-state.ts";
 import { ageText, bytesText, durationText, momentText } from "./format.ts";
 import { holderOf } from "./node-look.ts";
@@ -21,6 +22,17 @@ const factsOf = (module: ModuleView): ComparisonFacts | null =>
 
 export const runningComparison = (module: ModuleView): RunningComparison | null =>
   factsOf(module)?.running ?? null;
+
+/** The unrepaired paths that the last verification has named. */
+export function differingPaths(module: ModuleView): string[] {
+  const directories = holderOf(module)?.report?.replication?.trees ?? [];
+  const found = copiesDiffer(module.nodes)?.result?.first ?? [];
+  // The time of a directory differs with its entries, and its path would select all of them.
+  const innermost = found.filter(
+    ({ path }) => !found.some((other) => other.path.startsWith(`${path}/`)),
+  );
+  return [...new Set(innermost.map(({ tree, path }) => `${directories[tree] ?? ""}/${path}`))];
+}
 
 const TONES = { equal: "success", different: "error", unknown: "warning" } as const;
 

@@ -8,6 +8,7 @@ import * as z from "zod/mini";
 import { MAINTENANCE_MS_MAX } from "../quorum/maintenance.ts";
 import { AsideRequest } from "./aside.ts";
 import { Count, Epoch, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "./common.ts";
+import { RepairPaths } from "./comparison.ts";
 import { NodeQueries } from "./node-queries.ts";
 import { VersionId, VersionNumber } from "./versions.ts";
 
@@ -21,6 +22,7 @@ export const CommandKind = z.enum([
   "full-resync",
   "verify",
   "verify-cancel",
+  "repair",
   "hold",
   "aside-restore",
   "aside-purge",
@@ -45,6 +47,7 @@ export const ROLE_OF_COMMAND: Readonly<Record<CommandKind, "operator" | "admin">
   "full-resync": "admin",
   verify: "operator",
   "verify-cancel": "operator",
+  repair: "admin",
   hold: "operator",
   "aside-restore": "admin",
   "aside-purge": "admin",
@@ -62,7 +65,7 @@ export const CommandRequest = z.object({
   kind: CommandKind,
   /** Only this node; for `switchover` and `force-primary` the node that shall lead. */
   node: z.optional(NodeName),
-  /** First start ever, or a forced one: the node whose copy is the good one. */
+  /** First start ever, a forced one, or a repair: the node whose copy is the good one. */
   dataFrom: z.optional(NodeName),
   /** `restart`: apply this stored version (a rollback). Needs the admin role. */
   version: z.optional(VersionNumber),
@@ -74,6 +77,7 @@ export const CommandRequest = z.object({
   /** `maintenance-on`, `hold`, `checker-disable`: how long. */
   forMs: z.optional(MaintenanceMs),
   aside: z.optional(AsideRequest),
+  paths: z.optional(RepairPaths),
   checker: z.optional(Word),
   /**
    * `force-primary` on a node itself, the control plane being away: the person answers for the
@@ -103,6 +107,7 @@ export const NodeCommand = z.object({
   epoch: z.optional(Epoch),
   forMs: z.optional(MaintenanceMs),
   aside: z.optional(AsideRequest),
+  paths: z.optional(RepairPaths),
   checker: z.optional(Word),
   reason: z.optional(Sentence),
   withoutWitness: z.optional(z.boolean()),
@@ -170,6 +175,7 @@ export const Operation = z.object({
   epoch: z.optional(Epoch),
   forMs: z.optional(MaintenanceMs),
   aside: z.optional(AsideRequest),
+  paths: z.optional(RepairPaths),
   checker: z.optional(Word),
   reason: z.optional(Sentence),
   /** What may be lost by it, as it was known when it was asked for. */

@@ -8,6 +8,12 @@ import { Count, Id, Sentence, UnixMs } from "./common.ts";
 /** Of many differences so many are named. */
 export const NAMED_MAX = 8;
 
+export const REPAIR_PATHS_MAX = 32;
+/** Of the command `repair`. A directory stands for everything below it. */
+export const RepairPaths = z
+  .array(z.string().check(z.startsWith("/"), z.maxLength(1000)))
+  .check(z.minLength(1), z.maxLength(REPAIR_PATHS_MAX));
+
 /** One place that differed when nobody was writing to it. */
 export const FoundDifference = z.object({
   /** The number of the replicated directory in the module's file, from 0. */

@@ -2,6 +2,7 @@
 import type { UnixMs } from "../shared/ids.ts";
 
 const HOUR_MS = 3_600_000;
+const RETRY_MS = 10_000;
 /** From the hour that is wished on. */
 const HOURS_LONG = 4;
 /** Once a week is the same night each week, though each takes its time. */
@@ -19,6 +20,19 @@ export type ComparisonHistory = {
   readonly attachedSinceMs: UnixMs | null;
   readonly last: { readonly endedAtMs: UnixMs; readonly isKnown: boolean } | null;
 };
+
+/** Whether a release may damage the copy that it resyncs, and cannot set a differing file aside. */
+export const predatesEvidence = (release: string): boolean => /^0\.[0-3]\./.test(release);
+
+/** When the verification after an upgrade is due. An aborted one waits for a new resync, or an hour. */
+export function upgradeCheckDueMs(
+  attachedSinceMs: UnixMs,
+  triedAtMs: UnixMs | null,
+  nowMs: UnixMs,
+): UnixMs {
+  if (triedAtMs === null || triedAtMs > nowMs) return nowMs;
+  return Math.max(nowMs, triedAtMs + (attachedSinceMs > triedAtMs ? RETRY_MS : HOUR_MS));
+}
 
 /** When the next one is due, not before `nowMs`; null: never, as things are. */
 export function comparisonDueMs(

@@ -300,6 +300,7 @@ export class Agent {
       ...(seenEpoch === undefined ? {} : { epoch: seenEpoch }),
       ...(forMs === undefined ? {} : { forMs }),
       ...(request.aside === undefined ? {} : { aside: request.aside }),
+      ...(request.paths === undefined ? {} : { paths: request.paths }),
       ...(request.checker === undefined ? {} : { checker: request.checker }),
       ...(reason === undefined ? {} : { reason }),
       ...(withoutWitness === undefined ? {} : { withoutWitness }),

@@ -50,6 +50,7 @@ function target(): CommandTarget {
       return isTrue();
     },
     wantFullResync: () => undefined,
+    repair: async () => ({ outcome: "refused", text: "no secondary is in sync" }),
     hold: () => undefined,
     heldUntilMs: null,
     cancelComparison: () => false,

@@ -137,6 +137,12 @@ const CASES: readonly Case[] = [
   ),
   ...operation("replication verify shop --cancel", '"verify-cancel"'),
   ["replication verify shop --no-wait --wait --timeout 0s", 6, TIMED_OUT],
+  ...operation(
+    "replication repair shop /srv/a /srv/b --from node2",
+    '"dataFrom":"node2"',
+    '"paths":["/srv/a","/srv/b"]',
+  ),
+  ["replication repair shop a --from node2", 2, "absolute paths"],
   ...operation("replication hold shop --node node2 --for 2m", '"node":"node2"', '"forMs":120000'),
   ["node set-ids db --uid 900 --gid 900 --yes --confirm db --state $FOLDER", 3, "has not joined"],
   ["node set-ids db --uid 0", 2, "Expected a number"],

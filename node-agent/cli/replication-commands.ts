@@ -7,6 +7,7 @@ import { followOperation } from "./follow-operation.ts";
 import { type ActionOptions, act, durationOption, maintenanceTime } from "./module-commands.ts";
 import { pause } from "./pause.ts";
 import type { Session } from "./program.ts";
+import { addRepairCommand } from "./repair-command.ts";
 import { plain } from "./terminal.ts";
 
 const POLL_MS = 500;
@@ -38,6 +39,7 @@ export function addReplicationCommands(program: Command, session: Session): void
     .option("--no-wait", "return without waiting for completion")
     .option("--timeout <time>", "maximum time to wait", durationOption, 86_400_000)
     .action((moduleId: string, options: VerifyOptions) => verify(session, moduleId, options));
+  addRepairCommand(replication, session);
   addHold(replication, session);
   addAsideCommands(replication, session);
 }

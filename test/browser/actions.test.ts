@@ -48,6 +48,31 @@ const choose = async (page: Page, name: string) => {
 };
 
 describe.skipIf(!HAS_CHROMIUM)(`acting${LACKING}`, () => {
+  test("a repair offers the differing paths, needs a node, and shows its result", async () => {
+    await onPage("normal", MODULE, async (page, { fake }) => {
+      const [module] = structuredClone(fake.snapshot.modules);
+      const replication = module?.nodes[0]?.report?.replication;
+      const last = replication?.comparison?.last;
+      if (module === undefined || !last?.result) throw new Error("the scenario has no verification");
+      last.outcome = "different";
+      last.result.first = [{ tree: 0, path: "ledger", kind: "content", offsetBytes: null, lengthBytes: null }];
+      fake.change({ ...module, revision: 40 });
+      await page.getByRole("tab", { name: "Replication" }).click();
+      await page.getByRole("button", { name: "Repair files…" }).click();
+      const button = dialog(page).getByRole("button", { name: "Repair" });
+      expect(await button.isDisabled()).toBe(true);
+      await dialog(page).getByRole("radio", { name: "node2" }).check();
+      expect(await problemsOn(page)).toEqual([]);
+      await button.click();
+      const paths = [`${replication?.trees[0]}/ledger`];
+      await expect.poll(() => fake.asked[0]?.request).toEqual({ kind: "repair", dataFrom: "node2", paths });
+      for (const change of fake.snapshot.operations) {
+        fake.change({ ...change, operation: { ...change.operation, state: "done", steps: [], text: "repaired ledger" } });
+      }
+      await dialog(page).getByText("repaired ledger").waitFor();
+    });
+  });
+
   test("a switchover says what it does, is sent once, and is followed to its end", async () => {
     await onPage("normal", MODULE, async (page, { fake }) => {
       await page.getByRole("button", { name: "Switch over" }).click();

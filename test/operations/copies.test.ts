@@ -78,6 +78,25 @@ test("copies that differ are an alarm until the whole copy has been mended", asy
   expect((await app().view()).health).toBe("Protected");
 });
 
+test("single files are repaired from either node, which ends the alarm without a switchover", async () => {
+  const damage = (node: string, script: string): Promise<string> =>
+    site.on(node, `unshare -m sh -ec 'umount -l /srv/data; cd /srv/data; ${script}'`);
+  await site.on("node1", "cd /srv/data; echo good | tee ledger lost index; sync ledger lost index");
+  await damage("node1", "echo evil >ledger; rm lost");
+  await damage("node2", "echo evil >index");
+  expect((await verify()).last.text).toContain("replication repair app PATH --from NODE");
+  expect(
+    await site.cli("replication repair app /srv/data/ledger /srv/data/lost --from node2"),
+  ).toContain("Other differences remain");
+  await site.cli("replication repair app /srv/data/index --from node1");
+  for (const node of ["node1", "node2"]) {
+    expect(await site.on(node, "cd /srv/data; cat ledger lost index")).toBe("good\ngood\ngood");
+  }
+  await site.waitForHealth("app", "Protected");
+  await app().waitForStates(IN_STEP);
+  expect(await site.cli("replication aside ls app")).toContain("/srv/data/ledger");
+});
+
 test("a machine put back to an older state never leads with it, and gets everything", async () => {
   const node2 = site.lab.machine("node2");
   await node2.kill({ power: true });

@@ -176,6 +176,23 @@ describe.skipIf(!hasReleases).each(RELEASES)(
       expect(dataProcessIds(site.lab.machine("node1"))).toEqual(before);
     });
 
+    test("verifies the mirror once, and repairs a file with the earlier data processes", async () => {
+      await site.waitForView("shop", ({ nodes }) =>
+        nodes.every(({ report }) => report?.replication?.comparison?.last?.result?.unkept === 0),
+      );
+      await site.on("node1", "echo good >/srv/shop/damaged; sync /srv/shop/damaged");
+      await site.on(
+        "node2",
+        "unshare -m sh -ec 'umount -l /srv/shop; echo evil >/srv/shop/damaged'",
+      );
+      const repair = "replication repair shop /srv/shop/damaged --from";
+      await expect(site.cli(`${repair} node2`)).rejects.toThrow("still of the previous release");
+      await site.cli(`${repair} node1`);
+      expect(await site.on("node2", "cat /srv/shop/damaged")).toBe("good");
+      expect(await previousCli("status")).toContain("shop");
+      await expectUndisturbed();
+    });
+
     if (IS_LONG) {
       test("takes backups once the secondary's module has restarted", async () => {
         await site.cli(ENABLE_BACKUPS);

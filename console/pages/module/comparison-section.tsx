@@ -5,14 +5,18 @@ import Header from "@cloudscape-design/components/header";
 import ProgressBar from "@cloudscape-design/components/progress-bar";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
+import { useState } from "react";
 import type { ModuleView } from "#model/contract/snapshot.ts";
 import { ActionButton } from "../../actions/action-button.tsx";
+import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { comparisonOf } from "../../view/comparison-view.ts";
 import { INDICATOR_OF_TONE } from "../../view/node-look.ts";
+import { RepairDialog } from "./repair-dialog.tsx";
 
 export function ComparisonSection({ module }: { readonly module: ModuleView }) {
   const { nowMs } = useCluster();
+  const [isRepairing, setIsRepairing] = useState(false);
   const entry = comparisonOf(module, nowMs);
   if (entry === null) return null;
   const { last, next, running } = entry;
@@ -24,9 +28,14 @@ export function ComparisonSection({ module }: { readonly module: ModuleView }) {
           variant="h2"
           description={`Next run: ${next}.`}
           actions={
-            <ActionButton ask={{ moduleId: module.id, kind, node: null }}>
-              {running === null ? "Verify now…" : "Cancel verification"}
-            </ActionButton>
+            <SpaceBetween direction="horizontal" size="xs">
+              {last.tone === "error" && (
+                <AdminButton onClick={() => setIsRepairing(true)}>Repair files…</AdminButton>
+              )}
+              <ActionButton ask={{ moduleId: module.id, kind, node: null }}>
+                {running === null ? "Verify now…" : "Cancel verification"}
+              </ActionButton>
+            </SpaceBetween>
           }
         >
           Replica verification
@@ -49,6 +58,7 @@ export function ComparisonSection({ module }: { readonly module: ModuleView }) {
           />
         )}
       </SpaceBetween>
+      {isRepairing && <RepairDialog module={module} onClose={() => setIsRepairing(false)} />}
     </Container>
   );
 }

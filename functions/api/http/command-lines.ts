@@ -75,6 +75,14 @@ export function lineOfRequest(clusterId: string, m: string, request: CommandRequ
       return say("replication", "verify", m);
     case "verify-cancel":
       return say("replication", "verify", m, "--cancel");
+    case "repair":
+      return say(
+        "replication",
+        "repair",
+        m,
+        ...(request.paths ?? []).map(word),
+        ...option("from", request.dataFrom),
+      );
     case "aside-restore":
     case "aside-purge": {
       const which = [...option("set", request.aside?.set), ...option("to", request.aside?.to)];

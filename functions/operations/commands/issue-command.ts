@@ -62,6 +62,7 @@ export async function issueCommand(
     ...(record === null ? {} : { epoch: record.epoch }),
     ...(forMs === undefined ? {} : { forMs }),
     ...(request.aside === undefined ? {} : { aside: request.aside }),
+    ...(request.paths === undefined ? {} : { paths: request.paths }),
     ...(request.checker === undefined ? {} : { checker: request.checker }),
     ...(reason === undefined ? {} : { reason }),
     ...(loss === undefined ? {} : { loss: loss.text }),
@@ -107,6 +108,10 @@ async function seenNow(
     isSilent: (nodeId) => isSilent(reports.get(nodeId) ?? NEVER_HEARD, nowMs),
     reportsAside: (nodeId) =>
       nodes.some((one) => one.nodeId === nodeId && one.report?.aside !== undefined),
+    canRepair: (nodeId) =>
+      nodes.some(
+        (one) => one.nodeId === nodeId && one.report?.replication?.comparison?.canRepair === true,
+      ),
     reportsCheckers: (nodeId) =>
       nodes.some((one) => one.nodeId === nodeId && one.report?.checkers !== undefined),
     problemsOf: (nodeId) => nodes.find((one) => one.nodeId === nodeId)?.report?.problems ?? [],

@@ -82,6 +82,24 @@ describe("a command", () => {
     expect(confirmed).toMatchObject({ ok: true, value: { node: "node2" } });
   });
 
+  test("sends a repair to the primary, if both nodes are in sync and support it", () => {
+    const request: CommandRequest = { kind: "repair", dataFrom: "node2", paths: ["/srv/a"] };
+    const seen = { isSilent: () => false, lossOf: () => null, difference: null };
+    expect(plan(request)).toEqual({ ok: true, value: { phases: [["node1"]] } });
+    const refusals = [
+      plan({ kind: "repair", dataFrom: "node2" }),
+      plan({ ...request, dataFrom: "node3" }),
+      plan(request, shop, { ...record, inSync: ["node1"] }),
+      planCommand(shop, record, request, { ...seen, canRepair: (node) => node === "node1" }),
+    ];
+    expect(refusals.map((planned) => planned.ok || planned.error.message)).toEqual([
+      "repair needs paths, and the node with the correct version",
+      "node3 is not a node of module shop",
+      "node2 is down or not in sync",
+      "node2 does not support repairs",
+    ]);
+  });
+
   test("is refused where the kind of module has no primary", () => {
     const farm: ModuleEntry = { ...shop, mode: "farm" };
     const planned = plan({ kind: "switchover" }, farm, null);

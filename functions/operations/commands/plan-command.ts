@@ -27,6 +27,8 @@ export interface Seen {
   reportsCheckers?(nodeId: string): boolean;
   /** False for an agent that is too old to know the `aside` commands. */
   reportsAside?(nodeId: string): boolean;
+  /** False for an agent that is too old to know the `repair` command. */
+  canRepair?(nodeId: string): boolean;
   problemsOf?(nodeId: string): readonly NodeProblem[];
   /** What forcing that node may lose. */
   lossOf(nodeId: string): PossibleLoss | null;
@@ -71,7 +73,7 @@ export function planCommand(
   if (kind === "switchover") {
     // A failover goes on regardless: nearly all of a copy is better than none.
     if (seen.difference !== null && request.confirm !== module.id) {
-      const remedy = `resync first, or repeat with the module's name as confirmation: ${module.id}`;
+      const remedy = `repair or resync first, or repeat with the module's name as confirmation: ${module.id}`;
       return err(failure("refused", seen.difference, remedy));
     }
     return switchover(module, primary, request, seen);
@@ -80,6 +82,7 @@ export function planCommand(
     return maintenance(module, request, seen);
   }
   if (kind === "aside-restore" || kind === "aside-purge") return aside(module, request, seen);
+  if (kind === "repair") return repair(module, record, request, seen);
   if (kind === "hold") return hold(primary, request);
   if (kind === "verify" || kind === "verify-cancel") return comparison(module, primary, node);
   if (request.withoutWitness === true) {
@@ -172,6 +175,37 @@ function aside(
     return err(failure("refused", "a purge deletes files permanently", remedy));
   }
   return ok({ phases: [[node]], node });
+}
+
+/** The primary repairs both copies, whichever of them is the correct one. */
+function repair(
+  module: ModuleEntry,
+  record: WitnessRecord | null,
+  { node, dataFrom, paths }: CommandRequest,
+  seen: Seen,
+): Result<CommandPlan, ApiFailure> {
+  if (dataFrom === undefined || paths === undefined) {
+    return err(
+      failure(
+        "badRequest",
+        "repair needs paths, and the node with the correct version",
+        "set paths and dataFrom",
+      ),
+    );
+  }
+  const plan = comparison(module, record?.primary ?? null, node);
+  if (!plan.ok) return plan;
+  const absent = module.nodes.find((one) => seen.isSilent(one) || !record?.inSync.includes(one));
+  if (absent !== undefined) {
+    return err(
+      failure("refused", `${absent} is down or not in sync`, "start it, and wait for its resync"),
+    );
+  }
+  const older = module.nodes.find((one) => seen.canRepair?.(one) === false);
+  if (older === undefined) return plan;
+  return err(
+    failure("refused", `${older} does not support repairs`, "upgrade that agent to 0.4.0 or later"),
+  );
 }
 
 /** A secondary's copy stands still, so that it can be read as of one instant. */

@@ -146,7 +146,7 @@ export class LiveViews {
         .map(({ value }) => value.operation)
         .filter((operation) => isShown(operation.finishedAtMs))
         // Released clients reject a whole snapshot for one kind of operation that they do not know.
-        .filter(({ kind }) => !/^(aside|checker)-/.test(kind))
+        .filter(({ kind }) => !/^(aside-|checker-|repair$)/.test(kind))
         .sort((a, b) => b.createdAtMs - a.createdAtMs),
       witness,
       lastFailovers,

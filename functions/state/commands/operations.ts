@@ -43,6 +43,7 @@ export interface Plan {
   readonly epoch?: number;
   readonly forMs?: number;
   readonly aside?: AsideRequest;
+  readonly paths?: string[];
   readonly checker?: string;
   readonly reason?: string;
   readonly loss?: string;
@@ -179,6 +180,7 @@ function asCommand(operation: Operation, step: OperationStep, nowMs: number): No
     ...(applies === undefined ? {} : { applies }),
     ...(forMs === undefined ? {} : { forMs }),
     ...(operation.aside === undefined ? {} : { aside: operation.aside }),
+    ...(operation.paths === undefined ? {} : { paths: operation.paths }),
     ...(operation.checker === undefined ? {} : { checker: operation.checker }),
     ...(reason === undefined ? {} : { reason }),
   };

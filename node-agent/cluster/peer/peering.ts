@@ -57,6 +57,8 @@ const Announcement = z.object({
  */
 export class Peering {
   readonly owners: OwnerExchange;
+  /** The release of the peer's agent; null before its first greeting. */
+  peerRelease: string | null = null;
   readonly #options: PeeringOptions;
   readonly #listeners = new Map<ModuleId, PeerListener>();
   readonly #ports = new Map<ModuleId, number>();
@@ -77,7 +79,8 @@ export class Peering {
     this.#peerAddresses = options.peerAddresses;
     const { link, heartbeats } = options;
     this.owners = new OwnerExchange(link);
-    link.onSessionUp((keys) => {
+    link.onSessionUp((keys, peer) => {
+      this.peerRelease = peer.agentVersion;
       this.#setPeerVersions({ ports: {} });
       this.#use(keys);
       this.#tellPorts();

@@ -25,6 +25,7 @@ beforeEach(async () => {
     },
     hold: () => undefined,
     heldUntilMs: null,
+    repair: async () => ({ outcome: "refused", text: "no secondary is in sync" }),
     cancelComparison: () => false,
     compareCopies: async () => "no secondary is attached",
     get isEnding() {

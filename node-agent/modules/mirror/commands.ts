@@ -30,6 +30,7 @@ export interface CommandTarget {
   wantFullResync(): void;
   compareCopies(operationId: string): Promise<string | null>;
   cancelComparison(): boolean;
+  repair(command: NodeCommand): Promise<Outcome>;
   hold(forMs: number): void;
 }
 
@@ -88,6 +89,8 @@ async function carryOut(command: NodeCommand, mirror: CommandTarget): Promise<Ou
       return await force(command, mirror, limitMs);
     case "full-resync":
       return await fullResync(mirror, limitMs);
+    case "repair":
+      return await mirror.repair(command);
     case "hold":
       return await hold(command, mirror, limitMs);
     case "announce-address":

@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { ComparisonResult, LastComparison } from "#model/contract/comparison.ts";
 import type { ModuleHappening } from "../../platform/reports/module-event.ts";
+import { done } from "../../platform/reports/outcome.ts";
 import { CopyComparisons } from "./copy-comparisons.ts";
 import { FakeEngine } from "./testing/fake-engine.ts";
 
@@ -26,13 +27,18 @@ let isServing = true;
 let nowMs = 0;
 let kept: LastComparison | null = null;
 let told: ModuleHappening[] = [];
+let peerRelease = "";
+const upgradeCheck = { isDue: false };
 beforeEach(() => {
+  [peerRelease, upgradeCheck.isDue] = ["0.4.0", false];
   engine = new FakeEngine();
   [isServing, nowMs, kept, told] = [true, 1000 * HOUR, null, []];
   comparisons = new CopyComparisons({
     module: {
       data: {
-        engine,
+        get engine() {
+          return engine;
+        },
         get isServing() {
           return isServing;
         },
@@ -44,6 +50,9 @@ beforeEach(() => {
     trees: ["/srv/shop"],
     bytesPerSecondMax: null,
     schedule: { everyMs: 24 * HOUR, fromHour: new Date(nowMs).getHours() },
+    upgradeCheck,
+    peerRelease: () => peerRelease,
+    discardRepairRound: () => undefined,
     read: () => kept,
     write: (last) => {
       kept = last;
@@ -98,4 +107,48 @@ test("one that is due begins by itself, once, with a secondary that has been the
   comparisons.look(nowMs - 2 * HOUR);
   comparisons.look(nowMs - 2 * HOUR);
   expect(engine.calls).toEqual(["engine startComparison 7"]);
+});
+
+test("after an upgrade of both nodes, verifications start until one has finished", () => {
+  const startsAfter = (waitMs: number, attachedSinceMs: number): boolean => {
+    nowMs += waitMs;
+    return comparisons.look(attachedSinceMs).running !== null;
+  };
+  peerRelease = "0.3.0";
+  expect(startsAfter(0, nowMs)).toBe(false);
+  ended(EQUAL);
+  peerRelease = "0.4.0";
+  expect(startsAfter(0, nowMs)).toBe(true);
+  ended(null, "the secondary disconnected");
+  expect(startsAfter(60_000, 0)).toBe(false);
+  expect(startsAfter(0, nowMs)).toBe(true);
+  engine = new FakeEngine();
+  expect(startsAfter(0, 0)).toBe(false);
+  expect(startsAfter(HOUR, 0)).toBe(true);
+  ended({ ...EQUAL, unkept: 0 });
+  expect(startsAfter(2 * HOUR, nowMs)).toBe(false);
+});
+
+test("an operator's verification replaces an automatic one", async () => {
+  comparisons.look(nowMs - 2 * HOUR);
+  const begun = comparisons.begin("op1");
+  ended(null, "cancelled on request");
+  expect(await begun).toBe(null);
+  expect(comparisons.look(null)).toMatchObject({ running: { id: "op1" }, last: null });
+});
+
+test.each([
+  ["no difference clears the finding", EQUAL, "equal", false],
+  ["other differences keeps the finding", DIFFERENT, "different", false],
+  ["a partial result starts a full verification", { ...EQUAL, isPartial: true }, "different", true],
+])("a repair that ends with %s", async (_, result, outcome, isRunning) => {
+  ended(DIFFERENT);
+  await comparisons.duringRepair("op1", async (compare) => {
+    expect(await comparisons.begin("op2")).toBe("a repair is running");
+    const compared = compare();
+    ended({ ...result, isRepair: true });
+    await compared;
+    return done("repaired");
+  });
+  expect([kept?.outcome, comparisons.look(null).running !== null]).toEqual([outcome, isRunning]);
 });

@@ -227,6 +227,12 @@ export class DataPlane {
     );
   }
 
+  /** As if the stream had broken: the protocol continues alone, and then resyncs the peer. */
+  detachPeer(reason: string): void {
+    if (this.#engine === null || this.#mode?.role !== "primary") return;
+    this.#onEngineEvent(this.#engine, { kind: "detached", epoch: this.#mode.epoch, reason });
+  }
+
   resyncPeer(epoch: Epoch): void {
     const failed = (cause: string) => this.#options.onEvent({ kind: "resyncFailed", cause });
     this.#then(

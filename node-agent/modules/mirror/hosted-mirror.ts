@@ -40,6 +40,7 @@ import { mountTargets } from "./mount-targets.ts";
 import { type MirrorPortsBase, type OpenMirror, openMirror, treesOf } from "./open-mirror.ts";
 import type { OwnerCheck } from "./owner-check.ts";
 import { LookAhead } from "./preflight-cache.ts";
+import { repairFiles } from "./repair-command.ts";
 import { TrafficMeter } from "./replication-traffic.ts";
 import { reportCopyNotices, reportFallback } from "./report-notices.ts";
 import { SplitbrainWatch } from "./splitbrain-check.ts";
@@ -131,6 +132,9 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
       read: () => ports.machine.readComparison(folder),
       write: (last) => ports.machine.writeComparison(folder, last),
       nowUnixMs: options.nowUnixMs,
+      upgradeCheck: ports.machine.openUpgradeCheck?.(folder) ?? { isDue: false },
+      peerRelease: () => options.peering.peerRelease,
+      discardRepairRound: () => ports.machine.discardRepairRound?.(folder),
       hourOf: ports.machine.hourOf,
       tell: options.tell,
     });
@@ -350,6 +354,19 @@ export class HostedMirror implements HostedModule, AnnouncedTo {
   /** Compares both copies; null when that has begun, or why it has not. */
   compareCopies(operationId: string): Promise<string | null> {
     return this.#comparisons.begin(operationId);
+  }
+
+  repair(command: NodeCommand): Promise<Outcome> {
+    const { nodes, folder, ports } = this.#options;
+    return repairFiles(command, {
+      mirror: this,
+      nodes,
+      stateDirectory: folder,
+      directories: this.#mirror.trees,
+      comparisons: this.#comparisons,
+      run: ports.machine.runRepair,
+      isAttached: () => this.#attachedSinceMs !== null && this.module.target.state === "PRIM",
+    });
   }
 
   /** False: none runs. */

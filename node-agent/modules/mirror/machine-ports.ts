@@ -19,6 +19,9 @@ import { forgetDirectories } from "../../storage/directories/records.ts";
 import { readComparison, writeComparison } from "../../storage/engine/comparison-file.ts";
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
 import { findMountProblem } from "../../storage/fuse/mount-problem.ts";
+import { RoundFiles } from "../../storage/repair/round-files.ts";
+import { runRepair } from "../../storage/repair/run-repair.ts";
+import { UpgradeCheck } from "../../storage/verify/upgrade-check.ts";
 import { unmountViews } from "../../storage/view/view-mounts.ts";
 import { pingChecker } from "../checkers/address-checkers.ts";
 import type { CheckResult } from "../checkers/checker.ts";
@@ -57,6 +60,10 @@ export interface MirrorMachine extends ModuleMachine {
   /** What came of the last comparison of both copies; null: none is known. */
   readComparison(folder: string): LastComparison | null;
   writeComparison(folder: string, last: LastComparison): void;
+  /** These three are absent on a simulated machine, which verifies no files. */
+  openUpgradeCheck?(folder: string): UpgradeCheck;
+  readonly runRepair?: typeof runRepair;
+  discardRepairRound?(folder: string): void;
   /** Absent on a machine that sets no files aside. */
   openAside?(folder: string, onChanged: () => void): AsideStore;
   /** Absent on a simulated machine, whose files have no owners. */
@@ -108,6 +115,9 @@ export const thisMachine: MirrorMachine = {
   wantFullResync: (folder) => fullWantedMarker(folder).set(),
   readComparison,
   writeComparison,
+  openUpgradeCheck: (folder) => new UpgradeCheck(folder),
+  runRepair,
+  discardRepairRound: (folder) => new RoundFiles(folder).clear(),
   openAside: (folder, onChanged) => new AsideStore(folder, onChanged),
   accounts: systemAccounts,
   ping: (addr) =>

@@ -13,7 +13,7 @@ import { extentsOf } from "../resync/content.ts";
 import { OPEN_TO_READ, type Tree } from "../resync/tree.ts";
 import { forEachBelow } from "../resync/visit.ts";
 import type { Entry } from "../resync/wire-entry.ts";
-import { localCopy, typeOf } from "./copy-reader.ts";
+import { inodeOf, localCopy, typeOf } from "./copy-reader.ts";
 
 /** In a set: a hash of each version that it holds, so that the next verification skips them. */
 const FINGERPRINTS = "FINGERPRINTS";
@@ -35,12 +35,15 @@ export class Evidence {
   /** False if the version could not be kept. See `KeepRequest` for `range`. */
   keep(tree: Tree, path: Uint8Array, range: ByteRange | null): boolean {
     try {
+      const inode = inodeOf(tree, path);
       const entry = localCopy.entry(tree, path);
       if (entry === null) return range === null;
       this.#fingerprints ??= readFingerprints(this.#setsFolder);
       const fingerprint = fingerprintOf(tree, path, entry, range);
       if (this.#fingerprints.has(fingerprint)) return true;
       if (!this.#copy(tree, path, entry, range)) return false;
+      // A file that is deleted meanwhile may lose its content before it is copied.
+      if (inodeOf(tree, path) !== inode) return false;
       appendFileSync(join(this.#folder, FINGERPRINTS), `${fingerprint}\n`, { mode: 0o600 });
       return true;
     } catch (error) {

@@ -31,7 +31,7 @@ import { COMPARE, type RangeItem, VERDICT } from "../resync/wire.ts";
 import { VERSION_WITH_EVIDENCE } from "../resync/wire-verify.ts";
 import { judgeDifference, type Suspect, type Verdict } from "./classify-difference.ts";
 import type { ComparisonSourceOptions } from "./comparison.ts";
-import { remoteCopy } from "./copy-reader.ts";
+import { inodeOf, remoteCopy } from "./copy-reader.ts";
 import { Findings } from "./findings.ts";
 import { listsAllDifferences } from "./flagged-paths.ts";
 import { differsStill } from "./recheck.ts";
@@ -251,10 +251,16 @@ class Comparison implements Handling {
       if (!core.mark()) throw ended();
       const differs = differsStill(this.#parts, clock, suspects);
       const touched = core.touched();
-      return suspects.map((suspect, at) => judgeDifference(suspect, differs[at] === true, touched));
+      return suspects.map((suspect, at) => judgeDifference(suspect, differs[at] === true && this.#isStillThere(suspect), touched));
     } finally {
       if (isHeld) core.resume();
     }
+  }
+
+  /** The application's deletion of a file is recorded only for its directory. */
+  #isStillThere({ tree: index, path, inode }: Suspect): boolean {
+    const tree = this.#parts.trees[index];
+    return tree !== undefined && inodeOf(tree, path) === inode;
   }
 
   listed(
