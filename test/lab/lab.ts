@@ -40,6 +40,8 @@ export type LabOptions = {
   readonly diskInodes?: number;
   /** The nodes' data lies on a disk of its own, which can be made to fail. */
   readonly dataDiskMiB?: number;
+  /** The command that formats that disk. @default ext4 */
+  readonly dataDiskMkfs?: readonly string[];
   /** @default machines without an init system */
   readonly createMachine?: (options: MachineOptions) => VirtualMachine;
 };
@@ -70,6 +72,7 @@ export class Lab {
         labId: this.id,
         network,
         diskMiB: options.diskMiB ?? 512,
+        dataDiskMkfs: options.dataDiskMkfs,
         diskInodes: options.diskInodes,
         dataDiskMiB: name.startsWith("node") ? options.dataDiskMiB : undefined,
       }),

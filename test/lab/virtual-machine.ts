@@ -27,6 +27,7 @@ export type MachineOptions = {
   readonly diskInodes?: number | undefined;
   /** A second disk for /srv/data, which can be made to fail. @default none */
   readonly dataDiskMiB?: number | undefined;
+  readonly dataDiskMkfs?: readonly string[] | undefined;
 };
 
 /** Where the data disk is mounted: /srv/data is a directory on it, so that others can fill it. */
@@ -37,7 +38,7 @@ export const INIT_SCOPE = "init.scope";
 
 const mountDataDisk = (loop: string) => `
 mkdir -p ${DATA_DISK} /srv/data
-mount -t ext4 ${loop} ${DATA_DISK}
+mount ${loop} ${DATA_DISK}
 mkdir -p ${DATA_DISK}/data
 mount --bind ${DATA_DISK}/data /srv/data`;
 
@@ -110,7 +111,7 @@ export class VirtualMachine {
   }
 
   async createDisk(): Promise<void> {
-    const { diskMiB, diskInodes, dataDiskMiB } = this.#options;
+    const { diskMiB, diskInodes, dataDiskMiB, dataDiskMkfs } = this.#options;
     await must("truncate", ["-s", `${diskMiB}M`, this.#image]);
     await must("mkfs.ext4", [
       "-q",
@@ -120,7 +121,7 @@ export class VirtualMachine {
       "lazy_itable_init=0,lazy_journal_init=0",
       this.#image,
     ]);
-    if (dataDiskMiB !== undefined) await this.dataDisk?.create(dataDiskMiB);
+    if (dataDiskMiB !== undefined) await this.dataDisk?.create(dataDiskMiB, dataDiskMkfs);
   }
 
   /** Switches the machine on and waits until its disk is mounted. A new boot id each time. */

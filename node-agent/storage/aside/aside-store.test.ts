@@ -119,6 +119,12 @@ describe.skipIf(process.getuid?.() !== 0)("with a data disk (needs root)", () =>
     expect(sh("find state/aside data/.mirrorfarm-aside -mindepth 1")).toBe("");
   });
 
+  test("moves a file off a data disk that has no room for its replacement", () => {
+    sh("yes | head -c 1M >data/note; yes | head -c 6M >data/db/large");
+    setAside("abc", "note");
+    expect(sh("find data state -name note")).toBe("state/aside/abc/1/note");
+  });
+
   test("copies to the data disk, then to the state disk, and fills neither", () => {
     sh("yes | head -c 3M >data/db/large");
     keepCopy("a", "db/large");

@@ -81,6 +81,7 @@ export class Aside {
   readonly #partFiles = new Map<string, { readonly part: Tree; readonly path: Uint8Array }>();
   /** The folder was made here and holds no entry yet. */
   #isUnused: boolean;
+  #keptBytes = 0;
   entries = 0;
   /** The absolute paths of the first entries. */
   readonly paths: string[] = [];
@@ -214,6 +215,7 @@ export class Aside {
   }
 
   #keep(what: Keeping, tree: Tree, path: Uint8Array, attempt: Attempt): void {
+    if (what !== "reserved") this.#keptBytes += allocatedBytes(tree, path);
     // Whichever call failed, it is reported as a failure to set this entry aside.
     check(this.#tryToKeep(what, tree, path, attempt, false), OPERATION, tree.place(path));
   }
@@ -229,13 +231,23 @@ export class Aside {
       const parts = this.#parts.get(tree.index) ?? this.#createParts(tree);
       if (what !== "reserved" && this.#isSourceSuspect()) this.#markLostWrites();
       let kept = 0;
-      for (const part of prefersStateDisk ? parts.toReversed() : parts) {
+      for (const part of prefersStateDisk || this.#crowdsDataDisk(parts)
+        ? parts.toReversed()
+        : parts) {
         kept = resultOf(() => keepUnderFreeName(part, path, attempt));
         if (kept === 0) break;
       }
       if (kept === 0 && what !== "reserved") this.#list(what, tree, path);
       return kept;
     });
+  }
+
+  /** The primary's versions may need the space of these entries, and the state disk has plenty. */
+  #crowdsDataDisk([data, state]: readonly Tree[]): boolean {
+    if (data === undefined || state === undefined) return false;
+    return (
+      spareBytes(data.rootFd) < this.#keptBytes && this.#keptBytes < spareBytes(state.rootFd) / 2
+    );
   }
 
   #markLostWrites(): void {

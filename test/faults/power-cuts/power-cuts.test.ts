@@ -8,7 +8,21 @@ import { PowerCutRig } from "./rig.ts";
 
 const SEED = Number(process.env["MIRRORFARM_SEED"] || (IS_LONG ? randomInt(1e9) : 2));
 const CUTS = Number(process.env["MIRRORFARM_CUTS"] || (IS_LONG ? 100 * ROUNDS : 3));
-const MODES = IS_LONG ? ["disk", "write"] : ["disk"];
+const DISKS = {
+  "empty ext4": { dataDiskMiB: 2048 },
+  "nearly full ext4": { dataDiskMiB: 2048, dataDiskMkfs: ["mkfs.ext4", "-m", "0"] },
+  "nearly full XFS": { dataDiskMiB: 2048, dataDiskMkfs: ["mkfs.xfs"] },
+};
+const RUNS = (
+  [
+    ["disk", "nearly full ext4"],
+    ["write", "nearly full ext4"],
+    ["disk", "nearly full XFS"],
+    ["write", "nearly full XFS"],
+    ["disk", "empty ext4"],
+    ["write", "empty ext4"],
+  ] as const
+).slice(0, IS_LONG ? undefined : 1);
 const COMMIT_INTERVAL_MS = 20;
 
 async function cutAndCheck(rig: PowerCutRig, seed: number): Promise<void> {
@@ -25,21 +39,23 @@ async function cutAndCheck(rig: PowerCutRig, seed: number): Promise<void> {
   }
 }
 
-test.each(MODES)(
-  `sync=%s: ${CUTS} power cuts lose no flushed write and leave equal copies (seed ${SEED})`,
-  async (sync) => {
-    const lab = await Lab.up({ dataDiskMiB: 2048 });
+test.each(RUNS)(
+  `sync=%s on %s: ${CUTS} power cuts lose no flushed write and leave equal copies (seed ${SEED})`,
+  async (sync, disk) => {
+    const lab = await Lab.up(DISKS[disk]);
     const rig = new PowerCutRig(lab);
     onTestFinished(() => rig.close().finally(() => lab.down()));
-    const seed = SEED + MODES.indexOf(sync);
+    const seed = SEED + RUNS.findIndex((run) => run[0] === sync && run[1] === disk);
     const stop = new AbortController();
     try {
       await rig.start(sync, seed);
+      if (disk !== "empty ext4") await rig.fillDisks();
       const tasks = [rig.sql.run(stop.signal, COMMIT_INTERVAL_MS), cutAndCheck(rig, seed)];
       await Promise.all(tasks.map((task) => task.finally(() => stop.abort())));
       await expect.poll(() => rig.fsstressRuns, { timeout: 60_000 }).toBeGreaterThan(0);
       expect(rig.counts.lostUnflushedFiles).toBeGreaterThan(0);
       expect(rig.fullResyncs(), "only the first sync is a full one").toHaveLength(1);
+      expect(rig.spaceErrors()).toEqual([]);
       // A single resync can end before its cut.
       expect(rig.counts.interruptedResyncs).toBeGreaterThanOrEqual(Math.floor(CUTS / 20));
     } catch (error) {

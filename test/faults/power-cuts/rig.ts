@@ -1,5 +1,5 @@
 /** A mirror under fsstress, PostgreSQL and flusher-main.ts, whose data disks have volatile caches. */
-import { existsSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -88,6 +88,25 @@ export class PowerCutRig {
     await cluster.command({ kind: "start", dataFrom: "node1" });
     await waitFor("the table", () => this.sql.createTable(), WAIT_MS_MAX, 200);
     await this.recover();
+  }
+
+  /** Adds a file of the same size to both disks, outside the mirror, which leaves 3 % of the primary's free. */
+  async fillDisks(): Promise<void> {
+    const { bavail, blocks, bsize } = statfsSync(this.#lab.machine(this.#primary).path(DATA_DISK));
+    const bytes = Math.floor(bavail - 0.03 * blocks) * bsize;
+    const script = `cd ${DATA_DISK}; fallocate -l ${bytes} filler; sync filler .`;
+    for (const name of PAIR) await this.#lab.machine(name).mustExec(["sh", "-ec", script]);
+  }
+
+  /** The agents' log lines about a full disk. */
+  spaceErrors(): string[] {
+    return PAIR.flatMap(
+      (name) =>
+        this.#lab
+          .machine(name)
+          .log("agent")
+          .match(/^.*ENOSPC.*$/gm) ?? [],
+    );
   }
 
   async cut({ victim, after, delayMs, staysOff }: Cut): Promise<void> {

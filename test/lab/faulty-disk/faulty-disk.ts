@@ -12,6 +12,7 @@ import type { DiskOrder } from "./fault.ts";
 
 const PROCESS = join(import.meta.dirname, "disk-process.ts");
 const ANSWER_MS_MAX = 10_000;
+const EXT4 = ["mkfs.ext4", "-F", "-E", "lazy_itable_init=0,lazy_journal_init=0"];
 
 export class FaultyDisk {
   readonly #folder: string;
@@ -30,12 +31,11 @@ export class FaultyDisk {
   }
 
   /** Makes the image and its file system, and the loop device over them. */
-  async create(sizeMiB: number): Promise<void> {
+  async create(sizeMiB: number, mkfs: readonly string[] = EXT4): Promise<void> {
     mkdirSync(join(this.#folder, "fuse"), { recursive: true });
     const image = join(this.#folder, "disk.img");
     await must("truncate", ["-s", `${sizeMiB}M`, image]);
-    const lazy = "lazy_itable_init=0,lazy_journal_init=0";
-    await must("mkfs.ext4", ["-q", "-F", "-E", lazy, image]);
+    await must("env", [...mkfs, "-q", image]);
     const log = openSync(join(this.#folder, "disk.log"), "a");
     const args = [PROCESS, image, join(this.#folder, "fuse"), this.#socket];
     spawn(process.execPath, args, { detached: true, stdio: ["ignore", log, log] }).unref();
