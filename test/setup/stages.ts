@@ -133,8 +133,8 @@ export const STAGES: readonly Stage[] = [
     needsRoot: true,
     shortened: {
       short:
-        "each row of the fault matrix but the CPU hog, in one sync mode, with waits cut to seconds",
-      long: "every row with its full durations, N times (1)",
+        "each row of the fault matrix but the CPU hog, in one sync mode, with waits cut to seconds, and 10 interrupted resyncs",
+      long: "every row with its full durations and 100 interrupted resyncs, N times (1)",
     },
   },
   {

@@ -204,6 +204,22 @@ describe.skipIf(!canMount)("a resync under load (needs root and FUSE)", { timeou
     await expectEqualCopies();
   });
 
+  test("keeps an untouched file whose hard-linked snapshot expires after an interruption", async () => {
+    await create("live/table", 3 * MIB);
+    await shell("mkdir daily.1; cp -al live daily.0");
+    await open(3 * MIB);
+    await pair.attach(epoch);
+    await must(pair.a.engine.acknowledgeAlone(epoch));
+    await shell("rm -r daily.1; mv daily.0 daily.1");
+    await startResync();
+    await workUntil(isBackfilling);
+    pair.a.engine.cancelResync();
+    await shell("rm -r daily.1");
+    await startResync();
+    await workUntil(isAttached);
+    await expectEqualCopies();
+  });
+
   test("follows files that are moved, linked, cut or deleted before their turn", async () => {
     await create("0-first", 16 * MIB);
     for (const name of ["a", "b", "c", "d/e", "f", "g", "h", "i"]) await create(name, MIB);
