@@ -85,6 +85,7 @@ test("single files are repaired from either node, which ends the alarm without a
   await damage("node1", "echo evil >ledger; rm lost");
   await damage("node2", "echo evil >index");
   expect((await verify()).last.text).toContain("replication repair app PATH --from NODE");
+  expect((await site.tryCli("doctor app")).stdout).toContain("has found files that differ");
   expect(
     await site.cli("replication repair app /srv/data/ledger /srv/data/lost --from node2"),
   ).toContain("Other differences remain");

@@ -80,7 +80,16 @@ describe.runIf(IS_LONG)(`the guides${LONG_ONLY}`, () => {
 
   test("the secondary's copy is held, resynced and verified", async () => {
     const data = guide("data", confirming("resync notes", "notes"));
-    for (const heading of ["Back up from the secondary", "Repair a difference"]) {
+    await site.on("node1", "echo good >/srv/notes/ledger; sync /srv/notes/ledger");
+    await site.on(
+      "node1",
+      "unshare -m sh -ec 'umount -l /srv/notes; echo evil >/srv/notes/ledger'",
+    );
+    await data.follow("Repair a difference");
+    expect(await site.on("node1", "cat /srv/notes/ledger")).toBe("good");
+    for (const node of ["node1", "node2"])
+      await site.cli(`replication aside purge notes --node ${node} --yes --confirm notes`);
+    for (const heading of ["Back up from the secondary", "Replace a whole copy"]) {
       await data.follow(heading);
       await expectProtected("node1");
     }

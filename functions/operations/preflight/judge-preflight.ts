@@ -5,6 +5,7 @@
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/snapshot.ts";
 import { utcText } from "#model/shared/utc-text.ts";
+import { copiesDiffer } from "#model/states/copies-differ.ts";
 import { breaksPeerLink, type LocatedProblem, problemsOf } from "#model/states/problems.ts";
 import { versionText } from "#model/states/reported-health.ts";
 import { probeFindings, versionFindings } from "./application-findings.ts";
@@ -109,7 +110,14 @@ function judgeCopy({ nodeId, report, silent }: ModuleOnNode, module: ModuleView)
   if (report === null || silent) return unknown(subject, `${nodeId} is not reporting`);
   const isReady = report.state === "SECOND" && report.readiness === "Ready";
   if (isReady && report.replication?.attached === true) {
-    return green(subject, "in sync, and ready to take over");
+    if (copiesDiffer(module.nodes) === null)
+      return green(subject, "in sync, and ready to take over");
+    const repair = `mirrorfarm replication repair ${module.id} PATH --from NODE`;
+    return red(
+      subject,
+      "a verification has found files that differ: mirrorfarm status names the first",
+      repair,
+    );
   }
   if (hasProblems(module)) return red(subject, `not in sync (${report.state})`, FIX_PROBLEMS);
   const isComing = report.replication?.resync != null || report.readiness === "Transient";

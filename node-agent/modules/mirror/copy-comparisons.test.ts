@@ -129,6 +129,12 @@ test("after an upgrade of both nodes, verifications start until one has finished
   expect(startsAfter(2 * HOUR, nowMs)).toBe(false);
 });
 
+test("copies that became equal without a repair point to the earlier versions", () => {
+  ended(DIFFERENT);
+  ended(EQUAL);
+  expect(kept?.text).toContain("mirrorfarm replication aside ls shop");
+});
+
 test("an operator's verification replaces an automatic one", async () => {
   comparisons.look(nowMs - 2 * HOUR);
   const begun = comparisons.begin("op1");

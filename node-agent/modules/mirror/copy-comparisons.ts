@@ -254,6 +254,10 @@ export class CopyComparisons {
     };
     // What was found is not forgotten because a later look came to nothing.
     const before = this.#ports.read();
+    if (last.outcome === "equal" && isUnrepaired(before)) {
+      const list = `mirrorfarm replication aside ls ${this.#ports.moduleId}`;
+      last.text += `. Earlier differences were overwritten without a repair: for their versions, see ${list}`;
+    }
     const isForgetful = result === null && before !== null && isUnrepaired(before);
     const text = `${last.text}. The previous comparison found differences`.slice(0, TEXT_MAX);
     const kept = isForgetful ? { ...before, id, endedAtMs: last.endedAtMs, text } : last;

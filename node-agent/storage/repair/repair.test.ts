@@ -7,6 +7,8 @@ import type { ComparisonResult } from "#model/contract/comparison.ts";
 import { ok } from "#model/shared/result.ts";
 import { IS_LONG } from "#model/testing/length.ts";
 import type { Outcome } from "../../platform/reports/outcome.ts";
+import { removeComparison } from "../change-log/incomplete-marker.ts";
+import { writeComparison } from "../engine/comparison-file.ts";
 import { must, type TestNode, TestPair } from "../engine/testing/pair.ts";
 import type { OpenOptions } from "../engine-port.ts";
 import { type RepairJob, runRepair } from "./run-repair.ts";
@@ -113,6 +115,32 @@ describe.skipIf(!canMount).each(IS_LONG ? [{}, CACHED] : [{}])(
         Array(12).fill(true),
       );
       expect(setAside(pair.a, "kept/*").map((text) => text[0])).toEqual(Array(12).fill("X"));
+    });
+
+    test("many files that only the secondary has are all set aside", async () => {
+      await write("mkdir many");
+      await shell(pair.b.real(), "for n in $(seq 20); do echo $n >many/$n; done");
+      await verify();
+      await resync("rmdir many");
+      expect(setAside(pair.b, "many/*")).toHaveLength(20);
+    });
+
+    test("a resync sets aside what a verification could not", async () => {
+      const state = join(pair.b.folder, "state");
+      await write("mkdir unkept; fill unkept/file 200000");
+      await shell(pair.a.real(), "rot unkept/file 0");
+      const result = { files: 1, bytes: 1, durationMs: 1, first: [], differences: 1, unsettled: 0 };
+      writeComparison(state, {
+        id: "schedule",
+        endedAtMs: 0,
+        outcome: "different",
+        text: "",
+        result,
+        isMended: false,
+      });
+      await resync("mv unkept renamed");
+      removeComparison(state);
+      expect(setAside(pair.b, "unkept/file").map((text) => text[0])).toEqual(["A"]);
     });
 
     test.each(["primary", "secondary"] as const)(

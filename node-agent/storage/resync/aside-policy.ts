@@ -3,6 +3,7 @@ import type { Ranges } from "#model/replication/byte-ranges.ts";
 import {
   type DirtyEntry,
   type DirtySnapshot,
+  EVERYTHING,
   keyOf,
   NOTHING,
 } from "#model/replication/dirty-set.ts";
@@ -16,6 +17,7 @@ export class AsidePolicy {
   /** Null until the source has proved that it received all of this copy's flushed writes. */
   #superseded: PathIndex | null = null;
   #isAllSuperseded = false;
+  #protectsEveryPass = false;
   #unaccounted = new PathIndex();
   /** Where this copy may hold flushed writes that the source lacks; null: nowhere. */
   #suspect: PathIndex | null = null;
@@ -44,6 +46,12 @@ export class AsidePolicy {
   protect(paths: DirtySnapshot): void {
     this.#unaccounted.add(paths);
     this.#addPending(paths);
+  }
+
+  /** A verification has flagged files that it could not set aside, and they may have any name by now. */
+  protectInEveryPass(): void {
+    this.#protectsEveryPass = true;
+    this.protect(EVERYTHING);
   }
 
   /** These paths were flushed here, and the source cannot prove that it has those writes. */
@@ -92,6 +100,7 @@ export class AsidePolicy {
   /** Later passes replay recorded operations, so only what this pass missed stays protected. */
   endPass(): void {
     this.#unaccounted = new PathIndex({ ...NOTHING, entries: [...this.#pending.values()] });
+    if (this.#protectsEveryPass) this.protect(EVERYTHING);
     this.#isFullPass = false;
     this.#suspect = null;
     this.#released.clear();

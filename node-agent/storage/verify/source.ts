@@ -79,6 +79,8 @@ class Comparison implements Handling {
   readonly #reading: Bandwidth;
   #readBytes = 0;
   #suspects: Suspect[] = [];
+  /** Directories in which the secondary has more extra names than an answer holds. */
+  readonly #crowded: PlacedPath[] = [];
   readonly #findings: Findings;
   /** Suspects beyond a bound, which were neither rechecked nor set aside. */
   #skipped = 0;
@@ -207,7 +209,7 @@ class Comparison implements Handling {
 
   /** False: enough was found. */
   #betweenDirectories(): boolean {
-    if (this.#suspects.length >= SUSPECTS_MAX) {
+    if (this.#suspects.length >= SUSPECTS_MAX || this.#crowded.length > 0) {
       this.#parts.outbox.drain();
       this.#settle();
     }
@@ -219,6 +221,7 @@ class Comparison implements Handling {
    * differ or to be equal. See judge-difference.ts.
    */
   #settle(): void {
+    for (const directory of this.#crowded.splice(0)) this.#suspectExtraNames(directory);
     let left = this.#suspects;
     this.#suspects = [];
     for (let look = 1; look <= LOOKS_MAX && left.length > 0; look += 1) {
@@ -232,6 +235,14 @@ class Comparison implements Handling {
       left = again;
     }
     this.#unsettled += left.length;
+  }
+
+  #suspectExtraNames({ tree, path }: PlacedPath): void {
+    for (const name of remoteCopy(this.#parts.outbox).children(tree, path)) {
+      const place = tree.place(joinPath(path, name));
+      if (inodeOf(tree, place.path) === null)
+        this.#suspect({ ...place, kind: "extra", inode: null, range: null });
+    }
   }
 
   /** Those that were written meanwhile. */
@@ -251,7 +262,9 @@ class Comparison implements Handling {
       if (!core.mark()) throw ended();
       const differs = differsStill(this.#parts, clock, suspects);
       const touched = core.touched();
-      return suspects.map((suspect, at) => judgeDifference(suspect, differs[at] === true && this.#isStillThere(suspect), touched));
+      return suspects.map((suspect, at) =>
+        judgeDifference(suspect, differs[at] === true && this.#isStillThere(suspect), touched),
+      );
     } finally {
       if (isHeld) core.resume();
     }
@@ -281,6 +294,10 @@ class Comparison implements Handling {
       if (source.content !== "ranged" || kind === "missing") return;
       run.files.push({ tree, source, ranges: null, isEmpty: false });
     });
+    if (answer.moreStrangers > 0 && this.#findings.doesPeerKeep) {
+      this.#crowded.push({ tree, path });
+      return;
+    }
     for (const { name } of answer.strangers) {
       const place = { tree: tree.index, path: joinPath(path, name), inode: null, range: null };
       this.#suspect({ ...place, kind: "extra" });

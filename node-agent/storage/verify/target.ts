@@ -61,6 +61,8 @@ class Answers {
   /** Own names of the directory that is being listed and that have not been named yet. */
   #unnamed = new Map<string, number>();
   #result: ComparisonResult | null = null;
+  /** Of the directory that the source is reading in parts. */
+  #children: Uint8Array[] = [];
   readonly #evidence: Evidence;
   readonly #flagged: FlaggedPaths;
 
@@ -143,7 +145,9 @@ class Answers {
     if (message.kind === "bytesAsked")
       return { kind: "bytes", bytes: localCopy.bytes(tree, path, message.offsetBytes) };
     if (message.kind === "entryAsked") {
-      const children = localCopy.children(tree, path).splice(message.skippedChildren, CHILDREN_MAX);
+      const { skippedChildren } = message;
+      if (skippedChildren === 0) this.#children = localCopy.children(tree, path);
+      const children = this.#children.slice(skippedChildren, skippedChildren + CHILDREN_MAX);
       return { kind: "entry", entry: localCopy.entry(tree, path), children };
     }
     this.#flagged.add(tree, path);
