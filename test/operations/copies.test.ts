@@ -86,10 +86,10 @@ test("single files are repaired from either node, which ends the alarm without a
   await damage("node2", "echo evil >index");
   expect((await verify()).last.text).toContain("replication repair app PATH --from NODE");
   expect((await site.tryCli("doctor app")).stdout).toContain("has found files that differ");
-  expect(
-    await site.cli("replication repair app /srv/data/ledger /srv/data/lost --from node2"),
-  ).toContain("Other differences remain");
-  await site.cli("replication repair app /srv/data/index --from node1");
+  expect(await site.cli("replication repair app /srv/data/index --from node1")).toContain(
+    "Other differences remain",
+  );
+  await site.cli("replication repair app /srv/data/ledger /srv/data/lost --from node2");
   for (const node of ["node1", "node2"]) {
     expect(await site.on(node, "cd /srv/data; cat ledger lost index")).toBe("good\ngood\ngood");
   }

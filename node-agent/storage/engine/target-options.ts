@@ -20,6 +20,7 @@ import type { OfferedRecord, ResyncTargetOptions } from "../resync/resync.ts";
 import type { JournalState } from "../resync-journal/journal-format.ts";
 import { ResyncJournal } from "../resync-journal/resync-journal.ts";
 import { clearFindings, readFindings } from "../uncovered/findings-file.ts";
+import { hasUnkeptDifferences } from "./comparison-file.ts";
 import type { ResyncCoreLink, ResyncSpec } from "./resync-link.ts";
 
 export type TargetCopy = Pick<
@@ -54,6 +55,7 @@ export function targetOptions(
     setBackfilling: (isBackfilling) => link.call({ kind: "setBackfilling", isBackfilling }),
     keepBlocks: (file) =>
       link.call({ kind: "keepBlocks", file, identity: identityOf(file) }) === true,
+    hasUnkeptDifferences: hasUnkeptDifferences(stateDirectory),
     wasReplicated: rootFds.every((rootFd) => markOf(rootFd) !== null),
     onSetAside: (count, paths, mayHoldLostWrites) =>
       notify({ kind: "setAside", count, paths, mayHoldLostWrites }),

@@ -31,7 +31,8 @@ export type RepairAction =
   | { readonly kind: "resync" }
   /** After such a resync, the secondary's former entry replaces the primary's. Null: it had none. */
   | { readonly kind: "replace"; readonly inode: InodeKey | null; readonly staged: string | null }
-  | { readonly kind: "impossible"; readonly reason: string };
+  /** `dependsOnOthers`: the repair of another path may remove the obstacle. */
+  | { readonly kind: "impossible"; readonly reason: string; readonly dependsOnOthers?: boolean };
 
 export type RepairStep = ResyncPlace & RepairAction;
 

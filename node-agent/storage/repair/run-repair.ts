@@ -18,6 +18,7 @@ import { showPath } from "../resync/tree.ts";
 import { readFindings, writeFindings } from "../uncovered/findings-file.ts";
 import type { MountCall, MountThreadStart } from "./mount-thread.ts";
 import { type RepairRound, type RepairStep, RoundFiles } from "./round-files.ts";
+import { selectSteps } from "./select-steps.ts";
 
 export type RepairJob = {
   readonly moduleId: string;
@@ -77,6 +78,7 @@ class Repair {
   readonly #files: RoundFiles;
   readonly #worker: Worker;
   readonly #changed = new Set<string>();
+  #hasResynced = false;
   readonly #listCommand: string;
 
   constructor(job: RepairJob) {
@@ -101,10 +103,10 @@ class Repair {
       const steps = this.#files.readSteps();
       if (steps.length === 0 && compared.value.unsettled === 0) return this.#complete();
       const [first] = steps;
-      const possible = steps.filter((step) => !("reason" in step));
-      if (possible.length === 0 && first !== undefined && "reason" in first) {
-        return this.#incomplete(`${this.#show(first)}: ${first.reason}`);
-      }
+      const selected = selectSteps(steps, from);
+      if (!selected.ok)
+        return this.#incomplete(`${this.#show(selected.error)}: ${selected.error.reason}`);
+      const possible = selected.value;
       if (round === ROUNDS_MAX) {
         const state =
           first === undefined
@@ -131,6 +133,7 @@ class Repair {
     // The live stream can change an entry only if both nodes have it.
     const unaligned = steps.filter(({ kind }) => kind !== "patch");
     if (unaligned.length > 0) {
+      this.#hasResynced = true;
       addToNextResync(this.#job.stateDirectory, unaligned);
       if (!(await this.#job.resync())) return "the resync of the secondary did not finish";
     }
@@ -155,8 +158,11 @@ class Repair {
       );
     }
     const more = this.#changed.size > 1 ? ` and ${this.#changed.size - 1} more` : "";
+    const resync = this.#hasResynced
+      ? ", with a delta resync that also sent the primary's recently written files"
+      : "";
     return done(
-      `repaired ${first}${more} from the ${this.#job.from}. For the replaced version, see ${this.#listCommand}`,
+      `repaired ${first}${more} from the ${this.#job.from}${resync}. For the replaced versions, see ${this.#listCommand}`,
     );
   }
 

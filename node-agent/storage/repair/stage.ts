@@ -94,9 +94,13 @@ export class Stage {
     }
     if (type === file.S_IFREG && linksDiffer(chosen, rejected, found)) {
       if (loser === "secondary") return { kind: "resync" };
-      return impossible(
-        "its hard links differ: repair its other names too, or switch over and repeat the repair",
-      );
+      const reason =
+        "its hard links differ: repair its other names too, or switch over and repeat the repair";
+      return {
+        kind: "impossible",
+        reason,
+        dependsOnOthers: found.every(({ kind }) => kind === "attributes"),
+      };
     }
     const ranges = this.#stagePages(tree, path, found, Buffer.from(staged));
     if (this.#roomBytes < 0 && ranges.length === 0) return NO_ROOM;

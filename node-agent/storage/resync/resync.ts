@@ -280,6 +280,8 @@ export type ResyncTargetOptions = {
   readonly findings?: Findings;
   /** This copy has been replicated before, so it can hold acknowledged writes. @default false */
   readonly wasReplicated?: boolean;
+  /** See `AsidePolicy.protectInEveryPass`. */
+  readonly hasUnkeptDifferences?: boolean;
   /** Called at the end of a run that set something aside, even a failed one, with the first paths. */
   readonly onSetAside?: (
     count: number,

@@ -77,6 +77,7 @@ export class ResyncTarget {
     const trees = options.trees.map((tree, index) => new Tree(index, tree));
     const uncovered = findings?.uncovered ?? EVERYTHING;
     const policy = new AsidePolicy(uncovered, journal.rewritten, options.isDiscarding);
+    if (options.hasUnkeptDifferences === true) policy.protectInEveryPass();
     const isSourceSuspect = (): boolean => wasReplicated && policy.mayHoldLostWrites;
     this.#options = options;
     this.#aside = setAside === null ? null : new Aside(setAside, isSourceSuspect);

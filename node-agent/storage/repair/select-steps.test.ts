@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import { err, ok } from "#model/shared/result.ts";
+import type { RepairStep } from "./round-files.ts";
+import { selectSteps } from "./select-steps.ts";
+
+const PLACE = { tree: 0, path: Buffer.from("file") };
+const REPLACE: RepairStep = { ...PLACE, kind: "replace", inode: null, staged: "0" };
+const NO_ROOM: RepairStep = { ...PLACE, kind: "impossible", reason: "no room" };
+const LINKS: RepairStep = { ...PLACE, kind: "impossible", reason: "links", dependsOnOthers: true };
+
+test("no resync starts while a chosen version exists only on the secondary", () => {
+  expect(selectSteps([REPLACE, NO_ROOM], "secondary")).toEqual(err(NO_ROOM));
+});
+
+test("a differing link count ends a repair only when no other name is left to repair", () => {
+  expect(selectSteps([LINKS, REPLACE], "secondary")).toEqual(ok([REPLACE]));
+  expect(selectSteps([LINKS], "secondary")).toEqual(err(LINKS));
+});
