@@ -60,13 +60,16 @@ export function observe(module: Status, doctor: Finding): Observation {
 
 function backupFinding({ backup }: Status): Finding {
   if (backup === undefined) return { isActive: false, detail: "Backups are disabled." };
-  const { state, error, last } = backup;
+  const { state, error, last, check } = backup;
   if (state === "pending") return null;
   const age =
     last === null ? "There is no backup." : `The last backup is from ${utcText(last.atMs)}.`;
   return {
-    isActive: state === "late" || state === "failed",
-    detail: `${age} ${error ?? ""}`.trim(),
+    isActive:
+      state === "late" ||
+      state === "failed" ||
+      (state === "current" && check?.warning !== undefined),
+    detail: `${age} ${error ?? check?.warning ?? ""}`.trim(),
   };
 }
 

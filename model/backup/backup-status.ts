@@ -2,6 +2,7 @@
 import type { BackupFacts, BackupSettings, BackupStatus } from "../contract/backups.ts";
 import { durationText } from "../shared/quantity-text.ts";
 import type { Tone } from "../states/node-state.ts";
+import { CLOCK_TOLERANCE_MS } from "./timeline.ts";
 
 const RETRY_MS = 60_000;
 /** Covers the time between two reports. */
@@ -13,9 +14,42 @@ export function isBackupDue(
   everyMs: number,
   nowMs: number,
 ): boolean {
-  const isPast = (atMs: number, waitMs: number): boolean => Math.abs(nowMs - atMs) >= waitMs;
+  const isPast = (atMs: number, waitMs: number): boolean =>
+    nowMs - atMs >= waitMs || atMs - nowMs > CLOCK_TOLERANCE_MS;
   if (attempt?.error != null) return isPast(attempt.atMs, Math.min(everyMs, RETRY_MS));
   return last === null || isPast(last.atMs, everyMs);
+}
+
+type Dated = { readonly atMs: number };
+
+/** Converts the times to a clock that is `offsetMs` ahead. */
+export function shiftFacts(facts: BackupFacts, offsetMs: number): BackupFacts {
+  if (Math.abs(offsetMs) <= CLOCK_TOLERANCE_MS) return facts;
+  const { last, attempt, verification, check } = facts;
+  // Whole seconds, so that the jitter of a measured offset does not change each status.
+  const byMs = Math.round(offsetMs / 1000) * 1000;
+  const shift = <T extends Dated>(one: T): T => ({ ...one, atMs: Math.max(0, one.atMs + byMs) });
+  return {
+    ...facts,
+    last: last && shift(last),
+    attempt: attempt && shift(attempt),
+    verification: verification && shift(verification),
+    check: check && shift(check),
+  };
+}
+
+/** A result with a future date has an unknown age. Damage counts at any age. */
+export function withoutFutureFacts(facts: BackupFacts, nowMs: number): BackupFacts {
+  const { last, attempt, verification, check = null } = facts;
+  const past = <T extends Dated>(one: T | null): T | null =>
+    one !== null && one.atMs <= nowMs + GRACE_MS ? one : null;
+  return {
+    ...facts,
+    last: past(last),
+    attempt: past(attempt),
+    verification: verification?.error == null ? past(verification) : verification,
+    check: past(check) ?? undefined,
+  };
 }
 
 const newest = <T extends { readonly atMs: number }>(all: readonly (T | null)[]): T | null =>
@@ -27,18 +61,17 @@ export function backupStatus(
   isStopped: boolean,
   nowMs: number,
 ): BackupStatus {
-  const facts = reported.filter((one) => one.enabledAtMs === enabledAtMs);
+  const facts = reported
+    .filter((one) => one.enabledAtMs === enabledAtMs)
+    .map((one) => withoutFutureFacts(one, nowMs));
   const lateMs = 2 * everyMs + GRACE_MS;
-  const plausible = <T extends { readonly atMs: number }>(one: T | null): T | null =>
-    one !== null && one.atMs < nowMs + lateMs ? one : null;
-  const last = newest(facts.map((one) => plausible(one.last)));
+  const last = newest(facts.map((one) => one.last));
   const verification = newest(facts.map((one) => one.verification));
-  const error =
-    newest(facts.map((one) => plausible(one.attempt)))?.error ?? verification?.error ?? null;
+  const error = newest(facts.map((one) => one.attempt))?.error ?? verification?.error ?? null;
   const state = (): BackupStatus["state"] => {
     if (isStopped && verification?.error == null) return "paused";
     if (error !== null) return "failed";
-    if (nowMs - (last?.atMs ?? enabledAtMs) > lateMs) return "late";
+    if (Math.abs(nowMs - (last?.atMs ?? enabledAtMs)) > lateMs) return "late";
     return last === null ? "pending" : "current";
   };
   return {
@@ -50,6 +83,7 @@ export function backupStatus(
     last,
     error,
     verifiedAtMs: verification?.error === null ? verification.atMs : null,
+    check: newest(facts.map((one) => one.check ?? null)) ?? undefined,
   };
 }
 
@@ -63,7 +97,14 @@ export const BACKUP_LOOKS: Readonly<
   failed: { word: "Failed", tone: "error" },
 };
 
-export const lastBackupText = ({ last }: Pick<BackupStatus, "last">, nowMs: number): string =>
-  last === null
-    ? "no backup yet"
-    : `last backup ${durationText(Math.max(0, nowMs - last.atMs))} ago`;
+export function lastBackupText(
+  { last, check }: Pick<BackupStatus, "last" | "check">,
+  nowMs: number,
+): string {
+  const ago = ({ atMs }: Dated): string => `${durationText(Math.max(0, nowMs - atMs))} ago`;
+  return [
+    last === null ? "no backup yet" : `last backup ${ago(last)}`,
+    ...(check === undefined ? [] : [`last check ${ago(check)}`]),
+    ...(check?.damagedBackups ? [`${check.damagedBackups} damaged`] : []),
+  ].join(", ");
+}

@@ -2,13 +2,14 @@ import { expect, test } from "vitest";
 import type { BackupFacts } from "../contract/backups.ts";
 import { ok } from "../shared/result.ts";
 import { backupStatus, isBackupDue } from "./backup-status.ts";
+import { checkRotation } from "./check-rotation.ts";
 import { parseCredentials } from "./credentials.ts";
 import { normalizeUrl } from "./repository-url.ts";
 import { expiredBackups, parseRetention } from "./retention.ts";
 
 const HOUR_MS = 3_600_000;
-/** Since Thursday, 1 January 1970. The last one is in the future. */
-const HOURS = [1, 2, 30, 95, 96, 97, 800, 801, 99_999];
+/** Since Thursday, 1 January 1970. */
+const HOURS = [1, 2, 30, 95, 96, 97, 800, 801];
 
 test.each([
   ["1", [801]],
@@ -16,18 +17,40 @@ test.each([
   ["daily=3", [95, 97, 801]],
   ["weekly=9", [95, 97, 801]],
   ["2, Monthly=2", [97, 800, 801]],
-  ["a rule of a later release", HOURS.slice(0, -1)],
+  ["a rule of a later release", HOURS],
 ])("the retention %s keeps %j", (keep, kept) => {
   const expired = expiredBackups(
-    HOURS.map((hour) => ({ atMs: hour * HOUR_MS })),
+    HOURS.map((hour) => ({ atMs: hour * HOUR_MS, timelineMs: hour * HOUR_MS })).reverse(),
     keep,
-    5_000 * HOUR_MS,
   );
-  expect(HOURS.filter((hour) => !expired.some(({ atMs }) => atMs === hour * HOUR_MS))).toEqual([
-    ...kept,
-    99_999,
-  ]);
+  expect(HOURS.filter((hour) => !expired.some(({ atMs }) => atMs === hour * HOUR_MS))).toEqual(
+    kept,
+  );
 });
+
+test("a damaged backup displaces no intact one", () => {
+  const backups = [4, 3, 2, 1, 0].map((atMs) => ({
+    atMs,
+    timelineMs: atMs,
+    isDamaged: atMs % 2 === 1,
+  }));
+  expect(expiredBackups(backups, "2")).toEqual(backups.slice(3));
+});
+
+test.each([
+  [20, 1, 1, 0],
+  [1_000, 1, 32, 0],
+  [500_000, 0.25, 256, 2.75],
+  [500_000, 24, 32, 0],
+])(
+  "%i MiB, backed up every %d h, are read in %i parts at least %d h apart",
+  (mib, hours, parts, pause) => {
+    expect(checkRotation(mib * 2 ** 20, hours * HOUR_MS)).toEqual({
+      parts,
+      pauseMs: pause * HOUR_MS,
+    });
+  },
+);
 
 test.each(["", "0", "daily=0", "6m", "7d,", "-1", "constructor=1"])(
   "the retention %j is invalid",
@@ -87,6 +110,7 @@ test.each([
   ["failed", [saved(9), { ...NONE, verification: { atMs: 0, error: "damaged" } }]],
   ["late", [saved(7)]],
   ["late", [saved(900)]],
+  ["late", [saved(11)]],
   ["late", [{ ...saved(9), enabledAtMs: 1 }]],
 ])("hourly backups are %s at hour 10 (%#)", (state, facts) => {
   const settings = {
@@ -102,6 +126,6 @@ test.each([
 
 test("a backup is due after its interval, soon after a failure, and after a wrong clock", () => {
   const isDue = (facts: BackupFacts): boolean => isBackupDue(facts, HOUR_MS, 10 * HOUR_MS);
-  expect([NONE, saved(9), failed(9.9), saved(900)].every(isDue)).toBe(true);
+  expect([NONE, saved(9), failed(9.9), saved(10.5), saved(900)].every(isDue)).toBe(true);
   expect([saved(9.5), failed(10)].some(isDue)).toBe(false);
 });

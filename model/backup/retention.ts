@@ -1,6 +1,7 @@
 /** `--keep`: comma-separated rules, such as `24h,daily=30`. A backup stays if any rule keeps it. */
 import { err, ok, type Result } from "../shared/result.ts";
 import { utcText } from "../shared/utc-text.ts";
+import type { Placed } from "./timeline.ts";
 
 const DAY_MS = 86_400_000;
 const UNITS_MS = new Map([
@@ -10,8 +11,8 @@ const UNITS_MS = new Map([
   ["y", 366 * DAY_MS],
 ]);
 /** The period of a time, in UTC. */
-const PERIODS = new Map<string, (atMs: number) => string | number>([
-  ["last", (atMs) => atMs],
+type Period = (atMs: number) => string | number;
+const PERIODS = new Map<string, Period>([
   ["hourly", (atMs) => utcText(atMs).slice(0, 13)],
   ["daily", (atMs) => utcText(atMs).slice(0, 10)],
   // 1970 began on a Thursday, and weeks begin on Monday.
@@ -20,23 +21,38 @@ const PERIODS = new Map<string, (atMs: number) => string | number>([
   ["yearly", (atMs) => utcText(atMs).slice(0, 4)],
 ]);
 
-/** Selects the times to keep from a list that is sorted newest first. */
-type Rule = (times: readonly number[]) => readonly number[];
+/** Selects the backups to keep from a list that is sorted newest first. */
+type Rule = (backups: readonly Placed[]) => readonly Placed[];
+
+/** A period that has ended by only one of the date and the timeline keeps a backup, but does not count. */
+function lastOfPeriods(backups: readonly Placed[], periodOf: Period, count: number): Placed[] {
+  let counted = 1;
+  return backups.filter(({ atMs, timelineMs }, index) => {
+    const next = backups[index - 1];
+    if (next === undefined) return true;
+    const [dated, measured] = [next.atMs, atMs + next.timelineMs - timelineMs].map(periodOf);
+    if (dated !== measured) return counted <= count;
+    if (dated === periodOf(atMs)) return false;
+    counted += 1;
+    return counted <= count;
+  });
+}
 
 function parseRule(text: string): Rule | null {
-  if (text === "all") return (times) => times;
+  if (text === "all") return (backups) => backups;
   const [, amount, unit = ""] = /^([1-9]\d{0,5})([a-z])$/.exec(text) ?? [];
   const unitMs = UNITS_MS.get(unit);
   if (unitMs !== undefined) {
-    return (times) => times.filter((atMs) => (times[0] ?? 0) - atMs <= Number(amount) * unitMs);
+    return (backups) =>
+      backups.filter(
+        ({ timelineMs }) => (backups[0]?.timelineMs ?? 0) - timelineMs <= Number(amount) * unitMs,
+      );
   }
   const [, name = "last", count] = /^(?:([a-z]+)=)?([1-9]\d{0,5})$/.exec(text) ?? [];
+  if (count === undefined) return null;
+  if (name === "last") return (backups) => backups.slice(0, Number(count));
   const periodOf = PERIODS.get(name);
-  if (count === undefined || periodOf === undefined) return null;
-  return (times) =>
-    times
-      .filter((atMs, index) => index === 0 || periodOf(atMs) !== periodOf(times[index - 1] ?? 0))
-      .slice(0, Number(count));
+  return periodOf ? (backups) => lastOfPeriods(backups, periodOf, Number(count)) : null;
 }
 
 export function parseRetention(keep: string): Result<readonly Rule[], string> {
@@ -47,16 +63,14 @@ export function parseRetention(keep: string): Result<readonly Rule[], string> {
   );
 }
 
-/** A backup that is dated after `nowMs` stays, and displaces no other. */
-export function expiredBackups<T extends { readonly atMs: number }>(
+/** `backups` are sorted newest first. A damaged one expires as usual, but displaces no intact one. */
+export function expiredBackups<T extends Placed & { readonly isDamaged?: boolean | undefined }>(
   backups: readonly T[],
   keep: string,
-  nowMs: number,
 ): T[] {
   const rules = parseRetention(keep);
   if (!rules.ok) return [];
-  const past = backups.filter(({ atMs }) => atMs <= nowMs);
-  const times = past.map(({ atMs }) => atMs).sort((a, b) => b - a);
-  const kept = new Set(rules.value.flatMap((rule) => rule(times)));
-  return past.filter(({ atMs }) => !kept.has(atMs));
+  const intact = backups.filter(({ isDamaged }) => !isDamaged);
+  const kept = new Set(rules.value.flatMap((rule) => [...rule(intact), ...rule(backups)]));
+  return backups.filter((backup) => !kept.has(backup));
 }

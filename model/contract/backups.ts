@@ -61,12 +61,14 @@ export type EnableRequest = z.infer<typeof EnableRequest>;
 export const Backup = z.object({
   /** Of the restic snapshot that holds the files. */
   id: BackupId,
-  /** When the view was frozen, by the node's clock. */
+  /** When the view was frozen, by the node's clock unless that is known to have been wrong. */
   atMs: UnixMs,
   takenOn: Word,
   bytes: Count,
   /** New data, before compression. */
   addedBytes: Count,
+  /** A check has found that the repository lacks some of its data. */
+  isDamaged: z.optional(z.boolean()),
 });
 export type Backup = z.infer<typeof Backup>;
 
@@ -75,12 +77,22 @@ const Attempt = z.object({
   error: z.nullable(Sentence),
 });
 
+/** The check of the repository that is part of each backup. */
+const Check = z.object({
+  atMs: UnixMs,
+  damagedBackups: Count,
+  /** It found damage, and repaired it without a loss. */
+  warning: z.optional(Sentence),
+});
+
 /** What one node knows about a module's backups. */
 export const BackupFacts = z.object({
   enabledAtMs: UnixMs,
   last: z.nullable(Backup),
   attempt: z.nullable(Attempt),
+  /** The last verification, or any later check that found damage. */
   verification: z.nullable(Attempt),
+  check: z.optional(Check),
 });
 export type BackupFacts = z.infer<typeof BackupFacts>;
 
@@ -91,6 +103,7 @@ export const BackupStatus = z.extend(Schedule, {
   last: z.nullable(Backup),
   error: z.nullable(Sentence),
   verifiedAtMs: z.nullable(UnixMs),
+  check: z.optional(Check),
 });
 export type BackupStatus = z.infer<typeof BackupStatus>;
 
@@ -153,12 +166,17 @@ export const ReadQuestion = z.extend(ReadRequest, {
   kind: z.literal("backups"),
   moduleId: ModuleName,
   readId: Id,
+  /** A node's clock agrees with the control plane's. */
+  isServerClockConfirmed: z.optional(z.boolean()),
 });
 export type ReadQuestion = z.infer<typeof ReadQuestion>;
 
 export const ReadAnswer = z.object({
   isPending: z.optional(z.boolean()),
   error: z.optional(Sentence),
+  warning: z.optional(Sentence),
+  /** The backups are in their true order. Release 0.3.0 sorts them by date. */
+  isOrdered: z.optional(z.boolean()),
   backups: z.optional(z.array(Backup).check(z.maxLength(BACKUPS_LISTED_MAX))),
   archive: z.optional(z.string()),
 });

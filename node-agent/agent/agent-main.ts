@@ -221,7 +221,11 @@ function nodePatcher(made: Made, agent: () => Agent): NodePatcher | undefined {
 
 function nodeBackups(made: Made, agent: () => Agent): NodeBackups | undefined {
   if (!SYSTEM.hasMirrors) return undefined;
-  const node = { nodeId: made.identity.nodeId, bootId: BOOT_ID };
+  const node = {
+    nodeId: made.identity.nodeId,
+    bootId: BOOT_ID,
+    serverOffsetMs: () => made.client.clockOffset?.offsetMs,
+  };
   return new NodeBackups(resolve(made.settings.stateDirectory), node, agent);
 }
 

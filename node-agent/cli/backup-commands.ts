@@ -151,13 +151,13 @@ async function list(session: Session, moduleId: string, options: SourceOptions):
     moduleId,
     await sourceOf(session, options),
   );
-  const rows = backups.map(({ id, atMs, takenOn, bytes, addedBytes }) => [
+  const rows = backups.map(({ id, atMs, takenOn, bytes, addedBytes, isDamaged }) => [
     id,
     timeText(atMs, session.isUtc),
     age(atMs, terminal.nowMs()),
     plain(takenOn),
     bytesText(bytes),
-    bytesText(addedBytes),
+    bytesText(addedBytes) + (isDamaged ? " (damaged)" : ""),
   ]);
   const text =
     rows.length === 0 ? "No backups." : table(["ID", "TIME", "AGE", "NODE", "SIZE", "NEW"], rows);

@@ -70,7 +70,8 @@ function versionLine({ id, nodes }: ModuleView): string {
 function backupLines({ id, backup }: ModuleView, nowMs: number): string[] {
   if (backup === undefined) return [];
   const { tone, word } = BACKUP_LOOKS[backup.state];
-  const error = backup.error === null ? "" : `: ${plain(backup.error)}`;
+  const problem = backup.error ?? backup.check?.warning;
+  const error = problem === undefined ? "" : `: ${plain(problem)}`;
   return [`${id}: ${toned(tone, word)}, ${lastBackupText(backup, nowMs)}${error}`];
 }
 

@@ -139,6 +139,13 @@ async function chooseBackup(
   }
   const { backups } = await readRepository(session, moduleId, source);
   const backup = backups.find((one) => id?.startsWith(one.id) ?? true);
+  if (backup?.isDamaged && id === undefined) {
+    throw new CommandEnd(
+      EXIT.failed,
+      `backup ${backup.id} is damaged`,
+      `choose another with --id: see mirrorfarm backup ls ${moduleId}`,
+    );
+  }
   if (backup !== undefined) return backup;
   const text = `no complete backup${id ? ` ${id}` : ""} of ${moduleId}${at ? ` up to ${at}` : ""} was found`;
   const same = from === undefined ? "" : ", with the same --from and --key-file";

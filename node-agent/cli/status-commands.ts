@@ -75,7 +75,7 @@ async function localStatus(session: Session, options: { exitCode?: boolean }): P
       const last = lastBackupText(backup, terminal.nowMs());
       terminal.out(
         plain(
-          `${moduleId}: ${last}, as far as this node knows. ${backup.attempt.error ?? ""}`.trim(),
+          `${moduleId}: ${last}, as far as this node knows. ${backup.attempt.error ?? backup.verification?.error ?? ""}`.trim(),
         ),
       );
     }

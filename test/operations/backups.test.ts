@@ -40,7 +40,7 @@ describe.skipIf(LACKING !== "")(`the backup guide${LACKING}`, () => {
       saved = sql.acknowledged;
       expect(await follow("Take and list backups")).toContain("node2");
     });
-    expect(await site.cli("status")).toMatch(/db: Current, last backup .* ago/);
+    expect(await site.cli("status")).toMatch(/db: Current, last backup .* ago, last check .* ago/);
     const before = new Date().toISOString();
     await site.lab.machine("client").mustExec([...database.client, "-c", "DROP TABLE commits"]);
     if (IS_LONG) await site.cli("backup now db");

@@ -101,6 +101,7 @@ function ScheduleSection({
       <SpaceBetween size="m">
         <ProblemAlert problem={request.problem} />
         {backup?.error && <Alert type="error">{backup.error}</Alert>}
+        {backup?.check?.warning && <Alert type="warning">{backup.check.warning}</Alert>}
         {backup ? (
           <Facts backup={backup} />
         ) : (
@@ -129,7 +130,7 @@ function ScheduleSection({
 }
 
 function Facts({ backup }: { readonly backup: BackupStatus }) {
-  const { state, last, verifiedAtMs, url, everyMs, isAppendOnly, keep } = backup;
+  const { state, last, check, verifiedAtMs, url, everyMs, isAppendOnly, keep } = backup;
   const { tone, word } = useCluster().isStale
     ? ({ tone: "pending", word: "Unknown" } as const)
     : BACKUP_LOOKS[state];
@@ -142,6 +143,7 @@ function Facts({ backup }: { readonly backup: BackupStatus }) {
           value: <StatusIndicator type={INDICATOR_OF_TONE[tone]}>{word}</StatusIndicator>,
         },
         { label: "Last backup", value: last === null ? "None yet" : <Age atMs={last.atMs} /> },
+        { label: "Last check", value: check ? <Age atMs={check.atMs} /> : "None yet" },
         { label: "Verified", value: verifiedAtMs === null ? "No" : <Age atMs={verifiedAtMs} /> },
         { label: "Repository", value: <span className="any-text">{url}</span> },
         { label: "Interval", value: durationText(everyMs) },

@@ -83,7 +83,7 @@ export function BackupsTable({
         trackBy="id"
         columnDefinitions={[
           { header: "Time", cell: ({ atMs }) => momentText(atMs), isRowHeader: true },
-          { header: "ID", cell: ({ id }) => id },
+          { header: "ID", cell: ({ id, isDamaged }) => (isDamaged ? `${id} (damaged)` : id) },
           { header: "Node", cell: ({ takenOn }) => takenOn },
           { header: "Size", cell: ({ bytes }) => bytesText(bytes) },
           { header: "New data", cell: ({ addedBytes }) => bytesText(addedBytes) },

@@ -1,4 +1,5 @@
 /** The repository is the only catalogue of backups, and only nodes can reach it. */
+import { CLOCK_TOLERANCE_MS, mergeLists } from "#model/backup/timeline.ts";
 import {
   type BackupList,
   type ListedBackup,
@@ -25,34 +26,51 @@ export async function readBackups(
   const { readId = cp.random.id("read"), archive } = request;
   const nodeIds =
     modules.find(({ id }) => id === moduleId)?.nodes ?? settings.nodes.map(({ id }) => id);
+  const isServerClockConfirmed = (await cp.reports.list(settings.id)).some(
+    ({ value }) => Math.abs(value.offsetMs) <= CLOCK_TOLERANCE_MS,
+  );
   const { answers, missing } = await askNodes(cp, {
     clusterId: settings.id,
     nodeIds: nodeIds.filter((id) => id === (archive?.node ?? id)),
-    question: () => ({ ...request, kind: "backups", from: from.value, moduleId, readId }),
+    question: () => ({
+      ...request,
+      kind: "backups",
+      from: from.value,
+      moduleId,
+      readId,
+      isServerClockConfirmed,
+    }),
     answer: ReadAnswer,
     signal,
   });
   const errors = answers.flatMap(({ nodeId, value }) =>
     value.error ? `${nodeId}: ${value.error}` : [],
   );
-  const warnings = [...errors, ...missing.map(({ text }) => text)];
-  if (errors.length === answers.length) {
+  const warnings = [
+    ...errors,
+    ...answers.flatMap(({ nodeId, value }) => (value.warning ? `${nodeId}: ${value.warning}` : [])),
+    ...missing.map(({ text }) => text),
+  ];
+  const isPending = answers.some(({ value }) => value.isPending);
+  const backups = mergeAnswers(answers);
+  // One node's empty directory does not show that the other's has no backups.
+  if (answers.length === 0 || (errors.length > 0 && backups.length === 0 && !isPending)) {
     return err(failure("refused", (warnings[0] ?? "no node has joined").slice(0, 900)));
   }
-  const backups = new Map<string, ListedBackup>();
-  for (const { nodeId, value } of answers) {
-    for (const backup of value.backups ?? []) {
-      backups.set(backup.id, {
-        ...backup,
-        nodes: [...(backups.get(backup.id)?.nodes ?? []), nodeId],
-      });
-    }
+  return ok({ readId, isPending, backups, archive: answers[0]?.value.archive, warnings });
+}
+
+function mergeAnswers(
+  answers: readonly { readonly nodeId: string; readonly value: ReadAnswer }[],
+): ListedBackup[] {
+  const rank = ({ isOrdered }: ReadAnswer): number => (isOrdered ? 0 : 1);
+  let merged: ListedBackup[] = [];
+  for (const { nodeId, value } of answers.toSorted((a, b) => rank(a.value) - rank(b.value))) {
+    const known = new Map(merged.map((backup) => [backup.id, backup]));
+    const { backups = [] } = value;
+    for (const { id } of backups) known.get(id)?.nodes.push(nodeId);
+    const added = backups.flatMap((one) => (known.has(one.id) ? [] : { ...one, nodes: [nodeId] }));
+    merged = mergeLists(merged, added);
   }
-  return ok({
-    readId,
-    isPending: answers.some(({ value }) => value.isPending),
-    backups: [...backups.values()].sort((a, b) => b.atMs - a.atMs),
-    archive: answers[0]?.value.archive,
-    warnings,
-  });
+  return merged;
 }

@@ -87,6 +87,28 @@ test("a missing backup raises the alert and leaves the module Protected", async 
   });
 });
 
+test.each([72, -72])(
+  "a node's clock error of %i h changes no state, and a repair alerts",
+  async (hours) => {
+    const { agents, site, cluster, enable } = await setUp();
+    await enable();
+    const { enabledAtMs } = (await cluster()).backups?.[0] ?? assert.fail();
+    const offsetMs = -hours * 3_600_000;
+    const atMs = agents.cp.clock.nowMs() - offsetMs;
+    const last = { id: "0123abcd", atMs, takenOn: "node2", bytes: 1, addedBytes: 1 };
+    const check = { atMs, damagedBackups: 0, warning: "repaired" };
+    site.alter = () => ({
+      backup: { enabledAtMs, last, attempt: null, verification: null, check },
+    });
+    await agents.tick();
+    for (const { id, version, value } of await agents.cp.reports.list("prod"))
+      await agents.cp.reports.write("prod", id, version, { ...value, offsetMs });
+    const view = (await readView(agents.parts, "prod", "shop")) ?? assert.fail();
+    expect(view.backup).toMatchObject({ state: "current", check: { atMs: atMs + offsetMs } });
+    expect(observe(view, null).findings.backup).toMatchObject({ isActive: true });
+  },
+);
+
 test("a restore needs a confirmation, runs alone, and stops nothing if its download fails", async () => {
   const { agents, site, restore } = await setUp();
   await expect(restore("node1", "other")).rejects.toThrow("requires confirmation");

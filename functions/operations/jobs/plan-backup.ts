@@ -33,10 +33,11 @@ export function planBackup(view: ModuleView): PlannedSteps {
   return refuse(`a backup needs a running module, but ${healthText(view)}`);
 }
 
-/** A directory may be a different one on each node. */
+/** A directory may be a different one on each node. The node that would repair it goes first. */
 export function planVerify(view: ModuleView): PlannedSteps {
   const all = reportingNodes(view);
-  const nodes = isDirectoryUrl(view.backup?.url ?? "") ? all : [backupNode(view) ?? all[0]];
+  const first = backupNode(view) ?? all[0];
+  const nodes = isDirectoryUrl(view.backup?.url ?? "") ? [...new Set([first, ...all])] : [first];
   return ok(nodes.map((node) => step("verify", node)));
 }
 

@@ -4,7 +4,7 @@
  * the command line and the agents take them from too.
  */
 
-import { backupStatus } from "#model/backup/backup-status.ts";
+import { backupStatus, shiftFacts } from "#model/backup/backup-status.ts";
 import type { Operation } from "#model/contract/commands.ts";
 import type { ModuleEntry } from "#model/contract/configuration.ts";
 import type { FailoverSummary } from "#model/contract/failover.ts";
@@ -128,7 +128,9 @@ function modulePart(
   });
   const since = nodes.map((node) => sinceMs(source, node));
   const backup = source.cluster.backups?.find(({ moduleId }) => moduleId === configuration.id);
-  const backupFacts = nodes.flatMap(({ report }) => report?.backup ?? []);
+  const backupFacts = nodes.flatMap(({ nodeId, report }) =>
+    report?.backup ? shiftFacts(report.backup, source.reports.get(nodeId)?.offsetMs ?? 0) : [],
+  );
   return {
     id: configuration.id,
     ...health,

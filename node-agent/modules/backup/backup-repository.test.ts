@@ -9,15 +9,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { nextStamp } from "#model/backup/timeline.ts";
 import type { Repository } from "#model/contract/backups.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { freePort } from "#model/testing/free-port.ts";
 import { IS_LONG } from "#model/testing/length.ts";
-import { BackupRepository } from "./backup-repository.ts";
-import type { BackupSource } from "./backup-source.ts";
+import { BackupRepository, expiredSnapshots } from "./backup-repository.ts";
 import { backupOrigin, restoreToDirectory, stageFiles } from "./fetch-files.ts";
 import { Restic } from "./restic.ts";
-import { takeBackup } from "./take-backup.ts";
+import { withFrozenView } from "./take-backup.ts";
+import { plainSource } from "./testing/backup-rig.ts";
+import { installQuickKey } from "./testing/quick-key.ts";
 
 /** The program `azurite-blob` of Microsoft's npm package azurite. */
 const AZURITE = process.env["MIRRORFARM_AZURITE"] ?? "";
@@ -48,37 +50,19 @@ async function backUp(
   closed: Result<void, string> = ok(undefined),
   isCurrent = true,
 ) {
-  const directories = [{ path, mountedAt: root + path }];
-  const source: BackupSource = {
-    engine: {
-      openView: async () =>
-        ok({
-          id: "view",
-          root,
-          directories,
-          role: "secondary",
-          epoch: 1,
-          sequence: 1,
-          frozenAtMs: Date.now(),
-        }),
-      closeView: async () => closed,
-    },
-    writeBack: async () => undefined,
-    isResponsible: true,
-    confirmCurrent: async () => isCurrent,
-  };
-  return takeBackup(
-    repository,
-    await repository.list(),
-    source,
-    Buffer.from("archive"),
-    () => undefined,
+  const source = { ...plainSource(root, path, closed), confirmCurrent: async () => isCurrent };
+  const { backups } = await repository.list();
+  const stamp = nextStamp(backups, { atMs: Date.now(), bootId: "boot" }, 60_000);
+  const saved = await withFrozenView(source, (view) =>
+    repository.saveFiles(view, stamp, backups, () => undefined),
   );
+  await repository.complete(saved, Buffer.from("archive"), []);
+  return saved;
 }
 
 async function restored(repository: BackupRepository, id: string): Promise<string> {
   const to = mkdtempSync(`${folder}/to-`);
-  await restoreToDirectory(repository, await repository.find(id), to);
+  await restoreToDirectory(repository, await repository.find(id), to, "node1");
   return readFileSync(`${to}${path}/file`, "utf8");
 }
 
@@ -124,6 +108,7 @@ test("a snapshot of a failed or outdated view is no backup, although it cannot b
     RESTIC_REST_USERNAME: "node",
     RESTIC_REST_PASSWORD: "se/cr@t-word",
   });
+  await installQuickKey(repository.restic, `${folder}/app`, "recovery-key");
   const good = await backUp(repository);
   await expect(backUp(repository, err("the data disk is full"))).rejects.toThrow("disk is full");
   await expect(backUp(repository, ok(undefined), false)).rejects.toThrow("outdated");
@@ -131,7 +116,12 @@ test("a snapshot of a failed or outdated view is no backup, although it cannot b
   expect(backups).toMatchObject([good]);
   expect(incomplete).toHaveLength(2);
   const misnamed = new BackupRepository(repository.restic, "ap", { nodeId: "a", bootId: "b" });
-  expect(await misnamed.list()).toEqual({ backups: [], incomplete: [], otherModules: ["app"] });
+  expect(await misnamed.list()).toEqual({
+    backups: [],
+    incomplete: [],
+    otherModules: ["app"],
+    warning: null,
+  });
 });
 
 test("a missing restic is named", async () => {
@@ -158,7 +148,7 @@ if (IS_LONG) {
       shell(`touch -r ${file} time; echo other >${file}; touch -r time ${file}`);
       const before = await repository.list();
       const second = await backUp(repository);
-      expect(await repository.forget(before, second, "1")).toBe(true);
+      await repository.restic.run(["forget", ...expiredSnapshots(before, second, "1", [])]);
       await repository.restic.run(["prune"]);
       expect(await repository.list()).toMatchObject({ backups: [second], incomplete: [] });
       const stored = await repository.find(second.id);

@@ -3,22 +3,30 @@
  * files, and then the module archive. restic saves a snapshot even after read errors, and an
  * append-only repository cannot delete it, so only the second snapshot makes the first one count.
  */
+import { mkdtempDisposable, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import * as z from "zod/mini";
 import { expiredBackups } from "#model/backup/retention.ts";
+import { newestFirst, type Placed, type Stamp } from "#model/backup/timeline.ts";
 import type { Backup } from "#model/contract/backups.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import type { FrozenView } from "../../storage/engine-port.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { Restic } from "./restic.ts";
-import { hasCause } from "./restic-error.ts";
+import { hasCause, ResticError } from "./restic-error.ts";
+import { runAttributeTask } from "./restore-disk.ts";
 
 const ARCHIVE = "module.safe";
+/** See supplement.ts. */
+const SUPPLEMENT = "attributes.jsonl.gz";
+const LOST_REMEDY = "Mount or restore the original repository, or enable backups to another URL";
 /** Older versions report no more of a new snapshot's id. */
 const ID_LENGTH = 8;
 const QUICK = { stallMs: 15_000 };
 /** After this long, no node is still about to complete a snapshot. */
 const ABANDONED_MS = 3 * 86_400_000;
 const FORGOTTEN_AT_ONCE_MAX = 1_000;
+const MARKED_DAMAGED_MAX = 10_000;
 
 const Snapshot = z.object({
   id: z.string(),
@@ -41,26 +49,106 @@ const Message = z.partial(
 );
 type Message = z.infer<typeof Message>;
 
-export type StoredBackup = Backup & {
-  readonly filesId: string;
-  readonly completionId: string;
-  readonly bootId: string | undefined;
-  readonly directoryCount: number;
-};
+export type SavedFiles = Backup & Stamp;
+export type StoredBackup = SavedFiles &
+  Placed & {
+    readonly filesId: string;
+    readonly completionId: string;
+    readonly directoryCount: number;
+    readonly hasSupplement: boolean;
+  };
 export type Catalogue = {
   /** Newest first. */
   readonly backups: readonly StoredBackup[];
   /** Snapshots that lack their counterpart. */
-  readonly incomplete: readonly Snapshot[];
+  readonly incomplete: readonly (Stamp & { readonly id: string })[];
   readonly otherModules: readonly string[];
+  /** restic's warning, after which the lists may be partial. */
+  readonly warning: string | null;
 };
 export type BackupNode = { readonly nodeId: string; readonly bootId: string };
 
-const tagOf = ({ tags }: Snapshot, name: string): string | undefined =>
-  tags.find((tag) => tag.startsWith(`${name}=`))?.slice(name.length + 1);
+/** What the node expects of a repository that it has used before. */
+export type RepositoryGuard = {
+  /** Takes the id that was found, and returns the expected one. */
+  pin(id: string): Promise<string>;
+  readonly hasBackups?: boolean;
+  onLost?(error: Error): Promise<void>;
+  onDamaged?(error: Error): Promise<void>;
+};
+
+const tagsOf = ({ tags }: Snapshot, name: string): string[] =>
+  tags.flatMap((tag) => (tag.startsWith(`${name}=`) ? tag.slice(name.length + 1) : []));
+const tagOf = (snapshot: Snapshot, name: string): string | undefined => tagsOf(snapshot, name)[0];
 const countOf = (snapshot: Snapshot, name: string): number =>
   Number(/^\d{1,15}$/.exec(tagOf(snapshot, name) ?? ""));
 const pairKey = (snapshot: Snapshot): string => `${snapshot.hostname} ${tagOf(snapshot, "at")}`;
+
+function stampOf(snapshot: Snapshot): Stamp {
+  const optional = (name: string): number | undefined =>
+    tagOf(snapshot, name) === undefined ? undefined : countOf(snapshot, name);
+  return {
+    atMs: countOf(snapshot, "at"),
+    bootId: tagOf(snapshot, "boot"),
+    uptimeMs: optional("uptime"),
+    serverAtMs: optional("server-at"),
+    positionMs: optional("position"),
+    follows: tagsOf(snapshot, "follows").map((range) => {
+      const [fromMs = 0, toMs = 0] = range.split("-").map(Number);
+      return [fromMs, toMs];
+    }),
+  };
+}
+
+function stampTags({
+  atMs,
+  bootId,
+  uptimeMs,
+  serverAtMs,
+  positionMs,
+  follows = [],
+}: Stamp): string[] {
+  const values = {
+    at: atMs,
+    boot: bootId,
+    uptime: uptimeMs,
+    "server-at": serverAtMs,
+    position: positionMs,
+  };
+  return [
+    ...Object.entries(values).flatMap(([name, value]) =>
+      value === undefined ? [] : `${name}=${value}`,
+    ),
+    ...follows.map((range) => `follows=${range.join("-")}`),
+  ];
+}
+
+/**
+ * `saved` is newer than the catalogue. A snapshot without its counterpart may be the rest of a good
+ * backup, so it stays as long as one, unless its date is among those known to be `unfinished`.
+ */
+export function expiredSnapshots(
+  { backups, incomplete }: Catalogue,
+  saved: SavedFiles | null,
+  keep: string,
+  unfinished: readonly number[],
+): string[] {
+  const failed = new Set(incomplete.filter(({ atMs }) => unfinished.includes(atMs)));
+  const all = newestFirst<Stamp & Pick<Backup, "isDamaged"> & { readonly ids: string[] }>([
+    ...(saved === null ? [] : [{ ...saved, ids: [] }]),
+    ...backups.map((one) => ({ ...one, ids: [one.completionId, one.filesId] })),
+    ...incomplete.flatMap((one) =>
+      failed.has(one) ? [] : { ...one, ids: [one.id], isDamaged: true },
+    ),
+  ]);
+  const endMs = all[0]?.timelineMs ?? 0;
+  return expiredBackups(all, keep)
+    .filter(({ ids, timelineMs }) => ids.length > 1 || endMs - timelineMs > ABANDONED_MS)
+    .map(({ ids }) => ids)
+    .concat([...failed].map(({ id }) => [id]))
+    .slice(0, FORGOTTEN_AT_ONCE_MAX)
+    .flat();
+}
 
 /** Older versions put terminal codes before the JSON. */
 function parseMessage(line: string): Message {
@@ -75,8 +163,10 @@ export class BackupRepository {
   readonly restic: Restic;
   readonly #moduleId: string;
   readonly #node: BackupNode;
+  readonly #guard: RepositoryGuard | undefined;
 
-  constructor(restic: Restic, moduleId: string, node: BackupNode) {
+  constructor(restic: Restic, moduleId: string, node: BackupNode, guard?: RepositoryGuard) {
+    this.#guard = guard;
     this.restic = restic;
     this.#moduleId = moduleId;
     this.#node = node;
@@ -84,44 +174,100 @@ export class BackupRepository {
 
   /** True if it was created. A backup never does this, so that a missing mount is an error. */
   async openOrCreate(): Promise<boolean> {
-    try {
-      await this.list();
-      return false;
-    } catch (error) {
+    let isNew = false;
+    const id = await this.#readId().catch(async (error: unknown) => {
       if (!hasCause(error, "absent")) throw error;
       await this.restic.run(["init"], { stallMs: 60_000 });
-      return true;
-    }
+      isNew = true;
+      return await this.#readId();
+    });
+    await this.#guard?.pin(id);
+    return isNew;
+  }
+
+  /** Rejects if the repository is gone, or is not the one that this node has used. */
+  async identify(): Promise<void> {
+    if (this.#guard === undefined) return;
+    const id = await this.#readId().catch((error: unknown) => {
+      if (hasCause(error, "absent") || hasCause(error, "key") || hasCause(error, "damaged"))
+        return this.#lost(error.message);
+      throw error;
+    });
+    const expected = await this.#guard.pin(id);
+    if (id === expected) return;
+    await this.#lost(
+      `another repository is at this URL: its id is ${id.slice(0, ID_LENGTH)} instead of ${expected.slice(0, ID_LENGTH)}`,
+    );
+  }
+
+  async #readId(): Promise<string> {
+    const output = await this.restic.run(["cat", "--no-lock", "config"], {
+      ...QUICK,
+      isUncached: true,
+    });
+    return z.object({ id: z.string() }).parse(JSON.parse(String(output))).id;
+  }
+
+  async #lost(text: string): Promise<never> {
+    const error = new Error(`${text}. ${LOST_REMEDY}`);
+    await this.#guard?.onLost?.(error);
+    throw error;
+  }
+
+  /** restic succeeds even if it cannot read a snapshot. */
+  async #readSnapshots(): Promise<{ all: Snapshot[]; warning: string | null }> {
+    const { cache } = this.restic;
+    const wasFresh = cache.isFresh;
+    let warning: string | null = null;
+    const onWarning = (line: string): void => {
+      // Neither a request that is repeated nor a notice of ssh or rclone omits anything.
+      if (!/returned error, retrying|successful after|^(subprocess \S+|rclone):|^\s*$/.test(line))
+        warning ??= new ResticError(line).detail;
+    };
+    const output = await this.restic.run(["snapshots", "--no-lock", "--json"], {
+      ...QUICK,
+      onWarning,
+    });
+    if (warning === null || wasFresh)
+      return { all: z.array(Snapshot).parse(JSON.parse(String(output)) ?? []), warning };
+    await cache.clear();
+    return await this.#readSnapshots();
   }
 
   async list(): Promise<Catalogue> {
-    const output = await this.restic.run(["snapshots", "--no-lock", "--json"], QUICK);
-    const all = z.array(Snapshot).parse(JSON.parse(output.toString()) ?? []);
+    await this.identify();
+    const { all, warning } = await this.#readSnapshots();
     const snapshots = all.filter(({ tags }) => tags.includes(this.#tag));
     const modules = new Set(all.flatMap((one) => tagOf(one, "mirrorfarm") ?? []));
     const otherModules = [...modules].filter((name) => name !== this.#moduleId);
-    const backups: StoredBackup[] = [];
-    const incomplete: Snapshot[] = [];
+    const pairs: (Omit<StoredBackup, "timelineMs"> & { readonly damagedIds: string[] })[] = [];
+    const incomplete: Catalogue["incomplete"][number][] = [];
     for (const pair of Map.groupBy(snapshots, pairKey).values()) {
       const files = pair.find(({ tags }) => tags.includes("files"));
       const completion = pair.find(({ tags }) => tags.includes("complete"));
       if (files === undefined || completion === undefined) {
-        incomplete.push(...pair);
+        incomplete.push(...pair.map((one) => ({ ...stampOf(one), id: one.id })));
         continue;
       }
-      backups.push({
+      pairs.push({
+        ...stampOf(files),
         id: files.id.slice(0, ID_LENGTH),
         filesId: files.id,
-        atMs: countOf(files, "at"),
         takenOn: files.hostname,
         bytes: countOf(completion, "bytes"),
         addedBytes: countOf(completion, "added"),
         completionId: completion.id,
-        bootId: tagOf(files, "boot"),
+        hasSupplement: completion.paths.some((path) => path.endsWith(SUPPLEMENT)),
+        damagedIds: tagsOf(completion, "damaged"),
         directoryCount: files.paths.length,
       });
     }
-    return { backups: backups.sort((a, b) => b.atMs - a.atMs), incomplete, otherModules };
+    if (pairs.length === 0 && this.#guard?.hasBackups)
+      await this.#lost(`the repository has lost all backups of ${this.#moduleId}`);
+    const ordered = newestFirst(pairs);
+    const damaged = new Set(ordered.find(({ positionMs }) => positionMs !== undefined)?.damagedIds);
+    const backups = ordered.map((one) => (damaged.has(one.id) ? { ...one, isDamaged: true } : one));
+    return { backups, incomplete, otherModules, warning };
   }
 
   async find(id: string | undefined): Promise<StoredBackup> {
@@ -136,14 +282,16 @@ export class BackupRepository {
    */
   async saveFiles(
     view: FrozenView,
-    { backups }: Catalogue,
+    stamp: Stamp,
+    parents: readonly StoredBackup[],
     onProgress: (bytes: number) => void,
-  ): Promise<Backup> {
+  ): Promise<SavedFiles> {
     const { nodeId, bootId } = this.#node;
-    const parent = backups.find((one) => one.takenOn === nodeId && one.bootId === bootId);
-    const atMs = Math.floor(view.frozenAtMs);
+    const parent = parents.find(
+      (one) => one.takenOn === nodeId && one.bootId === bootId && !one.isDamaged,
+    );
     const args = [
-      ...this.#backupArgs(atMs, "files", `boot=${bootId}`),
+      ...this.#backupArgs(stamp, "files"),
       ...(parent === undefined ? ["--force"] : ["--parent", parent.filesId]),
       "--",
       ...view.directories.map(({ path }) => path.slice(1)),
@@ -158,46 +306,47 @@ export class BackupRepository {
       },
     });
     if (summary.snapshot_id === undefined) throw new Error("restic did not report a snapshot");
+    await runAttributeTask({
+      kind: "list",
+      root: view.root,
+      directories: view.directories.map(({ path }) => path),
+      supplement: join(await this.#completionFolder(), SUPPLEMENT),
+    });
     return {
+      ...stamp,
       id: summary.snapshot_id.slice(0, ID_LENGTH),
-      atMs,
       takenOn: nodeId,
       bytes: summary.total_bytes_processed ?? 0,
       addedBytes: summary.data_added ?? 0,
     };
   }
 
-  async complete({ id, atMs, bytes, addedBytes }: Backup, archive: Uint8Array): Promise<void> {
+  /** Completes the last `saveFiles`. The newest completion names all backups that are damaged. */
+  async complete(
+    saved: SavedFiles,
+    archive: Uint8Array,
+    damagedIds: readonly string[],
+  ): Promise<void> {
+    const { id, atMs, bytes, addedBytes } = saved;
     const args = this.#backupArgs(
-      atMs,
+      saved,
       "complete",
       `snapshot=${id}`,
       `bytes=${bytes}`,
       `added=${addedBytes}`,
+      ...damagedIds.slice(0, MARKED_DAMAGED_MAX).map((damaged) => `damaged=${damaged}`),
     );
     // Dated before the files, so that restic's `latest` names those.
     const time = utcText(atMs).replace(" UTC", "");
-    await this.restic.run(
-      [...args, "--force", "--time", time, "--stdin", "--stdin-filename", ARCHIVE],
-      { input: archive },
-    );
+    const cwd = await this.#completionFolder();
+    await writeFile(join(cwd, ARCHIVE), archive, { mode: 0o600 });
+    await this.restic.run([...args, "--force", "--time", time, ARCHIVE, SUPPLEMENT], { cwd });
+    await rm(cwd, { recursive: true });
   }
 
-  /** `newest` may be newer than the catalogue. False if nothing has expired. */
-  async forget({ backups, incomplete }: Catalogue, newest: Backup, keep: string): Promise<boolean> {
-    const expired = new Set(expiredBackups([...new Set([newest, ...backups])], keep, newest.atMs));
-    const abandoned = incomplete.filter(
-      (one) =>
-        one.hostname === this.#node.nodeId || newest.atMs - countOf(one, "at") > ABANDONED_MS,
-    );
-    const ids = [
-      ...backups
-        .filter((one) => expired.has(one))
-        .flatMap(({ filesId, completionId }) => [completionId, filesId]),
-      ...abandoned.map(({ id }) => id),
-    ];
-    if (ids.length > 0) await this.restic.run(["forget", ...ids.slice(0, FORGOTTEN_AT_ONCE_MAX)]);
-    return ids.length > 0;
+  /** The same for each backup, because `restic forget` groups snapshots by their paths. */
+  #completionFolder(): Promise<string> {
+    return this.restic.scratch(`module-${this.#moduleId}`);
   }
 
   archive({ completionId }: StoredBackup): Promise<Buffer> {
@@ -205,32 +354,65 @@ export class BackupRepository {
   }
 
   /** The size of each of these directories that the backup contains. */
-  async sizes(
-    { filesId: id }: StoredBackup,
-    directories: readonly string[],
-  ): Promise<Map<string, number>> {
+  async sizes(backup: StoredBackup, directories: readonly string[]): Promise<Map<string, number>> {
     const sizes = new Map<string, number>();
-    await this.restic.run(["ls", "--no-lock", "--json", id], {
-      onLine: (line) => {
-        const { path = "", size = 0 } = parseMessage(line);
-        const directory = directories.find((one) => isWithin(path, one));
-        if (directory !== undefined) sizes.set(directory, (sizes.get(directory) ?? 0) + size);
-      },
-    });
+    const onLine = (line: string): void => {
+      const { path = "", size = 0 } = parseMessage(line);
+      const directory = directories.find((one) => isWithin(path, one));
+      if (directory !== undefined) sizes.set(directory, (sizes.get(directory) ?? 0) + size);
+    };
+    await this.#reading(
+      backup,
+      this.restic.run(["ls", "--no-lock", "--json", backup.filesId], { onLine }),
+    );
     return sizes;
   }
 
-  /** Restores to `target/directory`. Without a directory, restores all of them. */
-  async restore({ filesId: id }: StoredBackup, target: string, directory?: string): Promise<void> {
-    const [, minor = "99"] =
-      /^restic 0\.(\d+)/.exec(String(await this.restic.run(["version"]))) ?? [];
+  /**
+   * Restores to `target/directory`. Without a directory, restores all of them. Returns a warning to
+   * append to the result, or nothing.
+   */
+  async restore(backup: StoredBackup, target: string, directory?: string): Promise<string> {
+    await this.#reading(backup, this.#restoreSnapshot(backup.filesId, target, directory));
+    if (!backup.hasSupplement) return "";
+    await using folder = await mkdtempDisposable(join(await this.restic.scratch(""), "run-"));
+    const supplement = join(folder.path, SUPPLEMENT);
+    try {
+      await this.#reading(
+        backup,
+        this.#restoreSnapshot(backup.completionId, folder.path, `/${SUPPLEMENT}`),
+      );
+    } catch (error) {
+      if (!hasCause(error, "damaged")) throw error;
+      return `. Warning: holes and special files may differ, because ${error.message}`;
+    }
+    const lacking = await runAttributeTask({
+      kind: "apply",
+      root: target,
+      directory: directory ?? "",
+      supplement,
+    });
+    return lacking && `. Warning: this file system cannot store all attributes (${lacking})`;
+  }
+
+  async #reading({ isDamaged }: StoredBackup, read: Promise<unknown>): Promise<void> {
+    try {
+      await read;
+    } catch (error) {
+      if (hasCause(error, "damaged") && !isDamaged) await this.#guard?.onDamaged?.(error);
+      throw error;
+    }
+  }
+
+  async #restoreSnapshot(id: string, target: string, directory: string | undefined): Promise<void> {
+    const minor = await this.restic.minorVersion();
     const args = [
       "restore",
       id,
       `--target=${target}`,
       // Version 0.11 skips damaged data without an error.
-      ...(Number(minor) < 14 ? ["--verify"] : []),
-      ...(Number(minor) >= 15 ? ["--sparse"] : []),
+      ...(minor < 14 ? ["--verify"] : []),
+      ...(minor >= 15 ? ["--sparse"] : []),
       ...(directory === undefined ? [] : [`--include=${directory.replace(/[\\*?[]/g, "\\$&")}`]),
     ];
     try {
@@ -247,8 +429,8 @@ export class BackupRepository {
     return `mirrorfarm=${this.#moduleId}`;
   }
 
-  #backupArgs(atMs: number, ...tags: readonly string[]): string[] {
-    const all = [this.#tag, `at=${atMs}`, ...tags].map((tag) => `--tag=${tag}`);
-    return ["backup", "--json", "--cleanup-cache", `--host=${this.#node.nodeId}`, ...all];
+  #backupArgs(stamp: Stamp, ...tags: readonly string[]): string[] {
+    const all = [this.#tag, ...stampTags(stamp), ...tags].map((tag) => `--tag=${tag}`);
+    return ["backup", "--json", `--host=${this.#node.nodeId}`, ...all];
   }
 }

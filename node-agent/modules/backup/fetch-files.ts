@@ -7,11 +7,14 @@ import { isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
 import {
   exists,
+  makeRestoreFolder,
+  mtimeOf,
   type OpenDirectory,
   openDirectories,
   removeTree,
   requireSpace,
   resolved,
+  runAttributeTask,
   runTool,
 } from "./restore-disk.ts";
 import { recordStaged, stagedPath, stagingFolder } from "./swap-files.ts";
@@ -22,7 +25,8 @@ type Origin = {
   readonly name: string;
   /** The directories to replace, with the space that each needs. */
   readonly sizes: ReadonlyMap<string, number>;
-  copy(directory: OpenDirectory): Promise<void>;
+  /** Returns a warning to append to the result, or nothing. */
+  copy(directory: OpenDirectory): Promise<string>;
 };
 
 const nameOf = ({ id, atMs }: StoredBackup): string => `Backup ${id} of ${utcText(atMs)}`;
@@ -41,8 +45,10 @@ export function requireOutside(path: string, directories: readonly string[]): vo
 export async function restoreToDirectory(
   repository: BackupRepository,
   backup: StoredBackup,
-  to: string,
+  destination: string,
+  nodeId: string,
 ): Promise<string> {
+  const to = resolved(destination);
   await mkdir(to, { recursive: true });
   if ((await readdir(to)).some((name) => name !== PARTIAL && name !== "lost+found")) {
     throw new Error(`${to} is not empty: use a new directory`);
@@ -50,18 +56,16 @@ export async function restoreToDirectory(
   const partial = join(to, PARTIAL);
   await removeTree(partial);
   await requireSpace([{ path: to, root: to }], new Map([[to, backup.bytes]]));
-  await mkdir(partial, { mode: 0o700 });
-  try {
-    await repository.restore(backup, partial);
-  } catch (error) {
+  await makeRestoreFolder(partial);
+  const warning = await repository.restore(backup, partial).catch(async (error: unknown) => {
     await removeTree(partial);
     throw error;
-  }
+  });
   await runTool("sync", "-f", to);
   for (const name of await readdir(partial)) await rename(join(partial, name), join(to, name));
   await rmdir(partial);
   await runTool("sync", to);
-  return `${nameOf(backup)} is restored below ${to}`;
+  return `${nameOf(backup)} is restored below ${destination} on ${nodeId}${warning}`;
 }
 
 /** `isForeign`: the backup is from other machines, where the application may have had other ids. */
@@ -81,9 +85,10 @@ export async function backupOrigin(
     name: nameOf(backup),
     sizes,
     async copy(directory) {
-      await repository.restore(backup, stagingFolder(directory), directory.path);
+      const warning = await repository.restore(backup, stagingFolder(directory), directory.path);
       const { uid } = await stat(stagedPath(directory));
       if (isForeign && uid !== 0) await adoptOwner(directory);
+      return warning;
     },
   };
 }
@@ -114,10 +119,11 @@ export async function directoryOrigin(source: string, paths: readonly string[]):
       await mkdir(staged, { recursive: true });
       await runTool("cp", "-a", "--reflink=auto", `${sources.get(directory.path)}/.`, staged);
       const { uid, gid, mode } = await stat(directory.root);
-      if (uid === 0) return;
+      if (uid === 0) return "";
       await adoptOwner(directory);
       await chown(staged, uid, gid);
       await chmod(staged, mode);
+      return "";
     },
   };
 }
@@ -126,11 +132,8 @@ export async function directoryOrigin(source: string, paths: readonly string[]):
 async function adoptOwner(directory: OpenDirectory): Promise<void> {
   const staged = stagedPath(directory);
   const [from, to] = [await stat(staged), await stat(directory.root)];
-  if (to.uid === 0) return;
-  if (from.uid !== to.uid)
-    await runTool("chown", "-hR", `--from=+${from.uid}`, `+${to.uid}`, staged);
-  if (from.gid !== to.gid)
-    await runTool("chown", "-hR", `--from=:+${from.gid}`, `:+${to.gid}`, staged);
+  if (to.uid === 0 || (from.uid === to.uid && from.gid === to.gid)) return;
+  await runAttributeTask({ kind: "changeOwner", root: staged, uid: to.uid, gid: to.gid });
 }
 
 /** Copies the files into a hidden folder of each directory, for `swapFiles`. */
@@ -146,15 +149,18 @@ export async function stageFiles(
   await recordStaged(folder, null);
   await clear();
   await requireSpace(directories, sizes);
+  let warning = "";
   try {
     for (const directory of directories) {
-      await copy(directory);
+      await makeRestoreFolder(stagingFolder(directory));
+      warning = (await copy(directory)) || warning;
       await runTool("sync", "-f", directory.hidden);
     }
   } catch (error) {
     await clear();
     throw error;
   }
-  await recordStaged(folder, { jobId, paths });
-  return `${name} is ready to replace ${paths.join(", ")}`;
+  const mtimes = await Promise.all(directories.map((one) => mtimeOf(stagedPath(one))));
+  await recordStaged(folder, { jobId, paths, mtimes });
+  return `${name} is ready to replace ${paths.join(", ")}${warning}`;
 }

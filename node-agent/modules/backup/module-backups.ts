@@ -1,148 +1,287 @@
-/** One module's backups on this node: takes and verifies them, and remembers the results. */
+/** One module's backups on this node: takes, checks and expires them. */
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { isBackupDue } from "#model/backup/backup-status.ts";
+import { checkRotation } from "#model/backup/check-rotation.ts";
+import { isDirectoryUrl } from "#model/backup/repository-url.ts";
+import {
+  ageAtMostMs,
+  CLOCK_TOLERANCE_MS,
+  type ClockReading,
+  nextStamp,
+} from "#model/backup/timeline.ts";
 import { Backup, BackupFacts, type BackupSettings } from "#model/contract/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { utcText } from "#model/shared/utc-text.ts";
-import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 import type { ModuleHappening } from "../../platform/reports/module-event.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
-import type { BackupRepository, Catalogue } from "./backup-repository.ts";
+import { BackupRecord, type NodeClock } from "./backup-record.ts";
+import {
+  type BackupRepository,
+  type Catalogue,
+  expiredSnapshots,
+  type RepositoryGuard,
+  type SavedFiles,
+} from "./backup-repository.ts";
 import type { BackupSource } from "./backup-source.ts";
+import { type CheckScope, storedBytes } from "./repository-check.ts";
+import { RepositoryHealth } from "./repository-health.ts";
+import { RepositoryPins } from "./repository-pins.ts";
 import { hasCause } from "./restic-error.ts";
-import { takeBackup } from "./take-backup.ts";
+import { withFrozenView } from "./take-backup.ts";
 
-const PRUNE_EVERY_MS = 6 * 3_600_000;
+const HOUR_MS = 3_600_000;
+const PRUNE_EVERY_MS = 6 * HOUR_MS;
+const MEASURE_EVERY_MS = 24 * HOUR_MS;
+const UNFINISHED_MAX = 10_000;
 
 type Options = {
   readonly nodeId: string;
   readonly folder: string;
+  readonly clock: NodeClock;
   source(): BackupSource;
   archivePath(): string;
-  open(settings: BackupSettings): BackupRepository;
+  open(settings: BackupSettings, guard: RepositoryGuard): BackupRepository;
   tell(event: ModuleHappening): void;
   onChanged(): void;
 };
 
-/** The caller runs one method at a time. */
+type Task = {
+  readonly settings: BackupSettings;
+  readonly repository: BackupRepository;
+  readonly catalogue: Catalogue;
+  readonly health: RepositoryHealth;
+};
+
+type Chore = "prune" | "measure" | "readContent" | "clearCache" | "repair";
+
+/** Dates a backup so that this node's wall clock gives its age. Null if that age is unknown. */
+function onPresentClock(backup: Backup & ClockReading, now: ClockReading): Backup | null {
+  const ageMs = ageAtMostMs(backup, now);
+  if (ageMs === null) return null;
+  const atMs = Math.max(0, now.atMs - ageMs);
+  const isSameClock = Math.abs(atMs - backup.atMs) <= CLOCK_TOLERANCE_MS;
+  return Backup.safeParse(isSameClock ? backup : { ...backup, atMs }).data ?? null;
+}
+
+/** The caller runs one backup or verification at a time. */
 export class ModuleBackups {
   readonly #options: Options;
-  readonly #path: string;
-  #facts: BackupFacts | undefined;
-  #prunedAtMs = 0;
+  readonly #record: BackupRecord;
+  readonly #pins: RepositoryPins;
+  /** The uptime at which each last ran. */
+  readonly #chores = new Map<Chore, number>();
+  /** The dates of the snapshots that this process began and never completed. */
+  #unfinished: readonly number[] = [];
+  #storedBytes = 0;
 
   constructor(options: Options) {
     this.#options = options;
-    this.#path = join(options.folder, "backup.json");
-    const record = readRecord(this.#path);
-    this.#facts = BackupFacts.safeParse(record.kind === "read" ? record.value : null).data;
+    this.#record = new BackupRecord(options.folder, options.clock, options.onChanged);
+    this.#pins = new RepositoryPins(options.folder);
   }
 
-  facts({ enabledAtMs }: BackupSettings): BackupFacts {
-    if (this.#facts?.enabledAtMs === enabledAtMs) return this.#facts;
-    return { enabledAtMs, last: null, attempt: null, verification: null };
+  facts(settings: BackupSettings): BackupFacts {
+    return BackupFacts.parse(this.#record.read(settings));
   }
 
+  /** For the reads and restores of a schedule's repository, whose findings change its status too. */
+  guard(settings: BackupSettings): RepositoryGuard {
+    return {
+      pin: (id) => this.#pins.pin(settings, id),
+      hasBackups: this.#record.read(settings).last !== null,
+      onLost: (error) => this.#recordFailure(settings, error),
+      onDamaged: (error) =>
+        this.#record.update(settings, {
+          verification: { atMs: this.#options.clock().atMs, error: sentence(error.message) },
+          corruptPacks: undefined,
+        }),
+    };
+  }
+
+  /** True if it created the repository. A new node may still need its own unshared directory. */
+  async connect(settings: BackupSettings, isScheduled: boolean): Promise<boolean> {
+    const hasExisted =
+      this.#pins.has(settings) ||
+      this.#record.read(settings).last !== null ||
+      (isScheduled && !isDirectoryUrl(settings.repository.url));
+    if (!hasExisted) return await this.#open(settings).openOrCreate();
+    await this.#open(settings).identify();
+    return false;
+  }
+
+  /** A node that no longer takes the backups still follows up on the damage that it found. */
   isDue(settings: BackupSettings): boolean {
-    return (
-      this.#options.source().isResponsible &&
-      isBackupDue(this.facts(settings), settings.everyMs, Date.now())
-    );
+    const { source, clock } = this.#options;
+    const state = this.#record.read(settings);
+    const isDamaged = state.verification?.error != null;
+    const mayRepair = this.#isOver("repair", Math.min(settings.everyMs, HOUR_MS));
+    if (!source().isResponsible) return isDamaged && mayRepair;
+    return isDamaged ? mayRepair : isBackupDue(state, settings.everyMs, clock().atMs);
   }
 
   /** The repository shows whether the other node has taken the backup that is due. */
-  async backUpIfDue(settings: BackupSettings): Promise<void> {
-    await this.#attempt(settings, async (catalogue) => {
-      const last =
-        Backup.safeParse(catalogue.backups.find(({ atMs }) => atMs <= Date.now())).data ?? null;
-      await this.#record(settings, { last });
-      return this.isDue(settings) ? await this.#backUp(settings, catalogue, () => undefined) : "";
+  async runSchedule(settings: BackupSettings): Promise<void> {
+    const { source, clock } = this.#options;
+    if (!source().isResponsible) return await this.#checkAgain(settings);
+    await this.#attempt(settings, async (task) => {
+      const [newest] = task.catalogue.backups;
+      await this.#record.update(settings, {
+        last: newest ? onPresentClock(newest, clock()) : null,
+      });
+      return this.isDue(settings) ? await this.#backUp(task, () => undefined) : "";
     });
   }
 
   backUp(settings: BackupSettings, onProgress: (text: string) => void): Promise<string> {
-    return this.#attempt(settings, (catalogue) => this.#backUp(settings, catalogue, onProgress));
+    this.#chores.delete("clearCache");
+    return this.#attempt(settings, (task) => this.#backUp(task, onProgress));
   }
 
-  /** Without a lock, which would be exclusive and so stop all backups if this node died. */
-  async verify(settings: BackupSettings): Promise<string> {
-    const repository = this.#options.open(settings);
-    try {
-      await repository.restic.run(["check", "--no-lock", "--read-data"], {
-        onLine: () => undefined,
-      });
-    } catch (error) {
-      const verification = { atMs: Date.now(), error: sentence(describeError(error)) };
-      if (hasCause(error, "damaged")) await this.#record(settings, { verification });
-      throw error;
-    }
-    const { backups } = await repository.list();
-    await this.#record(settings, { verification: { atMs: Date.now(), error: null } });
-    return `No damage was found. Complete backups: ${backups.length}`;
+  verify(settings: BackupSettings): Promise<string> {
+    this.#chores.delete("clearCache");
+    return this.#run(settings, async ({ health, catalogue }) => {
+      await health.verify();
+      return `No damage was found. Complete backups: ${catalogue.backups.length}`;
+    });
   }
 
-  async #attempt(
-    settings: BackupSettings,
-    work: (catalogue: Catalogue) => Promise<string>,
-  ): Promise<string> {
+  #checkAgain(settings: BackupSettings): Promise<void> {
+    return this.#run(settings, async ({ health }) => {
+      await health.checkAndRepair("none");
+      await health.findLostBackups();
+      await this.#record.update(settings, { ...health.conclude(), written: undefined });
+    });
+  }
+
+  #open(settings: BackupSettings, guard: Partial<RepositoryGuard> = {}): BackupRepository {
+    return this.#options.open(settings, { ...guard, pin: (id) => this.#pins.pin(settings, id) });
+  }
+
+  async #run<T>(settings: BackupSettings, work: (task: Task) => Promise<T>): Promise<T> {
+    const { clock, tell } = this.#options;
+    const record = this.#record;
+    const repository = this.#open(settings, {
+      onLost: (error) => this.#recordFailure(settings, error),
+    });
+    const { restic } = repository;
     try {
-      return await work(await this.#options.open(settings).list());
-    } catch (cause) {
-      // A stop or a resync has cancelled it. If no node takes the backup instead, it becomes late.
-      if (this.#options.source().engine === null) throw cause;
-      const error = sentence(`${this.#options.nodeId}: ${describeError(cause)}`);
-      if (this.facts(settings).attempt?.error == null) {
-        this.#options.tell({
-          kind: "backupChanged",
-          severity: "E",
-          text: `backup failed: ${error}`,
-        });
+      // The cache would hide damage to the files that it holds.
+      if (this.#isOver("clearCache", HOUR_MS) || (await restic.cache.isSmall())) {
+        this.#mark("clearCache");
+        await restic.cache.clear();
       }
-      await this.#record(settings, { attempt: { atMs: Date.now(), error } });
+      const catalogue = await repository.list();
+      const onDamage = (text: string): void => tell({ kind: "backupChanged", severity: "E", text });
+      const health = new RepositoryHealth({ restic, settings, catalogue, record, clock, onDamage });
+      return await work({ settings, repository, catalogue, health });
+    } finally {
+      if (record.read(settings).verification?.error != null) this.#mark("repair");
+      await restic.cache.trim();
+    }
+  }
+
+  async #attempt(settings: BackupSettings, work: (task: Task) => Promise<string>): Promise<string> {
+    try {
+      return await this.#run(settings, work);
+    } catch (cause) {
+      // Otherwise a stop or a resync has cancelled it. If no node takes the backup instead, it becomes late.
+      if (this.#options.source().engine !== null) await this.#recordFailure(settings, cause);
       throw cause;
     }
   }
 
-  async #backUp(
-    settings: BackupSettings,
-    catalogue: Catalogue,
-    onProgress: (text: string) => void,
-  ): Promise<string> {
-    const { open, source, archivePath, tell } = this.#options;
-    const repository = open(settings);
-    const archive = await readFile(archivePath());
-    const last = await takeBackup(repository, catalogue, source(), archive, (bytes) =>
-      onProgress(`${bytesText(bytes)} done`),
-    ).catch(async (error: unknown) => {
-      const newest = catalogue.backups.find(({ atMs }) => atMs <= Date.now());
-      // Otherwise a full target would never get the space of its expired backups back.
-      if (hasCause(error, "full") && newest !== undefined)
-        await this.#expire(settings, catalogue, newest, true);
-      throw error;
-    });
-    const text = `Backup ${last.id} of ${utcText(last.atMs)} is complete: ${bytesText(last.bytes)}, ${bytesText(last.addedBytes)} new`;
-    if (this.facts(settings).attempt?.error != null)
-      tell({ kind: "backupChanged", severity: "S", text });
-    await this.#record(settings, { last, attempt: { atMs: Date.now(), error: null } });
-    return text + (await this.#expire(settings, catalogue, last));
+  async #recordFailure(settings: BackupSettings, cause: unknown): Promise<void> {
+    const { nodeId, tell, clock } = this.#options;
+    const error = sentence(`${nodeId}: ${describeError(cause)}`);
+    if (this.#record.read(settings).attempt?.error == null)
+      tell({ kind: "backupChanged", severity: "E", text: `backup failed: ${error}` });
+    await this.#record.update(settings, { attempt: { atMs: clock().atMs, error } });
   }
 
-  /** Returns a warning to append to the result, or nothing. */
-  async #expire(
-    settings: BackupSettings,
-    catalogue: Catalogue,
-    newest: Backup,
-    isFull = false,
-  ): Promise<string> {
+  async #backUp(task: Task, onProgress: (text: string) => void): Promise<string> {
+    const { settings, catalogue, health } = task;
+    const { tell, clock } = this.#options;
+    const saved = await this.#store(task, onProgress).catch(async (error: unknown) => {
+      // Otherwise a full target would never get the space of its expired backups back.
+      if (hasCause(error, "full")) await this.#expire(task, null);
+      throw error;
+    });
+    const { id, atMs, bytes, addedBytes, positionMs = 0 } = saved;
+    const text = `Backup ${id} of ${utcText(atMs)} is complete: ${bytesText(bytes)}, ${bytesText(addedBytes)} new`;
+    if (this.#record.read(settings).attempt?.error != null)
+      tell({ kind: "backupChanged", severity: "S", text });
+    const now = clock();
+    const result = health.conclude();
+    await this.#record.update(settings, {
+      ...result,
+      last: onPresentClock(saved, now),
+      attempt: { atMs: now.atMs, error: null },
+      written: { id, positionMs, count: catalogue.backups.length + 1 },
+    });
+    const warning = result.verification?.error ?? result.check?.warning;
+    return text + (warning ? `. Warning: ${warning}` : await this.#expire(task, saved));
+  }
+
+  async #store(task: Task, onProgress: (text: string) => void): Promise<SavedFiles> {
+    const { settings, repository, catalogue, health } = task;
+    const { source, archivePath, clock } = this.#options;
+    const archive = await readFile(archivePath());
+    const earlier = [...catalogue.backups, ...catalogue.incomplete];
+    const save = async (readsAllFiles: boolean): Promise<SavedFiles> => {
+      const files = await withFrozenView(source(), (view) => {
+        const stamp = nextStamp(earlier, clock(), settings.everyMs);
+        this.#unfinished = [...this.#unfinished, stamp.atMs].slice(-UNFINISHED_MAX);
+        return repository.saveFiles(view, stamp, readsAllFiles ? [] : catalogue.backups, (bytes) =>
+          onProgress(`${bytesText(bytes)} done`),
+        );
+      });
+      this.#storedBytes += files.addedBytes;
+      onProgress("Checking the repository");
+      return files;
+    };
+    const saved = await health.saveWhole(save, () => this.#nextPart(task));
+    this.#unfinished = this.#unfinished.filter((atMs) => atMs !== saved.atMs);
+    await repository.complete(saved, archive, health.damagedIds);
+    return saved;
+  }
+
+  async #nextPart({ settings, repository, catalogue }: Task): Promise<CheckScope> {
+    if (this.#isOver("measure", MEASURE_EVERY_MS) || catalogue.backups.length === 0) {
+      this.#storedBytes =
+        (await storedBytes(repository.restic)) ??
+        catalogue.backups.reduce((sum, { bytes }) => sum + bytes, 0);
+      this.#mark("measure");
+    }
+    const { parts, pauseMs } = checkRotation(this.#storedBytes, settings.everyMs);
+    if (!this.#isOver("readContent", pauseMs)) return "none";
+    this.#mark("readContent");
+    return `${(this.#record.read(settings).partsRead % parts) + 1}/${parts}`;
+  }
+
+  /** `saved` is null if the target was too full for it. Returns a warning to append, or nothing. */
+  async #expire(task: Task, saved: SavedFiles | null): Promise<string> {
+    const { settings, repository, catalogue, health } = task;
     if (settings.isAppendOnly) return "";
-    const repository = this.#options.open(settings);
+    const isFull = saved === null;
     try {
-      const hasForgotten = await repository.forget(catalogue, newest, settings.keep);
-      if (isFull || (hasForgotten && Date.now() - this.#prunedAtMs >= PRUNE_EVERY_MS)) {
-        this.#prunedAtMs = Date.now();
-        await repository.restic.run(["prune"], { onLine: () => undefined });
+      if (isFull) {
+        await health.checkAndRepair("none");
+        await health.findLostBackups();
+      }
+      if (!health.allowsExpiry) return "";
+      const ids = expiredSnapshots(catalogue, saved, settings.keep, this.#unfinished);
+      if (ids.length > 0) {
+        const { written } = this.#record.read(settings);
+        const expired = catalogue.backups.filter(({ filesId }) => ids.includes(filesId)).length;
+        await this.#record.update(settings, {
+          written: written && { ...written, count: written.count - expired },
+        });
+        await repository.restic.run(["forget", ...ids]);
+      }
+      if (isFull || (ids.length > 0 && this.#isOver("prune", PRUNE_EVERY_MS))) {
+        this.#mark("prune");
+        await repository.restic.run(["prune"], { discardsOutput: true });
       }
       return "";
     } catch (error) {
@@ -153,10 +292,11 @@ export class ModuleBackups {
     }
   }
 
-  async #record(settings: BackupSettings, change: Partial<BackupFacts>): Promise<void> {
-    this.#facts = { ...this.facts(settings), ...change };
-    this.#options.onChanged();
-    // The quorum store reports a failed state disk.
-    await writeRecordAsync(this.#path, this.#facts).catch(() => undefined);
+  #isOver(chore: Chore, pauseMs: number): boolean {
+    return this.#options.clock().uptimeMs - (this.#chores.get(chore) ?? -Infinity) >= pauseMs;
+  }
+
+  #mark(chore: Chore): void {
+    this.#chores.set(chore, this.#options.clock().uptimeMs);
   }
 }

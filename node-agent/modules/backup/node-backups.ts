@@ -1,5 +1,6 @@
 /** Runs this node's backup schedules, which need no control plane, and the orders of backup jobs. */
 import { rmSync } from "node:fs";
+import { uptime } from "node:os";
 import { join } from "node:path";
 import { isDirectoryUrl } from "#model/backup/repository-url.ts";
 import {
@@ -18,7 +19,8 @@ import { sentence } from "../../platform/reports/sentence.ts";
 import type { ConfigurationScripts } from "../lifecycle/configuration-scripts.ts";
 import type { HostedModule } from "../lifecycle/hosted-module.ts";
 import { HostedMirror } from "../mirror/hosted-mirror.ts";
-import { type BackupNode, BackupRepository } from "./backup-repository.ts";
+import type { NodeClock } from "./backup-record.ts";
+import { type BackupNode, BackupRepository, type RepositoryGuard } from "./backup-repository.ts";
 import { backupSource } from "./backup-source.ts";
 import { requireOutside } from "./fetch-files.ts";
 import { ModuleBackups } from "./module-backups.ts";
@@ -37,9 +39,20 @@ type BackupHost = {
   reportSoon(): void;
 };
 
+type LocalNode = BackupNode & {
+  /** The control plane's clock minus this node's, once it is measured. */
+  serverOffsetMs(): number | undefined;
+};
+
+function readClocks({ bootId, serverOffsetMs }: LocalNode): ReturnType<NodeClock> {
+  const [atMs, offsetMs] = [Date.now(), serverOffsetMs()];
+  const serverAtMs = offsetMs === undefined ? undefined : Math.round(atMs + offsetMs);
+  return { atMs, serverAtMs, bootId, uptimeMs: Math.round(uptime() * 1000) };
+}
+
 export class NodeBackups {
   readonly #stateDirectory: string;
-  readonly #node: BackupNode;
+  readonly #node: LocalNode;
   readonly #host: () => BackupHost;
   readonly #modules = new Map<string, ModuleBackups>();
   readonly #reads = new RepositoryReads();
@@ -49,12 +62,13 @@ export class NodeBackups {
   #settings: readonly BackupSettings[] | null = null;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(stateDirectory: string, node: BackupNode, host: () => BackupHost) {
+  constructor(stateDirectory: string, node: LocalNode, host: () => BackupHost) {
     this.#stateDirectory = stateDirectory;
     this.#node = node;
     this.#host = host;
     try {
-      rmSync(join(stateDirectory, "restic", "tmp"), { recursive: true, force: true });
+      // Also the cache, which a power cut may have damaged.
+      rmSync(join(stateDirectory, "restic"), { recursive: true, force: true });
     } catch {
       // The quorum store reports a failed state disk.
     }
@@ -65,19 +79,19 @@ export class NodeBackups {
   }
 
   configure(settings: readonly BackupSettings[]): void {
-    if (this.#settings === null) void this.#removeOwnLocks(settings);
+    if (this.#settings === null) void this.#resume(settings);
     this.#settings = settings;
     clearInterval(this.#timer);
     if (settings.length > 0) this.#timer = setInterval(() => this.#tick(), TICK_MS).unref();
   }
 
   facts(moduleId: string): BackupFacts | undefined {
-    const settings = this.#settings?.find((one) => one.moduleId === moduleId);
+    const settings = this.#settingsOf(moduleId);
     return settings && this.#module(moduleId).facts(settings);
   }
 
   read(question: ReadQuestion): Promise<ReadAnswer> {
-    return this.#reads.answer(question, this.#open(question.moduleId, question.from));
+    return this.#reads.answer(question, this.#openToRead(question.moduleId, question.from));
   }
 
   /** An order that finds no room is ignored, and the job sends it again. */
@@ -110,8 +124,13 @@ export class NodeBackups {
     await mirror.started;
     if (mirror.trees.length === 0) throw new Error(`${moduleId} has no replicated directories`);
     if (action === "swap") return await swapOrder(order, mirror, this.#host().scripts);
-    if (action === "fetch")
-      return await fetchOrder(order, mirror, () => this.#open(moduleId, from), onProgress);
+    if (action === "fetch") {
+      if (from === undefined) return await fetchOrder(order, mirror, null, onProgress);
+      const repository = this.#openToRead(moduleId, from, `${moduleId}@restore`);
+      const { cache } = repository.restic;
+      await cache.clear();
+      return await fetchOrder(order, mirror, repository, onProgress).finally(() => cache.clear());
+    }
     if (settings === undefined) throw new Error("the order has no backup settings");
     if (action === "backup") return await this.#module(moduleId).backUp(settings, onProgress);
     if (action === "verify") return await this.#module(moduleId).verify(settings);
@@ -121,7 +140,8 @@ export class NodeBackups {
         url,
         mirror.trees.map(({ path }) => path),
       );
-    const isNew = await this.#open(moduleId, from).openOrCreate();
+    const isScheduled = this.#settingsOf(moduleId)?.enabledAtMs === settings.enabledAtMs;
+    const isNew = await this.#module(moduleId).connect(settings, isScheduled);
     return isNew ? "Created a new repository" : "The key opens the repository";
   }
 
@@ -138,16 +158,23 @@ export class NodeBackups {
       )
         continue;
       const backups = this.#module(moduleId);
-      if (backups.isDue(settings)) void this.#enqueue(queue, () => backups.backUpIfDue(settings));
+      if (backups.isDue(settings)) void this.#enqueue(queue, () => backups.runSchedule(settings));
     }
   }
 
-  /** The other node would have to wait 30 minutes for a lock that this one left in a crash. */
-  async #removeOwnLocks(all: readonly BackupSettings[]): Promise<void> {
-    for (const { moduleId, repository } of all) {
-      await this.#enqueue(`${moduleId}/${QUEUES.backup}`, () =>
-        this.#open(moduleId, repository).restic.unlock(),
-      );
+  /**
+   * The other node would have to wait 30 minutes for a lock that this one left in a crash. A node
+   * that is new or upgraded also learns the repository's id here.
+   */
+  async #resume(all: readonly BackupSettings[]): Promise<void> {
+    for (const settings of all) {
+      const { moduleId } = settings;
+      await this.#enqueue(`${moduleId}/${QUEUES.backup}`, async () => {
+        const { pin } = this.#module(moduleId).guard(settings);
+        const repository = this.#open(moduleId, settings.repository, { pin }, moduleId);
+        await repository.identify();
+        await repository.restic.unlock();
+      });
     }
   }
 
@@ -165,13 +192,25 @@ export class NodeBackups {
     throw new Error(`${moduleId} is not loaded on this node: see mirrorfarm status`);
   }
 
-  #open(moduleId: string, repository: Repository | undefined): BackupRepository {
-    if (repository === undefined) throw new Error("the order names no repository");
-    return new BackupRepository(
-      new Restic(repository, join(this.#stateDirectory, "restic")),
-      moduleId,
-      this.#node,
-    );
+  #settingsOf(moduleId: string): BackupSettings | undefined {
+    return this.#settings?.find((one) => one.moduleId === moduleId);
+  }
+
+  #openToRead(moduleId: string, from: Repository, cacheName?: string): BackupRepository {
+    const settings = this.#settingsOf(moduleId);
+    const isOwn = settings?.repository.url === from.url && settings.repository.key === from.key;
+    const guard = isOwn ? this.#module(moduleId).guard(settings) : undefined;
+    return this.#open(moduleId, from, guard, cacheName);
+  }
+
+  #open(
+    moduleId: string,
+    repository: Repository,
+    guard: RepositoryGuard | undefined,
+    cacheName: string | undefined,
+  ): BackupRepository {
+    const restic = new Restic(repository, join(this.#stateDirectory, "restic"), cacheName);
+    return new BackupRepository(restic, moduleId, this.#node, guard);
   }
 
   #module(moduleId: string): ModuleBackups {
@@ -182,7 +221,8 @@ export class NodeBackups {
         folder: join(this.#stateDirectory, "modules", moduleId),
         source: () => backupSource(this.#mirror(moduleId)),
         archivePath: () => `${this.#mirror(moduleId).installed.folder}.safe`,
-        open: ({ repository }) => this.#open(moduleId, repository),
+        clock: () => readClocks(this.#node),
+        open: ({ repository }, guard) => this.#open(moduleId, repository, guard, moduleId),
         tell: (event) => this.#host().log(moduleId, event),
         onChanged: () => this.#host().reportSoon(),
       });

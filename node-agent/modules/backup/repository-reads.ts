@@ -1,5 +1,6 @@
 /** Answers queries about a repository. A read can outlast a query, so the next one collects it. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { withCorrectedDates } from "#model/backup/timeline.ts";
 import {
   ARCHIVE_PIECE_BYTES,
   BACKUPS_LISTED_MAX,
@@ -38,20 +39,24 @@ export class RepositoryReads {
 
   async #read(
     key: string,
-    { moduleId, archive, untilMs }: ReadQuestion,
+    { moduleId, archive, untilMs, isServerClockConfirmed = false }: ReadQuestion,
     repository: BackupRepository,
   ): Promise<ReadAnswer | Buffer> {
     this.#running += 1;
     try {
       if (archive !== undefined)
         return await repository.archive(await repository.find(archive.backupId));
-      const { backups: all, otherModules } = await repository.list();
+      const { backups: all, otherModules, warning } = await repository.list();
       if (all.length === 0 && otherModules.length > 0)
         throw new Error(
           `the repository has backups of ${otherModules.join(", ")}, but none of ${moduleId}`,
         );
-      const backups = all.filter(({ atMs }) => atMs <= (untilMs ?? atMs));
+      const backups = withCorrectedDates(all, isServerClockConfirmed).filter(
+        ({ atMs }) => atMs <= (untilMs ?? atMs),
+      );
       return {
+        isOrdered: true,
+        warning: warning === null ? undefined : `the list may be incomplete (${warning})`,
         backups: backups
           .slice(0, BACKUPS_LISTED_MAX)
           .flatMap((one) => Backup.safeParse(one).data ?? []),
@@ -59,6 +64,7 @@ export class RepositoryReads {
     } catch (error) {
       return { error: sentence(describeError(error)) };
     } finally {
+      await repository.restic.cache.trim();
       this.#running -= 1;
       setTimeout(() => this.#reads.delete(key), KEPT_MS).unref();
     }

@@ -3,6 +3,7 @@ import { stripVTControlCharacters } from "node:util";
 import { redact } from "../../platform/redaction.ts";
 
 const DETAIL_LENGTH_MAX = 260;
+export const DAMAGED = "the repository is damaged";
 
 /** The first match applies. */
 const CAUSES = [
@@ -19,6 +20,7 @@ const CAUSES = [
     "wrong recovery key: pass this repository's key with --key-file",
   ],
   ["space", /^ignoring error.*no space left/i, "the disk to restore to is full"],
+  ["space", /\/(tmp\/run-|restic\/cache\/).*no space left/i, "the node's state disk is full"],
   [
     "full",
     /no space left|quota|insufficient storage|minimum free d/i,
@@ -46,22 +48,29 @@ const CAUSES = [
   ],
   [
     "damaged",
-    /ciphertext|UtimesNano: no such|unexpected content|invalid file size|contains errors|damaged|invalid data|does not match|not found in (the )?(repo|index)|Load\(<(data|index).*(no such file|not exist|EOF|too short)/i,
-    "the repository is damaged: try an earlier backup, and enable backups to a new repository",
+    /ciphertext|UtimesNano: no such|unexpected content|invalid file size|contains errors|damaged|invalid data|does not match|not found in (the )?(repo|index)|(Load\w*\(<|load <)(data|index|snapshot).*(no such file|not exist|EOF|too short|range)|^pack \w+:? (does not exist|unexpected|contains)|blob .*not (be )?found|tree \w+ (is not known|could not be loaded)|\/data\/\w\w\/\w{64}: no such|<data\/\w+> does not exist/i,
+    DAMAGED,
   ],
 ] as const;
+
+/** A damaged file may have a name such as `credentials` or `quota`. */
+const withoutFileName = (line: string): string =>
+  line
+    .replace(/file ".*" blob|parts of .*(?= not found)/, "blob")
+    .replace(/(?<=^ignoring error for ).*?: |"item":".*/, "");
 
 export type ResticCause = (typeof CAUSES)[number][0] | "other";
 
 export class ResticError extends Error {
   readonly kind: ResticCause;
+  readonly detail: string;
 
   constructor(output: string) {
     const lines = redact(stripVTControlCharacters(output))
       .split(/\s*[\r\n]\s*/)
-      .filter((line) => line !== "" && !/^(\S+$|signal )/.test(line));
+      .filter((line) => line !== "" && !/^([^\s{]+$|signal )/.test(line));
     const [kind = "other", pattern = /^Fatal|error/, text = "restic failed"] =
-      CAUSES.find(([, cause]) => lines.some((line) => cause.test(line))) ?? [];
+      CAUSES.find(([, cause]) => lines.some((line) => cause.test(withoutFileName(line)))) ?? [];
     const detail = (lines.find((line) => pattern.test(line)) ?? lines.at(-1) ?? "no output")
       .replace(/^\{.*"message":"(.*?)(\\n|"[,}]).*/, "$1")
       .replace(/ returned error, retrying after \S+/, ":")
@@ -69,8 +78,9 @@ export class ResticError extends Error {
       .slice(0, DETAIL_LENGTH_MAX);
     super(kind === "program" || kind === "key" ? text : `${text} (${detail})`);
     this.kind = kind;
+    this.detail = detail;
   }
 }
 
-export const hasCause = (error: unknown, kind: ResticCause): boolean =>
+export const hasCause = (error: unknown, kind: ResticCause): error is ResticError =>
   error instanceof ResticError && error.kind === kind;

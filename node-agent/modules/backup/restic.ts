@@ -2,12 +2,14 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtempDisposable, readFile, writeFile } from "node:fs/promises";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import * as z from "zod/mini";
 import type { Repository } from "#model/contract/backups.ts";
-import { processIds } from "../../platform/process-table.ts";
 import { addSecrets } from "../../platform/redaction.ts";
 import { resticAccess } from "./restic-access.ts";
+import { ResticCache } from "./restic-cache.ts";
 import { hasCause, ResticError } from "./restic-error.ts";
 
 const OUTPUT_BYTES_MAX = 128 * 1024 * 1024;
@@ -20,13 +22,19 @@ const IDLE_BYTES_PER_SECOND = 300;
 const IDLE_TICKS_PER_SECOND = 0.3;
 /** For restic to remove its lock. */
 const STOP_MS = 3_000;
+const ROOM_POLL_MS = 250;
+const LOCKS_READ_MAX = 100;
+const Lock = z.object({ hostname: z.string(), pid: z.number() });
 const INHERITED = /^(PATH|HOME|SSL_CERT_(FILE|DIR)|(https?|no)_proxy)$/i;
 /** A helper program must neither outlive the agent nor compete with the application. */
 export const IN_BACKGROUND = ["-n", "10", "setpriv", "--pdeathsig", "INT"];
 
 export type ResticOptions = {
   readonly cwd?: string;
-  readonly input?: Uint8Array;
+  readonly isUncached?: boolean;
+  readonly discardsOutput?: boolean;
+  /** Takes each line of the error output. */
+  readonly onWarning?: (line: string) => void;
   /** Takes the output instead of the result. */
   readonly onLine?: (line: string) => void;
   /** For a command that a user waits for: how long it may make no progress. */
@@ -35,11 +43,15 @@ export type ResticOptions = {
 };
 
 export class Restic {
+  readonly url: string;
+  readonly cache: ResticCache;
   readonly #repository: Repository;
   readonly #folder: string;
 
   /** `folder` holds the cache and temporary files. */
-  constructor(repository: Repository, folder: string) {
+  constructor(repository: Repository, folder: string, cacheName = "@reads") {
+    this.url = repository.url;
+    this.cache = new ResticCache(folder, cacheName);
     this.#repository = repository;
     this.#folder = folder;
     const secrets = Object.entries(repository.credentials ?? {})
@@ -48,14 +60,30 @@ export class Restic {
     addSecrets("@backups", [repository.key, ...secrets]);
   }
 
-  /** Rejects with a `ResticError`. Removes abandoned locks if they are in the way. */
+  /** Rejects with a `ResticError`. Removes abandoned locks and a damaged cache if they are in the way. */
   async run(args: readonly string[], options: ResticOptions = {}): Promise<Buffer> {
     try {
       return await this.#runOnce(args, options);
     } catch (error) {
+      const mayBeCache = !options.isUncached && !this.cache.isFresh;
+      if (mayBeCache && (hasCause(error, "damaged") || hasCause(error, "other"))) {
+        await this.cache.clear();
+        return await this.run(args, options);
+      }
       if (!hasCause(error, "locked") || !(await this.unlock())) throw error;
       return await this.#runOnce(args, options);
     }
+  }
+
+  async minorVersion(): Promise<number> {
+    return Number(/^restic 0\.(\d+)/.exec(String(await this.run(["version"])))?.[1] ?? 99);
+  }
+
+  /** A private folder for temporary files, which the agent's next start removes. */
+  async scratch(name: string): Promise<string> {
+    const path = join(this.#folder, "tmp", name);
+    await mkdir(path, { recursive: true, mode: 0o700 });
+    return path;
   }
 
   /**
@@ -63,8 +91,17 @@ export class Restic {
    * be the application's. A PID namespace prevents that, but also hides any restic that still runs.
    */
   async unlock(): Promise<boolean> {
-    for (const id of processIds()) {
-      if ((await readFile(`/proc/${id}/comm`, "utf8").catch(() => "")) === "restic\n") return false;
+    const read = (...args: readonly string[]): Promise<string> =>
+      this.#runOnce([...args, "--no-lock"], { stallMs: 30_000, isUncached: true }).then(String);
+    const ids = (await read("list", "locks").catch(() => "")).match(/[0-9a-f]{64}/g);
+    if (ids === null) return true;
+    for (const id of ids.slice(0, LOCKS_READ_MAX)) {
+      const lock = await read("cat", "lock", id)
+        .then((text) => Lock.parse(JSON.parse(text)))
+        .catch(() => null);
+      if (lock?.hostname !== hostname()) continue;
+      const program = await readFile(`/proc/${lock.pid}/comm`, "utf8").catch(() => "");
+      if (program.startsWith("restic")) return false;
     }
     const wrapper = ["unshare", "--pid", "--kill-child"];
     return await this.#runOnce(["unlock"], { wrapper, stallMs: 30_000 }).then(
@@ -74,20 +111,39 @@ export class Restic {
   }
 
   async #runOnce(args: readonly string[], options: ResticOptions): Promise<Buffer> {
-    await mkdir(join(this.#folder, "tmp"), { recursive: true, mode: 0o700 });
-    await using temporary = await mkdtempDisposable(join(this.#folder, "tmp", "run-"));
+    await using temporary = await mkdtempDisposable(join(await this.scratch(""), "run-"));
     const access = resticAccess(this.#repository, temporary.path);
     for (const [path, content] of access.files) await writeFile(path, content, { mode: 0o600 });
     const environment = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name))),
       ...access.environment,
-      RESTIC_CACHE_DIR: join(this.#folder, "cache"),
+      RESTIC_CACHE_DIR: this.cache.path,
       RESTIC_PROGRESS_FPS: "1",
       TMPDIR: temporary.path,
       TZ: "UTC",
     };
-    const command = [...(options.wrapper ?? []), "restic", ...access.options, ...args];
-    return await execute(command, environment, options);
+    const program = [...(options.wrapper ?? []), "restic", ...access.options];
+    const run = (flags: readonly string[], cancel?: AbortSignal): Promise<Buffer> =>
+      execute(
+        [...program, ...args.toSpliced(1, 0, ...flags)],
+        environment,
+        { cwd: temporary.path, ...options },
+        cancel,
+      );
+    if (options.isUncached) return await run(["--no-cache"]);
+    if (await this.cache.hasRoom()) {
+      const full = new AbortController();
+      using _watch = setInterval(async () => {
+        if (!(await this.cache.hasRoom())) full.abort();
+      }, ROOM_POLL_MS);
+      try {
+        return await run([], full.signal);
+      } catch (error) {
+        if (!full.signal.aborted) throw error;
+      }
+    }
+    await this.cache.clear();
+    return await run(["--no-cache"]);
   }
 }
 
@@ -95,13 +151,14 @@ async function execute(
   command: readonly string[],
   env: NodeJS.ProcessEnv,
   options: ResticOptions,
+  cancel: AbortSignal | undefined,
 ): Promise<Buffer> {
-  const { cwd = "/", input, onLine, stallMs = STALL_MS } = options;
+  const { cwd = "/", onLine, onWarning, discardsOutput, stallMs = STALL_MS } = options;
   // `env` changes the directory, because `spawn` would block this thread on a hung mount.
   const child = spawn("env", ["-C", cwd, "nice", ...IN_BACKGROUND, ...command], { env });
   // The agent's own exemption from the OOM killer is inherited.
   writeFile(`/proc/${child.pid}/oom_score_adj`, "500").catch(() => undefined);
-  child.stdin.on("error", () => undefined).end(input);
+  child.stdin.on("error", () => undefined).end();
   let errors = "";
   let isStopped = false;
   const abandon = new AbortController();
@@ -115,14 +172,17 @@ async function execute(
       abandon.abort();
     }, STOP_MS).unref();
   };
+  cancel?.addEventListener("abort", () => stop());
   createInterface(child.stderr).on("line", (line) => {
     if (isStopped) return;
+    onWarning?.(line);
     errors = `${errors}${line}\n`.slice(-ERROR_LENGTH_MAX);
     if (isHopeless(line, errors)) stop();
   });
   const output: Buffer[] = [];
   let bytes = 0;
   if (onLine !== undefined) createInterface(child.stdout).on("line", onLine);
+  else if (discardsOutput) child.stdout.resume();
   else {
     child.stdout.on("data", (chunk: Buffer) => {
       bytes += chunk.length;

@@ -3,16 +3,19 @@ import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { type FileHandle, lstat, mkdir, open, readFile, statfs } from "node:fs/promises";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { RESERVE_TEXT, spareOf } from "../../platform/linux/disk-space.ts";
 import { readMounts } from "../../platform/linux/mount.ts";
+import type { FileTime } from "../../platform/linux/stat.ts";
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
 import { findOwnMount } from "../../storage/fuse/mount-table.ts";
 import { resolveDirectory } from "../../storage/fuse/resolve-directory.ts";
 import { pathsTo } from "../../storage/resync/aside-disk.ts";
 import { OPEN_DIRECTORY } from "../../storage/resync/tree.ts";
+import type { AttributeTask } from "./attributes-main.ts";
 import { IN_BACKGROUND } from "./restic.ts";
 
 const TOOL_MS_MAX = 48 * 3_600_000;
@@ -41,6 +44,32 @@ export async function runTool(...command: readonly string[]): Promise<string> {
     timeout: TOOL_MS_MAX,
   }).catch((error) => Promise.reject(new Error(error.stderr?.split("\n")[0] || error.message)));
   return stdout;
+}
+
+export function runAttributeTask(task: AttributeTask): Promise<string> {
+  const program = fileURLToPath(new URL("./attributes-main.ts", import.meta.url));
+  return runTool(process.execPath, program, JSON.stringify(task));
+}
+
+/** Creates a private directory from which restored files inherit nothing. */
+export async function makeRestoreFolder(path: string): Promise<void> {
+  await mkdir(path, { mode: 0o700 });
+  await runAttributeTask({ kind: "removeInherited", root: path });
+}
+
+export async function mtimeOf(path: string): Promise<FileTime> {
+  const second = 1_000_000_000n;
+  const { mtimeNs } = await lstat(path, { bigint: true });
+  const rest = ((mtimeNs % second) + second) % second;
+  return { seconds: Number((mtimeNs - rest) / second), nanoseconds: Number(rest) };
+}
+
+/** Node's own `utimes` loses the nanoseconds. */
+export async function keepingMtime(directory: Buffer, change: () => Promise<void>): Promise<void> {
+  await using handle = await open(directory, OPEN_DIRECTORY);
+  const time = await runTool("stat", "--printf=%y", pathOf(handle));
+  await change();
+  await runTool("touch", "-m", "-d", time, pathOf(handle));
 }
 
 export const removeTree = (path: string): Promise<string> =>

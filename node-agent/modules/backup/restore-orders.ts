@@ -20,17 +20,21 @@ const STOP_MS_MAX = 30_000;
 export async function fetchOrder(
   order: BackupOrder,
   mirror: HostedMirror,
-  open: () => BackupRepository,
+  repository: BackupRepository | null,
   onProgress: (text: string) => void,
 ): Promise<string> {
   const { backupId, fromDirectory, to } = order.restore ?? {};
+  const open = (): BackupRepository => {
+    if (repository === null) throw new Error("the order names no repository");
+    return repository;
+  };
   const { trees } = mirror;
   const folder = dirname(mirror.installed.folder);
   const paths = trees.map(({ path }) => path);
   if (to !== undefined) {
     requireOutside(to, paths);
-    const text = await restoreToDirectory(open(), await open().find(backupId), to);
-    return `${text} on ${mirror.module.disk.nodeId}`;
+    const { nodeId } = mirror.module.disk;
+    return await restoreToDirectory(open(), await open().find(backupId), to, nodeId);
   }
   if (mirror.module.data.isClosed) {
     // The other findings, such as a missing <tocheck> file, are what a restore repairs.

@@ -29,17 +29,21 @@ import { ON_DATA_DISK } from "../../storage/resync/aside-sets.ts";
 import { showPath } from "../../storage/resync/tree.ts";
 import {
   exists,
+  keepingMtime,
   type OpenDirectory,
   openDirectories,
   removeTree,
   requireUnused,
   resolved,
+  runAttributeTask,
   runTool,
 } from "./restore-disk.ts";
 
 const Staged = z.object({
   jobId: z.string(),
   paths: z.array(z.string()),
+  /** Of each staged directory, before the swap moves its entries. */
+  mtimes: z.optional(z.array(z.object({ seconds: z.number(), nanoseconds: z.number() }))),
   /** Present once the swap is complete. */
   setId: z.optional(z.string()),
 });
@@ -105,7 +109,12 @@ export async function swapFiles(target: SwapTarget, jobId: string): Promise<stri
     for (const id of new Set([journal.setId, journal.firstSetId])) {
       for (const one of directories) await new Part(one, folder, id, trees).returnLocalFiles("");
     }
-    for (const { root } of directories) await runTool("sync", "-f", root);
+    for (const [index, directory] of directories.entries()) {
+      const { root } = directory;
+      const mtime = staged.mtimes?.[index];
+      await runAttributeTask({ kind: "copy", root, from: stagedPath(directory), mtime });
+      await runTool("sync", "-f", root);
+    }
     await recordStaged(folder, { ...staged, setId });
   }
   await rm(restoreJournalPath(folder), { force: true });
@@ -198,9 +207,6 @@ class Part {
       if (await exists(below(root, name))) await this.#keep(name);
       await rename(below(staged, name), below(root, name));
     }
-    for (const name of UNMOVED) await removeTree(join(staged, name));
-    // Copies the owner, mode and ACL of the directory itself.
-    await runTool("cp", "-a", "--no-preserve=context", `${staged}/.`, root);
   }
 
   /** The name is taken if `prestart` has created the entry again after an interruption. */
@@ -227,7 +233,7 @@ class Part {
       const isDirectory = (await lstat(from)).isDirectory();
       if (!(await exists(to))) {
         if (this.#exclusions.excludes(bytesOf(prefix + name), () => isDirectory))
-          await rename(from, to);
+          await keepingMtime(below(this.#directory.root, prefix), () => rename(from, to));
       } else if (isDirectory && (await lstat(to)).isDirectory()) {
         await this.returnLocalFiles(`${prefix}${name}/`);
       }

@@ -1,24 +1,19 @@
 import { chmod, chown, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { Backup } from "#model/contract/backups.ts";
 import type { FrozenView } from "../../storage/engine-port.ts";
-import type { BackupRepository, Catalogue } from "./backup-repository.ts";
 import type { BackupSource } from "./backup-source.ts";
 
-/** Saves a frozen view, and completes the backup only if that view held to its end. */
-export async function takeBackup(
-  repository: BackupRepository,
-  catalogue: Catalogue,
+/** Rejects unless the view was current, and held until `save` had ended. */
+export async function withFrozenView<T>(
   { engine, writeBack, confirmCurrent }: BackupSource,
-  archive: Uint8Array,
-  onProgress: (bytes: number) => void,
-): Promise<Backup> {
+  save: (view: FrozenView) => Promise<T>,
+): Promise<T> {
   if (engine === null) throw new Error("this node is neither primary nor in sync");
   await writeBack();
   const view = await engine.openView();
   if (!view.ok) throw new Error(view.error);
   const [saved, confirmed] = await Promise.allSettled([
-    copyParentModes(view.value).then(() => repository.saveFiles(view.value, catalogue, onProgress)),
+    copyParentModes(view.value).then(() => save(view.value)),
     confirmCurrent(),
   ]);
   const closed = await engine.closeView(view.value.id);
@@ -27,7 +22,6 @@ export async function takeBackup(
   if (confirmed.status === "rejected" || !confirmed.value) {
     throw new Error("this node lost contact with its peer, so its copy may have been outdated");
   }
-  await repository.complete(saved.value, archive);
   return saved.value;
 }
 

@@ -1,0 +1,57 @@
+/** Runs one task on a tree's attributes. It is a process, because a hung mount must not hold up the agent's exit. */
+import { appendFileSync, createReadStream, openSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { createGunzip, gzipSync } from "node:zlib";
+import type { FileTime } from "../../platform/linux/stat.ts";
+import { describeFailure } from "../../storage/undo/inodes.ts";
+import { changeOwner, copyAttributes, removeInherited } from "./file-attributes.ts";
+import { applySupplement, listSupplement } from "./supplement.ts";
+
+const BATCH_LENGTH = 1024 * 1024;
+
+export type AttributeTask = { readonly root: string } & (
+  | { readonly kind: "list"; readonly directories: readonly string[]; readonly supplement: string }
+  | { readonly kind: "apply"; readonly directory: string; readonly supplement: string }
+  | { readonly kind: "removeInherited" }
+  | { readonly kind: "copy"; readonly from: string; readonly mtime: FileTime | undefined }
+  | { readonly kind: "changeOwner"; readonly uid: number; readonly gid: number }
+);
+
+function writeSupplement(root: string, directories: readonly string[], path: string): void {
+  const [rootFd, output] = [openSync(root, "r"), openSync(path, "w", 0o600)];
+  let batch = "";
+  const flush = (): void => {
+    appendFileSync(output, gzipSync(batch));
+    batch = "";
+  };
+  for (const directory of directories) {
+    listSupplement(rootFd, directory, (line) => {
+      batch += line;
+      if (batch.length >= BATCH_LENGTH) flush();
+    });
+  }
+  flush();
+}
+
+async function run(task: AttributeTask): Promise<void> {
+  switch (task.kind) {
+    case "list":
+      return writeSupplement(task.root, task.directories, task.supplement);
+    case "apply": {
+      const lines = createInterface(createReadStream(task.supplement).pipe(createGunzip()));
+      process.stdout.write(await applySupplement(openSync(task.root, "r"), task.directory, lines));
+      return;
+    }
+    case "removeInherited":
+      return removeInherited(task.root);
+    case "copy":
+      return copyAttributes(task.from, task.root, task.mtime);
+    case "changeOwner":
+      return changeOwner(task.root, task.uid, task.gid);
+  }
+}
+
+await run(JSON.parse(process.argv[2] ?? "")).catch((error: unknown) => {
+  process.stderr.write(`cannot copy the files' attributes: ${describeFailure(error)}\n`);
+  process.exitCode = 1;
+});

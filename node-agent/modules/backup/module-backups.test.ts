@@ -1,0 +1,239 @@
+/** Wrong clocks and damaged repositories. A restore and rsync decide whether a backup is whole. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { err } from "#model/shared/result.ts";
+import { freePort } from "#model/testing/free-port.ts";
+import { IS_LONG } from "#model/testing/length.ts";
+import { BackupRig, plainSource } from "./testing/backup-rig.ts";
+
+const HOUR_MS = 3_600_000;
+const DATA_PACK = "$(ls -S repo/data/*/* | head -1)";
+const FAULTS = {
+  corrupt: "echo damage | dd of=$file bs=1 seek=40 conv=notrunc status=none",
+  missing: "rm $file",
+  truncated: "truncate -s 50 $file",
+  empty: ": >$file",
+};
+type Fault = keyof typeof FAULTS;
+const ALL_FAULTS: readonly Fault[] = ["corrupt", "missing", "truncated", "empty"];
+
+const damage = (rig: BackupRig, fault: Fault, files: string): string =>
+  rig.shell(`for file in ${files}; do chmod u+w $file; ${FAULTS[fault]}; done`);
+const firstUnlessLong = <T>(all: readonly T[]): readonly T[] => (IS_LONG ? all : all.slice(0, 1));
+
+test.each(firstUnlessLong([72, -72]))(
+  "a clock that is off by %i h changes neither expiry, order nor schedule",
+  async (hours) => {
+    const rig = await BackupRig.create({ keep: "48h" });
+    const first = await rig.backUp();
+    rig.clockErrorMs = hours * HOUR_MS;
+    expect([rig.restart().isDue(rig.settings), rig.status.state]).toEqual([false, "current"]);
+    rig.passedMs = 2 * HOUR_MS;
+    expect(rig.backups.isDue(rig.settings)).toBe(true);
+    const second = await rig.backUp();
+    expect(await rig.ids()).toEqual([second, first]);
+    rig.clockErrorMs = 0;
+    rig.passedMs = 49 * HOUR_MS;
+    expect(rig.status.state).toBe("late");
+    const third = await rig.backUp();
+    expect(await rig.ids()).toEqual([third, second]);
+  },
+);
+
+test.each(firstUnlessLong(ALL_FAULTS))(
+  "%s cache files hide and delete no backup",
+  async (fault) => {
+    const rig = await BackupRig.create({ everyMs: 60_000 });
+    const first = await rig.backUp();
+    await rig.ids();
+    damage(rig, fault, "$(find state/cache -type f)");
+    // A small cache would be discarded anyway.
+    rig.shell("head -c 17M /dev/zero >state/cache/app/filler");
+    rig.passedMs = 60_000;
+    await rig.backups.runSchedule(rig.settings);
+    expect(await rig.ids()).toEqual([rig.status.last?.id, first]);
+    expect([rig.status.state, ...rig.events]).toEqual(["current"]);
+  },
+);
+
+test.each(
+  firstUnlessLong(
+    [DATA_PACK, "repo/data/*/*", "repo/index/*", "repo/snapshots/*"].flatMap((files) =>
+      ALL_FAULTS.map((fault) => [fault, files] as const),
+    ),
+  ),
+)(
+  "the backup after %s %s is whole, reports the damage and deletes nothing",
+  async (fault, files) => {
+    const rig = await BackupRig.create({ keep: "1" });
+    await rig.backUp();
+    damage(rig, fault, files);
+    const snapshots = rig.shell("find repo/snapshots").split("\n");
+    expect(await rig.restore(await rig.backUp())).toBe("");
+    expect(rig.events.join()).toContain("the repository is damaged");
+    expect(rig.status.error ?? rig.status.check?.warning).toContain("damage");
+    expect(rig.shell("find repo/snapshots").split("\n")).toEqual(expect.arrayContaining(snapshots));
+  },
+);
+
+test("a backup that has lost data is marked, and the state recovers", async () => {
+  const rig = await BackupRig.create();
+  const lost = await rig.backUp();
+  damage(rig, "missing", DATA_PACK);
+  rig.shell('echo other >"$DATA/quota"');
+  expect(await rig.restore(await rig.backUp())).toBe("");
+  expect(rig.status).toMatchObject({ state: "failed", error: expect.stringContaining(lost) });
+  await rig.backUp();
+  expect(rig.status).toMatchObject({ state: "current", check: { damagedBackups: 1 } });
+  const { backups } = await rig.read().list();
+  expect(backups.filter(({ isDamaged }) => isDamaged)).toMatchObject([{ id: lost }]);
+});
+
+test.each([
+  ["rm -r repo/*", "no repository at this URL"],
+  ["rm -r repo; restic init", "another repository is at this URL"],
+])("after `%s`, every command fails", async (script, text) => {
+  const rig = await BackupRig.create();
+  await rig.backups.connect(rig.settings, false);
+  rig.shell(script);
+  const backups = rig.restart();
+  await expect(rig.ids()).rejects.toThrow(text);
+  expect(rig.status.state).toBe("failed");
+  await expect(backups.connect(rig.settings, true)).rejects.toThrow(text);
+  await expect(rig.backUp()).rejects.toThrow(text);
+  await expect(backups.verify(rig.settings)).rejects.toThrow(text);
+});
+
+test.runIf(process.geteuid?.() === 0)(
+  "only the restic that holds a lock keeps it from being removed",
+  async () => {
+    const rig = await BackupRig.create();
+    rig.shell("cp -a repo other");
+    const env = { PATH: process.env["PATH"], RESTIC_PASSWORD: rig.settings.repository.key };
+    const lock = async (name: string) => {
+      const child = spawn("restic", ["--no-cache", "-r", name, "backup", "--stdin"], {
+        cwd: rig.base,
+        env,
+      });
+      onTestFinished(() => void child.kill("SIGKILL"));
+      await vi.waitUntil(() => /^\w{64}$/.test(rig.shell(`ls ${name}/locks`)), 30_000);
+      return child;
+    };
+    const [holder] = await Promise.all([lock("repo"), lock("other")]);
+    const { restic } = rig.open();
+    await expect(restic.run(["prune"])).rejects.toThrow("locked");
+    holder.kill("SIGKILL");
+    await once(holder, "close");
+    await restic.run(["prune"]);
+    expect(rig.shell("ls repo/locks")).toBe("");
+  },
+);
+
+if (IS_LONG) {
+  test("files without a completion are deleted only if their backup is known to have failed", async () => {
+    const rig = await BackupRig.create();
+    const first = await rig.backUp();
+    await rig.backUp();
+    rig.shell(`rm repo/snapshots/${(await rig.read().find(first)).completionId}`);
+    await expect(rig.backups.verify(rig.settings)).rejects.toThrow("1 of 2 backups are missing");
+    const { source } = rig;
+    rig.source = plainSource(`${rig.base}/view`, rig.path, err("the view has failed"));
+    await expect(rig.backUp()).rejects.toThrow("the view has failed");
+    rig.source = source;
+    await rig.backUp();
+    await rig.backUp();
+    expect((await rig.read().list()).incomplete).toMatchObject([
+      { id: expect.stringContaining(first) },
+    ]);
+  });
+
+  test("one unreadable snapshot hides no other backup, and stops expiry until it is removed", async () => {
+    const rig = await BackupRig.create();
+    const ids: string[] = [];
+    for (let count = 0; count < 5; count += 1) ids.unshift(await rig.backUp());
+    const file = `repo/snapshots/${ids.pop()}*`;
+    damage(rig, "corrupt", file);
+    rig.settings.keep = "1";
+    ids.unshift(await rig.backUp());
+    ids.unshift(await rig.backUp());
+    expect([rig.status.state, ...(await rig.ids())]).toEqual(["failed", ...ids]);
+    damage(rig, "missing", file);
+    const last = await rig.backUp();
+    expect([rig.status.state, ...(await rig.ids())]).toEqual(["current", last]);
+  });
+
+  test("a listing reports a repository that has lost all snapshots", async () => {
+    const rig = await BackupRig.create();
+    await rig.backUp();
+    damage(rig, "missing", "repo/snapshots/*");
+    await expect(rig.ids()).rejects.toThrow("has lost all backups");
+  });
+
+  test("the rotation reaches each part of a larger repository, also across restarts", async () => {
+    const rig = await BackupRig.create();
+    rig.shell('head -c 80M /dev/urandom >"$DATA/large"');
+    let id = await rig.backUp();
+    damage(rig, "corrupt", DATA_PACK);
+    for (let part = 0; part < 4; part += 1) {
+      rig.restart();
+      id = await rig.backUp();
+    }
+    expect(await rig.restore(id)).toBe("");
+  });
+
+  test("damage that a restore meets fails the state, and the schedule repairs it", async () => {
+    const rig = await BackupRig.create();
+    const id = await rig.backUp();
+    damage(rig, "corrupt", DATA_PACK);
+    await expect(rig.restore(id)).rejects.toThrow("the repository is damaged");
+    expect(rig.status.state).toBe("failed");
+    await rig.backups.runSchedule(rig.settings);
+    expect([await rig.restore(id), rig.status.state]).toEqual(["", "current"]);
+  });
+
+  test.each(ALL_FAULTS)(
+    "an append-only target gets no backup that needs a %s pack",
+    async (fault) => {
+      const rig = await BackupRig.create({ isAppendOnly: true });
+      const address = `127.0.0.1:${await freePort("tcp")}`;
+      const options = `serve restic --config= --append-only --cache-objects=false --addr=${address}`;
+      const server = spawn("rclone", [...options.split(" "), rig.base]);
+      onTestFinished(() => void server.kill("SIGKILL"));
+      await once(server.stderr, "data");
+      rig.settings.repository.url = `rest:http://${address}/repo`;
+      const first = await rig.backUp();
+      const pack = rig.shell(`echo ${DATA_PACK}`);
+      damage(rig, fault, pack);
+      await expect(rig.backUp()).rejects.toThrow("the repository is damaged");
+      expect([rig.status.state, ...(await rig.ids())]).toEqual(["failed", first]);
+      rig.shell('mv "$DATA/quota" .');
+      expect(await rig.restore(await rig.backUp())).toBe("");
+      rig.shell(`mv quota "$DATA"; rm -f ${pack}; restic rebuild-index 2>&1`);
+      expect([await rig.restore(await rig.backUp()), rig.status.state]).toEqual(["", "current"]);
+    },
+  );
+
+  test("a state disk with little room gets no cache", async () => {
+    const rig = await BackupRig.create();
+    rig.shell("mount -t tmpfs -o size=64m none state");
+    onTestFinished(() => void rig.shell("umount -l state"));
+    expect(await rig.restore(await rig.backUp())).toBe("");
+    expect(rig.shell("find state -path '*/cache/*'")).toBe("");
+  });
+
+  test("backups of release 0.3.0 are ordered, restored and expired", async () => {
+    const rig = await BackupRig.create({ keep: "3" });
+    const backUpAsBefore = (atMs: number): string =>
+      rig.shell(`cd view; tags=mirrorfarm=app,at=${atMs}
+        restic backup -q --host node2 --tag $tags,complete --stdin --stdin-filename module.safe <../archive
+        restic backup --host node2 --tag $tags,files '${rig.path.slice(1)}' | grep -oP '\\w+(?= saved)'`);
+    const future = backUpAsBefore(Date.now() + 72 * HOUR_MS);
+    const own = await rig.backUp();
+    const peers = backUpAsBefore(Date.now());
+    expect(await rig.ids()).toEqual([peers, own, future]);
+    expect(await rig.restore(peers)).toBe("");
+    const last = await rig.backUp();
+    expect(await rig.ids()).toEqual([last, peers, own]);
+  });
+}

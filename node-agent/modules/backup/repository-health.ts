@@ -1,0 +1,183 @@
+/** The checks and repairs of one task. They establish that a new backup can be restored. */
+import type { BackupSettings } from "#model/contract/backups.ts";
+import { describeError } from "#model/shared/describe-error.ts";
+import { sentence } from "../../platform/reports/sentence.ts";
+import type { BackupRecord, BackupState, NodeClock } from "./backup-record.ts";
+import type { Catalogue, SavedFiles } from "./backup-repository.ts";
+import {
+  type CheckScope,
+  type Damage,
+  findDamage,
+  findDamagedBackups,
+  isReadable,
+  repairIndex,
+} from "./repository-check.ts";
+import type { Restic } from "./restic.ts";
+import { DAMAGED, hasCause } from "./restic-error.ts";
+
+const REMEDY = "Repair it as the backup guide describes, or enable backups to a new repository";
+
+type Options = {
+  readonly restic: Restic;
+  readonly settings: BackupSettings;
+  readonly catalogue: Catalogue;
+  readonly record: BackupRecord;
+  readonly clock: NodeClock;
+  onDamage(text: string): void;
+};
+
+/** Only a node with a later backup expires others, or the operator of an append-only target. */
+function missingBackups(
+  { backups }: Catalogue,
+  { written }: BackupState,
+  isAppendOnly: boolean,
+): string | null {
+  const [newest] = backups;
+  if (written === undefined) return null;
+  if (newest?.id === written.id) {
+    const count = written.count - backups.length;
+    return count > 0 && !isAppendOnly ? `${count} of ${written.count} backups are missing` : null;
+  }
+  const isSucceeded = newest !== undefined && (newest.positionMs ?? Infinity) >= written.positionMs;
+  return isSucceeded ? null : `backup ${written.id} is missing`;
+}
+
+export class RepositoryHealth {
+  readonly #options: Options;
+  /** The result of the latest check. */
+  #damage: Damage | null = null;
+  /** The first finding that no earlier task has dealt with. */
+  #finding: string | null = null;
+  #repairError = "";
+  #loss: string | null;
+  /** The ids of the backups that lack data. */
+  damagedIds: readonly string[];
+
+  constructor(options: Options) {
+    const { catalogue, record, settings } = options;
+    this.#options = options;
+    this.#loss =
+      catalogue.warning ?? missingBackups(catalogue, record.read(settings), settings.isAppendOnly);
+    this.damagedIds = catalogue.backups.flatMap(({ id, isDamaged }) => (isDamaged ? id : []));
+  }
+
+  get allowsExpiry(): boolean {
+    return this.#options.restic.cache.isFresh && (this.#loss ?? this.#finding) === null;
+  }
+
+  /** Resolves with a snapshot that can be restored. It calls `save` again after a repair. */
+  async saveWhole(
+    save: (readsAllFiles: boolean) => Promise<SavedFiles>,
+    nextPart: () => Promise<CheckScope>,
+  ): Promise<SavedFiles> {
+    // restic 0.14 gives no reason when it cannot read the previous snapshot.
+    let saved = await save(false).catch((error: unknown) => {
+      if (hasCause(error, "damaged") || hasCause(error, "other")) return error;
+      throw error;
+    });
+    await this.checkAndRepair(await nextPart());
+    if (saved instanceof Error) {
+      const finding = this.#finding ?? this.#damage?.text;
+      if (finding === undefined) throw saved;
+      await this.#report(finding);
+    }
+    if (saved instanceof Error || (this.#finding !== null && !this.#damage?.affectsNewBackups)) {
+      saved = await save(true);
+      this.damagedIds = [];
+      await this.#check("none");
+    }
+    if (this.#damage?.affectsNewBackups && !(await isReadable(this.#options.restic, saved.id)))
+      throw new Error(this.#unrepairedText(this.#damage));
+    await this.findLostBackups();
+    return saved;
+  }
+
+  async checkAndRepair(scope: CheckScope): Promise<void> {
+    const { restic, record, settings } = this.#options;
+    const { verification, corruptPacks, partsRead } = record.read(settings);
+    const readsAll = scope === "1/1" || (verification?.error != null && corruptPacks === undefined);
+    let damage = await this.#check(readsAll ? "all" : scope);
+    if (scope !== "none") await record.update(settings, { partsRead: partsRead + 1 });
+    if (damage?.affectsNewBackups) await this.#report(damage.text);
+    if (damage === null || settings.isAppendOnly) return;
+    // A target that has damaged one file may have damaged others.
+    if (damage.affectsNewBackups && !readsAll && !corruptPacks?.length)
+      damage = (await this.#check("all")) ?? damage;
+    await repairIndex(restic, damage).catch((error: unknown) => {
+      this.#repairError = `. The repair failed: ${describeError(error)}`;
+    });
+    if ((await this.#check("none")) === null) await this.#report(damage.text);
+  }
+
+  async findLostBackups(): Promise<void> {
+    const { restic, catalogue } = this.#options;
+    if (this.#damage === null) {
+      this.damagedIds = [];
+      return;
+    }
+    const others = catalogue.backups.filter(({ id }) => !this.damagedIds.includes(id));
+    // After a repair, the new backup has yet to upload the module that older completions share.
+    const ids = await findDamagedBackups(restic, others, ({ filesId, completionId }) =>
+      this.#finding === null ? [filesId, completionId] : [filesId],
+    );
+    if (ids.length > 0) this.#loss ??= `these backups have lost data: ${ids.join(", ")}`;
+    this.damagedIds = [...this.damagedIds, ...ids];
+  }
+
+  /** Reads all content, and changes nothing in the repository. */
+  async verify(): Promise<void> {
+    const { record, settings, clock } = this.#options;
+    const finding = (await this.#check("all"))?.text ?? this.#loss;
+    const error = finding === null ? null : sentence(`${DAMAGED} (${finding})`);
+    const { atMs } = clock();
+    const damagedBackups = error === null ? 0 : this.damagedIds.length;
+    await record.update(settings, {
+      verification: { atMs, error },
+      check: { atMs, damagedBackups },
+    });
+    if (error !== null) throw new Error(error);
+  }
+
+  /** The facts to record at the end of the task. */
+  conclude(): Pick<BackupState, "verification" | "check"> {
+    const { record, settings, clock, onDamage } = this.#options;
+    const { verification } = record.read(settings);
+    const check = { atMs: clock().atMs, damagedBackups: this.damagedIds.length };
+    const error = this.#damage?.affectsNewBackups
+      ? this.#unrepairedText(this.#damage)
+      : this.#loss && sentence(`${DAMAGED} (${this.#loss})`);
+    if (error !== null) {
+      if (error !== verification?.error) onDamage(error);
+      return { check, verification: { atMs: check.atMs, error } };
+    }
+    const warning =
+      this.#finding === null
+        ? undefined
+        : sentence(`damage to the repository was repaired (${this.#finding})`);
+    return {
+      check: { ...check, warning },
+      verification: verification?.error === null ? verification : null,
+    };
+  }
+
+  #unrepairedText({ text }: Damage): string {
+    return sentence(`${DAMAGED} (${text}). ${REMEDY}${this.#repairError}`);
+  }
+
+  async #check(scope: CheckScope): Promise<Damage | null> {
+    const { restic, record, settings } = this.#options;
+    this.#damage = await findDamage(restic, scope, record.read(settings).corruptPacks ?? []);
+    await record.update(settings, { corruptPacks: [...(this.#damage?.corruptPacks ?? [])] });
+    return this.#damage;
+  }
+
+  /** At once, because the repair can take hours. */
+  async #report(finding: string): Promise<void> {
+    const { record, settings, clock, onDamage } = this.#options;
+    this.#finding ??= finding;
+    if (record.read(settings).verification?.error != null) return;
+    const error = sentence(`${DAMAGED} (${finding})`);
+    onDamage(error);
+    await record.update(settings, { verification: { atMs: clock().atMs, error } });
+  }
+}

@@ -1,0 +1,41 @@
+/** The id of the repository that this node first found at a schedule's URL. */
+import { join } from "node:path";
+import * as z from "zod/mini";
+import type { BackupSettings } from "#model/contract/backups.ts";
+import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
+
+/** A failed `backup enable` leaves a pin too. */
+const PINS_MAX = 64;
+const Pins = z.array(z.tuple([z.string(), z.string()]));
+
+const keyOf = ({ enabledAtMs, repository }: BackupSettings): string =>
+  `${enabledAtMs} ${repository.url}`;
+
+export class RepositoryPins {
+  readonly #path: string;
+  readonly #ids: Map<string, string>;
+  #saved: Promise<void> = Promise.resolve();
+
+  constructor(folder: string) {
+    this.#path = join(folder, "backup-repositories.json");
+    const record = readRecord(this.#path);
+    this.#ids = new Map(Pins.safeParse(record.kind === "read" ? record.value : null).data);
+  }
+
+  has(settings: BackupSettings): boolean {
+    return this.#ids.has(keyOf(settings));
+  }
+
+  /** Returns the pinned id, which is `id` at the first call. */
+  async pin(settings: BackupSettings, id: string): Promise<string> {
+    const pinned = this.#ids.get(keyOf(settings));
+    if (pinned !== undefined) return pinned;
+    this.#ids.set(keyOf(settings), id);
+    // The quorum store reports a failed state disk.
+    this.#saved = this.#saved
+      .then(() => writeRecordAsync(this.#path, [...this.#ids].slice(-PINS_MAX)))
+      .catch(() => undefined);
+    await this.#saved;
+    return id;
+  }
+}

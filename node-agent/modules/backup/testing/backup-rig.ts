@@ -1,0 +1,147 @@
+/** A node's backups against the restic on PATH, with clocks that a test sets. */
+import { execSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { onTestFinished } from "vitest";
+import { backupStatus } from "#model/backup/backup-status.ts";
+import type { BackupSettings, BackupStatus } from "#model/contract/backups.ts";
+import { ok, type Result } from "#model/shared/result.ts";
+import { BackupRepository, type RepositoryGuard } from "../backup-repository.ts";
+import type { BackupSource } from "../backup-source.ts";
+import { restoreToDirectory } from "../fetch-files.ts";
+import { ModuleBackups } from "../module-backups.ts";
+import { Restic } from "../restic.ts";
+import { installQuickKey } from "./quick-key.ts";
+
+const KEY = "recovery-key";
+const NODE = { nodeId: "node1", bootId: "boot" };
+/** A tar archive of an empty repository. */
+let emptyRepository: Buffer | undefined;
+
+/** A plain directory stands in for the frozen view. */
+export function plainSource(
+  root: string,
+  path: string,
+  closed: Result<void, string> = ok(undefined),
+): BackupSource {
+  const directories = [{ path, mountedAt: root + path }];
+  const view = { id: "view", root, directories, role: "secondary", epoch: 1, sequence: 1 } as const;
+  return {
+    engine: {
+      openView: async () => ok({ ...view, frozenAtMs: Date.now() }),
+      closeView: async () => closed,
+    },
+    writeBack: async () => undefined,
+    isResponsible: true,
+    confirmCurrent: async () => true,
+  };
+}
+
+export class BackupRig {
+  /** A restore flushes its whole file system. */
+  readonly base: string = mkdtempSync("/dev/shm/backup-");
+  readonly path: string = `${this.base}/äpp [1]*`;
+  /** The files that a backup reads, which scripts know as `$DATA`. */
+  readonly data: string = `${this.base}/view${this.path}`;
+  readonly events: string[] = [];
+  readonly settings: BackupSettings;
+  source: BackupSource = plainSource(`${this.base}/view`, this.path);
+  clockErrorMs = 0;
+  passedMs = 0;
+  backups: ModuleBackups = this.restart();
+
+  private constructor(changes: Partial<BackupSettings>) {
+    const repository = { url: `${this.base}/repo`, key: KEY };
+    const schedule = { everyMs: 3_600_000, keep: "all", isAppendOnly: false };
+    this.settings = {
+      moduleId: "app",
+      repository,
+      enabledAtMs: Date.now(),
+      ...schedule,
+      ...changes,
+    };
+    onTestFinished(() => rmSync(this.base, { recursive: true }));
+    this.shell(
+      'mkdir -p state "$DATA"; head -c 300K /dev/urandom >"$DATA/quota"; echo module >archive',
+    );
+  }
+
+  static async create(changes: Partial<BackupSettings> = {}): Promise<BackupRig> {
+    const rig = new BackupRig(changes);
+    if (emptyRepository === undefined) {
+      const { restic } = rig.open();
+      await restic.run(["init"]);
+      await installQuickKey(restic, restic.url, KEY);
+      emptyRepository = execSync("tar -c repo", { cwd: rig.base });
+    } else execSync("tar -x", { cwd: rig.base, input: emptyRepository });
+    return rig;
+  }
+
+  shell(script: string): string {
+    const restic = {
+      RESTIC_PASSWORD: KEY,
+      RESTIC_REPOSITORY: `${this.base}/repo`,
+      RESTIC_CACHE_DIR: `${this.base}/cache`,
+    };
+    const env = { ...process.env, ...restic, DATA: this.data };
+    return String(execSync(`set -e; ${script}`, { cwd: this.base, env, shell: "bash" })).trim();
+  }
+
+  open(guard?: RepositoryGuard, cacheName?: string): BackupRepository {
+    const restic = new Restic(this.settings.repository, `${this.base}/state`, cacheName);
+    return new BackupRepository(restic, "app", NODE, guard);
+  }
+
+  /** As for a listing or a restore. */
+  read(): BackupRepository {
+    return this.open(this.backups.guard(this.settings));
+  }
+
+  restart(): ModuleBackups {
+    this.backups = new ModuleBackups({
+      nodeId: NODE.nodeId,
+      folder: `${this.base}/state`,
+      clock: () => {
+        const nowMs = Date.now() + this.passedMs;
+        return {
+          bootId: NODE.bootId,
+          atMs: nowMs + this.clockErrorMs,
+          serverAtMs: nowMs,
+          uptimeMs: nowMs,
+        };
+      },
+      source: () => this.source,
+      archivePath: () => `${this.base}/archive`,
+      open: (_, guard) => this.open(guard, "app"),
+      tell: ({ text }) => this.events.push(text),
+      onChanged: () => undefined,
+    });
+    return this.backups;
+  }
+
+  /** Returns the backup's id. */
+  async backUp(): Promise<string> {
+    return (await this.backups.backUp(this.settings, () => undefined)).split(" ")[1] ?? "";
+  }
+
+  async ids(): Promise<string[]> {
+    return (await this.read().list()).backups.map(({ id }) => id);
+  }
+
+  get status(): BackupStatus {
+    const nowMs = Date.now() + this.passedMs + this.clockErrorMs;
+    return backupStatus(this.settings, [this.backups.facts(this.settings)], false, nowMs);
+  }
+
+  /** What rsync would change to make `copy` equal to the data. */
+  differences(copy: string, options = ""): string {
+    return this.shell(`rsync -aHAXnci --modify-window=-1 --delete ${options} "$DATA/" '${copy}/'`);
+  }
+
+  /** Restores without a cache, and returns the differences from the data. */
+  async restore(id: string, to: string = mkdtempSync(`${this.base}/to-`)): Promise<string> {
+    const repository = this.read();
+    await repository.restic.cache.clear();
+    const text = await restoreToDirectory(repository, await repository.find(id), to, NODE.nodeId);
+    return /Warning.*/.exec(text)?.[0] ?? this.differences(to + this.path);
+  }
+}
