@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
+import { GUARD_ATTRIBUTE, type GuardCommand } from "../fuse/server/repair-guard.ts";
 import { removePartialCopy } from "../resync/aside.ts";
 import { readAt, writeAt } from "../resync/content.ts";
 import { copyEntry } from "../resync/local-copy.ts";
@@ -23,8 +24,7 @@ import {
 } from "../resync/tree.ts";
 import { flushBelow, forEachBelow } from "../resync/visit.ts";
 import { BLOCK_BYTES } from "../resync/wire.ts";
-import type { RepairStep } from "./round-files.ts";
-import { GUARD_ATTRIBUTE, type GuardCommand } from "./write-guard.ts";
+import type { RepairStep } from "../verify/repair-round.ts";
 
 type Patch = Extract<RepairStep, { kind: "patch" }>;
 type Replacement = Extract<RepairStep, { kind: "replace" }>;

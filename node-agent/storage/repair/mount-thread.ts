@@ -6,8 +6,8 @@ import { parentPort, workerData } from "node:worker_threads";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import { withDirectory } from "../resync/aside-disk.ts";
 import { check, FileFailure, Tree } from "../resync/tree.ts";
+import type { RepairStep } from "../verify/repair-round.ts";
 import { applyPatch, applyReplacement, commandGuard, refreshName } from "./apply-step.ts";
-import type { RepairStep } from "./round-files.ts";
 
 export type MountThreadStart = {
   readonly directories: readonly string[];

@@ -16,8 +16,8 @@ import { wholly } from "../resync/find-names.ts";
 import type { ResyncPlace } from "../resync/resync.ts";
 import { showPath } from "../resync/tree.ts";
 import { readFindings, writeFindings } from "../uncovered/findings-file.ts";
+import { type RepairRound, type RepairStep, RoundFiles } from "../verify/repair-round.ts";
 import type { MountCall, MountThreadStart } from "./mount-thread.ts";
-import { type RepairRound, type RepairStep, RoundFiles } from "./round-files.ts";
 import { selectSteps } from "./select-steps.ts";
 
 export type RepairJob = {

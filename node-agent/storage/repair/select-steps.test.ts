@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { err, ok } from "#model/shared/result.ts";
-import type { RepairStep } from "./round-files.ts";
+import type { RepairStep } from "../verify/repair-round.ts";
 import { selectSteps } from "./select-steps.ts";
 
 const PLACE = { tree: 0, path: Buffer.from("file") };

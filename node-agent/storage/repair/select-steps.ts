@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#model/shared/result.ts";
-import type { RepairRound, RepairStep } from "./round-files.ts";
+import type { RepairRound, RepairStep } from "../verify/repair-round.ts";
 
 type Obstacle = Extract<RepairStep, { kind: "impossible" }>;
 

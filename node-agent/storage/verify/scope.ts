@@ -1,8 +1,9 @@
 /** Which paths a repair compares: those that the operator named, and all other known differences. Pure. */
-import type { RepairRound } from "../repair/round-files.ts";
+
 import type { ResyncPlace } from "../resync/resync.ts";
 import { isWithin } from "../resync/tree.ts";
 import type { FlaggedPath } from "./flagged-paths.ts";
+import type { RepairRound } from "./repair-round.ts";
 
 export type Scope = {
   /** Compared with everything below them. */

@@ -7,8 +7,6 @@ import {
 } from "#model/contract/comparison.ts";
 import { isSpoken } from "#model/contract/protocol.ts";
 import { ok, type Result } from "#model/shared/result.ts";
-import { RoundFiles } from "../repair/round-files.ts";
-import { Stage } from "../repair/stage.ts";
 import { withDirectory } from "../resync/aside-disk.ts";
 import { Bandwidth } from "../resync/bandwidth.ts";
 import { countTree } from "../resync/counting.ts";
@@ -35,6 +33,8 @@ import { inodeOf, remoteCopy } from "./copy-reader.ts";
 import { Findings } from "./findings.ts";
 import { listsAllDifferences } from "./flagged-paths.ts";
 import { differsStill } from "./recheck.ts";
+import { RoundFiles } from "./repair-round.ts";
+import { Stage } from "./repair-stage.ts";
 import { type Scope, scopeOf } from "./scope.ts";
 
 /** Places that differed and wait for a second look: then it is time for one. */

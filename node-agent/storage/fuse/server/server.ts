@@ -31,7 +31,6 @@ import {
 import { cString } from "../../../platform/linux/library.ts";
 import { yieldCpu } from "../../../platform/linux/poll.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { WriteGuard } from "../../repair/write-guard.ts";
 import type { Node } from "../inode-table.ts";
 import { getattr } from "../operations/attributes.ts";
 import { repeatsTime } from "../operations/cached-time.ts";
@@ -44,6 +43,7 @@ import type { Deferred } from "../replies.ts";
 import { touchesOf } from "../touches.ts";
 import { LATER, NO_REPLY, TreeContext } from "../tree-context.ts";
 import { type Entry, HANDLERS } from "./handlers.ts";
+import { RepairGuard } from "./repair-guard.ts";
 import { afterRequest, beforeRequest } from "./request-undo.ts";
 import { RequestWait } from "./request-wait.ts";
 
@@ -62,7 +62,7 @@ export class FuseServer implements FuseService {
     nowMs: () => performance.now(),
     yieldCpu,
   });
-  readonly #repairGuard = new WriteGuard();
+  readonly #repairGuard = new RepairGuard();
   #parked: Parked[] = [];
   #parkedBytes = 0;
   #isClosed = false;

@@ -4,13 +4,13 @@
  * caller has changed the same page or attribute since the round began.
  */
 import type { InodeKey } from "#model/replication/inode-set.ts";
-import { ERRNO } from "../../platform/linux/errno.ts";
-import { effectiveUid } from "../../platform/linux/identity.ts";
-import type { Node } from "../fuse/inode-table.ts";
-import { isCachedWrite, isWriteTime } from "../fuse/protocol/cached-requests.ts";
-import { FATTR, OPCODE } from "../fuse/protocol/opcodes.ts";
-import type { Request } from "../fuse/protocol/request.ts";
-import type { TreeContext } from "../fuse/tree-context.ts";
+import { ERRNO } from "../../../platform/linux/errno.ts";
+import { effectiveUid } from "../../../platform/linux/identity.ts";
+import type { Node } from "../inode-table.ts";
+import { isCachedWrite, isWriteTime } from "../protocol/cached-requests.ts";
+import { FATTR, OPCODE } from "../protocol/opcodes.ts";
+import type { Request } from "../protocol/request.ts";
+import type { TreeContext } from "../tree-context.ts";
 
 /** Setting this attribute sends a `GuardCommand`. No file system stores it. */
 export const GUARD_ATTRIBUTE: Buffer = Buffer.from("system.mirrorfarm.repair");
@@ -26,7 +26,7 @@ const COPY_OPCODES: readonly number[] = [OPCODE.COPY_FILE_RANGE, OPCODE.COPY_FIL
 type Changes = { pages: Set<number> | "all"; hasAttributes: boolean };
 const ANY_CHANGE: Changes = { pages: "all", hasAttributes: true };
 
-export class WriteGuard {
+export class RepairGuard {
   /** Null while no repair runs. */
   #threadId: number | null = null;
   readonly #changes = new Map<InodeKey, Changes>();

@@ -12,10 +12,10 @@ import { check, joinPath, OPEN_ENTRY, OPEN_TO_CHANGE, splitPath, Tree } from "..
 import { PAGE_BYTES } from "../resync/wire.ts";
 import type { Entry } from "../resync/wire-entry.ts";
 import { READ_BYTES_MAX } from "../resync/wire-verify.ts";
-import { type CopyReader, inodeOf, localCopy, typeOf } from "../verify/copy-reader.ts";
-import type { Finding } from "../verify/findings.ts";
-import { isCovered } from "../verify/scope.ts";
-import type { RepairAction, RepairRound, RepairStep } from "./round-files.ts";
+import { type CopyReader, inodeOf, localCopy, typeOf } from "./copy-reader.ts";
+import type { Finding } from "./findings.ts";
+import type { RepairAction, RepairRound, RepairStep } from "./repair-round.ts";
+import { isCovered } from "./scope.ts";
 
 const ZEROS = Buffer.alloc(READ_BYTES_MAX);
 const impossible = (reason: string): RepairAction => ({ kind: "impossible", reason });
