@@ -1,7 +1,7 @@
 /**
  * Makes a primary's disk fill up slightly before an equal secondary's. The same files never take
  * exactly the same space on two disks, because extent trees and directories depend on their history.
- * The primary therefore allocates a file without a name, which also gives its change log room.
+ * The primary therefore allocates files without a name, which also give its change log room.
  */
 import { diskSpaceOf } from "../platform/linux/allocation.ts";
 import { ERRNO, isSpaceError } from "../platform/linux/errno.ts";
@@ -11,6 +11,8 @@ import { Stat } from "../platform/linux/stat.ts";
 
 const MIB = 1024 * 1024;
 const STEP_BYTES = 128 * 1024;
+/** For the files that a resync creates, if the state directory is on the same disk. */
+const INODES = 16;
 const HERE = cString(".");
 
 const wholeSteps = (bytes: number): number => bytes - (bytes % STEP_BYTES);
@@ -19,7 +21,8 @@ const headroomBytesOf = (diskBytes: number): number =>
 
 class DiskHeadroom {
   readonly #rootFd: number;
-  fd = -1;
+  /** The first file holds the blocks. */
+  readonly fds: number[] = [];
   #heldBytes = 0;
   #targetBytes = 0;
   /** Complete, or not supported by the file system. */
@@ -42,6 +45,7 @@ class DiskHeadroom {
   }
 
   refill(): void {
+    if (this.#targetBytes > 0) this.#createFiles();
     while (this.#heldBytes < this.#targetBytes && this.#growTo(this.#heldBytes + STEP_BYTES) === 0);
   }
 
@@ -50,15 +54,24 @@ class DiskHeadroom {
     if (this.#heldBytes === 0) return false;
     this.#heldBytes = Math.max(0, this.#heldBytes - bytes);
     this.#isSettled = false;
-    return file.ftruncate(this.fd, this.#heldBytes) === 0;
+    for (const fd of this.fds.splice(1, 1)) file.close(fd);
+    return file.ftruncate(this.fds[0] ?? -1, this.#heldBytes) === 0;
+  }
+
+  /** Returns the first file's descriptor, or -errno. */
+  #createFiles(): number {
+    let fd = 0;
+    while (fd >= 0 && this.fds.length < INODES) {
+      fd = file.openat(this.#rootFd, HERE, file.O_TMPFILE | file.O_RDWR | file.O_CLOEXEC, 0o600);
+      if (fd >= 0) this.fds.push(fd);
+    }
+    return this.fds[0] ?? fd;
   }
 
   #growTo(bytes: number): number {
     if (bytes <= this.#heldBytes) return 0;
-    const flags = file.O_TMPFILE | file.O_RDWR | file.O_CLOEXEC;
-    if (this.fd < 0) this.fd = file.openat(this.#rootFd, HERE, flags, 0o600);
-    if (this.fd < 0) return this.fd;
-    const result = file.fallocate(this.fd, 0, this.#heldBytes, bytes - this.#heldBytes);
+    const fd = this.#createFiles();
+    const result = fd < 0 ? fd : file.fallocate(fd, 0, this.#heldBytes, bytes - this.#heldBytes);
     if (result === 0) this.#heldBytes = bytes;
     return result;
   }
@@ -97,6 +110,6 @@ export class Headroom {
   }
 
   close(closeFd: (fd: number) => void): void {
-    for (const { fd } of this.#disks.splice(0)) if (fd >= 0) closeFd(fd);
+    for (const fd of this.#disks.splice(0).flatMap(({ fds }) => fds)) closeFd(fd);
   }
 }

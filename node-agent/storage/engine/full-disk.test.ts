@@ -24,6 +24,17 @@ const CALLS = [
   "mv copy $(printf %0250d 0); truncate -s 1000001 data; chown 7:7 data",
 ];
 
+/** The full primary still records durable points and its own changes. */
+async function expectDelta(pair: DiskPair): Promise<void> {
+  const point = markOf(pair.a.rootFd());
+  await pair.run("touch data");
+  await expect.poll(() => markOf(pair.a.rootFd()), { timeout: 20_000 }).not.toBe(point);
+  await pair.detach();
+  await pair.run("dd if=/dev/urandom of=large bs=4K count=9 conv=notrunc");
+  expect(await pair.resync()).toBe("delta");
+  await pair.expectInSync();
+}
+
 describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a full %s disk (needs root)", (type) => {
   test("refuses to zero a range without changing its content", async () => {
     const pair = await DiskPair.create(type, 12);
@@ -46,15 +57,24 @@ describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a full %s disk (needs root)"
         expect(errors).not.toContain("Input/output error");
         await pair.expectInSync();
       }
-      const point = markOf(pair.a.rootFd());
-      await pair.run("touch data");
-      await expect.poll(() => markOf(pair.a.rootFd()), { timeout: 20_000 }).not.toBe(point);
-      await pair.detach();
-      await pair.run("dd if=/dev/urandom of=large bs=4K count=9 conv=notrunc");
-      expect(await pair.resync()).toBe("delta");
-      await pair.expectInSync();
+      await expectDelta(pair);
     },
   );
+
+  if (IS_LONG)
+    test("runs out of inodes without a full resync", async () => {
+      const pair = await DiskPair.create(type, 12);
+      for (const { folder } of [pair.a, pair.b]) {
+        const inodes = "$(($(stat -fc %d .) - 200))";
+        if (type === "ext4")
+          await shell(folder, `mkdir used; cd used; seq ${inodes} | xargs touch`);
+      }
+      await pair.start({ options: { syncMode: "disk", durablePointMs: 200 } });
+      await pair.run(`touch data; ${FILL}; truncate -s -200K large`);
+      await expect(pair.run("touch {1..4000}")).rejects.toThrow(FULL);
+      await pair.expectInSync();
+      await expectDelta(pair);
+    });
 
   if (type !== "xfs") return;
 

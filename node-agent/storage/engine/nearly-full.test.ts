@@ -50,7 +50,7 @@ const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: "small holes",
-    inSync: "truncate -s 40M a",
+    before: "truncate -s 40M a",
     alone: `for n in {0..1199}; do
         echo "pwrite -q $((n * 32))K 16K"; echo "fpunch $((n * 32 + 4))K 12K"
       done | xfs_io a`,

@@ -4,7 +4,7 @@ import { ALLOCATE, unallocatedRangesOf } from "../../../platform/linux/allocatio
 import { ERRNO, isSpaceError } from "../../../platform/linux/errno.ts";
 import { fallocate, ftruncate, lseek, pread } from "../../../platform/linux/file.ts";
 import type { Operation } from "../../operation.ts";
-import type { Handle } from "../handle-table.ts";
+import type { Node } from "../inode-table.ts";
 import type { TreeContext } from "../tree-context.ts";
 
 type Allocation = Extract<Operation, { kind: "fallocate" }>;
@@ -47,8 +47,8 @@ export function restoreSize(
 
 /** A failed call can only have turned sectors into zeros, so the secondary clears those that are zero here. */
 export function replicateCleared(
-  tree: TreeContext,
-  { fd, node }: Handle,
+  tree: Pick<TreeContext, "submit" | "fault">,
+  { fd, node }: { readonly fd: number; readonly node: Pick<Node, "hasTrustedPages"> },
   o: Allocation,
   sizeBytes: number,
 ): void {
