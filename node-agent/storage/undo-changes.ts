@@ -12,6 +12,10 @@ export function beforeTruncate(undo: TreeUndo | null, fd: number, sizeBytes: num
   undo?.beforeContent(fd, sizeBytes, Number.POSITIVE_INFINITY, 0);
 }
 
+/** How much existing content a fallocate(2) changes. */
+export const destroyedBytes = (mode: number, lengthBytes: number): number =>
+  (mode & ~KEEP_SIZE) === 0 ? 0 : allocatedLength(mode, lengthBytes);
+
 export function beforeAllocate(
   undo: TreeUndo,
   fd: number,
@@ -19,9 +23,8 @@ export function beforeAllocate(
   offsetBytes: number,
   lengthBytes: number,
 ): void {
-  const changedBytes = (mode & ~KEEP_SIZE) === 0 ? 0 : allocatedLength(mode, lengthBytes);
   const newBytes = (mode & PUNCH_OR_COLLAPSE) === 0 ? lengthBytes : 0;
-  undo.beforeContent(fd, offsetBytes, changedBytes, newBytes);
+  undo.beforeContent(fd, offsetBytes, destroyedBytes(mode, lengthBytes), newBytes);
 }
 
 export function beforeRename(undo: TreeUndo, from: Entry, to: Entry, flags: number): void {

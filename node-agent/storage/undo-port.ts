@@ -25,7 +25,13 @@ export interface TreeUndo {
   prepare(announce: () => void): void;
   /** The file is deleted, and only the fallback still links to it. */
   holdsLastLink(fd: number): boolean;
+  /** Saves the start of a range ahead of `beforeContent`. Null if the rest is short enough for that. */
+  saveSlice?(fd: number, startBytes: number, endBytes: number): SavedSlice | null;
+  /** Whether this is a view that would have to copy much of the file, but could keep it if it were deleted. */
+  prefersRemoval?(fd: number): boolean;
 }
+
+export type SavedSlice = { readonly endBytes: number; readonly blocksFd: number };
 
 /** Null while nothing is saved; otherwise one for each tree. */
 export type UndoSwitch = { readonly trees: readonly TreeUndo[] | null };

@@ -212,7 +212,10 @@ export class Core {
     commands.tick(this.#nowMs);
     if (this.#nowMs - this.#timesMs < TIMES_MS || primary.isPaused) return;
     this.#timesMs = this.#nowMs;
-    for (const server of servers) server.flushTimes();
+    for (const server of servers) {
+      server.flushTimes();
+      server.tick?.();
+    }
   }
 
   #openWindow(): void {

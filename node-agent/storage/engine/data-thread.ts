@@ -8,7 +8,7 @@ import { availableParallelism } from "node:os";
 import { MessageChannel, receiveMessageOnPort, workerData } from "node:worker_threads";
 import { LeaseCell } from "../../platform/lease-cell.ts";
 import { bootMs } from "../../platform/linux/clock.ts";
-import { close, fstatfs, read } from "../../platform/linux/file.ts";
+import { close, read } from "../../platform/linux/file.ts";
 import {
   keepCapabilitiesAcrossUids,
   raiseDescriptorLimit,
@@ -23,6 +23,7 @@ import { FileIdAllocator } from "../fuse/ports.ts";
 import { FuseServer } from "../fuse/server/server.ts";
 import { Headroom } from "../headroom.ts";
 import { BlockSender } from "../resync/block-sender.ts";
+import { HeldSpace } from "../space/held-space.ts";
 import { Applier } from "../stream/applier.ts";
 import { LoopUndo } from "../undo/loop-undo.ts";
 import { assembleCore, type ServerParts } from "./assemble-data-loop.ts";
@@ -38,18 +39,27 @@ const DESCRIPTORS_WANTED = 1 << 20;
 /** They wait for disks, not for processors; more than a few only queue in the disk. */
 const HELPER_THREADS = Math.min(4, availableParallelism());
 
+type DiskParts = {
+  readonly headroom: Headroom;
+  readonly undo: LoopUndo;
+  readonly space: HeldSpace;
+};
+
 async function run(start: CoreStart): Promise<void> {
   const post = (message: FromCore): void => start.port.postMessage(message);
   prepareThread();
   const blocking = new BlockingPool({ threads: HELPER_THREADS });
   const headroom = new Headroom(start.trees.map((tree) => tree.rootFd));
-  const core = assemble(start, blocking, headroom, post);
+  const undo = new LoopUndo();
+  const space = new HeldSpace(blocking, undo);
+  const core = assemble(start, blocking, { headroom, undo, space }, post);
   post({ kind: "ready" });
   try {
     // V8 gives memory back by tasks of the event loop, which this thread would otherwise never see.
     await core.run(() => new Promise((resolve) => setImmediate(resolve)));
   } finally {
     headroom.close((fd) => blocking.submit("close", fd, () => undefined) || close(fd));
+    space.closeAll();
     blocking.close();
     start.port.close();
   }
@@ -66,13 +76,14 @@ function prepareThread(): void {
 function assemble(
   start: CoreStart,
   blocking: BlockingPool,
-  headroom: Headroom,
+  { headroom, undo, space }: DiskParts,
   post: (message: FromCore) => void,
 ): Core {
   const rootFds = start.trees.map((tree) => tree.rootFd);
   const cell = new LeaseCell(start.leaseCell);
   const ids = new FileIdAllocator(start.trees.length);
-  const undo = new LoopUndo();
+  let blocks: BlockSender | undefined;
+  const backfillIdOf: BlockSender["idOf"] = (tree, inode) => blocks?.idOf(tree, inode);
   return assembleCore({
     ...start,
     undo,
@@ -86,13 +97,22 @@ function assemble(
     disks: disksOf(blocking, () => cell.hangAfterMs ?? start.hangAfterMs),
     applier: new Applier(rootFds, {
       undo,
-      closeRemoved: (fd) => closeElsewhere(blocking, fd),
+      space,
       exclusions: start.trees.map((tree) => tree.exclusions),
     }),
     changeStore: new FileChangeStore(start.stateDirectory, rootFds, blocking, headroom),
-    newServers: (parts) => serve(start, { ...parts, ids, undo, headroom }, blocking, post),
-    newBlockSource: (submit) => new BlockSender(ids, submit),
-    startResync: (job) => startResync(start, job),
+    newServers: (parts) =>
+      serve(start, { ...parts, ids, undo, headroom, space, backfillIdOf }, blocking, post),
+    newBlockSource: (submit) => {
+      blocks = new BlockSender(ids, submit);
+      return blocks;
+    },
+    startResync: (job) => {
+      const link = startResync(start, job);
+      space.readers.add(link);
+      link.onClose = () => space.readers.delete(link);
+      return link;
+    },
     emit: (event) => post({ kind: "event", event }),
     reply: (id, result) => post({ kind: "reply", id, result }),
   });
@@ -106,22 +126,6 @@ function disksOf(blocking: BlockingPool, hangAfterMs: () => number): CalledDisks
     giveUpOn: (disk) => blocking.giveUpOn(disk === null ? null : (fd) => diskOf(fd) === disk),
   };
 }
-
-/**
- * Frees a removed file on another thread. On a disk that is nearly full its room may be wanted by the
- * very next write, which must find it: there this thread waits.
- */
-function closeElsewhere(blocking: BlockingPool, fd: number): void {
-  const hasRoom = fstatfs(fd, statfsBytes) === 0 && roomOf(statfsWords) > ROOM_BYTES_LEAST;
-  if (!hasRoom || !blocking.submit("close", fd, () => undefined)) close(fd);
-}
-
-/** More than can be written while a file is being freed. */
-const ROOM_BYTES_LEAST = 2 ** 30;
-/** struct statfs of 64-bit Linux: f_bsize is its second word of 64 bits, f_bavail the fifth. */
-const statfsWords = new BigUint64Array(15);
-const statfsBytes = new Uint8Array(statfsWords.buffer);
-const roomOf = (words: BigUint64Array): number => Number((words[1] ?? 0n) * (words[4] ?? 0n));
 
 function inboxOf({ port, wakeFd }: CoreStart): CoreInbox {
   const counter = new Uint8Array(8);
@@ -139,11 +143,11 @@ function inboxOf({ port, wakeFd }: CoreStart): CoreInbox {
 
 function serve(
   start: CoreStart,
-  parts: ServerParts & {
-    readonly ids: FileIdAllocator;
-    readonly undo: LoopUndo;
-    readonly headroom: Headroom;
-  },
+  parts: ServerParts &
+    DiskParts & {
+      readonly ids: FileIdAllocator;
+      readonly backfillIdOf: BlockSender["idOf"];
+    },
   blocking: BlockingPool,
   post: (message: FromCore) => void,
 ): FuseServer[] {
@@ -160,6 +164,8 @@ function serve(
         blocking,
         changes: parts.changes,
         undo: parts.undo,
+        space: parts.space,
+        backfillIdOf: (inode) => parts.backfillIdOf(number, inode),
         headroom: parts.headroom,
         onDiskError: parts.onDiskError,
         onRefusedWrite: (processId, operation) => refusals.note(processId, operation),

@@ -177,6 +177,22 @@ describe.skipIf(!canMount)("the fallback of a resync (needs root)", LIMIT, () =>
     expect(digestAt(pair.b.tree())).toBe(consistent);
   });
 
+  test("restores the holes that the resync had filled", async () => {
+    disk = new LoopDisk(pair.b.tree(), "ext4", 64);
+    const image = join(pair.a.tree(), "image");
+    fs.mkdirSync(pair.a.tree(), { recursive: true });
+    fs.writeFileSync(image, "header");
+    fs.truncateSync(image, 4 * MIB);
+    const consistent = await fallBehind(1, 0, 4);
+    await resyncPartly(2, 0);
+    await fs.promises.writeFile(image, Buffer.alloc(4 * MIB, "new"), { flag: "r+" });
+    const usedBytes = (): number => fs.statSync(join(pair.b.real(), "image")).blocks * 512;
+    await expect.poll(usedBytes, WAIT).toBeGreaterThanOrEqual(4 * MIB);
+    await pair.promote();
+    expect(digestAt(pair.b.tree())).toBe(consistent);
+    expect(usedBytes()).toBeLessThan(16 * 1024);
+  });
+
   test("outlasts a crash before which the coverage stamp was late", async () => {
     const consistent = await fallBehind(1, 0, 4);
     const lastSeenMs = Date.now() - 1000;

@@ -112,6 +112,7 @@ export interface ResyncLink {
 export class ResyncWorkerLink implements ResyncLink {
   readonly #port: MessagePort;
   readonly #words: Int32Array;
+  onClose?: () => void;
 
   constructor(port: MessagePort, words: SharedArrayBuffer) {
     this.#port = port;
@@ -133,6 +134,7 @@ export class ResyncWorkerLink implements ResyncLink {
 
   close(): void {
     this.#port.close();
+    this.onClose?.();
   }
 
   #answer(answer: Answered): void {

@@ -51,6 +51,7 @@ export class SecondarySide {
     this.#applier = applier;
     applier.mutations = keeper.record;
     applier.observer = this.#keptBlocks;
+    applier.onReplaced = (intent) => keeper.secondary.applied(intent, applier.fileOf(intent));
     const prepare = ({ frame }: DecodedFrame): void => {
       if (frame.kind === "operation") applier.prepare?.(frame.operation);
     };
@@ -117,6 +118,8 @@ export class SecondarySide {
     const { appliedSequence } = this.order;
     this.order.stop();
     this.#endAttachment();
+    // After a promotion, the stream's descriptors would keep the space of deleted files.
+    this.#applier.reset();
     return appliedSequence;
   }
 

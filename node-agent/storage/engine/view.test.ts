@@ -116,7 +116,7 @@ describe.skipIf(!canMount)("a frozen view (needs root)", { timeout: bound(180_00
     // A copy would not fit beside the original.
     const filler = fs.openSync(pair.b.real(), file.O_TMPFILE | file.O_RDWR);
     expect(file.fallocate(filler, 0, 0, freeBytes(pair.b.real()) - 30 * MIB)).toBe(0);
-    fs.truncateSync(live("table"));
+    fs.truncateSync(live("table"), 11 * MIB);
     fs.closeSync(filler);
     expect(fs.readFileSync(join(view.path, "table")).equals(content)).toBe(true);
     await must(view.close());

@@ -11,10 +11,11 @@ import * as file from "../../platform/linux/file.ts";
 import { cString, withNul } from "../../platform/linux/library.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
 import { withDirectory } from "../resync/aside-disk.ts";
-import { hasData, writeAt } from "../resync/content.ts";
+import { hasData, punchHole, writeAt } from "../resync/content.ts";
 import { makeEqual } from "../resync/metadata.ts";
 import { OPEN_ENTRY, Tree } from "../resync/tree.ts";
 import { forEachBelow } from "../resync/visit.ts";
+import { PAGE_BYTES } from "../resync/wire.ts";
 import {
   type Attributes,
   bytesOf,
@@ -33,6 +34,7 @@ import { FoundInodes } from "./found-inodes.ts";
 /** A file's saved blocks are freed as soon as it is restored, if that is worth three flushes. */
 const FREED_BYTES_MIN = CHUNK_BYTES;
 
+const ZERO_PAGE = Buffer.alloc(PAGE_BYTES);
 const stat = new Stat();
 const buffer = new Uint8Array(CHUNK_BYTES);
 
@@ -186,8 +188,7 @@ export class TreeRestorer {
       this.#each(log.savedRanges(id, 0, sizeBytes), ({ start, end, savedAt }) => {
         const bytes = buffer.subarray(0, end - start);
         log.readSaved(savedAt, bytes);
-        const isHole = bytes.every((byte) => byte === 0) && !hasData(fd, start, bytes.length);
-        if (!isHole) writeAt(fd, bytes, start, NO_PATH);
+        writeSparsely(fd, bytes, start, sizeBytes);
         writtenBytes += bytes.length;
       });
       if (writtenBytes < FREED_BYTES_MIN) return;
@@ -195,6 +196,26 @@ export class TreeRestorer {
       log.dropPages(id, sizeBytes);
     };
     this.#with(id, restore, file.O_RDWR);
+  }
+}
+
+/** Pages of zeros become holes, so that the old state needs no more space than it had. */
+function writeSparsely(
+  fd: number,
+  bytes: Uint8Array,
+  offsetBytes: number,
+  sizeBytes: number,
+): void {
+  const isZero = (at: number): boolean => {
+    const page = bytes.subarray(at, at + PAGE_BYTES);
+    return ZERO_PAGE.subarray(0, page.length).equals(page);
+  };
+  for (let start = 0, end = 0; start < bytes.length; start = end) {
+    const isHole = isZero(start);
+    while (end < bytes.length && isZero(end) === isHole) end += PAGE_BYTES;
+    const [run, at] = [bytes.subarray(start, end), offsetBytes + start];
+    if (!isHole) writeAt(fd, run, at, NO_PATH);
+    else if (hasData(fd, at, run.length)) punchHole(fd, at, run.length, sizeBytes, NO_PATH);
   }
 }
 

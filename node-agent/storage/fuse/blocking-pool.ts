@@ -43,6 +43,7 @@ type Job = {
   done: Done | null;
   /** What the call writes into, however late. */
   readonly pipe: ReplyPipe | null;
+  readonly frees?: boolean;
 };
 
 type Lane = {
@@ -98,6 +99,12 @@ export class BlockingPool implements BlockingReads {
     return this.#jobs().length + this.#reads.length;
   }
 
+  get isFreeing(): boolean {
+    return this.#lanes.some(({ words, waiting, seen }) =>
+      waiting.slice((Atomics.load(words, RING.ended) - seen) | 0).some(({ frees }) => frees),
+    );
+  }
+
   #jobs(): Job[] {
     return [...this.#flushes.values(), ...this.#lanes.flatMap(({ waiting }) => waiting)];
   }
@@ -126,15 +133,16 @@ export class BlockingPool implements BlockingReads {
   }
 
   submit(kind: BlockingKind, fd: number, done: Done): boolean {
+    const frees = kind === "close" || kind === "discard";
     // Whoever closes a file counts on it that it is closed at last.
-    if (kind !== "close" && this.#isGivenUp?.(fd) === true) {
+    if (!frees && this.#isGivenUp?.(fd) === true) {
       done(-ERRNO.EIO);
       return true;
     }
     if (this.#startInKernel(kind, fd, done)) return true;
-    const lane = this.#leastBusy(kind === "close" || kind === "writeback" ? SLOW_LANE : 0);
+    const lane = this.#leastBusy(frees || kind === "writeback" ? SLOW_LANE : 0);
     if (lane === null) return false;
-    lane.waiting.push({ fd, done, pipe: null });
+    lane.waiting.push({ fd, done, pipe: null, frees });
     push(lane, BLOCKING_KINDS.indexOf(kind), fd);
     return true;
   }

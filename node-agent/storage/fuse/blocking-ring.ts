@@ -1,15 +1,17 @@
 /** The shared memory between `BlockingPool` and its threads: one ring of jobs per thread. */
 import type { BlockingKind } from "./ports.ts";
 
-/** A job's kind is its place in this list; `READ` has arguments of its own. */
-export const BLOCKING_KINDS: readonly BlockingKind[] = [
+/** A job's kind is its place in this list, which older data processes share. `READ` has more arguments. */
+export const BLOCKING_KINDS: readonly (BlockingKind | "read")[] = [
   "fsync",
   "fdatasync",
   "syncfs",
   "close",
   "writeback",
+  "read",
+  "discard",
 ];
-export const READ = BLOCKING_KINDS.length;
+export const READ = BLOCKING_KINDS.indexOf("read");
 /** A kind that no call has: the thread ends. */
 export const STOP = -1;
 

@@ -1,4 +1,5 @@
 /** One thread of the `BlockingPool`: takes jobs from its ring and waits for the disk in them. */
+
 import { workerData } from "node:worker_threads";
 import {
   close,
@@ -9,13 +10,14 @@ import {
   write,
 } from "../../platform/linux/file.ts";
 import { spliceFromFile } from "../../platform/linux/splice.ts";
+import { discard } from "../space/discard.ts";
 import { JOB, READ, RING, type RingOffer, STOP, slotOf } from "./blocking-ring.ts";
 
 const SYNC_FILE_RANGE_WRITE = 2;
 const writeback = (fd: number): number => syncFileRange(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
 
 /** In the order of `BLOCKING_KINDS`. */
-const CALLS = [fsync, fdatasync, syncfs, close, writeback] as const;
+const CALLS = [fsync, fdatasync, syncfs, close, writeback, null, discard] as const;
 
 const ONE = new Uint8Array(new BigUint64Array([1n]).buffer);
 const TWO_32 = 2 ** 32;

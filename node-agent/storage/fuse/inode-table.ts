@@ -22,6 +22,7 @@ import {
   openat,
   readlinkat,
   S_IFDIR,
+  S_IFREG,
 } from "../../platform/linux/file.ts";
 import { handleOf, openHandle } from "../../platform/linux/file-handle.ts";
 import { cString, withNul } from "../../platform/linux/library.ts";
@@ -48,6 +49,8 @@ export class Node {
   lookups = 0;
   /** Open files and directories on it, and calls under way. */
   openCount = 0;
+  /** Released handles that a flush or a read keeps open. */
+  busyHandles = 0;
   /** Its id in the stream when `attachment` is the current one; 0: nothing of it is replicated. */
   fileId: FileId = 0;
   attachment = 0;
@@ -199,6 +202,25 @@ export class InodeTable {
     const fd = node.fd;
     node.fd = -1;
     return fd;
+  }
+
+  /**
+   * For a secondary, whose kernel does not learn of deletions and so never forgets a deleted file.
+   * False if no descriptor was closed.
+   */
+  closeIdleFiles(): boolean {
+    let hasClosed = false;
+    for (const node of this.#byId.values()) {
+      if (node.fd < 0 || node.type !== S_IFREG || !isIdle(node)) continue;
+      node.handle ??= this.#handleOf(node.fd);
+      if (node.handle !== null) node.name = lastName(node.fd);
+      else if (this.#stat.of(node.fd) === 0 && this.#stat.linkCount === 0) this.#drop(node);
+      else continue;
+      close(node.fd);
+      node.fd = -1;
+      hasClosed = true;
+    }
+    return hasClosed;
   }
 
   closeAll(): void {

@@ -9,6 +9,7 @@ import type { MutationListener } from "#model/replication/dirty-set.ts";
 import type { Touch } from "#model/replication/hot-places.ts";
 import type { InodeKey } from "#model/replication/inode-set.ts";
 import type { FileId, OperationSink } from "../operation.ts";
+import type { HeldSpace } from "../space/held-space.ts";
 import type { UndoSwitch } from "../undo-port.ts";
 import type { KernelLimit } from "./protocol/negotiation.ts";
 import type { ReplyPipe, Unique } from "./reply-pipe.ts";
@@ -72,10 +73,7 @@ export type BlockingRead = {
   readonly request: Unique;
 };
 
-/** Of a removed file: below that its blocks are freed sooner than another thread is woken. */
-export const LARGE_BYTES = 4 * 1024 * 1024;
-
-export type BlockingKind = "fsync" | "fdatasync" | "syncfs" | "close" | "writeback";
+export type BlockingKind = "fsync" | "fdatasync" | "syncfs" | "close" | "writeback" | "discard";
 
 export type Role = "primary" | "secondary";
 
@@ -107,6 +105,10 @@ export type FuseServerOptions = {
   readonly blocking: BlockingReads;
   readonly changes: ChangeGuard;
   readonly undo?: UndoSwitch;
+  /** Shared by all trees of a module. */
+  readonly space?: HeldSpace;
+  /** The second id by which a backfill holds a file open on the secondary. */
+  readonly backfillIdOf?: (inode: InodeKey) => FileId | undefined;
   readonly headroom?: { keep(): void };
   readonly onFault: (fault: FuseFault) => void;
   /** The disk beneath failed a call, given as errno: once, however many fail. */
@@ -153,6 +155,8 @@ export interface FuseService {
   mutations: MutationListener | null;
   /** Sends the modification times that changed since; call it about every 100 ms and when idle. */
   flushTimes(): void;
+  /** Releases descriptors that only hold disk space; call it about every 100 ms. */
+  tick?(): void;
   /** Relative paths of the files whose writes the kernel may still hold in its writeback cache. */
   cachedFiles(): Uint8Array[];
   /** Answers every request that still waits (for a peer or the gate) with `errno`, for good. */

@@ -169,7 +169,9 @@ export class Syncs {
   /** A call on another thread that used `handle` has ended. */
   release(handle: Handle): void {
     handle.busy -= 1;
-    if (handle.isReleased && handle.busy === 0) close(handle.fd);
+    if (!handle.isReleased || handle.busy > 0) return;
+    handle.node.busyHandles -= 1;
+    close(handle.fd);
   }
 
   #deferReply(handle: Handle, length: number): Done {

@@ -14,10 +14,11 @@
 
 import { CachedReader } from "../../platform/linux/cached-reader.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
-import { close, S_IFDIR } from "../../platform/linux/file.ts";
+import { close, S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { Exclusions } from "../exclusions.ts";
 import type { Operation, OperationSink } from "../operation.ts";
+import { HeldSpace } from "../space/held-space.ts";
 import { Bindings, type BoundId } from "./bindings.ts";
 import { Caller } from "./caller.ts";
 import { ChangedTimes } from "./changed-times.ts";
@@ -25,14 +26,7 @@ import { HandleTable } from "./handle-table.ts";
 import { InodeTable, type Node, openPath } from "./inode-table.ts";
 import { MutationReports } from "./mutation-reports.ts";
 import { joinPath, PathFinder } from "./paths.ts";
-import {
-  type BlockingReads,
-  type ChangeGuard,
-  type FuseServerOptions,
-  LARGE_BYTES,
-  type Role,
-  type ServedTree,
-} from "./ports.ts";
+import type { BlockingReads, ChangeGuard, FuseServerOptions, Role, ServedTree } from "./ports.ts";
 import { putEntryOut, type Validity } from "./protocol/attributes.ts";
 import type { Agreement } from "./protocol/negotiation.ts";
 import { DATA_BYTES_MAX, FOPEN_DIRECT_IO, FOPEN_KEEP_CACHE } from "./protocol/opcodes.ts";
@@ -63,6 +57,9 @@ export class TreeContext {
   readonly stat = new Stat();
   readonly handles = new HandleTable();
   readonly cache = new WriteCache();
+  /** Deleted files that are not open, for which the kernel's FORGET is due. */
+  readonly awaitingForget = new Set<Node>();
+  readonly space: HeldSpace;
   readonly nodes: InodeTable;
   readonly paths: PathFinder;
   readonly bindings: Bindings;
@@ -116,6 +113,7 @@ export class TreeContext {
     });
     this.caller = new Caller();
     this.blocking = options.blocking;
+    this.space = options.space ?? new HeldSpace(options.blocking);
     this.changes = options.changes;
     this.served = tree;
     this.number = tree.number;
@@ -178,13 +176,19 @@ export class TreeContext {
     return this.nodes.remember(fd, this.stat, parent, this.isLocalPlace(parent, name));
   }
 
-  /**
-   * Closes what may be the last descriptor of a removed file: its blocks are freed then, which takes
-   * long for a large one, and is another thread's matter. Uses `stat`.
-   */
-  closeRemoved(fd: number): void {
-    const isSmall = this.stat.of(fd) === 0 && this.stat.sizeBytes < LARGE_BYTES;
-    if (isSmall || !this.blocking.submit("close", fd, () => undefined)) close(fd);
+  /** Call when a file is opened, released or unlinked. */
+  noteUse(node: Node): void {
+    if (node.type !== S_IFREG || !(node.isUnlinked || node.isAnonymous)) return;
+    if (node.openCount === 0) this.awaitingForget.add(node);
+    else this.awaitingForget.delete(node);
+  }
+
+  /** Frees a deleted file that the kernel has forgotten, on both nodes. Takes over `fd`. */
+  closeRemoved(node: Node, fd: number): void {
+    const id = this.#options.backfillIdOf?.(node.key);
+    if (id !== undefined && this.stat.of(fd) === 0 && this.stat.linkCount === 0)
+      this.submit({ kind: "forget", id });
+    this.space.close(fd, node.busyHandles > 0);
   }
 
   /** Carries an operation that nobody waits for. */

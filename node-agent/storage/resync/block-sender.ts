@@ -2,6 +2,7 @@
  * Sends the blocks of a backfill as ordinary operations. It runs on the data thread between two
  * requests, so a block holds every write before it in the stream and none after it.
  */
+import type { InodeKey } from "#model/replication/inode-set.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
@@ -28,6 +29,7 @@ export class BlockSender implements BlockSource {
   readonly #stat = new Stat();
   readonly #block = new Uint8Array(BLOCK_BYTES);
   #files: BoundFile[] = [];
+  #idsByInode = new Map<string, FileId>();
 
   constructor(ids: FileIdAllocator, submit: (operation: Operation) => void) {
     this.#ids = ids;
@@ -47,12 +49,20 @@ export class BlockSender implements BlockSource {
       return id;
     };
     this.#files = files.map((one) => ({ ...one, id: bindPath(one.tree, one.path) }));
+    this.#idsByInode = new Map(this.#files.map(({ tree, inode, id }) => [`${tree}/${inode}`, id]));
     for (const id of directories.values()) this.#submit({ kind: "forget", id });
   }
 
   release(number: number): void {
     const bound = this.#files[number];
-    if (bound !== undefined) this.#submit({ kind: "forget", id: bound.id });
+    if (bound === undefined) return;
+    this.#idsByInode.delete(`${bound.tree}/${bound.inode}`);
+    this.#submit({ kind: "forget", id: bound.id });
+  }
+
+  /** The id of a file that has not been released. */
+  idOf(tree: number, inode: InodeKey): FileId | undefined {
+    return this.#idsByInode.get(`${tree}/${inode}`);
   }
 
   send(number: number, extents: readonly Extent[]): SentBlocks {

@@ -22,6 +22,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "v
 import { DirtySet } from "#model/replication/dirty-set.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import type { Operation } from "../operation.ts";
+import { HeldSpace } from "../space/held-space.ts";
 import { Applier } from "./applier.ts";
 
 const uid = process.getuid?.() ?? 0;
@@ -234,10 +235,13 @@ describe("an applier", () => {
   test("has a large removed file freed elsewhere, however it was removed, and a small one at once", () => {
     const freed: string[] = [];
     applier = new Applier([root], {
-      closeRemoved: (fd) => {
-        freed.push(`${fstatSync(fd).size} ${fstatSync(fd).nlink}`);
-        closeSync(fd);
-      },
+      space: new HeldSpace({
+        submit: (_kind, fd) => {
+          freed.push(`${fstatSync(fd).size} ${fstatSync(fd).nlink}`);
+          closeSync(fd);
+          return true;
+        },
+      }),
     });
     const resize = (id: number, sizeBytes: number): Operation => ({
       kind: "truncate",

@@ -10,7 +10,7 @@
 
 import type { MutationListener, SoughtFile } from "#model/replication/dirty-set.ts";
 import { assertNever } from "#model/shared/assert.ts";
-import { ERRNO } from "../../platform/linux/errno.ts";
+import { ERRNO, isSpaceError } from "../../platform/linux/errno.ts";
 import {
   AT_EMPTY_PATH,
   AT_FDCWD,
@@ -21,12 +21,14 @@ import {
   descriptorPath,
   EMPTY_PATH,
   fchownat,
+  fsync,
   ftruncate,
   linkat,
   mkdirat,
   mknodat,
   O_CLOEXEC,
   O_CREAT,
+  O_DIRECTORY,
   O_EXCL,
   O_NOFOLLOW,
   O_PATH,
@@ -47,14 +49,15 @@ import { openBeneath } from "../../platform/linux/open-beneath.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
 import { writeInPieces } from "../../platform/linux/write-in-pieces.ts";
 import { Exclusions } from "../exclusions.ts";
-import { joinPath } from "../fuse/paths.ts";
-import { LARGE_BYTES } from "../fuse/ports.ts";
+import { joinPath, splitPath } from "../fuse/paths.ts";
 import { type Birth, type FileId, type Operation, UNCHANGED_ID } from "../operation.ts";
 import { renameEntry } from "../rename-entry.ts";
+import { HeldSpace } from "../space/held-space.ts";
+import { isWorthReplacing, replaceTruncated } from "../undo/replace-truncated.ts";
 import type { TreeUndo, UndoSwitch } from "../undo-port.ts";
 import { allocate, trimBeforeHole } from "./allocate.ts";
 import { AppliedReports } from "./applied-reports.ts";
-import { type CloseRemoved, FileTable } from "./file-table.ts";
+import { FileTable } from "./file-table.ts";
 import { displace, isLocalEntry } from "./local-entries.ts";
 import { afterOperation, beforeOperation, prepareOperation, undoOf } from "./operation-undo.ts";
 
@@ -71,12 +74,14 @@ export class Applier {
   readonly files: FileTable;
   /** Sees each operation before it is applied. */
   observer?: { before(operation: Operation, files: FileTable, undo: TreeUndo | null): void };
+  /** A file has a new inode, for which the activity log needs this write intent. */
+  onReplaced?: (intent: Operation) => void;
   readonly #reports: AppliedReports;
   readonly #rootCount: number;
   readonly #here = new Stat();
   readonly #there = new Stat();
 
-  readonly #closeRemoved: CloseRemoved;
+  readonly #space: HeldSpace;
   readonly #exclusions: readonly Exclusions[];
   readonly #undo: UndoSwitch;
   #orphanDirectory: FileId | null = null;
@@ -85,15 +90,15 @@ export class Applier {
   constructor(
     roots: readonly number[],
     o: {
-      readonly closeRemoved?: CloseRemoved;
+      readonly space?: HeldSpace;
       readonly pathsMax?: number;
       readonly undo?: UndoSwitch;
       /** Of each tree. */
       readonly exclusions?: readonly (readonly Uint8Array[])[];
     } = {},
   ) {
-    this.#closeRemoved = o.closeRemoved ?? close;
-    this.files = new FileTable(roots, this.#closeRemoved, o.pathsMax);
+    this.#space = o.space ?? new HeldSpace();
+    this.files = new FileTable(roots, this.#space, o.pathsMax);
     this.#exclusions = (o.exclusions ?? []).map((encoded) => new Exclusions(encoded));
     this.#undo = o.undo ?? { trees: null };
     this.files.mustStayOpen = (tree, fd) => this.#undo.trees?.[tree]?.holdsLastLink(fd) === true;
@@ -132,8 +137,8 @@ export class Applier {
     const undo = this.#undo.trees;
     this.observer?.before(o, this.files, undo && (undoOf(undo, this.files, o) ?? null));
     this.#reports.before(o);
-    if (undo !== null) beforeOperation(undo, this.files, o);
-    let result = this.#perform(o);
+    let result = undo === null ? 0 : this.#saveOldState(undo, o);
+    if (result === 0) result = this.#performWithRoom(o);
     if (result < 0 && NAME_IN_USE.includes(-result) && this.#moveLocalEntry(o)) {
       result = o.kind === "rmdir" ? 0 : this.#perform(o);
     }
@@ -142,6 +147,71 @@ export class Applier {
     const isBorn = o.kind === "create" && result === 0;
     this.#reports.after(o, isBorn ? this.#here.inodeKey : null);
     return result;
+  }
+
+  /** 0 or -errno. */
+  #saveOldState(trees: readonly TreeUndo[], o: Operation): number {
+    const result = o.kind === "truncate" ? this.#replaceForView(trees, o) : 0;
+    beforeOperation(trees, this.files, o);
+    return result;
+  }
+
+  /** Replaces a file that is about to be truncated, if nothing else refers to its inode. 0 or -errno. */
+  #replaceForView(trees: readonly TreeUndo[], { id, sizeBytes }: Of<"truncate">): number {
+    const oldFd = this.files.descriptor(id);
+    const tree = this.files.treeOf(id) ?? -1;
+    const undo = trees[tree];
+    if (oldFd < 0 || !undo?.prefersRemoval?.(oldFd) || this.#here.of(oldFd) < 0) return 0;
+    const path = this.#reports.pathOf(id);
+    if (path === null || this.#here.linkCount !== 1 || this.#space.isOpenLocally(this.#here))
+      return 0;
+    const { directory, name } = splitPath(path);
+    const rootFd = this.files.descriptor(tree + 1);
+    const directoryFd = openBeneath(
+      rootFd,
+      directory.length > 0 ? withNul(directory) : HERE,
+      O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC,
+      0,
+    );
+    if (directoryFd < 0) return 0;
+    const isReplaceable =
+      isWorthReplacing(this.#here.sizeBytes, sizeBytes) &&
+      this.#there.at(directoryFd, withNul(name)) === 0 &&
+      this.#there.inodeKey === this.#here.inodeKey &&
+      this.files.keepFrom(directoryFd, withNul(name)) === 0 &&
+      this.files.isOnlyId(id);
+    const fd = isReplaceable
+      ? replaceTruncated(undo, { rootFd, directoryFd, name, oldFd, sizeBytes })
+      : null;
+    // The application will flush only the file, and expects its name to be durable already.
+    const flushed = fd === null ? 0 : fsync(directoryFd);
+    close(directoryFd);
+    if (fd === null) return 0;
+    this.files.replace(id, fd);
+    this.#reports.reset();
+    const endBytes = Number.MAX_SAFE_INTEGER;
+    const intent: Operation = {
+      kind: "touch",
+      tree,
+      path,
+      what: "content",
+      startBytes: 0,
+      endBytes,
+    };
+    this.#reports.after(intent);
+    this.onReplaced?.(intent);
+    return flushed;
+  }
+
+  /** Repeats an operation that lacked space. A new file may exist already, without its owner or mode. */
+  #performWithRoom(o: Operation): number {
+    const result = this.#perform(o);
+    if (!isSpaceError(result)) return result;
+    return this.#space.retry(result, () =>
+      "birth" in o && this.files.has(o.id)
+        ? this.#settle(this.files.descriptor(o.id), o.birth)
+        : this.#perform(o),
+    );
   }
 
   #perform(o: Operation): number {
@@ -329,15 +399,11 @@ export class Applier {
     return this.#outliving(parent, name, () => unlinkat(parent, name, 0));
   }
 
-  /** Takes `name` away by `remove`; if that was the last one of a large file, its blocks go later. */
+  /** Takes `name` away by `remove`, and leaves the freeing of a deleted file to `HeldSpace`. */
   #outliving(directory: number, name: Uint8Array, remove: () => number): number {
-    const isLarge =
-      this.#here.at(directory, name) === 0 &&
-      this.#here.linkCount === 1 &&
-      this.#here.sizeBytes >= LARGE_BYTES;
-    const fd = isLarge ? openBeneath(directory, name, PATH_FLAGS, 0) : -1;
+    const fd = openBeneath(directory, name, PATH_FLAGS, 0);
     const removed = remove();
-    if (fd >= 0) this.#closeRemoved(fd);
+    if (fd >= 0) this.files.closeRemoved(fd);
     return removed;
   }
 

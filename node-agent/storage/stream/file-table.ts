@@ -25,8 +25,8 @@ import {
   S_IFREG,
 } from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { LARGE_BYTES } from "../fuse/ports.ts";
 import type { FileId } from "../operation.ts";
+import type { HeldSpace } from "../space/held-space.ts";
 import { ParkedFiles } from "./parked-files.ts";
 
 const OPEN_FILES_MAX = 1024;
@@ -37,13 +37,9 @@ const PARKED_PER_ROUND = 64;
 const PATH_FLAGS = O_PATH | O_CLOEXEC;
 const OWNER_MAY_WRITE = 0o600;
 
-/**
- * Closes a descriptor, maybe the last one of a removed file: then its blocks are freed, which takes
- * long for a large one and would hold up every operation behind it.
- */
-export type CloseRemoved = (fd: number) => void;
-
 type Entry = {
+  /** Device and inode number. */
+  readonly inode: string;
   /** O_PATH, or -1 while `open` stands in for it. */
   path: number;
   /** Opened for reading and writing (a directory: for reading), or -1. */
@@ -56,6 +52,7 @@ type Entry = {
 };
 
 const stat = new Stat();
+const inodeOf = (fd: number): string => (stat.of(fd) < 0 ? "" : `${stat.device}/${stat.inodeKey}`);
 
 export class FileTable {
   readonly #roots: readonly number[];
@@ -66,13 +63,15 @@ export class FileTable {
   readonly #paths = new Set<FileId>();
   readonly #parked: ParkedFiles;
   readonly #pathsMax: number;
-  readonly #closeRemoved: CloseRemoved;
+  readonly #space: HeldSpace;
+  /** Entries by inode: a backfill gives a file a second id. */
+  readonly #entryCounts = new Map<string, number>();
   /** True for a deleted file whose link count hides that: its handle will go stale. */
   mustStayOpen: (tree: number, fd: number) => boolean = () => false;
 
   /** `roots` are readable descriptors of the trees' directories; they stay the caller's. */
-  constructor(roots: readonly number[], closeRemoved: CloseRemoved, pathsMax = PATHS_MAX) {
-    this.#closeRemoved = closeRemoved;
+  constructor(roots: readonly number[], space: HeldSpace, pathsMax = PATHS_MAX) {
+    this.#space = space;
     this.#roots = roots;
     this.#parked = new ParkedFiles(roots);
     this.#pathsMax = pathsMax;
@@ -125,7 +124,7 @@ export class FileTable {
       if (entry === undefined || entry.path < 0) continue;
       const { users, open, tree, path } = entry;
       const isIdle = users === 0 && open < 0 && tree !== null && !this.mustStayOpen(tree, path);
-      if (isIdle && this.#parked.park(id, tree, path)) this.#entries.delete(id);
+      if (isIdle && this.#parked.park(id, tree, path)) this.#delete(id, entry);
       else this.#paths.add(id);
     }
   }
@@ -139,14 +138,14 @@ export class FileTable {
   /** Takes over an O_PATH descriptor. */
   addPath(id: FileId, path: number): void {
     assert(!this.has(id), "an id is introduced once");
-    this.#entries.set(id, { path, open: -1, users: 0, isForgotten: false, tree: null });
+    this.#add(id, path, -1, null);
     this.#paths.add(id);
   }
 
   /** Takes over a descriptor opened for reading and writing. */
   addOpen(id: FileId, open: number): void {
     assert(!this.has(id), "an id is introduced once");
-    this.#entries.set(id, { path: -1, open, users: 0, isForgotten: false, tree: null });
+    this.#add(id, -1, open, null);
     this.#noteOpened(id);
   }
 
@@ -178,7 +177,7 @@ export class FileTable {
     return () => {
       if (entry === undefined) return;
       entry.users -= 1;
-      if (entry.isForgotten && entry.users === 0) this.#close(entry);
+      if (entry.isForgotten && entry.users === 0) close(entry.open);
     };
   }
 
@@ -188,22 +187,56 @@ export class FileTable {
       this.#parked.drop(id);
       return;
     }
-    this.#entries.delete(id);
+    this.#delete(id, entry);
     this.#opened.delete(id);
     this.#paths.delete(id);
     entry.isForgotten = true;
-    if (entry.users === 0) this.#close(entry);
+    const { path, open, users, inode } = entry;
+    if (users > 0) {
+      const own = path >= 0 ? path : openat(AT_FDCWD, descriptorPath(open), PATH_FLAGS, 0);
+      if (own >= 0) this.#release(own, inode, true);
+      return;
+    }
+    if (path >= 0 && open >= 0) close(open);
+    this.#release(path >= 0 ? path : open, inode, false);
   }
 
-  #close(entry: Entry): void {
-    if (entry.path >= 0 && entry.open >= 0) close(entry.path);
-    const last = entry.open >= 0 ? entry.open : entry.path;
-    entry.path = -1;
-    entry.open = -1;
-    if (last < 0) return;
-    const isRemoved = stat.of(last) === 0 && stat.linkCount === 0;
-    if (isRemoved && stat.sizeBytes >= LARGE_BYTES) this.#closeRemoved(last);
-    else close(last);
+  /** Closes a descriptor that no entry owns. Its file is freed if it is deleted and has no id. */
+  closeRemoved(fd: number): void {
+    this.#release(fd, inodeOf(fd), false);
+  }
+
+  /** Whether the file of `id`, which was just used, has no other id. */
+  isOnlyId(id: FileId): boolean {
+    return this.#entryCounts.get(this.#entries.get(id)?.inode ?? "") === 1;
+  }
+
+  /** `id` stands for another file of its tree from now on. Takes over the O_PATH descriptor. */
+  replace(id: FileId, path: number): void {
+    const tree = this.treeOf(id);
+    this.forget(id);
+    this.#add(id, path, -1, tree);
+    this.#paths.add(id);
+  }
+
+  #release(fd: number, inode: string, isBusy: boolean): void {
+    if (this.#entryCounts.has(inode)) close(fd);
+    else this.#space.close(fd, isBusy);
+  }
+
+  #add(id: FileId, path: number, open: number, tree: number | null): Entry {
+    const inode = inodeOf(path >= 0 ? path : open);
+    const entry: Entry = { inode, path, open, users: 0, isForgotten: false, tree };
+    this.#entries.set(id, entry);
+    this.#entryCounts.set(inode, (this.#entryCounts.get(inode) ?? 0) + 1);
+    return entry;
+  }
+
+  #delete(id: FileId, { inode }: Entry): void {
+    this.#entries.delete(id);
+    const left = (this.#entryCounts.get(inode) ?? 1) - 1;
+    if (left > 0) this.#entryCounts.set(inode, left);
+    else this.#entryCounts.delete(inode);
   }
 
   /** A new attachment starts with the roots alone. */
@@ -219,8 +252,7 @@ export class FileTable {
     const tree = this.#parked.treeOf(id);
     const path = this.#parked.wake(id, PATH_FLAGS);
     if (path < 0) return path;
-    const entry: Entry = { path, open: -1, users: 0, isForgotten: false, tree };
-    this.#entries.set(id, entry);
+    const entry = this.#add(id, path, -1, tree);
     this.#paths.add(id);
     return entry;
   }

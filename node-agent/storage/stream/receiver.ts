@@ -25,7 +25,7 @@ import type { RecordSink } from "./sender.ts";
 
 /** Performs operations on this node's own directories (applier.ts). */
 export interface OperationApplier
-  extends Pick<Applier, "apply" | "reset" | "mutations" | "fileOf" | "observer"> {
+  extends Pick<Applier, "apply" | "reset" | "mutations" | "fileOf" | "observer" | "onReplaced"> {
   readonly files: Pick<FileTable, "hold" | "releaser">;
   prepare?(operation: Operation): void;
 }

@@ -19,6 +19,10 @@ export class LoopUndo implements LoopUndoPort {
   #set: UndoSet | null = null;
   #slowedAttempts = 0;
 
+  get set(): UndoSet | null {
+    return this.#set;
+  }
+
   get hasFallback(): boolean {
     return this.#set?.isDurable === true && this.#set.endReason === null;
   }

@@ -5,7 +5,7 @@ import * as file from "../../platform/linux/file.ts";
 import { giveUpFallback } from "../change-log/fallback-state.ts";
 import type { SharedUndo, SharedUndoLog } from "../undo-port.ts";
 import { emptyFolder } from "./fallback-store.ts";
-import { describeFailure } from "./inodes.ts";
+import { bytesOf, describeFailure, idOf, withEntry } from "./inodes.ts";
 import { UndoLog } from "./undo-log.ts";
 
 export const NO_ROOM = "the data disk is nearly full";
@@ -16,7 +16,7 @@ const HAS_ENDED = 1;
 const PIN_COUNT = 2;
 const FIRST_PIN = 3;
 /** Further deleted files are copied, which leaves the process's descriptors to the mirror. */
-const PINS_MAX = 8192;
+export const PINS_MAX = 8192;
 const WORDS = FIRST_PIN + PINS_MAX;
 const REASON_BYTES = 200;
 
@@ -105,6 +105,21 @@ export class UndoSet {
     this.fail(NO_ROOM);
     this.free();
     throw new Error(NO_ROOM);
+  }
+
+  /** Whether a log needs this file although it is deleted. */
+  keeps(fd: number): boolean {
+    let isKept = false;
+    this.attempt(() => {
+      const id = idOf(fd);
+      isKept = this.logs.some((log) => {
+        const { keptFd } = log.files;
+        return keptFd === null
+          ? log.pin(id) !== undefined
+          : withEntry(keptFd, bytesOf(id), idOf) !== null;
+      });
+    });
+    return isKept;
   }
 
   get canPin(): boolean {

@@ -8,7 +8,7 @@ import { mountIdOf } from "../../platform/linux/mount.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { addFallbackSet } from "../change-log/fallback-state.ts";
 import { pathKey } from "../resync/tree.ts";
-import type { TreeUndo } from "../undo-port.ts";
+import type { SavedSlice, TreeUndo } from "../undo-port.ts";
 import {
   type InodeId,
   idOf,
@@ -27,6 +27,9 @@ import type { UndoSet } from "./undo-set.ts";
 const COPIED_FILE_BYTES_MAX = 64 * 1024;
 /** The time limit applies only beyond this, so a slow disk alone fails nothing. */
 const UNTIMED_BYTES = 64 * CHUNK_BYTES;
+/** Copying this much delays other requests by a few milliseconds. */
+const SLICE_BYTES = 4 * CHUNK_BYTES;
+const SLICED_FILES_MAX = 1024;
 const TOO_SLOW =
   "a large file was truncated, and saving its content would have delayed replication";
 
@@ -38,6 +41,8 @@ export class UndoWriter implements TreeUndo {
   readonly #set: UndoSet;
   readonly #log: UndoLog;
   readonly #copyMsMax: number;
+  /** The range of each file that `saveSlice` has covered, which need not be checked chunk by chunk. */
+  readonly #sliced = new Map<InodeId, { readonly start: number; readonly end: number }>();
   #isPreparing = false;
   /** The time that changes have waited for this writer. */
   busyMs = 0;
@@ -119,6 +124,43 @@ export class UndoWriter implements TreeUndo {
     }
   }
 
+  saveSlice(fd: number, startBytes: number, endBytes: number): SavedSlice | null {
+    let slice: SavedSlice | null = null;
+    if (fd < 0) return null;
+    this.#save(0, () => {
+      const old = this.#saveInode(fd);
+      if (old === null) return;
+      const start = this.#skipSliced(old.id, startBytes);
+      const end = start - (start % CHUNK_BYTES) + SLICE_BYTES;
+      if (end >= Math.min(endBytes, old.sizeBytes)) return;
+      this.#saveContent(fd, old, start, end - start, 0);
+      withOpened(reopenToRead(fd), (readable) =>
+        file.fadvise(readable, end, SLICE_BYTES, file.FADV_WILLNEED),
+      );
+      const before = this.#sliced.get(old.id);
+      if (this.#sliced.size >= SLICED_FILES_MAX) this.#sliced.clear();
+      this.#sliced.set(old.id, { start: before?.end === start ? before.start : start, end });
+      slice = { endBytes: end, blocksFd: this.#log.files.blocksFd };
+    });
+    return slice;
+  }
+
+  prefersRemoval(fd: number): boolean {
+    let oldBytes = 0;
+    if (this.#set.isDurable || !this.#set.canPin) return false;
+    this.#save(0, () => {
+      oldBytes = this.#saveInode(fd)?.sizeBytes ?? 0;
+    });
+    return oldBytes > SLICE_BYTES;
+  }
+
+  #skipSliced(id: InodeId, offsetBytes: number): number {
+    const sliced = this.#sliced.get(id);
+    return sliced === undefined || offsetBytes < sliced.start
+      ? offsetBytes
+      : Math.max(offsetBytes, sliced.end);
+  }
+
   #save(newBytes: number, save: () => void): void {
     const startedMs = bootMs();
     this.firstSaveMs ??= startedMs;
@@ -166,11 +208,12 @@ export class UndoWriter implements TreeUndo {
     newBytes: number,
   ): void {
     const endBytes = Math.min(offsetBytes + lengthBytes, old.sizeBytes);
-    if (offsetBytes >= endBytes) return;
+    const firstBytes = this.#skipSliced(old.id, offsetBytes);
+    if (firstBytes >= endBytes) return;
     const deadlineMs = bootMs() + this.#copyMsMax;
     withOpened(must(reopenToRead(fd), "open"), (readable) => {
-      for (let start = offsetBytes; start < endBytes; ) {
-        if (start - offsetBytes > UNTIMED_BYTES && bootMs() > deadlineMs) throw new Error(TOO_SLOW);
+      for (let start = firstBytes; start < endBytes; ) {
+        if (start - firstBytes > UNTIMED_BYTES && bootMs() > deadlineMs) throw new Error(TOO_SLOW);
         const end = Math.min(endBytes, start - (start % CHUNK_BYTES) + CHUNK_BYTES);
         const copiedBytes = this.#log.savePages(old.id, readable, { start, end });
         if (copiedBytes > 0) this.#set.requireRoom(this.#log, newBytes);

@@ -1,4 +1,5 @@
 /** GETATTR, SETATTR and STATFS. */
+
 import { ERRNO } from "../../../platform/linux/errno.ts";
 import {
   AT_EMPTY_PATH,
@@ -6,7 +7,6 @@ import {
   descriptorPath,
   EMPTY_PATH,
   fchownat,
-  fstatfs,
   ftruncate,
   getxattr,
   S_IFLNK,
@@ -21,7 +21,8 @@ import type { Node } from "../inode-table.ts";
 import { putAttrOut, putStatfsOut } from "../protocol/attributes.ts";
 import { isWriteTime } from "../protocol/cached-requests.ts";
 import { FATTR } from "../protocol/opcodes.ts";
-import type { Handler, TreeContext } from "../tree-context.ts";
+import { Reply } from "../protocol/request.ts";
+import { type Handler, LATER, type TreeContext } from "../tree-context.ts";
 import { setWriteTime } from "./cached-time.ts";
 import { isChownByOwner, strippedMode } from "./privileges.ts";
 
@@ -40,10 +41,15 @@ export const getattr: Handler = (tree, node) => {
   return described < 0 ? described : putAttrOut(tree.reply, tree.stat, tree.validity);
 };
 
-export const statfs: Handler = (tree) => {
-  const words = new Uint32Array(STATFS_BYTES / 4);
-  const result = fstatfs(tree.nodes.root.fd, new Uint8Array(words.buffer));
-  return result < 0 ? result : putStatfsOut(tree.reply, words);
+export const statfs: Handler = ({ replies, space, nodes }) => {
+  const deferred = replies.defer(0);
+  space.statfs(nodes.root.fd, (result) => {
+    if (typeof result === "number") return replies.complete(deferred, result);
+    const reply = new Reply(STATFS_BYTES);
+    deferred.payload = reply.payload(0, putStatfsOut(reply, result));
+    replies.complete(deferred, 0);
+  });
+  return LATER;
 };
 
 const CAPABILITY = cString("security.capability");

@@ -14,7 +14,6 @@ import {
   O_SYNC,
   pread,
 } from "../../../platform/linux/file.ts";
-import { writeInPieces } from "../../../platform/linux/write-in-pieces.ts";
 import { allocatedLength, type Operation } from "../../operation.ts";
 import type { Handle } from "../handle-table.ts";
 import { isCachedWrite } from "../protocol/cached-requests.ts";
@@ -92,7 +91,7 @@ export const write: Handler = (tree, node) => {
   const data = request.data(WRITE_DATA_AT, size);
   if (isCachedWrite(request))
     return writeCached(tree, handle, { kind: "write", id, offsetBytes, data });
-  const written = writeInPieces(handle.fd, data, offsetBytes);
+  const written = tree.space.write(handle.fd, data, offsetBytes);
   // A full disk refuses the data, and has already moved the time on.
   tree.times.mark(node);
   if (written < 0) {
@@ -120,7 +119,7 @@ function writeCached(
   const { id, offsetBytes, data } = operation;
   let total = 0;
   let written = 1;
-  const writeRest = (): number => writeInPieces(fd, data.subarray(total), offsetBytes + total);
+  const writeRest = (): number => tree.space.write(fd, data.subarray(total), offsetBytes + total);
   while (total < data.length && written > 0) {
     written = writeRest();
     if (written === -ERRNO.EDQUOT && uid === 0) written = tree.caller.pastQuotas(writeRest);
@@ -259,7 +258,7 @@ export const copyRange: Handler = (tree) => {
   copyBuffer ??= new Uint8Array(COPIED_BYTES_MAX);
   const length = pread(from.fd, copyBuffer, asked, fromOffset);
   if (length < 0) return length;
-  const copied = writeInPieces(to.fd, copyBuffer.subarray(0, length), offsetBytes);
+  const copied = tree.space.write(to.fd, copyBuffer.subarray(0, length), offsetBytes);
   tree.syncs.outdate(to.node);
   tree.times.mark(to.node);
   tree.reports.file(to.node, offsetBytes, Math.max(copied, 0));

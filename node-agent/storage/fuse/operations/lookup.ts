@@ -45,8 +45,9 @@ function remove(tree: TreeContext, node: Node): void {
   tree.times.forget(node);
   tree.bindings.forget(node);
   tree.cache.forget(node);
+  tree.awaitingForget.delete(node);
   const fd = tree.nodes.remove(node);
   if (fd < 0) return;
-  if (node.isUnlinked) tree.closeRemoved(fd);
+  if ((node.isUnlinked || node.isAnonymous) && node.openCount === 0) tree.closeRemoved(node, fd);
   else close(fd);
 }

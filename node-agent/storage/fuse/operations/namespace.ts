@@ -126,6 +126,7 @@ export const link: Handler = (tree, parent) => {
   const made = linkat(AT_FDCWD, descriptorPath(fd), directory, name, AT_SYMLINK_FOLLOW);
   if (made < 0) return made;
   tree.reports.namesChanged();
+  tree.awaitingForget.delete(node);
   if (node.isAnonymous) nameAnonymous(node, parent, openPath(directory, name));
   tree.syncs.outdate(node);
   // Wholly: what is written by the new name while it lasts is found by the old one later.
@@ -191,6 +192,7 @@ function foresee(
     node,
     happen() {
       node.isUnlinked = isLast;
+      tree.noteUse(node);
       node.hasLostName = true;
       node.path = null;
       tree.syncs.outdate(node);

@@ -57,6 +57,7 @@ export const open: Handler = (tree, node) => {
   const opened = fd < 0 ? fd : openReal(fd, flags);
   if (opened < 0) return opened;
   const handle = tree.handles.add(opened, node, flags, tree.request.uid);
+  tree.noteUse(node);
   return putOpenOut(tree.reply, 0, handle, tree.openFlags(node));
 };
 
@@ -88,8 +89,8 @@ export const release: Handler = (tree, node) => {
     if (tree.cache.closed(node)) tree.replies.invalidateAttributes();
     node.writeTime = null;
   }
-  if (handle.busy > 0) return 0;
-  if (node.isUnlinked) tree.closeRemoved(handle.fd);
+  tree.noteUse(node);
+  if (handle.busy > 0) node.busyHandles += 1;
   else close(handle.fd);
   return 0;
 };

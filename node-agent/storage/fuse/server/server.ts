@@ -19,7 +19,8 @@
 import { performance } from "node:perf_hooks";
 import type { MutationListener } from "#model/replication/dirty-set.ts";
 import { assert } from "#model/shared/assert.ts";
-import { ERRNO, errnoName } from "../../../platform/linux/errno.ts";
+import { spareBytes } from "../../../platform/linux/disk-space.ts";
+import { ERRNO, errnoName, isSpaceError } from "../../../platform/linux/errno.ts";
 import {
   close,
   O_CLOEXEC,
@@ -42,6 +43,7 @@ import { OPCODE, opcodeName } from "../protocol/opcodes.ts";
 import type { Deferred } from "../replies.ts";
 import { touchesOf } from "../touches.ts";
 import { LATER, NO_REPLY, TreeContext } from "../tree-context.ts";
+import { GradualSaves } from "./gradual-saves.ts";
 import { type Entry, HANDLERS } from "./handlers.ts";
 import { RepairGuard } from "./repair-guard.ts";
 import { afterRequest, beforeRequest } from "./request-undo.ts";
@@ -49,6 +51,14 @@ import { RequestWait } from "./request-wait.ts";
 
 /** Requests that wait for the record of changes; beyond this no more are taken. */
 const PARKED_BYTES_MAX = 32 * 1024 * 1024;
+
+/** The kernel delivers at most 8 other requests before a queued FORGET (fuse_dev_do_read()). */
+const FORGET_READS_MAX = 16;
+
+/** Whether the result of a request can depend on the free space. */
+const dependsOnSpace = (opcode: number): boolean =>
+  opcode === OPCODE.STATFS ||
+  (opcode !== OPCODE.UNLINK && opcode !== OPCODE.RMDIR && HANDLERS.get(opcode)?.mutates === true);
 
 /** A request that waits: nothing of it has been done. */
 type Parked = { readonly bytes: Uint8Array; readonly deferred: Deferred };
@@ -63,6 +73,8 @@ export class FuseServer implements FuseService {
     yieldCpu,
   });
   readonly #repairGuard = new RepairGuard();
+  readonly #saves = new GradualSaves();
+  #hasServedSinceTick = false;
   #parked: Parked[] = [];
   #parkedBytes = 0;
   #isClosed = false;
@@ -79,6 +91,11 @@ export class FuseServer implements FuseService {
     const described = stat.of(root);
     assert(described === 0, `root of the replicated directory: ${errnoName(described)}`);
     this.#tree = new TreeContext(options, root, stat);
+    const { nodes, space } = this.#tree;
+    space.mounts.push({
+      isOpen: (of) => of.device === stat.device && (nodes.find(of.inodeKey)?.openCount ?? 0) > 0,
+      closeIdleFiles: () => this.#closeIdleFiles(),
+    });
   }
 
   get wantsRequests(): boolean {
@@ -100,6 +117,7 @@ export class FuseServer implements FuseService {
 
   setRole(role: Role): void {
     assert(role === "primary" || this.#tree.role === "secondary", "a primary is closed instead");
+    this.#closeIdleFiles();
     this.#tree.replies.role = role;
     if (role === "primary") this.#tree.caller.obeyQuotas();
   }
@@ -114,6 +132,16 @@ export class FuseServer implements FuseService {
 
   flushTimes(): void {
     this.#tree.times.flush();
+  }
+
+  tick(): void {
+    this.#tree.space.tick();
+    if (this.#hasServedSinceTick) this.#closeIdleFiles();
+    this.#hasServedSinceTick = false;
+  }
+
+  #closeIdleFiles(): boolean {
+    return this.#tree.role === "secondary" && this.#tree.nodes.closeIdleFiles();
   }
 
   cachedFiles(): Uint8Array[] {
@@ -140,7 +168,8 @@ export class FuseServer implements FuseService {
       if (length > 0) {
         this.#tree.times.flushIfMany();
         this.#tree.nodes.trim();
-        this.#handle();
+        this.#hasServedSinceTick = true;
+        this.#handleAfterForgets();
       } else if (length === -ERRNO.ENODEV || length === -ERRNO.EBADF || length === 0) {
         return -ERRNO.ENODEV;
       } else if (length === -ERRNO.EAGAIN) {
@@ -182,6 +211,28 @@ export class FuseServer implements FuseService {
     if (nowMs >= endMs) return -ERRNO.EAGAIN;
     // A pending reply needs the loop; without one, the next request is all there is to do.
     return this.pendingCount === 0 ? this.#wait.readNext(nowMs) : this.#read();
+  }
+
+  /**
+   * A deleted file is freed by its FORGET, which the caller's next request can overtake. Freeing it
+   * earlier would break an open(2) that has already looked it up.
+   */
+  #handleAfterForgets(): void {
+    const { request, awaitingForget } = this.#tree;
+    if (awaitingForget.size === 0 || !dependsOnSpace(request.opcode)) {
+      this.#handle();
+      return;
+    }
+    const delayed = [request.bytes.slice(0, request.length)];
+    for (let reads = 0; reads < FORGET_READS_MAX && awaitingForget.size > 0; reads += 1) {
+      if (this.#read() <= 0) break;
+      if (dependsOnSpace(request.opcode)) delayed.push(request.bytes.slice(0, request.length));
+      else this.#handle();
+    }
+    for (const bytes of delayed) {
+      request.bytes.set(bytes);
+      this.#handle();
+    }
   }
 
   #handle(): void {
@@ -226,6 +277,8 @@ export class FuseServer implements FuseService {
 
   #perform(entry: Entry, node: Node): number {
     const { request } = this.#tree;
+    const undo = entry.mutates ? this.#options.undo?.trees?.[this.#tree.number] : undefined;
+    if (undo !== undefined && !this.#saves.advance(undo, this.#tree, node)) return this.#park();
     if (entry.mutates) {
       const intercepted = this.#repairGuard.intercept(this.#tree, node);
       if (intercepted !== null) return intercepted;
@@ -236,13 +289,28 @@ export class FuseServer implements FuseService {
       if (request.opcode === OPCODE.WRITE) this.#tree.syncs.outdateContent(node);
       else if (!isWriteTime(request)) this.#tree.syncs.outdate(node);
     }
-    const undo = entry.mutates ? this.#options.undo?.trees?.[this.#tree.number] : undefined;
     if (undo !== undefined) beforeRequest(undo, this.#tree, node);
     const outcome = entry.handle(this.#tree, node);
+    const final =
+      entry.mutates && isSpaceError(outcome) ? this.#retry(entry, node, outcome) : outcome;
     if (undo !== undefined) afterRequest(undo, this.#tree, node);
-    // Nothing of it was done, and who asks is one whom no quota stops.
-    const isRoots = outcome === -ERRNO.EDQUOT && request.uid === 0 && !isCachedWrite(request);
-    return isRoots ? this.#tree.caller.pastQuotas(() => entry.handle(this.#tree, node)) : outcome;
+    return final;
+  }
+
+  #retry(entry: Entry, node: Node, failure: number): number {
+    const { request, caller, space, nodes } = this.#tree;
+    const handle = (): number => entry.handle(this.#tree, node);
+    // No quota stops root.
+    if (failure === -ERRNO.EDQUOT && request.uid === 0 && !isCachedWrite(request))
+      return caller.pastQuotas(handle);
+    // A write has been retried already.
+    if (request.opcode === OPCODE.WRITE) return failure;
+    // On ext4, ENOSPC also means that one file's attributes exceed a block.
+    const isOversized =
+      request.opcode === OPCODE.SETXATTR &&
+      failure === -ERRNO.ENOSPC &&
+      spareBytes(nodes.root.fd) > 0;
+    return isOversized ? failure : space.retry(failure, handle);
   }
 
   #park(): number {
