@@ -174,6 +174,8 @@ export type ReadQuestion = z.infer<typeof ReadQuestion>;
 export const ReadAnswer = z.object({
   isPending: z.optional(z.boolean()),
   error: z.optional(Sentence),
+  /** The error is that the repository is gone, empty or another one. */
+  isLost: z.optional(z.boolean()),
   warning: z.optional(Sentence),
   /** The backups are in their true order. Release 0.3.0 sorts them by date. */
   isOrdered: z.optional(z.boolean()),
@@ -191,6 +193,8 @@ export const BackupList = z.object({
   /** Base64. */
   archive: z.optional(z.string()),
   warnings: z.array(z.string()),
+  /** A node that has lost its repository, which may have held newer backups than these. */
+  lostOn: z.optional(NodeName),
 });
 export type BackupList = z.infer<typeof BackupList>;
 export type ListedBackup = BackupList["backups"][number];

@@ -133,6 +133,13 @@ async function waitForFirstReports(session: Session): Promise<void> {
   }
 }
 
+export const lostRepository = (nodeId: string): CommandEnd =>
+  new CommandEnd(
+    EXIT.failed,
+    `${nodeId} has lost its repository, so backups may be missing`,
+    "bring it back, or restore one of the remaining backups with --id",
+  );
+
 export async function readRepository(
   session: Session,
   moduleId: string,

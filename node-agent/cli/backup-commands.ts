@@ -9,6 +9,7 @@ import {
 import { EnableAnswer, Job } from "#model/contract/jobs.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import {
+  lostRepository,
   modulePath,
   readRepository,
   readSecrets,
@@ -146,7 +147,7 @@ async function enable(session: Session, moduleId: string, options: EnableOptions
 
 async function list(session: Session, moduleId: string, options: SourceOptions): Promise<void> {
   const { terminal } = session;
-  const { backups, warnings } = await readRepository(
+  const { backups, warnings, lostOn } = await readRepository(
     session,
     moduleId,
     await sourceOf(session, options),
@@ -163,4 +164,5 @@ async function list(session: Session, moduleId: string, options: SourceOptions):
     rows.length === 0 ? "No backups." : table(["ID", "TIME", "AGE", "NODE", "SIZE", "NEW"], rows);
   terminal.out(session.json ? JSON.stringify({ backups, warnings }) : text);
   if (rows.length >= BACKUPS_LISTED_MAX) terminal.err("for older backups, add --at TIME");
+  if (lostOn !== undefined) throw lostRepository(lostOn);
 }

@@ -7,6 +7,7 @@ import {
 import { ARCHIVE_BYTES_MAX } from "#model/contract/configuration.ts";
 import { Job } from "#model/contract/jobs.ts";
 import {
+  lostRepository,
   modulePath,
   readRepository,
   type Source,
@@ -137,7 +138,8 @@ async function chooseBackup(
       "check the date and the time zone, or omit --at for the newest backup",
     );
   }
-  const { backups } = await readRepository(session, moduleId, source);
+  const { backups, lostOn } = await readRepository(session, moduleId, source);
+  if (lostOn !== undefined && id === undefined) throw lostRepository(lostOn);
   const backup = backups.find((one) => id?.startsWith(one.id) ?? true);
   if (backup?.isDamaged && id === undefined) {
     throw new CommandEnd(

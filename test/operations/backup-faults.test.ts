@@ -71,6 +71,10 @@ test("the schedule continues after a switchover and agent restarts, without the 
   await site.cli("backup enable app --every 1h --keep all");
   // Only the secondary has the newest backup.
   await site.cli("backup now app");
+  await site.on("node1", "mv /srv/unshared /srv/unmounted");
+  for (const command of ["ls app", "restore app --dry-run", "verify app", "enable app"])
+    await expect(site.cli(`backup ${command}`)).rejects.toThrow("no repository at this URL");
+  await site.on("node1", "mv /srv/unmounted /srv/unshared");
   await site.on("node2", "rm -r /srv/app/*");
   expect(await site.cli(`backup restore app --yes --confirm app`)).toContain("node1 serves");
   expect(await site.onNodes("cat /srv/app/file")).toEqual(["saved", "saved"]);

@@ -57,7 +57,8 @@ export async function readBackups(
   if (answers.length === 0 || (errors.length > 0 && backups.length === 0 && !isPending)) {
     return err(failure("refused", (warnings[0] ?? "no node has joined").slice(0, 900)));
   }
-  return ok({ readId, isPending, backups, archive: answers[0]?.value.archive, warnings });
+  const lostOn = answers.find(({ value }) => value.isLost)?.nodeId;
+  return ok({ readId, isPending, backups, archive: answers[0]?.value.archive, warnings, lostOn });
 }
 
 function mergeAnswers(

@@ -13,7 +13,7 @@ import { utcText } from "#model/shared/utc-text.ts";
 import type { FrozenView } from "../../storage/engine-port.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { Restic } from "./restic.ts";
-import { hasCause, ResticError } from "./restic-error.ts";
+import { hasCause, RepositoryLost, ResticError } from "./restic-error.ts";
 import { runAttributeTask } from "./restore-disk.ts";
 
 const ARCHIVE = "module.safe";
@@ -209,7 +209,7 @@ export class BackupRepository {
   }
 
   async #lost(text: string): Promise<never> {
-    const error = new Error(`${text}. ${LOST_REMEDY}`);
+    const error = new RepositoryLost(`${text}. ${LOST_REMEDY}`);
     await this.#guard?.onLost?.(error);
     throw error;
   }

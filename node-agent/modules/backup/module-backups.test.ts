@@ -163,6 +163,19 @@ if (IS_LONG) {
     expect([rig.status.state, ...(await rig.ids())]).toEqual(["current", last]);
   });
 
+  test("a node that takes no backups reports its own loss, and then ends the alert", async () => {
+    const rig = await BackupRig.create();
+    const id = await rig.backUp();
+    rig.source = { ...rig.source, isResponsible: false };
+    damage(rig, "missing", DATA_PACK);
+    await expect(rig.restore(id)).rejects.toThrow("the repository is damaged");
+    expect(rig.backups.isDue(rig.settings)).toBe(true);
+    await rig.backups.runSchedule(rig.settings);
+    expect(rig.status.error).toContain(id);
+    await rig.backups.runSchedule(rig.settings);
+    expect(rig.status).toMatchObject({ state: "pending", last: null, error: null });
+  });
+
   test("a listing reports a repository that has lost all snapshots", async () => {
     const rig = await BackupRig.create();
     await rig.backUp();

@@ -147,10 +147,18 @@ export class ModuleBackups {
   }
 
   #checkAgain(settings: BackupSettings): Promise<void> {
-    return this.#run(settings, async ({ health }) => {
+    return this.#run(settings, async ({ health, catalogue }) => {
       await health.checkAndRepair("none");
       await health.findLostBackups();
-      await this.#record.update(settings, { ...health.conclude(), written: undefined });
+      const { last } = this.#record.read(settings);
+      const isWhole = catalogue.backups.some(
+        ({ id }) => id === last?.id && !health.damagedIds.includes(id),
+      );
+      await this.#record.update(settings, {
+        ...health.conclude(),
+        last: isWhole ? last : null,
+        written: undefined,
+      });
     });
   }
 

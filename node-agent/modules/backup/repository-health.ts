@@ -110,7 +110,7 @@ export class RepositoryHealth {
   }
 
   async findLostBackups(): Promise<void> {
-    const { restic, catalogue } = this.#options;
+    const { restic, catalogue, record, settings } = this.#options;
     if (this.#damage === null) {
       this.damagedIds = [];
       return;
@@ -120,7 +120,11 @@ export class RepositoryHealth {
     const ids = await findDamagedBackups(restic, others, ({ filesId, completionId }) =>
       this.#finding === null ? [filesId, completionId] : [filesId],
     );
-    if (ids.length > 0) this.#loss ??= `these backups have lost data: ${ids.join(", ")}`;
+    const loss = `these backups have lost data: ${ids.join(", ")}`;
+    // A node that takes no backups cannot mark them, and must not report them forever.
+    const isReported =
+      record.read(settings).verification?.error === sentence(`${DAMAGED} (${loss})`);
+    if (ids.length > 0 && !isReported) this.#loss ??= loss;
     this.damagedIds = [...this.damagedIds, ...ids];
   }
 

@@ -11,6 +11,7 @@ import {
 import { describeError } from "#model/shared/describe-error.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 import type { BackupRepository } from "./backup-repository.ts";
+import { RepositoryLost } from "./restic-error.ts";
 
 /** Other queries wait behind this one. */
 const WAIT_MS = 2_500;
@@ -62,7 +63,7 @@ export class RepositoryReads {
           .flatMap((one) => Backup.safeParse(one).data ?? []),
       };
     } catch (error) {
-      return { error: sentence(describeError(error)) };
+      return { error: sentence(describeError(error)), isLost: error instanceof RepositoryLost };
     } finally {
       await repository.restic.cache.trim();
       this.#running -= 1;

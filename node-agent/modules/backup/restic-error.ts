@@ -48,7 +48,7 @@ const CAUSES = [
   ],
   [
     "damaged",
-    /ciphertext|UtimesNano: no such|unexpected content|invalid file size|contains errors|damaged|invalid data|does not match|not found in (the )?(repo|index)|(Load\w*\(<|load <)(data|index|snapshot).*(no such file|not exist|EOF|too short|range)|^pack \w+:? (does not exist|unexpected|contains)|blob .*not (be )?found|tree \w+ (is not known|could not be loaded)|\/data\/\w\w\/\w{64}: no such|<data\/\w+> does not exist/i,
+    /ciphertext|UtimesNano: no such|unexpected content|invalid file size|contains errors|damaged|invalid data|does not match|not found in (the )?(repo|index)|((Load\w*|ReadFull)\(<|load <)(data|index|snapshot).*(no such file|not exist|EOF|too short|range|out of bounds)|^pack \w+:? (does not exist|unexpected|contains)|blob .*not (be )?found|tree \w+ (is not known|could not be loaded)|\/data\/\w\w\/\w{64}: no such|<data\/\w+> does not exist/i,
     DAMAGED,
   ],
 ] as const;
@@ -81,6 +81,9 @@ export class ResticError extends Error {
     this.detail = detail;
   }
 }
+
+/** The repository is gone, empty or another one. */
+export class RepositoryLost extends Error {}
 
 export const hasCause = (error: unknown, kind: ResticCause): error is ResticError =>
   error instanceof ResticError && error.kind === kind;
