@@ -37,11 +37,21 @@ class DiskHeadroom {
     if (space === null) return;
     const fullBytes = headroomBytesOf(space.totalBytes);
     const usableBytes = space.freeBytes + this.#heldBytes;
-    // An application that starts on a nearly full disk keeps half of the free space.
-    const fairBytes = Math.min(fullBytes, wholeSteps(usableBytes / 2));
-    this.#targetBytes = Math.max(this.#targetBytes, fairBytes);
+    this.#targetBytes = this.#targetFor(fullBytes, usableBytes);
     const result = this.#growTo(Math.min(this.#targetBytes, wholeSteps(usableBytes)));
     this.#isSettled = this.#heldBytes >= fullBytes || (result < 0 && !isSpaceError(result));
+  }
+
+  get dueBytes(): number {
+    const space = this.#isSettled ? null : diskSpaceOf(this.#rootFd);
+    if (space === null) return 0;
+    const usableBytes = space.freeBytes + this.#heldBytes;
+    return this.#targetFor(headroomBytesOf(space.totalBytes), usableBytes) - this.#heldBytes;
+  }
+
+  /** An application that starts on a nearly full disk keeps half of the free space. */
+  #targetFor(fullBytes: number, usableBytes: number): number {
+    return Math.max(this.#targetBytes, Math.min(fullBytes, wholeSteps(usableBytes / 2)));
   }
 
   refill(): void {
@@ -80,16 +90,23 @@ class DiskHeadroom {
 /** Belongs to the data thread, so no request can take the space while it is lent. */
 export class Headroom {
   readonly #disks: DiskHeadroom[];
+  readonly #devices: number[];
 
   constructor(rootFds: readonly number[]) {
     const stat = new Stat();
     const byDevice = new Map(rootFds.map((fd) => [stat.of(fd) || stat.device, fd]));
+    this.#devices = [...byDevice.keys()];
     this.#disks = [...byDevice.values()].map((fd) => new DiskHeadroom(fd));
   }
 
   /** Called before each change on a primary, and not at its promotion, which a frozen disk must not delay. */
   keep(): void {
     for (const disk of this.#disks) disk.keep();
+  }
+
+  /** What the next `keep` will allocate on a device. statfs(2) must not show it as free. */
+  dueBytes(device: number): number {
+    return this.#disks[this.#devices.indexOf(device)]?.dueBytes ?? 0;
   }
 
   /** Repeats `call` with more free space while it returns -ENOSPC. */

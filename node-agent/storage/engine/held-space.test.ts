@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { bound, IS_LONG } from "#model/testing/length.ts";
 import { O_PATH, setxattr } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { readFallback } from "../change-log/fallback-state.ts";
@@ -56,6 +56,7 @@ async function openView(node: TestNode) {
 
 describe.skipIf(!canMountDisks).each(IS_LONG ? FILE_SYSTEMS : (["ext4"] as const))(
   "the space of deleted files on %s (needs root and mkfs.xfs)",
+  { timeout: bound(180_000) },
   (type) => {
     /** 60 of 125 MiB are used, so 90 MiB fit only in place of the film. */
     async function start(resyncBytesPerSecond: number | null = null): Promise<DiskPair> {
@@ -74,8 +75,6 @@ describe.skipIf(!canMountDisks).each(IS_LONG ? FILE_SYSTEMS : (["ext4"] as const
       const pair = await start();
       await pair.a.close();
       await pair.promote();
-      // The first change allocates the headroom.
-      await shell(pair.b.tree(), "touch first");
       // XFS itself frees a closed file in the background.
       if (type === "ext4") expectEachDeletionFrees(pair.b);
       else await shell(pair.b.tree(), "rm *");

@@ -109,7 +109,7 @@ export type FuseServerOptions = {
   readonly space?: HeldSpace;
   /** The second id by which a backfill holds a file open on the secondary. */
   readonly backfillIdOf?: (inode: InodeKey) => FileId | undefined;
-  readonly headroom?: { keep(): void };
+  readonly headroom?: { keep(): void; dueBytes(device: number): number };
   readonly onFault: (fault: FuseFault) => void;
   /** The disk beneath failed a call, given as errno: once, however many fail. */
   readonly onDiskError: (errno: number, operation: string) => void;

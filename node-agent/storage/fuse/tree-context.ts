@@ -176,6 +176,10 @@ export class TreeContext {
     return this.nodes.remember(fd, this.stat, parent, this.isLocalPlace(parent, name));
   }
 
+  /** Free space that the application cannot use. */
+  readonly reservedBytes = (device: number): number =>
+    this.role === "primary" ? (this.#options.headroom?.dueBytes(device) ?? 0) : 0;
+
   /** Call when a file is opened, released or unlinked. */
   noteUse(node: Node): void {
     if (node.type !== S_IFREG || !(node.isUnlinked || node.isAnonymous)) return;

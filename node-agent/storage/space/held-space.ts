@@ -71,21 +71,27 @@ export class HeldSpace {
   }
 
   /** Calls back with `struct statfs` or -errno, once the files deleted so far are freed. */
-  statfs(fd: number, done: (result: Uint32Array | number) => void): void {
+  statfs(
+    fd: number,
+    reservedBytes: (device: number) => number,
+    done: (result: Uint32Array | number) => void,
+  ): void {
     this.#whenFreed(() => {
       const words = new BigUint64Array(STATFS.words);
       const result = stat.of(fd) || file.fstatfs(fd, new Uint8Array(words.buffer));
       if (result < 0) return done(result);
       const { bytes, files } = this.#undo.usage(stat.device);
       // Checked last: another thread may have ended the log, and be freeing it.
-      if (this.#undo.releaseEnded()) return this.statfs(fd, done);
-      const word = (at: number): bigint => words[at] ?? 0n;
-      const heldBlocks = BigInt(bytes) / (word(STATFS.blockBytes) || 1n);
-      // Blocks that are shared by reflinks are counted for each file.
-      const usedBlocks = word(STATFS.blocks) - word(STATFS.free);
+      if (this.#undo.releaseEnded()) return this.statfs(fd, reservedBytes, done);
+      const word = (at: number): number => Number(words[at]);
+      const addedBlocks = Math.min(
+        Math.floor((bytes - reservedBytes(stat.device)) / (word(STATFS.blockBytes) || 1)),
+        // Blocks that are shared by reflinks are counted for each file.
+        word(STATFS.blocks) - word(STATFS.free),
+      );
       for (const at of [STATFS.free, STATFS.available])
-        words[at] = word(at) + (heldBlocks < usedBlocks ? heldBlocks : usedBlocks);
-      words[STATFS.freeInodes] = word(STATFS.freeInodes) + BigInt(files);
+        words[at] = BigInt(Math.max(0, word(at) + addedBlocks));
+      words[STATFS.freeInodes] = (words[STATFS.freeInodes] ?? 0n) + BigInt(files);
       done(new Uint32Array(words.buffer));
     });
   }

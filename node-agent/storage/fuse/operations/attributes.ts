@@ -41,9 +41,9 @@ export const getattr: Handler = (tree, node) => {
   return described < 0 ? described : putAttrOut(tree.reply, tree.stat, tree.validity);
 };
 
-export const statfs: Handler = ({ replies, space, nodes }) => {
+export const statfs: Handler = ({ replies, space, nodes, reservedBytes }) => {
   const deferred = replies.defer(0);
-  space.statfs(nodes.root.fd, (result) => {
+  space.statfs(nodes.root.fd, reservedBytes, (result) => {
     if (typeof result === "number") return replies.complete(deferred, result);
     const reply = new Reply(STATFS_BYTES);
     deferred.payload = reply.payload(0, putStatfsOut(reply, result));
