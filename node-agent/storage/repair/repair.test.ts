@@ -203,7 +203,7 @@ describe.skipIf(!canMount).each(IS_LONG ? [{}, CACHED] : [{}])(
     });
 
     test.each([
-      [["four", "../outside"], "use an absolute path in"],
+      [["four", "../outside"], "is not a valid path in"],
       [["four", "typo"], "typo: it exists on neither node"],
       [["one"], "nothing to repair"],
     ])("a repair of %j is refused and changes nothing", async (paths, text) => {

@@ -44,9 +44,7 @@ export async function runRepair(job: RepairJob): Promise<Outcome> {
   for (const path of job.paths) {
     const place = placeOf(path, job.directories);
     if (place === null)
-      return refused(
-        `invalid path "${path}": use an absolute path in ${job.directories.join(" or ")}`,
-      );
+      return refused(`"${path}" is not a valid path in ${job.directories.join(" or ")}`);
     places.push(place);
   }
   const repair = new Repair(job);
