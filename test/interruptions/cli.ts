@@ -11,6 +11,7 @@ type Options = {
   start?: string[];
   sequence?: string[];
   next?: string;
+  short?: boolean;
   sample?: number;
   seed: number;
 };
@@ -36,6 +37,7 @@ const options = new Command("npm run interruptions --")
     "this many random sequences for each start, each with two continuations",
     positive,
   )
+  .option("--short", "only sequences of up to one operation")
   .option("--seed <number>", "selects the sample", positive, 1)
   .parse()
   .opts<Options>();
@@ -50,7 +52,8 @@ function shuffled(all: string[][]): string[][] {
 
 function sequences(): string[][] {
   if (options.sequence !== undefined) return [options.sequence];
-  return options.sample === undefined ? UP_TO_TWO : shuffled(UP_TO_TWO);
+  const all = options.short ? UP_TO_ONE : UP_TO_TWO;
+  return options.sample === undefined ? all : shuffled(all);
 }
 
 function continuations(): string[][] {
@@ -65,6 +68,7 @@ function continuations(): string[][] {
     const enumeration = new Enumeration(rig, start);
     for (const sequence of sequences()) {
       if (enumeration.counts.sequences === options.sample) break;
+      console.error(`${name}: ${sequence.join(", ") || "no operation"}`);
       try {
         enumeration.check(sequence, continuations());
       } catch (error) {
