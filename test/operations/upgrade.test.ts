@@ -187,7 +187,13 @@ describe.skipIf(!hasReleases).each(RELEASES)(
       );
       const repair = "replication repair shop /srv/shop/damaged --from";
       await expect(site.cli(`${repair} node2`)).rejects.toThrow("still of the previous release");
-      await site.cli(`${repair} node1`);
+      if (version === "0.1.0") {
+        await expect(site.cli(`${repair} node1`)).rejects.toThrow("needs a full resync");
+        await site.on("node1", "echo good >/srv/shop/damaged; sync /srv/shop/damaged");
+        await site.cli("replication verify shop");
+      } else {
+        await site.cli(`${repair} node1`);
+      }
       expect(await site.on("node2", "cat /srv/shop/damaged")).toBe("good");
       expect(await previousCli("status")).toContain("shop");
       await expectUndisturbed();

@@ -185,7 +185,7 @@ const unguardedText = (cause: string): string =>
 
 function addToNextResync(stateDirectory: string, places: readonly ResyncPlace[]): void {
   const stored = readFindings(stateDirectory);
-  if (stored === null) throw new Error("the replicated directories have not been checked");
+  if (stored === null) throw new Error("a data process of 0.1.0 needs a full resync instead");
   const entries = places.map(({ tree, path }) => wholly(tree, path));
   writeFindings(stateDirectory, {
     ...stored,
