@@ -183,8 +183,10 @@ class EntryApplier {
       this.#run.writer.link(this.#at, leader);
       return true;
     });
-    // Its leader has moved meanwhile, so this name cannot be made what it should be in this pass.
-    if (linked === null) this.#run.dropped.changedSubtree(this.#tree.index, this.#path);
+    if (linked !== null) return VERDICT.equal;
+    // The leader has moved or was postponed. The next pass links this name, but no longer protects it.
+    if (this.#exists && this.#run.asideFor(this.#tree, this.#path) !== null) this.#discard();
+    this.#run.dropped.changedSubtree(this.#tree.index, this.#path);
     return VERDICT.equal;
   }
 
