@@ -121,6 +121,21 @@ describe.skipIf(!canMountDisks).each(IS_LONG ? FILE_SYSTEMS : (["ext4"] as const
       await pair.expectInSync();
     });
 
+    test("is not read as an empty file by a secondary's reader that had looked it up", async () => {
+      const pair = await start();
+      const view = await openView(pair.b);
+      const [path, copy] = [join(pair.a.tree(), "page"), join(pair.b.tree(), "page")];
+      for (let round = 0; round < 5; round += 1) {
+        fs.writeFileSync(path, "content", { flush: true });
+        await using found = await fs.promises.open(copy, O_PATH);
+        fs.unlinkSync(path);
+        fs.writeFileSync(`${path}.next`, "content", { flush: true });
+        const read = await fs.promises.readFile(`/proc/self/fd/${found.fd}`, "utf8").catch(String);
+        expect(read).toMatch(/content|ESTALE|-116/);
+      }
+      await must(view.close());
+    });
+
     test("is free on a secondary whose directory was listed", async () => {
       const pair = await start();
       await shell(pair.b.tree(), "ls -l");

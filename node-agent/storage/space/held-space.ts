@@ -29,6 +29,8 @@ interface FreeingThreads {
 interface LocalMount {
   /** Whether a process has the file open through this mount. */
   isOpen(stat: Stat): boolean;
+  /** An open(2) that has looked the file up gets ESTALE from now on, and repeats its lookup. */
+  forget(stat: Stat): void;
   /** False if no descriptor was closed. */
   closeIdleFiles(): boolean;
 }
@@ -152,6 +154,7 @@ export class HeldSpace {
     const isDeleted = stat.of(fd) === 0 && stat.type === file.S_IFREG && stat.linkCount === 0;
     const mustTruncate = isDeleted && isShared && stat.blocks > 0 && !this.isOpenLocally(stat);
     const isLarge = isDeleted && stat.sizeBytes >= LARGE_BYTES;
+    if (mustTruncate) for (const mount of this.mounts) mount.forget(stat);
     if (isLarge && this.#freeElsewhere(mustTruncate ? "discard" : "close", fd)) return;
     if (mustTruncate) discard(fd);
     else file.close(fd);

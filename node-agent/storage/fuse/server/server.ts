@@ -92,8 +92,14 @@ export class FuseServer implements FuseService {
     assert(described === 0, `root of the replicated directory: ${errnoName(described)}`);
     this.#tree = new TreeContext(options, root, stat);
     const { nodes, space } = this.#tree;
+    const nodeOf = (of: Stat): Node | undefined =>
+      of.device === stat.device ? nodes.find(of.inodeKey) : undefined;
     space.mounts.push({
-      isOpen: (of) => of.device === stat.device && (nodes.find(of.inodeKey)?.openCount ?? 0) > 0,
+      isOpen: (of) => (nodeOf(of)?.openCount ?? 0) > 0,
+      forget: (of) => {
+        const node = nodeOf(of);
+        if (node !== undefined) forget(this.#tree, node.id, node.lookups);
+      },
       closeIdleFiles: () => this.#closeIdleFiles(),
     });
   }
