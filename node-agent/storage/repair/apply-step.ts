@@ -106,7 +106,7 @@ function unlessChanged(change: () => void): void {
   try {
     change();
   } catch (error) {
-    if (!(error instanceof FileFailure) || error.errno !== ERRNO.EAGAIN) throw error;
+    if (!(error instanceof FileFailure) || error.errno !== ERRNO.EBUSY) throw error;
   }
 }
 
@@ -139,12 +139,23 @@ export function applyReplacement(mount: Tree, stage: Tree, step: Replacement): v
 function removeUnchanged(mount: Tree, step: Replacement): void {
   const confirm = (path: Uint8Array, command: GuardCommand): number =>
     check(
-      mount.with(path, OPEN_ENTRY, (fd) => commandGuard(fd, command)) ?? -ERRNO.EAGAIN,
+      mount.with(path, OPEN_ENTRY, (fd) => commandGuard(fd, command)) ?? -ERRNO.EBUSY,
       "replace",
       step,
     );
   flushBelow(mount, step.path);
   confirm(step.path, `inode ${step.inode}`);
-  forEachBelow(mount, step.path, (path) => confirm(path, "unchanged"));
-  removePartialCopy(mount, step.path);
+  const entries: [path: Uint8Array, flags: number][] = [];
+  forEachBelow(mount, step.path, (path, { type }) => {
+    confirm(path, "unchanged");
+    entries.push([path, type === file.S_IFDIR ? file.AT_REMOVEDIR : 0]);
+  });
+  // The application can still add or write files while a large directory is removed.
+  for (const [path, flags] of entries.reverse()) {
+    const { directory, name } = splitPath(path);
+    confirm(path, "unchanged");
+    mount.with(directory, OPEN_DIRECTORY, (fd) =>
+      check(file.unlinkat(fd, withNul(name), flags), "remove", step),
+    );
+  }
 }

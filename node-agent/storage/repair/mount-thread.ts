@@ -49,8 +49,7 @@ parentPort?.on("message", (call: MountCall) => {
     parentPort?.postMessage(null);
   } catch (error) {
     const isConflict =
-      error instanceof FileFailure &&
-      (error.errno === ERRNO.EAGAIN || error.errno === ERRNO.EEXIST);
+      error instanceof FileFailure && (error.errno === ERRNO.EBUSY || error.errno === ERRNO.EEXIST);
     const cause =
       error instanceof FileFailure
         ? `${error.operation}: ${errnoName(error.errno)}`

@@ -190,6 +190,45 @@ describe.skipIf(!canMount).each(IS_LONG ? [{}, CACHED] : [{}])(
       expect(pair.differences()).toEqual([]);
     });
 
+    test.each(["rm reused", "touch next; mv next reused"])(
+      "a new file that gets the damaged file's inode number after `%s` is not patched",
+      async (deletion) => {
+        await write("fill reused 400000; sync reused");
+        await shell(pair.b.real(), "rot reused 300000");
+        await repair("primary", ["reused"], () =>
+          write(`inode=$(stat -c %i reused); ${deletion}
+            for n in $(seq 100); do echo new >new$n; [ $(stat -c %i new$n) != $inode ] || break; done
+            mv new$n reused; rm -f new*`),
+        );
+        expect(await shell(pair.a.tree(), "wc -c <reused")).toBe("4\n");
+      },
+    );
+
+    test("a file that the application moves into a rejected directory is not deleted", async () => {
+      await write("mkdir inbox; echo text >letter; sync letter");
+      await shell(pair.b.real(), "rmdir inbox");
+      const outcome = await repair("secondary", ["inbox"], async () => {
+        await must(pair.a.engine.acknowledgeAlone(1));
+        await shell(pair.a.tree(), "mv letter inbox");
+      });
+      expect(byteOnBoth("inbox/letter", 0)).toBe("tt");
+      expect(outcome.text).toContain("it changed during the repair");
+    });
+
+    test("a file that the application creates while its directory is being removed is not deleted", async () => {
+      await write("mkdir -p spool/{a,b}; touch spool/{a,b}/{1..30}");
+      await shell(pair.b.real(), "rm -r spool");
+      const delivery = shell(
+        pair.a.real(),
+        `until set -- spool/*/*; [ $# -lt 60 ] || [ $SECONDS -gt 50 ]; do sleep 0.002; done
+        set -- spool/a/*; new=spool/a/new; [ $# = 30 ] || new=spool/b/new
+        if echo >${pair.a.tree()}/$new; then echo $new; fi`,
+      );
+      await repair("secondary", ["spool"]);
+      const delivered = (await delivery).split("\n").filter(Boolean);
+      expect(globSync("spool/*/new", { cwd: pair.a.real() }).sort()).toEqual(delivered);
+    });
+
     test("other differences stay, and a renamed one makes the result partial", async () => {
       await write("echo AA | tee one two three");
       await shell(pair.b.real(), "rot one 0; rot two 0; rot three 0");

@@ -1,7 +1,8 @@
 /**
  * Keeps a repair from overwriting the application's writes. The repair writes through the mount, so
- * the FUSE server sees both in one order. It refuses the repair's request with EAGAIN if another
+ * the FUSE server sees both in one order. It refuses the repair's request with EBUSY if another
  * caller has changed the same page or attribute since the round began.
+ * EAGAIN would not do, because setxattr(2) turns it into EOPNOTSUPP.
  */
 import type { InodeKey } from "#model/replication/inode-set.ts";
 import { ERRNO } from "../../../platform/linux/errno.ts";
@@ -14,14 +15,13 @@ import type { TreeContext } from "../tree-context.ts";
 
 /** Setting this attribute sends a `GuardCommand`. No file system stores it. */
 export const GUARD_ATTRIBUTE: Buffer = Buffer.from("system.mirrorfarm.repair");
-/** The last three are conditions, which fail with EAGAIN unless they hold. */
+/** The last three are conditions, which fail with EBUSY unless they hold. */
 export type GuardCommand = "begin" | "end" | "running" | "unchanged" | `inode ${InodeKey | null}`;
 
 const PAGE_BYTES = 4096;
 const FILES_MAX = 65_536;
 const PAGES_MAX = 1_048_576;
 const ATTRIBUTE_OPCODES: readonly number[] = [OPCODE.SETATTR, OPCODE.SETXATTR, OPCODE.REMOVEXATTR];
-const COPY_OPCODES: readonly number[] = [OPCODE.COPY_FILE_RANGE, OPCODE.COPY_FILE_RANGE_64];
 
 type Changes = { pages: Set<number> | "all"; hasAttributes: boolean };
 const ANY_CHANGE: Changes = { pages: "all", hasAttributes: true };
@@ -42,15 +42,10 @@ export class RepairGuard {
     if (this.#threadId === null || isWriteTime(request)) return null;
     if (request.processId === this.#threadId && !isCachedWrite(request)) {
       return node.key === this.#selected && conflicts(request, this.#changesOf(node))
-        ? -ERRNO.EAGAIN
+        ? -ERRNO.EBUSY
         : null;
     }
-    this.#record(
-      request,
-      COPY_OPCODES.includes(request.opcode)
-        ? (tree.handles.get(request.u64(64))?.node ?? node)
-        : node,
-    );
+    for (const changed of changedNodes(tree, node)) if (changed) this.#record(request, changed);
     return null;
   }
 
@@ -67,7 +62,7 @@ export class RepairGuard {
       command === "unchanged"
         ? this.#changesOf(node) === undefined
         : command === "running" || command === `inode ${node.key}`;
-    return isTrue && request.processId === this.#threadId ? 0 : -ERRNO.EAGAIN;
+    return isTrue && request.processId === this.#threadId ? 0 : -ERRNO.EBUSY;
   }
 
   #changesOf(node: Node): Changes | undefined {
@@ -87,6 +82,33 @@ export class RepairGuard {
     const before = changes.pages.size;
     for (const page of pagesOf(request)) changes.pages.add(page);
     this.#pageCount += changes.pages.size - before;
+  }
+}
+
+/** Includes a file that loses its name, because a new file may get its inode number. */
+function changedNodes(
+  { request, nodes, handles, stat }: TreeContext,
+  node: Node,
+): (Node | undefined)[] {
+  const childOf = (parent: Node, name: Uint8Array): Node | undefined =>
+    stat.at(nodes.descriptor(parent), name) < 0 ? undefined : nodes.find(stat.inodeKey);
+  switch (request.opcode) {
+    case OPCODE.COPY_FILE_RANGE:
+    case OPCODE.COPY_FILE_RANGE_64:
+      return [handles.get(request.u64(64))?.node];
+    case OPCODE.UNLINK:
+    case OPCODE.RMDIR:
+      return [node, childOf(node, request.name(40))];
+    case OPCODE.RENAME:
+    case OPCODE.RENAME2: {
+      const nameAt = request.opcode === OPCODE.RENAME ? 48 : 56;
+      const name = request.name(nameAt);
+      const newParent = nodes.get(request.u64(40)) ?? node;
+      const newName = request.name(nameAt + name.length + 1);
+      return [node, childOf(node, name), newParent, childOf(newParent, newName)];
+    }
+    default:
+      return [node];
   }
 }
 
