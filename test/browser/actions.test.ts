@@ -53,9 +53,12 @@ describe.skipIf(!HAS_CHROMIUM)(`acting${LACKING}`, () => {
       const [module] = structuredClone(fake.snapshot.modules);
       const replication = module?.nodes[0]?.report?.replication;
       const last = replication?.comparison?.last;
-      if (module === undefined || !last?.result) throw new Error("the scenario has no verification");
+      if (module === undefined || !last?.result)
+        throw new Error("the scenario has no verification");
       last.outcome = "different";
-      last.result.first = [{ tree: 0, path: "ledger", kind: "content", offsetBytes: null, lengthBytes: null }];
+      last.result.first = [
+        { tree: 0, path: "ledger", kind: "content", offsetBytes: null, lengthBytes: null },
+      ];
       fake.change({ ...module, revision: 40 });
       await page.getByRole("tab", { name: "Replication" }).click();
       await page.getByRole("button", { name: "Repair files…" }).click();
@@ -65,9 +68,14 @@ describe.skipIf(!HAS_CHROMIUM)(`acting${LACKING}`, () => {
       expect(await problemsOn(page)).toEqual([]);
       await button.click();
       const paths = [`${replication?.trees[0]}/ledger`];
-      await expect.poll(() => fake.asked[0]?.request).toEqual({ kind: "repair", dataFrom: "node2", paths });
+      await expect
+        .poll(() => fake.asked[0]?.request)
+        .toEqual({ kind: "repair", dataFrom: "node2", paths });
       for (const change of fake.snapshot.operations) {
-        fake.change({ ...change, operation: { ...change.operation, state: "done", steps: [], text: "repaired ledger" } });
+        fake.change({
+          ...change,
+          operation: { ...change.operation, state: "done", steps: [], text: "repaired ledger" },
+        });
       }
       await dialog(page).getByText("repaired ledger").waitFor();
     });
