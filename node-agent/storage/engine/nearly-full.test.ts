@@ -1,6 +1,9 @@
 /** Resyncs between equal disks that are over 97 % full. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { cases, IS_LONG } from "#model/testing/length.ts";
+import { fullWantedMarker } from "../change-log/incomplete-marker.ts";
 import { changeRandomly } from "./testing/disk-changes.ts";
 import {
   canMountDisks,
@@ -90,6 +93,20 @@ describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a nearly full %s disk (needs
     await pair.run(alone);
     expect(await pair.resync()).toBe("delta");
     await pair.expectInSync();
+  });
+
+  test("sets no outdated hard link aside in a full resync", async () => {
+    const pair = await DiskPair.create(type, FREE_MIB);
+    await pair.start();
+    await pair.run(`mkdir 0; ${random("4M")} | split -b 1M - 0/; cp -al 0 1; cp -al 0 2`);
+    await pair.expectInSync();
+    await pair.detach();
+    await pair.run(`rm -r 2; mv 1 2; mv 0 1; cp -al 1 0; rm 0/aa; ${random("1M")} >0/aa`);
+    const state = join(pair.b.folder, "state");
+    fullWantedMarker(state).set();
+    expect(await pair.resync()).toBe("full");
+    await pair.expectInSync();
+    expect(existsSync(join(state, "aside"))).toBe(false);
   });
 
   test.each(Array.from({ length: IS_LONG ? cases(1) : 0 }, (_, seed) => seed))(

@@ -179,13 +179,14 @@ class EntryApplier {
       this.#check(stat.of(leader), "statx");
       if (stat.type !== this.#type) return null;
       if (stat.inodeKey === inode) return true;
-      if (this.#exists) this.#discard();
+      if (this.#exists) this.#discardReplaced();
       this.#run.writer.link(this.#at, leader);
       return true;
     });
     if (linked !== null) return VERDICT.equal;
     // The leader has moved or was postponed. The next pass links this name, but no longer protects it.
-    if (this.#exists && this.#run.asideFor(this.#tree, this.#path) !== null) this.#discard();
+    if (this.#exists && this.#run.asideFor(this.#tree, this.#path) !== null)
+      this.#discardReplaced();
     this.#run.dropped.changedSubtree(this.#tree.index, this.#path);
     return VERDICT.equal;
   }
@@ -236,7 +237,7 @@ class EntryApplier {
     const old = file.openat(this.#directoryFd, this.#name, OPEN_TO_READ, 0);
     this.#check(old, "open");
     try {
-      this.#discard();
+      this.#discardReplaced();
       this.#exists = this.#run.writer.copy(this.#open(this.#create()), old);
       this.#check(stat.at(this.#directoryFd, this.#name), "statx");
     } finally {
@@ -317,8 +318,13 @@ class EntryApplier {
     return { tree: this.#tree, path: this.#path, fd };
   }
 
-  #discard(): void {
-    discard(this.#run, this.#at);
+  /** A copy for each name of rotated snapshots would take many times the size of the data. */
+  #discardReplaced(): void {
+    this.#discard(this.#run.policy.isOutdated(this.#tree.index, this.#path));
+  }
+
+  #discard(isOutdated = false): void {
+    discard(this.#run, this.#at, isOutdated);
     this.#exists = false;
   }
 

@@ -115,6 +115,12 @@ export class AsidePolicy {
     return isProtected && !this.#isDiscarding();
   }
 
+  /** A recorded change of the source explains the file's replacement, as it would in a delta. */
+  isOutdated(tree: number, path: Uint8Array): boolean {
+    if (this.#isAllSuperseded || this.#unaccounted.affects(tree, path)) return false;
+    return this.#suspect === null && this.#superseded?.affects(tree, path) === true;
+  }
+
   /** Whether the file must be copied before its content is changed. */
   keepsContent(tree: number, path: Uint8Array): boolean {
     const isProtected =

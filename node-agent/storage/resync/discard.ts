@@ -10,11 +10,11 @@ import { childrenOf } from "./visit.ts";
 const stat = new Stat();
 
 /** Removes the entry with everything below it, or sets it aside if the run's policy says so. */
-export function discard(run: TargetRun, at: TargetName): void {
+export function discard(run: TargetRun, at: TargetName, isOutdated = false): void {
   const { tree, path } = at;
   if (tree.isExcluded(path)) return;
   run.closeContent();
-  const aside = run.asideFor(tree, path);
+  const aside = isOutdated ? null : run.asideFor(tree, path);
   if (aside === null || isGone(stat.at(at.directoryFd, withNul(splitPath(path).name)))) {
     run.writer.remove(at);
   } else if (stat.type === S_IFDIR && tree.hasExcludedBelow(path)) {
