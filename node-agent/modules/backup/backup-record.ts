@@ -14,8 +14,10 @@ const BackupState = z.extend(BackupFacts, {
   /** This node's last backup, and the number of backups that it left in the repository. */
   written: z.optional(z.object({ id: z.string(), positionMs: z.number(), count: z.number() })),
   partsRead: z._default(z.number(), 0),
-  /** Absent after damage of unknown extent, which only a read of all content can clear. */
+  /** Absent until the first check. Damage that was recorded before it has an unknown extent. */
   corruptPacks: z.optional(z.array(z.string())),
+  /** Set from the discovery of damage until a read of all content finds no more. */
+  needsFullRead: z.optional(z.boolean()),
 });
 export type BackupState = z.infer<typeof BackupState>;
 

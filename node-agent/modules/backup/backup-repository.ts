@@ -15,6 +15,7 @@ import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { Restic } from "./restic.ts";
 import { hasCause, RepositoryLost, ResticError } from "./restic-error.ts";
 import { runAttributeTask } from "./restore-disk.ts";
+import { largeSparseFiles, restoreSparseFile, type SparseFile } from "./sparse-files.ts";
 
 const ARCHIVE = "module.safe";
 /** See supplement.ts. */
@@ -175,11 +176,11 @@ export class BackupRepository {
   /** True if it was created. A backup never does this, so that a missing mount is an error. */
   async openOrCreate(): Promise<boolean> {
     let isNew = false;
-    const id = await this.#readId().catch(async (error: unknown) => {
+    const id = await this.restic.repositoryId().catch(async (error: unknown) => {
       if (!hasCause(error, "absent")) throw error;
       await this.restic.run(["init"], { stallMs: 60_000 });
       isNew = true;
-      return await this.#readId();
+      return await this.restic.repositoryId();
     });
     await this.#guard?.pin(id);
     return isNew;
@@ -188,7 +189,7 @@ export class BackupRepository {
   /** Rejects if the repository is gone, or is not the one that this node has used. */
   async identify(): Promise<void> {
     if (this.#guard === undefined) return;
-    const id = await this.#readId().catch((error: unknown) => {
+    const id = await this.restic.repositoryId().catch((error: unknown) => {
       if (hasCause(error, "absent") || hasCause(error, "key") || hasCause(error, "damaged"))
         return this.#lost(error.message);
       throw error;
@@ -198,14 +199,6 @@ export class BackupRepository {
     await this.#lost(
       `another repository is at this URL: its id is ${id.slice(0, ID_LENGTH)} instead of ${expected.slice(0, ID_LENGTH)}`,
     );
-  }
-
-  async #readId(): Promise<string> {
-    const output = await this.restic.run(["cat", "--no-lock", "config"], {
-      ...QUICK,
-      isUncached: true,
-    });
-    return z.object({ id: z.string() }).parse(JSON.parse(String(output))).id;
   }
 
   async #lost(text: string): Promise<never> {
@@ -243,8 +236,11 @@ export class BackupRepository {
     const pairs: (Omit<StoredBackup, "timelineMs"> & { readonly damagedIds: string[] })[] = [];
     const incomplete: Catalogue["incomplete"][number][] = [];
     for (const pair of Map.groupBy(snapshots, pairKey).values()) {
-      const files = pair.find(({ tags }) => tags.includes("files"));
       const completion = pair.find(({ tags }) => tags.includes("complete"));
+      const named = completion && tagOf(completion, "snapshot");
+      // A repeated run may have left a partial snapshot before the whole one. `restic copy` changes ids.
+      const attempts = pair.filter(({ tags }) => tags.includes("files"));
+      const files = attempts.find(({ id }) => id.slice(0, ID_LENGTH) === named) ?? attempts.at(-1);
       if (files === undefined || completion === undefined) {
         incomplete.push(...pair.map((one) => ({ ...stampOf(one), id: one.id })));
         continue;
@@ -353,18 +349,26 @@ export class BackupRepository {
     return this.restic.run(["dump", "--no-lock", completionId, `/${ARCHIVE}`], QUICK);
   }
 
-  /** The size of each of these directories that the backup contains. */
+  /** The space that a restore of all directories needs. */
+  async size(backup: StoredBackup): Promise<number> {
+    const { sparse } = await this.#supplement(backup);
+    return sparse.reduce((bytes, { holeBytes }) => bytes - holeBytes, backup.bytes);
+  }
+
+  /** The space that a restore needs for each of these directories that the backup contains. */
   async sizes(backup: StoredBackup, directories: readonly string[]): Promise<Map<string, number>> {
     const sizes = new Map<string, number>();
-    const onLine = (line: string): void => {
-      const { path = "", size = 0 } = parseMessage(line);
+    const add = ({ path = "", size = 0 }: Message): void => {
       const directory = directories.find((one) => isWithin(path, one));
       if (directory !== undefined) sizes.set(directory, (sizes.get(directory) ?? 0) + size);
     };
+    const onLine = (line: string): void => add(parseMessage(line));
     await this.#reading(
       backup,
       this.restic.run(["ls", "--no-lock", "--json", backup.filesId], { onLine }),
     );
+    for (const { path, holeBytes } of (await this.#supplement(backup)).sparse)
+      add({ path, size: -holeBytes });
     return sizes;
   }
 
@@ -373,19 +377,15 @@ export class BackupRepository {
    * append to the result, or nothing.
    */
   async restore(backup: StoredBackup, target: string, directory?: string): Promise<string> {
-    await this.#reading(backup, this.#restoreSnapshot(backup.filesId, target, directory));
-    if (!backup.hasSupplement) return "";
+    const { content, sparse: all, warning = "" } = await this.#supplement(backup);
+    const sparse = all.filter(({ path }) => directory === undefined || isWithin(path, directory));
+    await this.#reading(backup, this.#restoreSnapshot(backup.filesId, target, directory, sparse));
+    for (const file of sparse)
+      await this.#reading(backup, restoreSparseFile(this.restic, backup.filesId, target, file));
+    if (content === undefined) return warning;
     await using folder = await mkdtempDisposable(join(await this.restic.scratch(""), "run-"));
     const supplement = join(folder.path, SUPPLEMENT);
-    try {
-      await this.#reading(
-        backup,
-        this.#restoreSnapshot(backup.completionId, folder.path, `/${SUPPLEMENT}`),
-      );
-    } catch (error) {
-      if (!hasCause(error, "damaged")) throw error;
-      return `. Warning: holes and special files may differ, because ${error.message}`;
-    }
+    await writeFile(supplement, content);
     const lacking = await runAttributeTask({
       kind: "apply",
       root: target,
@@ -395,16 +395,41 @@ export class BackupRepository {
     return lacking && `. Warning: this file system cannot store all attributes (${lacking})`;
   }
 
-  async #reading({ isDamaged }: StoredBackup, read: Promise<unknown>): Promise<void> {
+  async #supplement(
+    backup: StoredBackup,
+  ): Promise<{ content?: Buffer; sparse: readonly SparseFile[]; warning?: string }> {
+    if (!backup.hasSupplement) return { sparse: [] };
     try {
-      await read;
+      const args = ["dump", "--no-lock", backup.completionId, `/${SUPPLEMENT}`];
+      const content = await this.#reading(backup, this.restic.run(args));
+      const sparse = await largeSparseFiles(content);
+      // Earlier versions lack the negative patterns that leave these files out of a restore.
+      const isSeparate = sparse.length > 0 && (await this.restic.minorVersion()) >= 13;
+      return { content, sparse: isSeparate ? sparse : [] };
+    } catch (error) {
+      if (!hasCause(error, "damaged")) throw error;
+      const warning = `. Warning: holes and special files may differ, because ${error.message}`;
+      return { sparse: [], warning };
+    }
+  }
+
+  async #reading<T>({ isDamaged }: StoredBackup, read: Promise<T>): Promise<T> {
+    try {
+      return await read;
     } catch (error) {
       if (hasCause(error, "damaged") && !isDamaged) await this.#guard?.onDamaged?.(error);
       throw error;
     }
   }
 
-  async #restoreSnapshot(id: string, target: string, directory: string | undefined): Promise<void> {
+  async #restoreSnapshot(
+    id: string,
+    target: string,
+    directory: string | undefined,
+    omitted: readonly SparseFile[],
+  ): Promise<void> {
+    const literal = (path: string): string => path.replace(/[\\*?[]/g, "\\$&");
+    const omit = directory === undefined ? "--exclude=" : "--include=!";
     const minor = await this.restic.minorVersion();
     const args = [
       "restore",
@@ -413,7 +438,8 @@ export class BackupRepository {
       // Version 0.11 skips damaged data without an error.
       ...(minor < 14 ? ["--verify"] : []),
       ...(minor >= 15 ? ["--sparse"] : []),
-      ...(directory === undefined ? [] : [`--include=${directory.replace(/[\\*?[]/g, "\\$&")}`]),
+      ...(directory === undefined ? [] : [`--include=${literal(directory)}`]),
+      ...omitted.map(({ path }) => omit + literal(path)),
     ];
     try {
       await this.restic.run(args, { onLine: () => undefined });

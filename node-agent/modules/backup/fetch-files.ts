@@ -1,9 +1,10 @@
 /** The long part of a restore, which changes nothing that the application sees. */
-import { chmod, chown, mkdir, readdir, rename, rmdir, stat } from "node:fs/promises";
+import { chmod, chown, mkdir, open, readdir, rename, rmdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { utcText } from "#model/shared/utc-text.ts";
 import { readMounts } from "../../platform/linux/mount.ts";
 import { isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
+import { OPEN_DIRECTORY } from "../../storage/resync/tree.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
 import {
   exists,
@@ -11,6 +12,7 @@ import {
   mtimeOf,
   type OpenDirectory,
   openDirectories,
+  pathOf,
   removeTree,
   requireSpace,
   resolved,
@@ -48,21 +50,27 @@ export async function restoreToDirectory(
   destination: string,
   nodeId: string,
 ): Promise<string> {
-  const to = resolved(destination);
-  await mkdir(to, { recursive: true });
+  const path = resolved(destination);
+  await mkdir(path, { recursive: true });
+  await using handles = new AsyncDisposableStack();
+  // The application's user may own the destination, so it is used only through a descriptor.
+  const to = pathOf(handles.use(await open(path, OPEN_DIRECTORY)));
   if ((await readdir(to)).some((name) => name !== PARTIAL && name !== "lost+found")) {
-    throw new Error(`${to} is not empty: use a new directory`);
+    throw new Error(`${path} is not empty: use a new directory`);
   }
   const partial = join(to, PARTIAL);
   await removeTree(partial);
-  await requireSpace([{ path: to, root: to }], new Map([[to, backup.bytes]]));
-  await makeRestoreFolder(partial);
-  const warning = await repository.restore(backup, partial).catch(async (error: unknown) => {
+  await requireSpace([{ path, root: to }], new Map([[path, await repository.size(backup)]]));
+  // The descriptor's own path is a symlink, which restic would try to replace.
+  const files = join(await makeRestoreFolder(partial, handles), "files");
+  await mkdir(files);
+  const warning = await repository.restore(backup, files).catch(async (error: unknown) => {
     await removeTree(partial);
     throw error;
   });
   await runTool("sync", "-f", to);
-  for (const name of await readdir(partial)) await rename(join(partial, name), join(to, name));
+  for (const name of await readdir(files)) await rename(join(files, name), join(to, name));
+  await rmdir(files);
   await rmdir(partial);
   await runTool("sync", to);
   return `${nameOf(backup)} is restored below ${destination} on ${nodeId}${warning}`;
@@ -152,7 +160,7 @@ export async function stageFiles(
   let warning = "";
   try {
     for (const directory of directories) {
-      await makeRestoreFolder(stagingFolder(directory));
+      await makeRestoreFolder(stagingFolder(directory), handles);
       warning = (await copy(directory)) || warning;
       await runTool("sync", "-f", directory.hidden);
     }

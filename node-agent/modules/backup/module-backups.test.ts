@@ -3,7 +3,6 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { err } from "#model/shared/result.ts";
-import { freePort } from "#model/testing/free-port.ts";
 import { IS_LONG } from "#model/testing/length.ts";
 import { BackupRig, plainSource } from "./testing/backup-rig.ts";
 
@@ -90,10 +89,12 @@ test("a backup that has lost data is marked, and the state recovers", async () =
   expect(backups.filter(({ isDamaged }) => isDamaged)).toMatchObject([{ id: lost }]);
 });
 
-test.each([
-  ["rm -r repo/*", "no repository at this URL"],
-  ["rm -r repo; restic init", "another repository is at this URL"],
-])("after `%s`, every command fails", async (script, text) => {
+test.each(
+  firstUnlessLong([
+    ["rm -r repo/*", "no repository at this URL"],
+    ["rm -r repo; restic init", "another repository is at this URL"],
+  ] as const),
+)("after `%s`, every command fails", async (script, text) => {
   const rig = await BackupRig.create();
   await rig.backups.connect(rig.settings, false);
   rig.shell(script);
@@ -131,6 +132,71 @@ test.runIf(process.geteuid?.() === 0)(
 );
 
 if (IS_LONG) {
+  test.each(["repo/index/*", "$(ls -S repo/data/*/* | tail -1)"])(
+    "a repair of a remote target finds a corrupt pack behind a truncated %s",
+    async (files) => {
+      const rig = await BackupRig.create();
+      await rig.serve();
+      await rig.backUp();
+      damage(rig, "corrupt", DATA_PACK);
+      damage(rig, "truncated", files);
+      expect(await rig.restore(await rig.backUp())).toBe("");
+    },
+  );
+
+  test("a repair loses no backup if the target returned wrong data only for a while", async () => {
+    const rig = await BackupRig.create();
+    const first = await rig.backUp();
+    const pack = rig.shell(`echo ${DATA_PACK}`);
+    rig.shell(`cp ${pack} intact; cp -a "$DATA" before; echo other >"$DATA/quota"`);
+    damage(rig, "corrupt", pack);
+    await rig.backUp();
+    const index = rig.shell("ls repo/index").split("\n");
+    await rig.backUp();
+    expect(rig.status).toMatchObject({ state: "current", check: { damagedBackups: 1 } });
+    expect.soft(rig.shell("ls repo/index").split("\n")).toEqual(expect.arrayContaining(index));
+    rig.shell(`if [ -e ${pack} ]; then cp intact ${pack}; fi`);
+    await rig.backUp();
+    rig.shell('rm -r "$DATA"; mv before "$DATA"');
+    expect([await rig.restore(first), rig.status.check?.damagedBackups]).toEqual(["", 0]);
+  });
+
+  test("a repair that was interrupted still reads all content", async () => {
+    const rig = await BackupRig.create();
+    rig.shell('head -c 70M /dev/urandom >"$DATA/large"');
+    await rig.backUp();
+    damage(rig, "corrupt", "$(find repo/data -type f -size +100k)");
+    rig.beforeRestic("check*--read-data", "echo 'connection refused' >&2; exit 1");
+    const rotate = async (): Promise<void> => {
+      for (let part = 0; part < 4; part += 1) await rig.backUp();
+    };
+    await expect(rotate()).rejects.toThrow("unreachable");
+    rig.restart();
+    expect(await rig.restore(await rig.backUp())).toBe("");
+  });
+
+  test("a repair by a node without a record brings no corrupt pack back", async () => {
+    const rig = await BackupRig.create();
+    await rig.backUp();
+    damage(rig, "corrupt", DATA_PACK);
+    await rig.backUp();
+    rig.shell("rm state/backup.json repo/index/*");
+    rig.restart();
+    expect(await rig.restore(await rig.backUp())).toBe("");
+    expect(rig.shell("restic check --read-data")).toContain("no errors were found");
+  });
+
+  test("a partial snapshot does not stand in for the one that its retry saved", async () => {
+    const rig = await BackupRig.create({ everyMs: 60_000 });
+    await rig.backUp();
+    rig.shell("head -c 17M /dev/zero >state/cache/app/filler");
+    rig.beforeRestic("backup*", 'shift; restic backup --exclude=quota "$@"; exit 3');
+    rig.passedMs = 60_000;
+    await rig.backups.runSchedule(rig.settings);
+    const [newest = ""] = await rig.ids();
+    expect([rig.status.state, await rig.restore(newest)]).toEqual(["current", ""]);
+  });
+
   test("files without a completion are deleted only if their backup is known to have failed", async () => {
     const rig = await BackupRig.create();
     const first = await rig.backUp();
@@ -209,12 +275,7 @@ if (IS_LONG) {
     "an append-only target gets no backup that needs a %s pack",
     async (fault) => {
       const rig = await BackupRig.create({ isAppendOnly: true });
-      const address = `127.0.0.1:${await freePort("tcp")}`;
-      const options = `serve restic --config= --append-only --cache-objects=false --addr=${address}`;
-      const server = spawn("rclone", [...options.split(" "), rig.base]);
-      onTestFinished(() => void server.kill("SIGKILL"));
-      await once(server.stderr, "data");
-      rig.settings.repository.url = `rest:http://${address}/repo`;
+      await rig.serve();
       const first = await rig.backUp();
       const pack = rig.shell(`echo ${DATA_PACK}`);
       damage(rig, fault, pack);

@@ -94,7 +94,7 @@ export class ModuleBackups {
       onDamaged: (error) =>
         this.#record.update(settings, {
           verification: { atMs: this.#options.clock().atMs, error: sentence(error.message) },
-          corruptPacks: undefined,
+          needsFullRead: true,
         }),
     };
   }

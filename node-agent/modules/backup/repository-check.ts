@@ -1,18 +1,20 @@
 /** Finds and repairs damage with restic's own commands. */
 import { subtle } from "node:crypto";
-import { mkdir, rename } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir, mkdtempDisposable, open } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import * as z from "zod/mini";
-import { isDirectoryUrl } from "#model/backup/repository-url.ts";
 import type { StoredBackup } from "./backup-repository.ts";
 import type { Restic } from "./restic.ts";
 import { hasCause, ResticError } from "./restic-error.ts";
 
-const PACKS_MAX = 64;
+/** Offsets in a pack have 32 bits. */
+const PACK_BYTES_MAX = 2 ** 32;
 const SEARCH_RUNS_MAX = 64;
 const BACKUPS_PER_RUN_MAX = 4_096;
 const CORRUPT_PACK =
   /(?:Pack ID does not match, want|^pack(?= \w+ (?:contains|failed))) ([0-9a-f]{64})/;
+/** Older versions shorten the id. */
+const UNINDEXED_PACK = /pack ([0-9a-f]{8,64}): not referenced in any index/;
 const UNINDEXED = /not found in (the )?(repo|index)|size could not be found/;
 const SUMMARY = /repository (contains|is damaged|index is damaged)|^Damaged pack/;
 
@@ -20,11 +22,19 @@ export type Damage = {
   readonly text: string;
   /** The index lists data that cannot be read, so a new backup may refer to it too. */
   readonly affectsNewBackups: boolean;
-  readonly corruptPacks: readonly string[];
+  /** False if the data is lost, and the index already reflects that. */
+  readonly needsNewIndex: boolean;
 };
 
 /** The stored content to read: none, all, or one of several parts. */
 export type CheckScope = "none" | "all" | `${number}/${number}`;
+
+/** Follows restic's division of packs into parts. */
+function isInScope(pack: string, scope: CheckScope): boolean {
+  if (scope === "none" || scope === "all") return scope === "all";
+  const [part = 1, parts = 1] = scope.split("/").map(Number);
+  return Number.parseInt(pack.slice(0, 2), 16) % parts === part - 1;
+}
 
 /**
  * Checks that every stored file exists with its size, and that every snapshot has its data. It takes
@@ -33,38 +43,52 @@ export type CheckScope = "none" | "all" | `${number}/${number}`;
 export async function findDamage(
   restic: Restic,
   scope: CheckScope,
-  suspectPacks: readonly string[],
-): Promise<Damage | null> {
-  const suspects = new Set(suspectPacks);
+  knownCorrupt: readonly string[],
+): Promise<{ damage: Damage | null; corruptPacks: string[] }> {
+  const known = new Set(knownCorrupt);
+  const suspects = new Set(knownCorrupt);
+  const unindexed = new Set<string>();
   const content = scope === "all" ? "--read-data" : `--read-data-subset=${scope}`;
   let text: string | undefined;
   let isExplained = false;
   let isUnreadable = false;
+  const onLine = (line: string): void => {
+    const [, pack] = UNINDEXED_PACK.exec(line) ?? [];
+    if (pack !== undefined) unindexed.add(pack);
+  };
   const onWarning = (line: string): void => {
     const [, pack] = CORRUPT_PACK.exec(line) ?? [];
-    if (pack !== undefined && suspects.size < PACKS_MAX) suspects.add(pack);
+    if (pack !== undefined) suspects.add(pack);
     if (UNINDEXED.test(line) || line.includes("<snapshot/")) isExplained = true;
     else isUnreadable ||= !SUMMARY.test(line) && new ResticError(line).kind === "damaged";
   };
   try {
     await restic.run(
-      ["check", "--no-lock", "--with-cache", ...(scope === "none" ? [] : [content])],
-      {
-        discardsOutput: true,
-        onWarning,
-      },
+      ["check", "--no-lock", "--with-cache", "--verbose", ...(scope === "none" ? [] : [content])],
+      { onLine, onWarning },
     );
   } catch (error) {
     if (!hasCause(error, "damaged")) throw error;
     text = error.detail;
   }
-  const corruptPacks: string[] = [];
-  for (const id of suspects) if (await isCorrupt(restic, id)) corruptPacks.push(id);
-  const [pack] = corruptPacks;
-  if (pack !== undefined)
-    return { text: `${packPath(pack)} is corrupt`, affectsNewBackups: true, corruptPacks };
-  if (text === undefined) return null;
-  return { text, affectsNewBackups: isUnreadable || !isExplained, corruptPacks };
+  const outside: string[] = [];
+  // While data is missing, the rotation covers these packs too, because a target can recover.
+  for (const id of unindexed) {
+    const isRead = text !== undefined && id.length === 64 && isInScope(id, scope);
+    if (isRead ? await isCorrupt(restic, id) : known.has(id)) outside.push(id);
+  }
+  const inUse: string[] = [];
+  for (const id of suspects) {
+    if (unindexed.has(id)) continue;
+    if ((known.has(id) && inUse.length > 0) || (await isCorrupt(restic, id))) inUse.push(id);
+  }
+  const corruptPacks = [...inUse, ...outside];
+  const [pack] = inUse;
+  if (pack !== undefined) text = `${packPath(pack)} is corrupt`;
+  if (text === undefined) return { damage: null, corruptPacks };
+  const affectsNewBackups = pack !== undefined || isUnreadable || !isExplained;
+  const needsNewIndex = affectsNewBackups || unindexed.size > outside.length;
+  return { damage: { text, affectsNewBackups, needsNewIndex }, corruptPacks };
 }
 
 const packPath = (id: string): string => `data/${id.slice(0, 2)}/${id}`;
@@ -77,24 +101,31 @@ async function isCorrupt(restic: Restic, id: string): Promise<boolean> {
     return Buffer.from(digest).toString("hex") !== id;
   } catch (error) {
     if (!hasCause(error, "damaged")) throw error;
-    return /invalid data|does not match/.test(error.detail);
+    return !/no such|not exist|not found/i.test(error.detail);
   }
 }
 
-/** Removes unreadable data from the index, so that the next backup uploads it again. */
-export async function repairIndex(restic: Restic, { corruptPacks }: Damage): Promise<void> {
+/**
+ * Removes unreadable data from the index, so that the next backup uploads it again. No pack is
+ * deleted: restic skips a pack whose header it cannot read from the cache.
+ * `repair packs` would instead delete an intact pack that the target has returned wrongly.
+ */
+export async function repairIndex(restic: Restic, corruptPacks: readonly string[]): Promise<void> {
   const version = await restic.minorVersion();
-  const canSalvage = version >= 17;
-  if (!canSalvage && isDirectoryUrl(restic.url)) {
-    for (const id of corruptPacks) {
-      await mkdir(join(restic.url, "damaged"), { recursive: true, mode: 0o700 });
-      await rename(join(restic.url, packPath(id)), join(restic.url, "damaged", id));
-    }
+  const repositoryId = await restic.repositoryId();
+  await using cache = await mkdtempDisposable(join(await restic.scratch(""), "run-"));
+  for (const id of corruptPacks) {
+    // Version 0.17 removes an invalid entry, unless that is a directory with a file in it.
+    const path = join(cache.path, repositoryId, packPath(id), version >= 17 ? "hole" : "");
+    await mkdir(dirname(path), { recursive: true });
+    await using entry = await open(path, "w");
+    await entry.truncate(PACK_BYTES_MAX);
   }
   await restic.cache.clear();
-  await restic.run(version >= 16 ? ["repair", "index"] : ["rebuild-index"]);
-  // One at a time, because restic copies each to the state disk.
-  for (const id of canSalvage ? corruptPacks : []) await restic.run(["repair", "packs", id]);
+  const command = version >= 16 ? ["repair", "index"] : ["rebuild-index"];
+  // Version 0.11 always reads the header of each pack.
+  const flags = version >= 12 && corruptPacks.length > 0 ? ["--read-all-packs"] : [];
+  await restic.run([...command, ...flags], { cachePath: cache.path });
 }
 
 /** The stored size of these snapshots, or of all. Null if the index lacks some of their data. */

@@ -11,10 +11,13 @@ import {
   findDamagedBackups,
   isReadable,
   repairIndex,
+  storedBytes,
 } from "./repository-check.ts";
 import type { Restic } from "./restic.ts";
 import { DAMAGED, hasCause } from "./restic-error.ts";
 
+/** A damaged index hides missing packs, which in turn hide corrupt ones. */
+const REPAIRS_MAX = 3;
 const REMEDY = "Repair it as the backup guide describes, or enable backups to a new repository";
 
 type Options = {
@@ -86,27 +89,48 @@ export class RepositoryHealth {
       this.damagedIds = [];
       await this.#check("none");
     }
-    if (this.#damage?.affectsNewBackups && !(await isReadable(this.#options.restic, saved.id)))
-      throw new Error(this.#unrepairedText(this.#damage));
+    if (this.#damage !== null) {
+      const { restic } = this.#options;
+      const isWhole = this.#damage.affectsNewBackups
+        ? await isReadable(restic, saved.id)
+        : (await storedBytes(restic, [saved.id])) !== null;
+      if (!isWhole) throw new Error(this.#unrepairedText(this.#damage));
+    }
     await this.findLostBackups();
     return saved;
   }
 
   async checkAndRepair(scope: CheckScope): Promise<void> {
-    const { restic, record, settings } = this.#options;
+    const { record, settings } = this.#options;
     const { verification, corruptPacks, partsRead } = record.read(settings);
     const readsAll = scope === "1/1" || (verification?.error != null && corruptPacks === undefined);
     let damage = await this.#check(readsAll ? "all" : scope);
     if (scope !== "none") await record.update(settings, { partsRead: partsRead + 1 });
     if (damage?.affectsNewBackups) await this.#report(damage.text);
-    if (damage === null || settings.isAppendOnly) return;
-    // A target that has damaged one file may have damaged others.
-    if (damage.affectsNewBackups && !readsAll && !corruptPacks?.length)
-      damage = (await this.#check("all")) ?? damage;
-    await repairIndex(restic, damage).catch((error: unknown) => {
+    for (let round = 0; round < REPAIRS_MAX; round += 1) {
+      const before = damage;
+      const isReadOwed = record.read(settings).needsFullRead && !before?.affectsNewBackups;
+      const isRepaired = before?.needsNewIndex === true && (await this.#repair());
+      if (!isRepaired && !isReadOwed) return;
+      // A target that has damaged one file may have damaged others.
+      damage = await this.#check("all");
+      if (damage?.affectsNewBackups) await this.#report(damage.text);
+      else if (damage === null && before !== null) await this.#report(before.text);
+      if (isRepaired && damage?.text === before?.text) return;
+    }
+  }
+
+  async #repair(): Promise<boolean> {
+    const { restic, record, settings } = this.#options;
+    if (settings.isAppendOnly) return false;
+    await record.update(settings, { needsFullRead: true });
+    try {
+      await repairIndex(restic, record.read(settings).corruptPacks ?? []);
+      return true;
+    } catch (error) {
       this.#repairError = `. The repair failed: ${describeError(error)}`;
-    });
-    if ((await this.#check("none")) === null) await this.#report(damage.text);
+      return false;
+    }
   }
 
   async findLostBackups(): Promise<void> {
@@ -170,9 +194,12 @@ export class RepositoryHealth {
 
   async #check(scope: CheckScope): Promise<Damage | null> {
     const { restic, record, settings } = this.#options;
-    this.#damage = await findDamage(restic, scope, record.read(settings).corruptPacks ?? []);
-    await record.update(settings, { corruptPacks: [...(this.#damage?.corruptPacks ?? [])] });
-    return this.#damage;
+    const state = record.read(settings);
+    const { damage, corruptPacks } = await findDamage(restic, scope, state.corruptPacks ?? []);
+    const needsFullRead = damage?.affectsNewBackups || (scope !== "all" && state.needsFullRead);
+    this.#damage = damage;
+    await record.update(settings, { corruptPacks, needsFullRead });
+    return damage;
   }
 
   /** At once, because the repair can take hours. */

@@ -32,6 +32,8 @@ export const IN_BACKGROUND = ["-n", "10", "setpriv", "--pdeathsig", "INT"];
 export type ResticOptions = {
   readonly cwd?: string;
   readonly isUncached?: boolean;
+  /** Replaces the usual cache. */
+  readonly cachePath?: string;
   readonly discardsOutput?: boolean;
   /** Takes each line of the error output. */
   readonly onWarning?: (line: string) => void;
@@ -79,6 +81,12 @@ export class Restic {
     return Number(/^restic 0\.(\d+)/.exec(String(await this.run(["version"])))?.[1] ?? 99);
   }
 
+  async repositoryId(): Promise<string> {
+    const options = { stallMs: 15_000, isUncached: true };
+    const output = await this.run(["cat", "--no-lock", "config"], options);
+    return z.object({ id: z.string() }).parse(JSON.parse(String(output))).id;
+  }
+
   /** A private folder for temporary files, which the agent's next start removes. */
   async scratch(name: string): Promise<string> {
     const path = join(this.#folder, "tmp", name);
@@ -117,7 +125,7 @@ export class Restic {
     const environment = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name))),
       ...access.environment,
-      RESTIC_CACHE_DIR: this.cache.path,
+      RESTIC_CACHE_DIR: options.cachePath ?? this.cache.path,
       RESTIC_PROGRESS_FPS: "1",
       TMPDIR: temporary.path,
       TZ: "UTC",
@@ -131,6 +139,7 @@ export class Restic {
         cancel,
       );
     if (options.isUncached) return await run(["--no-cache"]);
+    if (options.cachePath !== undefined) return await run([]);
     if (await this.cache.hasRoom()) {
       const full = new AbortController();
       using _watch = setInterval(async () => {

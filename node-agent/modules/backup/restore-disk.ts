@@ -1,7 +1,7 @@
 /** File operations of a restore. None blocks the agent's main thread. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { type FileHandle, lstat, mkdir, open, readFile, statfs } from "node:fs/promises";
+import { type FileHandle, lstat, mkdir, open, readdir, readFile, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -28,7 +28,7 @@ export type OpenDirectory = {
   readonly hidden: string;
 };
 
-const pathOf = ({ fd }: FileHandle): string => `/proc/${process.pid}/fd/${fd}/`;
+export const pathOf = ({ fd }: FileHandle): string => `/proc/${process.pid}/fd/${fd}/`;
 
 export const resolved = (path: string): string => resolveDirectory(path, readMounts());
 
@@ -51,10 +51,22 @@ export function runAttributeTask(task: AttributeTask): Promise<string> {
   return runTool(process.execPath, program, JSON.stringify(task));
 }
 
-/** Creates a private directory from which restored files inherit nothing. */
-export async function makeRestoreFolder(path: string): Promise<void> {
+/**
+ * Creates a private directory from which restored files inherit nothing. The returned path leads to
+ * that directory even if the parent's owner replaces it.
+ */
+export async function makeRestoreFolder(
+  path: string,
+  handles: AsyncDisposableStack,
+): Promise<string> {
   await mkdir(path, { mode: 0o700 });
-  await runAttributeTask({ kind: "removeInherited", root: path });
+  const handle = handles.use(await open(path, OPEN_DIRECTORY));
+  const root = pathOf(handle);
+  await handle.chown(process.geteuid?.() ?? 0, -1);
+  await handle.chmod(0o700);
+  if ((await readdir(root)).length > 0) throw new Error(`${path} was replaced: repeat the restore`);
+  await runAttributeTask({ kind: "removeInherited", root });
+  return root;
 }
 
 export async function mtimeOf(path: string): Promise<FileTime> {

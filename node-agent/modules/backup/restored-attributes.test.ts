@@ -84,6 +84,36 @@ test.runIf(IS_ROOT)(
 );
 
 if (IS_LONG) {
+  test.runIf(IS_ROOT)(
+    `a sparse file that is larger than its disk is restored${NEEDS}`,
+    async () => {
+      const rig = await BackupRig.create();
+      const { base, path } = rig;
+      rig.shell(`for disk in small '${path}'; do mkdir "$disk"; mount -t tmpfs -o size=8m none "$disk"; done
+      cd "$DATA"; mkdir images; cd images; file='dïsk [$HOME]*'
+      truncate -s 20M "$file"; echo x >>"$file"; truncate -s 40M "$file" ../hole; chown 5:6 "$file"`);
+      onTestFinished(() => void rig.shell(`umount -l small '${path}'`));
+      const id = await rig.backUp();
+      expect(await rig.restore(id, `${base}/small`)).toBe("");
+      expect(rig.shell("ls -A small")).toBe("dev");
+      const origin = await backupOrigin(rig.read(), await rig.read().find(id), [path], false);
+      await stageFiles(`${base}/state`, "job", origin);
+      expect(rig.differences(`${path}/.mirrorfarm-aside/restore${path}`)).toBe("");
+    },
+  );
+
+  test("a restore does not follow a symlink that replaces its folder", async () => {
+    const rig = await BackupRig.create();
+    const id = await rig.backUp();
+    rig.shell("mkdir other; touch other/bystander");
+    rig.beforeRestic(
+      "restore*",
+      `(cd ${rig.base}/to; mv .mirrorfarm-partial moved; ln -s ../other .mirrorfarm-partial)`,
+    );
+    await expect(rig.restore(id, `${rig.base}/to`)).rejects.toThrow("ENOTDIR");
+    expect(rig.shell("ls other")).toBe("bystander");
+  });
+
   test.runIf(IS_ROOT)(`a destination without extended attributes is reported${NEEDS}`, async () => {
     const rig = await BackupRig.create();
     rig.shell(`mkdir bare; mount -t ramfs none bare; cd "$DATA"; ${python('acl(".", 11)')}`);

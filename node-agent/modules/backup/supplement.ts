@@ -15,6 +15,7 @@ import { readMeta, statusOf, walk, withPath, writeMeta } from "./file-attributes
 
 /** restic restores a time as 64 bits of nanoseconds. */
 const SECONDS_MAX = 9e9;
+const LARGE_HOLES_BYTES = 16 * 1024 * 1024;
 const PUNCH_HOLE = 0x03;
 const PAGE = Buffer.alloc(4096);
 const chunk = Buffer.alloc(1024 * 1024);
@@ -33,6 +34,8 @@ const Entry = z.object({
   /** An earlier name of the same special file. */
   linkTo: z.optional(z.string()),
   isSparse: z.boolean(),
+  /** Present if sparse-files.ts can restore the file, and would save much space. */
+  holeBytes: z.optional(z.number()),
 });
 type Entry = z.infer<typeof Entry>;
 
@@ -53,7 +56,7 @@ export function listSupplement(
   const firstNames = new Map<unknown, string>();
   const namespaces = new Set<string | undefined>();
   const visit = (fd: number, path: string): void => {
-    const { type, linkCount, inodeKey } = statusOf(fd);
+    const { type, linkCount, inodeKey, blocks, sizeBytes } = statusOf(fd);
     const meta = readMeta(fd);
     const target = type === file.S_IFLNK ? symlinkTarget(fd, NO_PATH) : undefined;
     const entry: Entry = {
@@ -64,6 +67,9 @@ export function listSupplement(
       linkTo: firstNames.get(inodeKey),
       isSparse: hasHoles(fd),
     };
+    const holeBytes = entry.isSparse && linkCount === 1 ? sizeBytes - blocks * 512 : 0;
+    if (holeBytes >= Math.max(LARGE_HOLES_BYTES, sizeBytes / 4) && isUtf8(bytesOf(path)))
+      entry.holeBytes = holeBytes;
     if (isSpecial(type) && linkCount > 1) firstNames.set(inodeKey, entry.linkTo ?? path);
     // restic ignores a destination that lacks a kind of attribute. One file of each kind reveals it.
     const known = namespaces.size;

@@ -3,6 +3,7 @@ import { mkdtempSync, promises, rmSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { IS_LONG } from "#model/testing/length.ts";
 import { AsideStore } from "../../storage/aside/aside-store.ts";
 import { checkDirectories } from "../../storage/directories/check.ts";
 import { directoryOrigin, stageFiles } from "./fetch-files.ts";
@@ -54,13 +55,15 @@ function interruptRename(nth: number): Disposable {
   };
 }
 
-test.each([
+const INTERRUPTIONS: readonly [number, string][] = [
   [3, "second"],
-  [5, "first"],
   [7, "first"],
+  [5, "first"],
   [7, "second"],
   [9, "second"],
-])(
+];
+
+test.each(IS_LONG ? INTERRUPTIONS : INTERRUPTIONS.slice(0, 2))(
   "a swap that ends at rename %i blocks the start, and the %s job completes it without a loss",
   async (nth, jobId) => {
     const app = module();

@@ -1,10 +1,12 @@
 /** A node's backups against the restic on PATH, with clocks that a test sets. */
-import { execSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { onTestFinished } from "vitest";
+import { execSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { onTestFinished, vi } from "vitest";
 import { backupStatus } from "#model/backup/backup-status.ts";
 import type { BackupSettings, BackupStatus } from "#model/contract/backups.ts";
 import { ok, type Result } from "#model/shared/result.ts";
+import { freePort } from "#model/testing/free-port.ts";
 import { BackupRepository, type RepositoryGuard } from "../backup-repository.ts";
 import type { BackupSource } from "../backup-source.ts";
 import { restoreToDirectory } from "../fetch-files.ts";
@@ -84,6 +86,32 @@ export class BackupRig {
     };
     const env = { ...process.env, ...restic, DATA: this.data };
     return String(execSync(`set -e; ${script}`, { cwd: this.base, env, shell: "bash" })).trim();
+  }
+
+  /** Makes the repository a remote one. */
+  async serve(): Promise<void> {
+    const address = `127.0.0.1:${await freePort("tcp")}`;
+    const options = `serve restic --config= --append-only=${this.settings.isAppendOnly} --cache-objects=false --addr=${address}`;
+    const server = spawn("rclone", [...options.split(" "), this.base]);
+    onTestFinished(() => void server.kill("SIGKILL"));
+    await once(server.stderr, "data");
+    this.settings.repository.url = `rest:http://${address}/repo`;
+  }
+
+  /** Runs `script` once, before the first restic whose arguments match the shell pattern. */
+  beforeRestic(pattern: string, script: string): void {
+    const folder = mkdtempSync("/var/tmp/restic-");
+    const path = process.env["PATH"];
+    const program = `#!/bin/bash
+      PATH='${path}'
+      if [[ "$*" == ${pattern} ]]; then rm "$0"; ${script}; fi
+      exec restic "$@"`;
+    writeFileSync(`${folder}/restic`, program, { mode: 0o700 });
+    vi.stubEnv("PATH", `${folder}:${path}`);
+    onTestFinished(() => {
+      vi.unstubAllEnvs();
+      rmSync(folder, { recursive: true });
+    });
   }
 
   open(guard?: RepositoryGuard, cacheName?: string): BackupRepository {

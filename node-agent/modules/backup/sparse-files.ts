@@ -1,0 +1,51 @@
+/** Restores large sparse files one by one, because `restic restore` needs room for their holes. */
+import { lstat, writeFile } from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import { createGunzip } from "node:zlib";
+import * as z from "zod/mini";
+import type { Restic } from "./restic.ts";
+import { keepingMtime } from "./restore-disk.ts";
+
+/** Each is an argument of `restic restore`, and takes a run of its own. */
+const FILES_MAX = 256;
+
+const SparseFile = z.object({ path: z.string(), sizeBytes: z.number(), holeBytes: z.number() });
+export type SparseFile = z.infer<typeof SparseFile>;
+
+/** The entries of a supplement that save the most space. */
+export async function largeSparseFiles(supplement: Buffer): Promise<SparseFile[]> {
+  const files: SparseFile[] = [];
+  for await (const line of createInterface(createGunzip().end(supplement))) {
+    if (!line.includes('"holeBytes":')) continue;
+    const entry = SparseFile.parse(JSON.parse(line));
+    files.push({ ...entry, path: resolve("/", String(Buffer.from(entry.path, "latin1"))) });
+  }
+  return files.sort((a, b) => b.holeBytes - a.holeBytes).slice(0, FILES_MAX);
+}
+
+/** Only root may have access to `target`. The supplement sets the file's attributes afterwards. */
+export async function restoreSparseFile(
+  restic: Restic,
+  snapshotId: string,
+  target: string,
+  { path, sizeBytes }: SparseFile,
+): Promise<void> {
+  for (let parent = dirname(path); parent !== "/"; parent = dirname(parent)) {
+    if (!(await lstat(join(target, parent))).isDirectory())
+      throw new Error(`${parent} is not a directory in the backup`);
+  }
+  const to = join(target, path);
+  await keepingMtime(Buffer.from(dirname(to)), () => writeFile(to, "", { flag: "wx" }));
+  // Unlike a pipeline, this leaves restic the process that is watched and stopped.
+  const wrapper = ["bash", "--norc", "-c", 'exec "$@" > >(cp --sparse=always /dev/stdin "$0")', to];
+  let copyError: string | undefined;
+  const onWarning = (line: string): void => {
+    if (line.startsWith("cp: ")) copyError = line.split(": ").at(-1);
+  };
+  await restic
+    .run(["dump", "--no-lock", snapshotId, path], { wrapper, onWarning })
+    .catch((error: unknown) => copyError ?? Promise.reject(error));
+  if (copyError !== undefined || (await lstat(to)).size !== sizeBytes)
+    throw new Error(`cannot restore ${path}: ${copyError ?? "the copy is incomplete"}`);
+}
