@@ -144,6 +144,15 @@ if (IS_LONG) {
     },
   );
 
+  test("a repair finds a corrupt pack among missing ones, which end restic's check early", async () => {
+    const rig = await BackupRig.create();
+    rig.shell('head -c 120M /dev/urandom >"$DATA/large"');
+    await rig.backUp();
+    damage(rig, "missing", "$(find repo/data -type f -size +100k | tail -n +2)");
+    damage(rig, "corrupt", DATA_PACK);
+    expect(await rig.restore(await rig.backUp())).toBe("");
+  });
+
   test("a repair loses no backup if the target returned wrong data only for a while", async () => {
     const rig = await BackupRig.create();
     const first = await rig.backUp();
