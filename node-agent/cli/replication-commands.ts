@@ -83,6 +83,9 @@ async function verify(session: Session, moduleId: string, options: VerifyOptions
   );
   const last = await follow(session, moduleId, begun.id, options.timeout);
   terminal.out(session.json ? JSON.stringify(last) : plain(last.text));
+  if (!session.json && last.result?.unkept === 0 && last.result.differences > 1) {
+    terminal.err(`To list all differing files, run: mirrorfarm replication aside ls ${moduleId}`);
+  }
   if (last.outcome === "different") session.setStatus(EXIT.failed);
   if (last.outcome === "unknown") session.setStatus(EXIT.stillRunning);
 }
