@@ -1,9 +1,6 @@
 import { type Command, Option } from "commander";
-import {
-  ARCHIVE_PIECE_BYTES,
-  type ListedBackup,
-  type RestoreRequest,
-} from "#model/contract/backups.ts";
+import type { ListedBackup } from "#model/contract/backup-lists.ts";
+import { ARCHIVE_PIECE_BYTES, type RestoreRequest } from "#model/contract/backups.ts";
 import { ARCHIVE_BYTES_MAX } from "#model/contract/configuration.ts";
 import { Job } from "#model/contract/jobs.ts";
 import {

@@ -2,7 +2,7 @@ import Header from "@cloudscape-design/components/header";
 import Pagination from "@cloudscape-design/components/pagination";
 import Table from "@cloudscape-design/components/table";
 import { useEffect, useState } from "react";
-import { BackupList, type ListedBackup } from "#model/contract/backups.ts";
+import { BackupList, type ListedBackup } from "#model/contract/backup-lists.ts";
 import type { ModuleView } from "#model/contract/snapshot.ts";
 import type { Result } from "#model/shared/result.ts";
 import { type ApiProblem, modulePath } from "../../api/client.ts";

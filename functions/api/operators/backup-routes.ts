@@ -2,8 +2,8 @@
 
 import * as z from "zod/mini";
 import { normalizeUrl } from "#model/backup/repository-url.ts";
+import { BackupList } from "#model/contract/backup-lists.ts";
 import {
-  BackupList,
   BackupQuery,
   BackupTarget,
   EnableRequest,

@@ -3,12 +3,12 @@ import { rmSync } from "node:fs";
 import { uptime } from "node:os";
 import { join } from "node:path";
 import { isDirectoryUrl } from "#model/backup/repository-url.ts";
+import type { ReadAnswer } from "#model/contract/backup-lists.ts";
 import {
   BACKUP_RUNS_MAX,
   type BackupFacts,
   type BackupOrder,
   type BackupSettings,
-  type ReadAnswer,
   type ReadQuestion,
   type Repository,
 } from "#model/contract/backups.ts";

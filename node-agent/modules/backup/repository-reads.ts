@@ -1,11 +1,11 @@
 /** Answers queries about a repository. A read can outlast a query, so the next one collects it. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { withCorrectedDates } from "#model/backup/timeline.ts";
+import type { ReadAnswer } from "#model/contract/backup-lists.ts";
 import {
   ARCHIVE_PIECE_BYTES,
   BACKUPS_LISTED_MAX,
   Backup,
-  type ReadAnswer,
   type ReadQuestion,
 } from "#model/contract/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
