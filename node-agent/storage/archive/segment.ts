@@ -35,8 +35,6 @@ const Trailer = z.extend(LogSummary, {
   format: z.literal(1),
   /** The replicated directories, in the order of their file ids. */
   directories: z.array(z.string()),
-  /** The exclusions of each directory, whose entries the log lacks. */
-  notReplicated: z.array(z.array(z.string())),
 });
 export type Trailer = z.infer<typeof Trailer>;
 
@@ -74,6 +72,12 @@ function free({ buffer, length }: Buffer): void {
   if (length > Buffer.poolSize && buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
 
+/** `offsetBytes`: the length of the segment's earlier blocks, after decompression. */
+export type Block = { readonly offsetBytes: number; read(): Buffer };
+type BlockHeader = Readonly<
+  Record<"at" | "storedBytes" | "plainBytes" | "checksum" | "offsetBytes", number>
+>;
+
 /** Every method rejects with `DamagedSegment` rather than return unchecked bytes. */
 export class SegmentReader implements AsyncDisposable {
   readonly #path: string;
@@ -88,39 +92,49 @@ export class SegmentReader implements AsyncDisposable {
     return new SegmentReader(path, await open(path, "r"));
   }
 
-  /** Reads the whole file, which must be segment `number` of `log`. */
-  static async check(path: string, log: string, number: number): Promise<Trailer> {
+  /** Reads the whole file. */
+  static async check(path: string): Promise<Trailer> {
     await using segment = await SegmentReader.open(path);
-    const summary = await segment.summary();
-    segment.#require(summary.id === log && summary.segments === number + 1, "misplaced");
     for await (const _ of segment.blocks());
-    return summary;
+    return await segment.summary();
   }
 
   async summary(): Promise<Trailer> {
     return (await this.#trailer()).summary;
   }
 
-  /** Yields each block's decompressor, so that a check need not run it. A block is valid until the next one. */
-  async *blocks(): AsyncGenerator<() => Buffer> {
-    const { startBytes } = await this.#trailer();
-    for (let at = 0; at < startBytes; ) {
-      const header = await this.#read(at, BLOCK_HEADER_BYTES);
-      const [storedBytes, plainBytes] = [header.readUInt32LE(0), header.readUInt32LE(4)];
-      at += BLOCK_HEADER_BYTES + storedBytes;
-      this.#require(storedBytes > 0 && storedBytes <= plainBytes, "invalid block length");
-      this.#require(plainBytes <= BLOCK_BYTES_MAX && at <= startBytes, "invalid block length");
-      const stored = await this.#read(at - storedBytes, storedBytes);
-      this.#require(crc32(stored) === header.readUInt32LE(8), "wrong checksum");
+  /** A block is decompressed only if it is read, and is valid until the next one. */
+  async *blocks(isBackwards = false): AsyncGenerator<Block> {
+    const reversed: BlockHeader[] = [];
+    if (isBackwards) for await (const header of this.#headers()) reversed.push(header);
+    const headers = isBackwards ? reversed.reverse() : this.#headers();
+    for await (const { at, storedBytes, plainBytes, checksum, offsetBytes } of headers) {
+      const stored = await this.#read(at, storedBytes);
+      this.#require(crc32(stored) === checksum, "wrong checksum");
       let plain = stored;
-      yield () => {
+      const read = (): Buffer => {
         const options = { maxOutputLength: plainBytes, chunkSize: plainBytes + 64 };
         if (storedBytes < plainBytes) plain = zstdDecompressSync(stored, options);
         this.#require(plain.length === plainBytes, "invalid block length");
         return plain;
       };
+      yield { offsetBytes, read };
       free(stored);
       free(plain);
+    }
+  }
+
+  async *#headers(): AsyncGenerator<BlockHeader> {
+    const { startBytes } = await this.#trailer();
+    for (let [at, offsetBytes] = [0, 0]; at < startBytes; ) {
+      const header = await this.#read(at, BLOCK_HEADER_BYTES);
+      const [storedBytes, plainBytes] = [header.readUInt32LE(0), header.readUInt32LE(4)];
+      at += BLOCK_HEADER_BYTES + storedBytes;
+      this.#require(storedBytes > 0 && storedBytes <= plainBytes, "invalid block length");
+      this.#require(plainBytes <= BLOCK_BYTES_MAX && at <= startBytes, "invalid block length");
+      const checksum = header.readUInt32LE(8);
+      yield { at: at - storedBytes, storedBytes, plainBytes, checksum, offsetBytes };
+      offsetBytes += plainBytes;
     }
   }
 
@@ -132,8 +146,11 @@ export class SegmentReader implements AsyncDisposable {
     const text = await this.#read(footerAt - length, length);
     this.#require(crc32(text) === footer.readUInt32LE(4), "wrong checksum");
     const trailer = Trailer.safeParse(JSON.parse(String(text)));
-    if (trailer.success) return { summary: trailer.data, startBytes: footerAt - length };
-    throw new Error("the archive has the format of a later release: upgrade this node");
+    if (!trailer.success)
+      throw new Error("the archive has the format of a later release: upgrade this node");
+    const { id, segments } = trailer.data;
+    this.#require(this.#path.endsWith(segmentName(id, segments - 1)), "misplaced");
+    return { summary: trailer.data, startBytes: footerAt - length };
   }
 
   async #read(position: number, length: number): Promise<Buffer> {
@@ -148,7 +165,8 @@ export class SegmentReader implements AsyncDisposable {
     if (!condition) throw new DamagedSegment(this.#path, detail);
   }
 
+  /** On a failed mount, the error of the close would hide that of the read. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.#file.close();
+    return this.#file.close().catch(() => undefined);
   }
 }

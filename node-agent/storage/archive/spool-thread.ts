@@ -15,7 +15,7 @@ import { SpoolWriter } from "./spool-writer.ts";
 export type SpoolStart = SpoolLink & {
   readonly folder: string;
   readonly bytesMax: number;
-  readonly trees: Pick<Trailer, "directories" | "notReplicated">;
+  readonly trees: Pick<Trailer, "directories">;
 };
 
 /** The first segment is short, because it shows whether the log continues its predecessor. */

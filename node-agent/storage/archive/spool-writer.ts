@@ -30,7 +30,7 @@ export class SpoolWriter {
   constructor(
     folder: string,
     bytesMax: number,
-    start: Pick<Trailer, "id" | "fromMs" | "follows" | "directories" | "notReplicated">,
+    start: Pick<Trailer, "id" | "fromMs" | "follows" | "directories">,
   ) {
     this.#folder = folder;
     this.#bytesMax = bytesMax;

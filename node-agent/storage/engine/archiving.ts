@@ -17,10 +17,7 @@ export class Archiving {
   #hasExited = true;
 
   constructor(thread: DataThread, trees: readonly ReplicatedTree[]) {
-    this.#trees = {
-      directories: trees.map(({ path }) => path),
-      notReplicated: trees.map(({ notReplicated }) => [...notReplicated]),
-    };
+    this.#trees = { directories: trees.map(({ path }) => path) };
     this.#thread = thread;
   }
 

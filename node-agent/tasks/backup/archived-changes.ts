@@ -13,7 +13,7 @@ import { utcText } from "#model/shared/utc-text.ts";
 import { SegmentReader, type Trailer } from "../../storage/archive/segment.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
 import type { ReplayTask } from "./replay-main.ts";
-import { helperPrefix, type Restic } from "./restic.ts";
+import { IN_BACKGROUND, type Restic } from "./restic.ts";
 import { hasCause } from "./restic-error.ts";
 import { requireSpace } from "./restore-disk.ts";
 import type { FurtherChanges, Progress } from "./restore-source.ts";
@@ -94,16 +94,18 @@ async function download(
   const totalBytes = selections.reduce((sum, { bytes }) => sum + bytes, 0);
   const path = "the archive";
   await requireSpace([{ path, root: folder }], new Map([[path, totalBytes]]));
-  const plan = { untilMs: atMs, segments: [] as string[], directories: [] as string[] };
+  const plan = { untilMs: atMs, segments: [] as string[] };
   let [doneBytes, reachedMs] = [0, 0];
   for (const selection of selections) {
     onProgress(`Downloading the archive: ${bytesText(doneBytes)} of ${bytesText(totalBytes)}`);
-    for (const [number, path] of (
-      await downloadLog(repository.restic, selection.log, selection.count, folder)
-    ).entries()) {
-      const summary = await SegmentReader.check(join(folder, path), selection.log.id, number);
-      if (plan.segments.push(path) === 1) plan.directories = summary.directories;
-      reachedMs = summary.toMs;
+    for (const path of await downloadLog(
+      repository.restic,
+      selection.log,
+      selection.count,
+      folder,
+    )) {
+      reachedMs = (await SegmentReader.check(join(folder, path))).toMs;
+      plan.segments.push(path);
     }
     doneBytes += selection.bytes;
   }
@@ -115,18 +117,13 @@ async function download(
 async function firstTrailer({ restic }: BackupRepository, log: StoredLog): Promise<Trailer> {
   await using scratch = await mkdtempDisposable(join(await restic.scratch(""), "run-"));
   const [path = ""] = await downloadLog(restic, log, 1, scratch.path);
-  return await SegmentReader.check(join(scratch.path, path), log.id, 0);
+  return await SegmentReader.check(join(scratch.path, path));
 }
 
 /** A child process, so that a hung disk cannot block the agent's exit. */
 async function runReplay(task: ReplayTask, onLine: Progress): Promise<void> {
   const program = fileURLToPath(new URL("./replay-main.ts", import.meta.url));
-  const command = [
-    ...helperPrefix(task.target.undoFolders !== null),
-    process.execPath,
-    program,
-    JSON.stringify(task),
-  ];
+  const command = [...IN_BACKGROUND, process.execPath, program, JSON.stringify(task)];
   const child = spawn("nice", command, {
     stdio: ["ignore", "pipe", "pipe"],
     timeout: REPLAY_MS_MAX,
@@ -139,6 +136,9 @@ async function runReplay(task: ReplayTask, onLine: Progress): Promise<void> {
   const [code, signal] = await once(child, "close");
   if (code !== 0) throw new Error(error || `the replay ended with ${signal ?? code}`);
 }
+
+export const replayText = (reachedMs: number): string =>
+  `Replaying the archive: at ${utcText(reachedMs)}`;
 
 /** Rejects unless the archive leads from `backup` to `atMs` without a gap. */
 export async function archivedChanges(
@@ -162,19 +162,18 @@ export async function archivedChanges(
   };
   const reading: typeof withRetries = (read) =>
     repository.reportingDamage(backup, withRetries(read));
-  const { directories, notReplicated } = await reading(([first]) => {
+  const { directories } = await reading(([first]) => {
     assert(first !== undefined, "a path has a log");
     return firstTrailer(repository, first);
   });
   return {
     name: `The data of ${utcText(atMs)} (backup ${backup.id} and the archive)`,
     paths: directories,
-    notReplicated,
+    untilMs: atMs,
+    logs: pathTo(logs, backup, atMs).map(({ id, segments }) => ({ id, segments })),
     download: (folder, onProgress) =>
       reading((path) => download(repository, path, atMs, folder, onProgress)),
-    apply: (folder, target, onProgress) =>
-      runReplay({ folder, plan: PLAN, target }, (line) =>
-        onProgress(`Replaying the archive: at ${utcText(Number(line))}`),
-      ),
+    apply: (folder, roots, onProgress) =>
+      runReplay({ folder, plan: PLAN, roots }, (line) => onProgress(replayText(Number(line)))),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * A *hold* is a tiny snapshot that keeps a backup from expiring, because the set of a restore
- * builds on it. It is in the repository, since the other node applies the retention rules.
+ * A *hold* is a tiny snapshot that keeps a backup and logs from expiring, because the set of a restore
+ * builds on them. It is in the repository, since the other node applies the retention rules.
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,6 +11,7 @@ export type Hold = {
   readonly snapshotId: string;
   readonly nodeId: string;
   readonly backupId: string;
+  readonly logIds: readonly string[];
 };
 type Snapshot = {
   readonly id: string;
@@ -27,6 +28,7 @@ export const holdsIn = (moduleId: string, snapshots: readonly Snapshot[]): Hold[
       snapshotId: id,
       nodeId: hostname,
       backupId: tags.find((tag) => tag.startsWith("backup="))?.slice("backup=".length) ?? "",
+      logIds: tags.flatMap((tag) => /^held-log=(.*)/.exec(tag)?.[1] ?? []),
     }));
 
 export async function addHold(
@@ -34,12 +36,17 @@ export async function addHold(
   moduleId: string,
   nodeId: string,
   backupId: string,
+  logIds: readonly string[] = [],
 ): Promise<void> {
   const cwd = await restic.scratch(`hold-${moduleId}`);
   await writeFile(join(cwd, "hold"), backupId);
   // Backdated, so that restic's `latest` never selects it.
   const time = utcText(86_400_000).replace(" UTC", "");
-  const tags = [`--tag=${tagOf(moduleId)}`, `--tag=backup=${backupId}`];
+  const tags = [
+    `--tag=${tagOf(moduleId)}`,
+    `--tag=backup=${backupId}`,
+    ...logIds.map((id) => `--tag=held-log=${id}`),
+  ];
   await restic.run(["backup", `--host=${nodeId}`, ...tags, "--force", "--time", time, "hold"], {
     cwd,
     stallMs: 30_000,

@@ -14,10 +14,10 @@ import { utcText } from "#model/shared/utc-text.ts";
 import type { MountedSnapshot } from "../../storage/engine-port.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
 import { type Hold, holdsIn } from "./backup-holds.ts";
-import type { Corrections } from "./delta-source.ts";
 import type { Restic } from "./restic.ts";
 import { hasCause, RepositoryLost, ResticError } from "./restic-error.ts";
 import { runAttributeTask } from "./restore-disk.ts";
+import type { Corrections } from "./source-tree.ts";
 import { largeSparseFiles, restoreSparseFile, type SparseFile } from "./sparse-files.ts";
 import { type StoredLog, storedLogs } from "./stored-logs.ts";
 
@@ -391,9 +391,11 @@ export class BackupRepository {
   }
 
   /** Downloads all files and discards them, to learn why a read has failed. */
-  async readAll(backup: StoredBackup): Promise<void> {
-    const args = ["dump", "--no-lock", backup.filesId, "/"];
-    await this.reportingDamage(backup, this.restic.run(args, { discardsOutput: true }));
+  async readAll(backup: StoredBackup, logs: readonly StoredLog[]): Promise<void> {
+    for (const id of [...logs.map(({ snapshotId }) => snapshotId), backup.filesId]) {
+      const args = ["dump", "--no-lock", id, "/"];
+      await this.reportingDamage(backup, this.restic.run(args, { discardsOutput: true }));
+    }
   }
 
   /**

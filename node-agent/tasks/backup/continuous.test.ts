@@ -1,16 +1,13 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { assert, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { cases, IS_LONG } from "#model/testing/length.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
-import { changeRandomly, digestAt, MIB } from "../../storage/engine/testing/disk-changes.ts";
+import { changeRandomly, MIB } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount, unwrap } from "../../storage/engine/testing/pair.ts";
-import { DISPLACED_FOLDER } from "../../storage/exclusions.ts";
-import { type FurtherChanges, findSource } from "./restore-source.ts";
 import { ArchiveRig, type Moment } from "./testing/archive-rig.ts";
-import { RestoreRig } from "./testing/restore-rig.ts";
 
 const gapsOf = async (rig: ArchiveRig) => (await rig.periods()).filter(({ isGap }) => isGap);
 const baseCount = async (rig: ArchiveRig) => (await rig.repository.ids()).length;
@@ -26,24 +23,6 @@ async function write(rig: ArchiveRig, name: string, bytes = 100): Promise<Moment
 async function expectRestored(rig: ArchiveRig, moments: readonly Moment[], base?: string) {
   await rig.archiveUpTo(moments.at(-1)?.atMs ?? 0);
   for (const moment of moments) expect(await rig.restore(moment.atMs, base)).toEqual(moment);
-}
-
-/** Closes the primary, and prepares a restore of its directories from the newest base. */
-async function inPlace(rig: ArchiveRig, atMs: number, notReplicated: string[] = []) {
-  await rig.archiveUpTo(atMs);
-  await rig.pair.a.close();
-  const repository = rig.repository.open();
-  const [backupId = ""] = await rig.repository.ids();
-  const changes = (await findSource(repository, { backupId, atMs })).changes ?? assert.fail();
-  // The module may list its directories in another order by now.
-  const trees = [1, 0].map((tree) => ({ path: rig.live(tree), notReplicated }));
-  const restores = new RestoreRig(`${rig.pair.folder}/restores`, "");
-  Object.assign(restores, { trees, repository });
-  const jobWith = (further: Partial<FurtherChanges> = {}) =>
-    restores.fromBackup(backupId, { changes: { ...changes, ...further } });
-  // As if the archive had been recorded with these exclusions.
-  const recorded = { notReplicated: changes.paths.map(() => notReplicated) };
-  return { restores, changes, jobWith, recorded };
 }
 
 describe.skipIf(!canMount)("continuous backups", { timeout: 400_000 }, () => {
@@ -116,80 +95,6 @@ describe.skipIf(!canMount)("continuous backups", { timeout: 400_000 }, () => {
   });
 
   if (!IS_LONG) return;
-
-  test("a restore in place replays the archive without a copy, and can be undone", async () => {
-    const rig = await ArchiveRig.create();
-    const paths = [rig.live(0), rig.live(1)];
-    const change = async (seed: number): Promise<Moment> => {
-      for (const [tree, path] of paths.entries()) await changeRandomly(path, seed + tree, 60);
-      return await rig.moment();
-    };
-    const [wanted, latest] = [await change(10), await change(20)];
-    await rig.archiveUpTo(latest.atMs);
-    const { restores, jobWith } = await inPlace(rig, wanted.atMs);
-    const job = jobWith();
-    const origin = async () => ({ ...(await job.origin()), prefersCopy: false });
-    await restores.restore({ ...job, origin });
-    expect(restores.tasks.join()).toContain("with backup");
-    expect(paths.map(digestAt)).toEqual(wanted.digests);
-    await restores.restore(restores.undo(job));
-    expect(paths.map(digestAt)).toEqual(latest.digests);
-  });
-
-  test("a replay in place displaces local files from a removed directory, and a rollback returns them", async () => {
-    const rig = await ArchiveRig.create();
-    const folder = `${rig.live()}/folder`;
-    fs.mkdirSync(folder);
-    await rig.takeBase();
-    fs.rmdirSync(folder);
-    const { atMs } = await rig.moment();
-    fs.mkdirSync(folder);
-    const { restores, changes, jobWith, recorded } = await inPlace(rig, atMs, ["folder/local"]);
-    fs.writeFileSync(`${folder}/local`, "own");
-    const apply: FurtherChanges["apply"] = async (...call) => {
-      await changes.apply(...call);
-      throw new Error("a later failure");
-    };
-    await expect(restores.restore(jobWith({ ...recorded, apply }))).rejects.toThrow(
-      "a later failure. The files are as they were",
-    );
-    expect(fs.readdirSync(folder)).toEqual(["local"]);
-    await restores.restore(jobWith(recorded));
-    expect(fs.existsSync(folder)).toBe(false);
-    expect(fs.globSync("*/local", { cwd: `${rig.live()}/${DISPLACED_FOLDER}` })).toHaveLength(1);
-  });
-
-  test("a replay in place keeps the local files of a directory that is newer than the base, and passes lost+found", async () => {
-    const rig = await ArchiveRig.create();
-    const at = (name: string): string => `${rig.live()}/${name}`;
-    for (const name of ["lost+found", "old"]) fs.mkdirSync(at(name));
-    await rig.takeBase();
-    fs.rmdirSync(at("lost+found"));
-    fs.renameSync(at("old"), at("new"));
-    const { atMs } = await rig.moment();
-    const { restores, jobWith, recorded } = await inPlace(rig, atMs, ["new/local"]);
-    fs.mkdirSync(at("new/local"), 0o750);
-    fs.writeFileSync(at("new/local/file"), "own");
-    fs.symlinkSync("file", at("new/local/link"));
-    await restores.restore(jobWith(recorded));
-    expect(restores.tasks).toContain("plan with backup");
-    expect(fs.readFileSync(at("new/local/link"), "utf8")).toBe("own");
-    expect(fs.statSync(at("new/local")).mode & 0o777).toBe(0o750);
-    expect(fs.existsSync(at("lost+found"))).toBe(false);
-  });
-
-  test("a replay leaves a file alone that has become local since", async () => {
-    const rig = await ArchiveRig.create();
-    const path = `${rig.live()}/node.conf`;
-    fs.writeFileSync(path, "shared");
-    await rig.takeBase();
-    fs.writeFileSync(path, "shared and changed");
-    const { atMs } = await rig.moment();
-    const { restores, jobWith } = await inPlace(rig, atMs, ["node.conf"]);
-    fs.writeFileSync(path, "own");
-    await restores.restore(jobWith());
-    expect(fs.readFileSync(path, "utf8")).toBe("own");
-  });
 
   test("a spool without room causes ever rarer bases, which expire no window", async () => {
     const rig = await ArchiveRig.create("2", 2 * MIB);

@@ -10,7 +10,7 @@ import { CHUNK_BYTES, type UndoLog } from "../../storage/undo/undo-log.ts";
 import { beforeTruncate } from "../../storage/undo-changes.ts";
 import type { TreeUndo } from "../../storage/undo-port.ts";
 import type { DeltaFolder } from "./delta-folder.ts";
-import { BATCH_BYTES } from "./delta-plan.ts";
+import { BATCH_BYTES } from "./delta-stager.ts";
 import { type Step, type StepList, withInode } from "./delta-steps.ts";
 import { statusOf } from "./file-attributes.ts";
 import {
@@ -172,9 +172,18 @@ export class StepApplier {
     });
   }
 
-  #write(fd: number, { from, range, isSparse }: Extract<Step, { kind: "write" }>): 0 {
+  #write(fd: number, step: Extract<Step, { kind: "write" }>): number | null {
+    const { source, directory, patchFd } = this.#folder;
+    if (step.from === "watch" || step.pages === undefined) return this.#copy(patchFd, fd, step);
+    return source
+      .tree(directory.base)
+      .with(bytesOf(step.pages), OPEN_TO_CHANGE, (pagesFd) => this.#copy(pagesFd, fd, step));
+  }
+
+  #copy(patchFd: number, fd: number, step: Extract<Step, { kind: "write" }>): 0 {
+    const { from, range, isSparse } = step;
     const [offsetBytes, lengthBytes, at] = range;
-    const { patchFd, watch } = this.#folder;
+    const { watch } = this.#folder;
     const bytes = buffer.subarray(0, lengthBytes);
     if (at < 0) bytes.fill(0);
     else if (from === "watch" && watch !== null) watch.readSaved(at, bytes);

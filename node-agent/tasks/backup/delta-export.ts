@@ -1,19 +1,24 @@
 /** Writes out the tree from before a restore, for `replication aside restore`. Never overwrites. */
-import { closeSync, mkdirSync, openSync } from "node:fs";
+import { closeSync, fsyncSync, mkdirSync, mkdtempDisposableSync, openSync } from "node:fs";
+import { join } from "node:path";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
+import { cString } from "../../platform/linux/library.ts";
 import type { RestoreCounts } from "../../storage/aside/restore-thread.ts";
 import { CREATE } from "../../storage/resync/local-copy.ts";
 import { OPEN_DIRECTORY, OPEN_ENTRY, type Tree } from "../../storage/resync/tree.ts";
 import { bytesOf, checkCall, withOpened } from "../../storage/undo/inodes.ts";
-import { copyContent } from "./delta-plan.ts";
+import { sizeFile, writePart } from "./delta-pages.ts";
 import { type SourceReader, treeAt } from "./delta-source.ts";
+import { copyContent } from "./delta-stager.ts";
 import { statusOf } from "./file-attributes.ts";
+import { type Accept, assemble, isReplayed, replayedBatches } from "./replayed-content.ts";
 import {
   childOf,
   cName,
   createEntry,
   type Entry,
+  type FileEntry,
   linkFile,
   nameIn,
   namesIn,
@@ -23,22 +28,26 @@ import {
   typeOf,
 } from "./tree-list.ts";
 
+const RENAME_NOREPLACE = 1;
+
 /** A directory whose entries are being written. `to` is null if they are skipped. */
 type OpenFolder = { readonly entry: Entry; readonly to: string | null; readonly isNew: boolean };
 
 /** `suffix` is appended to a name that is taken. `onLost` gets each file whose source is gone. */
-export function exportPrevious(
+export async function exportPrevious(
   source: SourceReader,
   base: string,
   destination: string,
   suffix: string,
   onLost: (path: string) => void,
-): RestoreCounts {
+): Promise<RestoreCounts> {
   mkdirSync(destination, { recursive: true, mode: 0o700 });
   const tree = treeAt(openSync(destination, "r"));
   const counts = { restored: 0, renamed: 0, skipped: 0 };
   const open: OpenFolder[] = [];
   const firstNames = new Map<string, string>();
+  /** The replayed files of the current batch, by their paths in the set. */
+  let assembled = new Map<string, string>();
   const closeUpTo = (path: string | null): void => {
     for (
       let last = open.at(-1);
@@ -70,21 +79,58 @@ export function exportPrevious(
       counts[to === null ? "skipped" : to === path ? "restored" : "renamed"] += 1;
     if (isDirectory) open.push({ entry, to, isNew: true });
     if (to === null) return;
-    create(source, tree, entry, to, firstNames.get(entry.linkTo ?? ""));
+    create(source, tree, entry, to, firstNames.get(entry.linkTo ?? ""), assembled.get(entry.path));
     if (entry.linkCount > 1) firstNames.set(entry.linkTo ?? entry.path, to);
   };
   try {
     const isEmpty = tree.with(bytesOf(""), OPEN_DIRECTORY, namesIn)?.length === 0;
-    for (const entry of source.entries({ kind: "set", base }, () => false)) {
+    const entries = (): Generator<Entry> => source.entries({ kind: "set", base }, () => false);
+    const isLost = ({ content }: Entry): boolean => content !== undefined && source.isLost(content);
+    using batches = replayedBatches(entries(), isLost);
+    using scratch = new DisposableStack();
+    for (const entry of entries()) {
       if (entry.path === "") open.push({ entry, to: "", isNew: isEmpty });
-      else if (entry.content !== undefined && source.isLost(entry.content)) onLost(entry.path);
-      else naming(entry.path, () => write(entry));
+      else if (isLost(entry)) onLost(entry.path);
+      else {
+        if (isReplayed(entry) && !assembled.has(entry.path)) {
+          const prefix = `/proc/self/fd/${tree.rootFd}/.mirrorfarm-partial-`;
+          const { path } = scratch.use(mkdtempDisposableSync(prefix));
+          const folderFd = scratch.adopt(openSync(path, OPEN_DIRECTORY), closeSync);
+          assembled = await assembleIn(
+            `/proc/self/fd/${folderFd}`,
+            source,
+            batches.next().value ?? [],
+          );
+        }
+        naming(entry.path, () => write(entry));
+      }
     }
+    // The removal changes the destination's mtime.
+    scratch.dispose();
     closeUpTo(null);
     return counts;
   } finally {
     closeSync(tree.rootFd);
   }
+}
+
+/** Returns the path of each file. */
+async function assembleIn(
+  folder: string,
+  source: SourceReader,
+  entries: readonly FileEntry[],
+): Promise<Map<string, string>> {
+  using handles = new DisposableStack();
+  const files = entries.map((entry, index) => {
+    const path = join(folder, `${index}`);
+    const fd = handles.adopt(openSync(path, CREATE, 0o600), closeSync);
+    naming(entry.path, () => sizeFile(entry, fd));
+    const accept: Accept = (offsetBytes, bytes) => writePart(entry, fd, offsetBytes, bytes);
+    return { entry, path, fd, accept };
+  });
+  await assemble(source, files);
+  for (const { fd } of files) fsyncSync(fd);
+  return new Map(files.map(({ entry, path }) => [entry.path, path]));
 }
 
 function create(
@@ -93,12 +139,21 @@ function create(
   entry: Entry,
   to: string,
   linkTo: string | undefined,
+  assembled: string | undefined,
 ): void {
   const { meta, content } = entry;
   const created = tree.with(bytesOf(parentOf(to)), OPEN_DIRECTORY, (parentFd) => {
     if (linkTo !== undefined)
       return tree.with(bytesOf(linkTo), OPEN_ENTRY, (fd) => linkFile(fd, parentFd, cName(to)));
     if (content === undefined) return createEntry(parentFd, cName(to), meta);
+    if (assembled !== undefined)
+      return file.renameat2(
+        file.AT_FDCWD,
+        cString(assembled),
+        parentFd,
+        cName(to),
+        RENAME_NOREPLACE,
+      );
     using reader = source.open(content);
     return withOpened(file.openat(parentFd, cName(to), CREATE, 0o600), (fd) => {
       try {

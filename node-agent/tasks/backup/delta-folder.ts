@@ -4,6 +4,7 @@
  *
  * - `plan`, `patch`, `files/`: the restored tree, its differing pages, and its whole new files.
  * - `base/`: a private copy of the source, if one was needed.
+ * - `skeleton/`, `replayed`: the work of a replay of the archive, and the tree that results.
  * - `watch.*`: the undo log of the application's writes since the comparison began.
  * - `steps`: the changes to make.
  * - `journal`, `blocks`, `kept/`: the undo log of those changes.
@@ -28,8 +29,6 @@ export type DeltaDirectory = {
   /** The name of `folder` as a base. */
   readonly base: string;
   readonly source: TreeSource;
-  /** Further changes follow in place, and need the directory exactly as the source has it. */
-  readonly isReplayed?: boolean;
 };
 
 /** Called between any two changes, with the bytes handled since. A test throws to interrupt. */
@@ -70,7 +69,7 @@ export class DeltaFolder implements Disposable {
 
   /** A restore neither reads nor changes these entries, unless it removes their directory. */
   isLocal(path: string, type: () => number): boolean {
-    if (path === "lost+found" && !this.directory.isReplayed) return true;
+    if (path === "lost+found") return true;
     return this.#exclusions.excludes(bytesOf(path), () => type() === S_IFDIR);
   }
 

@@ -9,7 +9,7 @@ const print = (value: unknown): void => writeFileSync(1, `${JSON.stringify(value
 
 let reportedMs = 0;
 try {
-  const result = runDeltaTask(JSON.parse(readFileSync(0, "utf8")), (bytes, totalBytes) => {
+  const result = await runDeltaTask(JSON.parse(readFileSync(0, "utf8")), (bytes, totalBytes) => {
     if (performance.now() - reportedMs < PROGRESS_MS) return;
     reportedMs = performance.now();
     print({ bytes, totalBytes });

@@ -14,7 +14,7 @@ type Line = { bytes?: number; totalBytes?: number; result?: DeltaResult; error?:
 export const runInChild: RunTask = async (task, onBytes) => {
   const program = fileURLToPath(new URL("./delta-main.ts", import.meta.url));
   const command = [
-    ...helperPrefix(task.kind !== "plan" && task.kind !== "export"),
+    ...helperPrefix(task.kind === "replace" || task.kind === "revert"),
     process.execPath,
   ];
   const child = spawn("nice", [...command, "--max-semi-space-size=2", program], {

@@ -18,15 +18,18 @@ import {
   withOpened,
 } from "../../storage/undo/inodes.ts";
 import type { DeltaFolder } from "./delta-folder.ts";
-import { changedMs, type FileEntry, FileStager, type Planned, type Reuse } from "./delta-plan.ts";
 import { PREVIOUS } from "./delta-source.ts";
+import { changedMs, FileStager, type Planned, type Reuse, type Staging } from "./delta-stager.ts";
 import { statusOf } from "./file-attributes.ts";
+import { replayedBatches } from "./replayed-content.ts";
 import {
+  basesOf,
   type Content,
   childOf,
   cName,
   type Entry,
   type EntryMeta,
+  type FileEntry,
   isSameMeta,
   ListWriter,
   nameIn,
@@ -52,6 +55,7 @@ export type Step = { readonly path: string } & (
       readonly kind: "write";
       readonly from: "patch" | "watch";
       readonly range: Reuse["ranges"][number];
+      readonly pages: Reuse["pages"];
       readonly isSparse: boolean;
     }
 );
@@ -73,6 +77,9 @@ export type StepList = {
 /** A file must be compared again, and the source is not mounted. */
 export class NeedsSource extends Error {}
 
+/** `saved`: the pages that the application has changed since, with their place in the watch. */
+type Update = Staging & { readonly saved?: Reuse["ranges"] };
+
 const stat = new Stat();
 
 /** Opens a file that the application may have renamed. Null if that fails. */
@@ -89,12 +96,13 @@ export function withInode<T>(
   return fd < 0 ? null : withOpened(fd, () => (statusOf(fd).linkCount > 0 ? use(fd) : null));
 }
 
-export function listSteps(folder: DeltaFolder): StepList {
-  const list = (shared: ReadonlySet<InodeId>): StepList => {
+export async function listSteps(folder: DeltaFolder): Promise<StepList> {
+  const list = async (shared: ReadonlySet<InodeId>): Promise<StepList> => {
     using lister = new StepLister(folder, shared);
+    await lister.updateReplayed();
     return lister.run();
   };
-  const first = list(new Set());
+  const first = await list(new Set());
   // After a rename during the comparison, two entries may have chosen one file. Neither gets it.
   const counts = new Map(first.moved.map(({ inode }) => [inode, 0]));
   for (const { reuse } of counts.size === 0 ? [] : readList<Planned>(folder.file("plan"))) {
@@ -102,7 +110,7 @@ export function listSteps(folder: DeltaFolder): StepList {
     if (reuse !== undefined && count !== undefined) counts.set(reuse.inode, count + 1);
   }
   const shared = [...counts].flatMap(([inode, count]) => (count > 1 ? inode : []));
-  return shared.length === 0 ? first : list(new Set(shared));
+  return shared.length === 0 ? first : await list(new Set(shared));
 }
 
 class StepLister implements Disposable {
@@ -119,6 +127,8 @@ class StepLister implements Disposable {
   /** The reused file behind the first name of each group of hard links. */
   readonly #leaders = new Map<string, InodeId>();
   readonly #bases = new Set<string>();
+  /** The replayed files that have changed since the comparison. */
+  readonly #updates = new Map<string, Update>();
   readonly #shared: ReadonlySet<InodeId>;
   #next: Planned | undefined;
   #stepCount = 0;
@@ -144,6 +154,19 @@ class StepLister implements Disposable {
     this.#steps[Symbol.dispose]();
     this.#previous[Symbol.dispose]();
     this.#folder.watch = this.#watch;
+  }
+
+  /** Precedes the walk, so that one reading of the archive serves all files that need it again. */
+  async updateReplayed(): Promise<void> {
+    const { source } = this.#folder.directory;
+    if (source.kind === "directory" && source.replayedIn === undefined) return;
+    for (const batch of replayedBatches(readList<Planned>(this.#folder.file("plan")))) {
+      const updates = await this.#stager.inOnePass(batch, (entry) => this.#update(entry));
+      for (const entry of batch) {
+        const update = updates.get(entry.path) ?? entry;
+        if (update !== entry) this.#updates.set(entry.path, update);
+      }
+    }
   }
 
   run(): StepList {
@@ -243,9 +266,8 @@ class StepLister implements Disposable {
     if (entry.content !== undefined) this.#noteBases(entry.content);
   }
 
-  #noteBases({ base, logs = [] }: Content): void {
-    this.#bases.add(base);
-    for (const [other] of logs) this.#bases.add(other);
+  #noteBases(content: Content): void {
+    for (const base of basesOf(content)) this.#bases.add(base);
   }
 
   #remove(path: string): void {
@@ -261,7 +283,7 @@ class StepLister implements Disposable {
 
   #file(entry: Planned & FileEntry, live: { inode: InodeId; entry: Entry } | null): void {
     const { path, meta, isSparse } = entry;
-    const { reuse, staged, saved = [] } = this.#update(entry);
+    const { reuse, staged, saved = [] } = this.#updates.get(path) ?? this.#update(entry);
     const isInPlace = reuse !== undefined && staged === undefined && live?.inode === reuse.inode;
     const stepsBefore = this.#stepCount;
     if (!isInPlace) {
@@ -279,7 +301,7 @@ class StepLister implements Disposable {
         ["patch", reuse.ranges],
       ] as const) {
         for (const range of ranges) {
-          this.#add({ kind: "write", path, from, range, isSparse });
+          this.#add({ kind: "write", path, from, range, pages: reuse.pages, isSparse });
           this.#writtenBytes += range[1];
         }
       }
@@ -298,10 +320,7 @@ class StepLister implements Disposable {
     if (entry.linkCount > 1) this.#leaders.set(path, reuse.inode);
   }
 
-  /** `saved`: the pages that the application has changed since, with their place in the watch. */
-  #update(
-    entry: Planned & FileEntry,
-  ): Pick<Planned, "reuse" | "staged"> & { saved?: Reuse["ranges"] } {
+  #update(entry: Planned & FileEntry): Update {
     const { reuse } = entry;
     if (reuse === undefined) return entry;
     const { inode, from = entry.path } = reuse;

@@ -35,9 +35,9 @@ function interruptAt(count: number): () => void {
   };
 }
 
-function isInterrupted(work: () => unknown): boolean {
+async function isInterrupted(work: () => unknown): Promise<boolean> {
   try {
-    work();
+    await work();
     return false;
   } catch (error) {
     if (error instanceof Interrupted) return true;
@@ -67,22 +67,22 @@ async function createTrees(seed: number, kind: "tmpfs" | "overlay" | "ext4") {
   shell(MISTAKES, root);
   await changeRandomly(root, 100 + seed, IS_LONG ? 40 : 20);
   const bases: Record<string, string> = { source };
-  const plan = (name: string, from: TreeSource, onStep = () => {}) => {
+  const plan = async (name: string, from: TreeSource, onStep = () => {}) => {
     const folder = `${disk}/${name}`;
     shell(`rm -rf ${folder}; mkdir ${folder}`);
     bases[name] = folder;
     const directories: DeltaDirectory[] = [
       { path: root, root, folder, base: name, notReplicated: [], source: from },
     ];
-    runDeltaTask({ kind: "plan", directories, bases }, onStep);
+    await runDeltaTask({ kind: "plan", directories, bases }, onStep);
     return {
       replace: (step = () => {}) => runDeltaTask({ kind: "replace", directories, bases }, step),
       revert: (step = () => {}) => runDeltaTask({ kind: "revert", directories }, step),
     };
   };
-  const exported = (name: string): string => {
+  const exported = async (name: string): Promise<string> => {
     const to = mkdtempSync(`${base}/export-`);
-    runDeltaTask(
+    await runDeltaTask(
       { kind: "export", copies: [{ base: name, to }], bases, suffix: ".taken" },
       () => {},
     );
@@ -104,10 +104,10 @@ test.runIf(canMount).each(CASES)(
     const [restored, previous] = [digestAt(source), digestAt(root)];
     let step = 0;
     for (; ; step += 1) {
-      const restore = plan("first", FROM_SOURCE);
-      if (!isInterrupted(() => restore.replace(interruptAt(step)))) break;
-      isInterrupted(() => restore.revert(interruptAt((step * 7) % 60)));
-      restore.revert();
+      const restore = await plan("first", FROM_SOURCE);
+      if (!(await isInterrupted(() => restore.replace(interruptAt(step))))) break;
+      await isInterrupted(() => restore.revert(interruptAt((step * 7) % 60)));
+      await restore.revert();
       expect(digestAt(root), `step ${step}`).toBe(previous);
     }
     expect(step).toBeGreaterThan(20);
@@ -116,11 +116,11 @@ test.runIf(canMount).each(CASES)(
     // The way back must not depend on what the application does with the restored files.
     await changeRandomly(root, 200 + seed, 40);
     const later = digestAt(root);
-    expect(exported("first")).toBe(previous);
-    plan("undo", { kind: "set", base: "first" }).replace();
+    expect(await exported("first")).toBe(previous);
+    await (await plan("undo", { kind: "set", base: "first" })).replace();
     expect(digestAt(root)).toBe(previous);
     await changeRandomly(root, 300 + seed, 40);
-    plan("redo", { kind: "set", base: "undo" }).replace();
+    await (await plan("redo", { kind: "set", base: "undo" })).replace();
     expect(digestAt(root)).toBe(later);
   },
   600_000,
@@ -130,13 +130,13 @@ test.runIf(canMount).each(SEEDS)(
   "seed %i: changes after the comparison are undone too, and are in the set (needs root)",
   async (seed) => {
     const { source, root, plan, exported } = await createTrees(seed, "tmpfs");
-    const restore = plan("first", FROM_SOURCE);
+    const restore = await plan("first", FROM_SOURCE);
     await changeRandomly(root, 400 + seed, 60);
     const previous = digestAt(root);
-    restore.replace();
+    await restore.replace();
     expect(digestAt(root)).toBe(digestAt(source));
     await changeRandomly(root, 500 + seed, 20);
-    expect(exported("first")).toBe(previous);
+    expect(await exported("first")).toBe(previous);
   },
 );
 
@@ -148,12 +148,12 @@ test.runIf(canMount)(
       "rm -r source disk/live; mkdir source disk/live; echo same | tee source/{a,b,c} >disk/live/a",
     );
     // Once `b` is being staged, `a` has been compared.
-    const restore = plan("first", FROM_SOURCE, () => {
+    const restore = await plan("first", FROM_SOURCE, () => {
       if (existsSync(`${root}/a`) && readdirSync(`${root}/../first/files`).length > 0)
         renameSync(`${root}/a`, `${root}/c`);
     });
     renameSync(`${root}/c`, `${root}/a`);
-    restore.replace();
+    await restore.replace();
     expect(digestAt(root)).toBe(digestAt(source));
   },
 );
@@ -164,12 +164,12 @@ test.runIf(canMount).each(SEEDS.slice(0, 3))(
     const { root, plan, mount, shell } = await createTrees(seed, "ext4");
     const previous = digestAt(root);
     for (let step = IS_LONG ? 10 : 40; mount instanceof LoopDisk; step += IS_LONG ? 7 : 25) {
-      const restore = plan("first", FROM_SOURCE);
-      const wasInterrupted = isInterrupted(() => restore.replace(interruptAt(step)));
+      const restore = await plan("first", FROM_SOURCE);
+      const wasInterrupted = await isInterrupted(() => restore.replace(interruptAt(step)));
       // Commits the file system's journal, but no content.
       shell("touch disk/other; sync disk/other");
       mount.cutPower();
-      restore.revert();
+      await restore.revert();
       expect(digestAt(root), `step ${step}`).toBe(previous);
       if (!wasInterrupted) break;
     }

@@ -8,23 +8,24 @@ import { invalidateRollbackLog } from "../../storage/change-log/rollback-state.t
 import { showPath } from "../../storage/resync/tree.ts";
 import { bytesOf, checkCall } from "../../storage/undo/inodes.ts";
 import { UndoSet } from "../../storage/undo/undo-set.ts";
-import { openChangeTarget, openUndoLog } from "./change-target.ts";
+import { UndoWriter } from "../../storage/undo/undo-writer.ts";
 import { revert, StepApplier } from "./delta-apply.ts";
 import { exportPrevious } from "./delta-export.ts";
 import { type DeltaDirectory, DeltaFolder, type OnStep } from "./delta-folder.ts";
-import { returnLocalEntries } from "./delta-local.ts";
 import { planDirectory } from "./delta-plan.ts";
-import { type Bases, SourceReader } from "./delta-source.ts";
-import { listSteps, NeedsSource } from "./delta-steps.ts";
+import { listReplayed, type ReplayListing } from "./delta-replay.ts";
+import { type Bases, openUndoLog, SourceReader } from "./delta-source.ts";
+import { listSteps, NeedsSource, type StepList } from "./delta-steps.ts";
 
 export type DeltaTask =
   | {
-      readonly kind: "plan" | "replace" | "local";
+      readonly kind: "plan" | "replace";
       readonly directories: readonly DeltaDirectory[];
       readonly bases: Bases;
       /** The module's state directory, whose rollback log `replace` invalidates. */
       readonly stateDirectory?: string;
     }
+  | ({ readonly kind: "replay" } & ReplayListing)
   | {
       readonly kind: "revert";
       readonly directories: readonly Pick<DeltaDirectory, "root" | "folder">[];
@@ -49,10 +50,14 @@ export type DeltaResult = {
   readonly lost?: { readonly count: number; readonly example: string } | undefined;
 };
 
-/** Reports the bytes that are done, and their total if the task knows it. */
+/** Reports the bytes that are done, and their total if the task knows it. `replay` reports its time. */
 export type OnBytes = (bytes: number, totalBytes?: number) => void;
 
-export function runDeltaTask(task: DeltaTask, onBytes: OnBytes): DeltaResult {
+export async function runDeltaTask(task: DeltaTask, onBytes: OnBytes): Promise<DeltaResult> {
+  if (task.kind === "replay") {
+    await listReplayed(task, onBytes);
+    return {};
+  }
   let doneBytes = 0;
   let totalBytes: number | undefined;
   const onStep: OnStep = (bytes) => {
@@ -66,9 +71,9 @@ export function runDeltaTask(task: DeltaTask, onBytes: OnBytes): DeltaResult {
     const onLost = (path: string): void => {
       lost = { count: (lost?.count ?? 0) + 1, example: lost?.example ?? showPath(bytesOf(path)) };
     };
-    const counts = task.copies.map(({ base, to }) =>
-      exportPrevious(source, base, to, task.suffix, onLost),
-    );
+    const counts: RestoreCounts[] = [];
+    for (const { base, to } of task.copies)
+      counts.push(await exportPrevious(source, base, to, task.suffix, onLost));
     return { counts, lost };
   }
   if (task.kind === "revert") {
@@ -85,17 +90,15 @@ export function runDeltaTask(task: DeltaTask, onBytes: OnBytes): DeltaResult {
     stack.use(new DeltaFolder(one, task.bases, onStep)),
   );
   if (task.kind === "plan") {
-    const differingBytes = folders.reduce((sum, folder) => sum + planDirectory(folder), 0);
+    let differingBytes = 0;
+    for (const folder of folders) differingBytes += await planDirectory(folder);
     // Whatever is flushed now need not be flushed while the service is down.
     for (const { patchFd } of folders) checkCall(syncfs(patchFd), "syncfs");
     return { differingBytes };
   }
-  if (task.kind === "local") {
-    for (const folder of folders) returnLocalEntries(folder);
-    return {};
-  }
   try {
-    const lists = folders.map((folder) => ({ folder, list: listSteps(folder) }));
+    const lists: { folder: DeltaFolder; list: StepList }[] = [];
+    for (const folder of folders) lists.push({ folder, list: await listSteps(folder) });
     [doneBytes, totalBytes] = [0, lists.reduce((sum, { list }) => sum + list.writtenBytes, 0)];
     let unsupported: string | undefined;
     // The promotion would roll an interrupted resync back, over the restored files.
@@ -105,16 +108,15 @@ export function runDeltaTask(task: DeltaTask, onBytes: OnBytes): DeltaResult {
       const { directory } = folder;
       // The state that the undo log leads back to must survive a power cut too.
       checkCall(syncfs(folder.patchFd), "syncfs");
-      using target = openChangeTarget({
-        directories: [directory],
-        undoFolders: [directory.folder],
+      withUndoSet(directory, (set) => {
+        for (const log of set.logs) {
+          log.load();
+          const applier = new StepApplier(folder, list, new UndoWriter(set, log, () => false));
+          applier.run();
+          if (applier.unsupported !== undefined)
+            unsupported ??= join(directory.path, showPath(bytesOf(applier.unsupported)));
+        }
       });
-      for (const undo of target.undo.trees ?? []) {
-        const applier = new StepApplier(folder, list, undo);
-        applier.run();
-        if (applier.unsupported !== undefined)
-          unsupported ??= join(directory.path, showPath(bytesOf(applier.unsupported)));
-      }
     }
     return { bases: [...new Set(lists.flatMap(({ list }) => list.bases))], unsupported };
   } catch (error) {

@@ -34,13 +34,15 @@ export function expiredSnapshots(
   const usable = all.filter(({ log }) => stored.has(log));
   const archived = archivedBackups(usable, keep);
   const bases = new Set(archived.filter(({ log }) => log !== undefined));
+  const heldLogs = new Set(holds.flatMap(({ logIds }) => logIds));
+  const expiredLogs = logs.expired(archived).filter(({ id }) => !heldLogs.has(id));
   return expiredBackups(all, keep)
     .filter((backup) => !bases.has(backup))
     .filter(({ ids }) => !held.some(({ filesId }) => ids.includes(filesId)))
     .filter(({ ids, timelineMs }) => ids.length > 1 || endMs - timelineMs > ABANDONED_MS)
     .map(({ ids }) => ids)
     .concat([...failed].map(({ id }) => [id]))
-    .concat([...logs.superseded, ...logs.expired(archived)].map(({ snapshotId }) => [snapshotId]))
+    .concat([...logs.superseded, ...expiredLogs].map(({ snapshotId }) => [snapshotId]))
     .slice(0, FORGET_BATCH_MAX)
     .flat();
 }

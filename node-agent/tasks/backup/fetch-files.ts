@@ -28,13 +28,17 @@ const NOT_FOUND = "is not in this backup: give the full path of a replicated fil
 async function applyChanges(
   changes: FurtherChanges | undefined,
   folder: string,
-  directories: readonly { readonly path: string; readonly root: string }[],
+  files: string,
   onProgress: Progress,
 ): Promise<void> {
   if (changes === undefined) return;
   await mkdir(folder, { mode: 0o700 });
   await changes.download(folder, onProgress);
-  await changes.apply(folder, { directories, undoFolders: null }, onProgress);
+  await changes.apply(
+    folder,
+    changes.paths.map((path) => join(files, path)),
+    onProgress,
+  );
   await removeTree(folder);
 }
 
@@ -87,8 +91,7 @@ export async function restoreToDirectory(
     const text = await withCopyProgress(to, bytes, onProgress, () =>
       repository.restore(backup, files, included),
     );
-    const directories = changes?.paths.map((one) => ({ path: one, root: join(files, one) })) ?? [];
-    await applyChanges(changes, join(files, "../changes"), directories, onProgress);
+    await applyChanges(changes, join(files, "../changes"), files, onProgress);
     if (only !== undefined) await keepOnly(files, only);
     return text;
   };

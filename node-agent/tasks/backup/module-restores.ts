@@ -153,14 +153,19 @@ export class ModuleRestores implements RestoreSets {
     return set === undefined || needsSource(set);
   }
 
-  /** Keeps a backup from expiring. */
-  async hold(repository: BackupRepository, backupId: string): Promise<void> {
+  /** Keeps a backup and logs from expiring. */
+  async hold(
+    repository: BackupRepository,
+    backupId: string,
+    logIds: readonly string[],
+  ): Promise<void> {
     const { moduleId, nodeId } = this.#options;
     this.#heldId = backupId;
     try {
       const { holds } = await repository.list();
-      if (!holds.some((one) => one.nodeId === nodeId && one.backupId === backupId))
-        await addHold(repository.restic, moduleId, nodeId, backupId);
+      const own = holds.filter((one) => one.nodeId === nodeId && one.backupId === backupId);
+      if (!own.some((one) => logIds.every((id) => one.logIds.includes(id))))
+        await addHold(repository.restic, moduleId, nodeId, backupId, logIds);
     } catch (error) {
       throw new Error(
         `cannot keep backup ${backupId} from expiring, which an undo needs: ${describeError(error)}`,

@@ -1,29 +1,62 @@
-/** Reads a backup through `restic mount`, which needs no disk space. */
-import { mkdir, readdir, rmdir } from "node:fs/promises";
+/** Reads a backup and logs of its archive through `restic mount`, which needs no disk space. */
+import { mkdir, open, readdir, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runProgram } from "../../platform/exec-file.ts";
 import { readMounts } from "../../platform/linux/mount.ts";
-import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
-import { NEEDS_COPY } from "./delta-source.ts";
+import type { BackupRepository, Catalogue, StoredBackup } from "./backup-repository.ts";
+import type { Bases } from "./delta-source.ts";
 import { hasCause, ResticError } from "./restic-error.ts";
-import { resolved } from "./restore-disk.ts";
+import { pathOf, resolved } from "./restore-disk.ts";
+import { NEEDS_COPY } from "./source-tree.ts";
+import type { StoredLog } from "./stored-logs.ts";
+import { logBase } from "./tree-list.ts";
 
 const POLL_MS = 50;
 const EXIT_MS_MAX = 5_000;
+const MOUNTS_MAX = 3;
+const READ_FAILURE =
+  /(read(dir)?|open.*|getdents64|statx): E(IO|NOTCONN|CONNABORTED)$|\bE(IO|NOTCONN|CONNABORTED): /;
+
+/** The primary has deleted an upload between the listing and the mount, because it has a longer one. */
+class Superseded extends Error {}
 
 const unmount = (path: string): Promise<unknown> =>
   runProgram("umount", ["-l", path], { timeout: EXIT_MS_MAX });
 
+export function findLog({ logs }: Catalogue, id: string): StoredLog {
+  const log = logs.all.find((one) => one.id === id);
+  if (log === undefined) throw new Error(`log ${id} of the archive is no longer in the repository`);
+  return log;
+}
+
 /**
- * Calls `use` with the root of the backup's files. Rejects with `NEEDS_COPY` if this restic or this
- * machine cannot mount a repository.
+ * Calls `use` with the roots of the backup's files and of the logs. Rejects with `NEEDS_COPY` if
+ * this restic or this machine cannot mount a repository.
  */
 export async function withMountedBackup<T>(
   repository: BackupRepository,
-  backup: StoredBackup,
+  { backup, logIds }: { readonly backup: StoredBackup; readonly logIds: readonly string[] },
   mountPoint: string,
-  use: (root: string) => Promise<T>,
+  use: (bases: Bases) => Promise<T>,
+): Promise<T> {
+  for (let tries = 1; ; tries += 1) {
+    const catalogue = logIds.length === 0 ? null : await repository.list();
+    const logs = logIds.flatMap((id) => (catalogue === null ? [] : findLog(catalogue, id)));
+    try {
+      return await withMount(repository, backup, logs, mountPoint, use);
+    } catch (error) {
+      if (tries === MOUNTS_MAX || !(error instanceof Superseded)) throw error;
+    }
+  }
+}
+
+async function withMount<T>(
+  repository: BackupRepository,
+  backup: StoredBackup,
+  logs: readonly StoredLog[],
+  mountPoint: string,
+  use: (bases: Bases) => Promise<T>,
 ): Promise<T> {
   // A killed restic leaves its mount behind.
   await unmount(mountPoint);
@@ -61,17 +94,26 @@ export async function withMountedBackup<T>(
       await sleep(POLL_MS);
     }
     wasMounted = true;
-    const name = (await readdir(join(point, "ids"))).find((one) => backup.filesId.startsWith(one));
-    if (name === undefined) throw new Error(`backup ${backup.id} is no longer in the repository`);
-    return await use(join(point, "ids", name));
+    const names = await readdir(join(point, "ids"));
+    const rootOf = (id: string): string | undefined => {
+      const name = names.find((one) => id.startsWith(one));
+      return name && join(point, "ids", name);
+    };
+    const files = rootOf(backup.filesId);
+    if (files === undefined) throw new Error(`backup ${backup.id} is no longer in the repository`);
+    const bases = { [`backup:${backup.id}`]: files };
+    // Without a lock, the primary may delete an upload later, and only a descriptor still reaches it.
+    await using handles = new AsyncDisposableStack();
+    for (const { id, snapshotId } of logs) {
+      const root = rootOf(snapshotId);
+      if (root === undefined)
+        throw new Superseded("the archive is being compacted: repeat the restore");
+      bases[logBase(id)] = pathOf(handles.use(await open(root, "r")));
+    }
+    return await use(bases);
   } catch (error) {
     // A reader of the mount sees only an errno, whereas reading the backup again reports the cause.
-    if (
-      /read(dir)?: (EIO|ENOTCONN|ECONNABORTED)$|open.*: (EIO|ENOTCONN)$|getdents64: EIO$/.test(
-        String(error),
-      )
-    )
-      await repository.readAll(backup);
+    if (READ_FAILURE.test(String(error))) await repository.readAll(backup, logs);
     throw error;
   } finally {
     await unmount(point);

@@ -8,7 +8,7 @@ import type { BackupRepository } from "./backup-repository.ts";
 import { runInChild } from "./delta-process.ts";
 import { requireOutside, restoreToDirectory } from "./fetch-files.ts";
 import type { ModuleRestores, RestoreJob } from "./module-restores.ts";
-import { backupOrigin, directoryOrigin } from "./restore-origins.ts";
+import { backupOrigin, directoryOrigin, type HoldBackup } from "./restore-origins.ts";
 import { findSource, type Progress } from "./restore-source.ts";
 import type { RestoreTarget } from "./stage-restore.ts";
 
@@ -39,8 +39,8 @@ function jobOf({ order, mirror, restores, repository }: RestoreOrder): RestoreJo
   const { jobId, restore = {}, settings, from, ignoresHolds } = order;
   // Only the nodes' own retention rules can be held back. They delete nothing if append-only.
   const expires = settings?.isAppendOnly === false;
-  const keep = async (backupId: string): Promise<void> => {
-    if (expires) await restores.hold(required(repository), backupId);
+  const keep: HoldBackup = async (backupId, logIds) => {
+    if (expires) await restores.hold(required(repository), backupId, logIds);
   };
   const hold = from !== undefined || (expires && ignoresHolds) ? undefined : keep;
   const paths = mirror.trees.map(({ path }) => path);

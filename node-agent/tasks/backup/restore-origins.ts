@@ -1,20 +1,28 @@
 /** The origins of a restore in place: a backup, a directory, or the set of an earlier restore. */
 import { mkdir, readdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { describeError } from "#model/shared/describe-error.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import type { Bases, TreeSource } from "./delta-source.ts";
 import { PARTIAL } from "./fetch-files.ts";
-import { withMountedBackup } from "./mounted-backup.ts";
+import { findLog, withMountedBackup } from "./mounted-backup.ts";
 import { exists, type OpenDirectory, resolved, runTool } from "./restore-disk.ts";
-import { backupIdsOf, needsSource, openBases, partBase, type RestoreSet } from "./restore-sets.ts";
+import {
+  backupIdsOf,
+  logIdsOf,
+  needsSource,
+  openBases,
+  partBase,
+  type RestoreSet,
+} from "./restore-sets.ts";
 import { type FurtherChanges, nameOf, type RestoreSource } from "./restore-source.ts";
 
 /** `folder` is the restore's working folder (delta-folder.ts), and `base` its name as a base. */
 export type WorkingDirectory = OpenDirectory & { readonly folder: string; readonly base: string };
 export type WithBases = <T>(use: (bases: Bases) => Promise<T>) => Promise<T>;
-/** Keeps a backup from expiring, or rejects. */
-export type HoldBackup = (backupId: string) => Promise<void>;
+/** Keeps a backup and logs of the archive from expiring, or rejects. */
+export type HoldBackup = (backupId: string, logIds: readonly string[]) => Promise<void>;
 
 export type Origin = {
   readonly name: string;
@@ -27,7 +35,7 @@ export type Origin = {
         source(directory: WorkingDirectory): Promise<TreeSource>;
         /** Opens the bases that are on this node. */
         openBases(handles: AsyncDisposableStack): Promise<Bases>;
-        /** Mounts the remaining base. */
+        /** Mounts the remaining bases. */
         readonly withBackup?: WithBases | undefined;
         /** Keeps the origin for as long as the set, or rejects. Undefined if the node cannot. */
         readonly hold: (() => Promise<void>) | undefined;
@@ -75,6 +83,7 @@ export async function backupOrigin(
     );
   }
   const base = `backup:${backup.id}`;
+  const logIds = changes?.logs.map(({ id }) => id) ?? [];
   const newOwner = async (directory: OpenDirectory) => {
     const owner = isForeign ? await ownerOf(directory) : undefined;
     return owner && { uid: owner.uid, gid: owner.gid };
@@ -88,22 +97,20 @@ export async function backupOrigin(
       await writeFile(files.supplement, supplement);
       await writeFile(files.corrections, JSON.stringify(corrections));
       const owner = await newOwner(directory);
-      return { kind: "directory", base, path: directory.path, backup: files, owner };
+      const replayedIn = changes && directory.base;
+      return { kind: "directory", base, path: directory.path, backup: files, owner, replayedIn };
     },
     openBases: async () => ({}),
     withBackup: (use) =>
-      withMountedBackup(repository, backup, mountPointIn(folder, "restore"), (root) =>
-        use({ [base]: root }),
-      ),
-    hold: hold && (() => hold(backup.id)),
-    condition: `backup ${backup.id} exists`,
+      withMountedBackup(repository, { backup, logIds }, mountPointIn(folder, "restore"), use),
+    hold: hold && (() => hold(backup.id, logIds)),
+    condition: changes ? `backup ${backup.id} and its archive exist` : `backup ${backup.id} exists`,
   };
   return {
     name: nameOf(source),
     sizes,
     changes,
-    // Further changes would bring the other machines' ids back.
-    direct: isForeign && changes !== undefined ? undefined : direct,
+    direct,
     prefersCopy: isForeign || hold === undefined,
     async copy(directory) {
       const warning = await repository.restore(
@@ -168,7 +175,7 @@ export async function directoryOrigin(source: string, paths: readonly string[]):
   };
 }
 
-/** Mounts the backup that a set builds on. Undefined if it needs none. */
+/** Mounts the backup and the logs that a set builds on. Undefined if it needs none. */
 export async function setBackup(
   folder: string,
   set: RestoreSet,
@@ -179,15 +186,18 @@ export async function setBackup(
   if (id === undefined) return undefined;
   const need = `set ${set.id.slice(0, 8)} holds only the differences from backup ${id}`;
   if (repository === null) throw new Error(`${need}: enable backups to its repository first`);
-  const backup = await repository.find(id).catch((error: Error) => {
+  const logIds = logIdsOf(set.bases);
+  try {
+    const catalogue = await repository.list();
+    const backup = await repository.find(id, catalogue);
+    for (const logId of logIds) findLog(catalogue, logId);
+    return (use) =>
+      withMountedBackup(repository, { backup, logIds }, mountPointIn(folder, purpose), use);
+  } catch (error) {
     throw new Error(
-      `${need}, but ${error.message}. If the target has changed since, enable backups to the earlier one`,
+      `${need}, but ${describeError(error)}. If the target has changed since, enable backups to the earlier one`,
     );
-  });
-  return (use) =>
-    withMountedBackup(repository, backup, mountPointIn(folder, purpose), (root) =>
-      use({ [`backup:${id}`]: root }),
-    );
+  }
 }
 
 export async function setOrigin(
@@ -207,7 +217,7 @@ export async function setOrigin(
       }),
       openBases: (handles) => openBases(folder, set, handles),
       withBackup: await setBackup(folder, set, repository, "restore"),
-      hold: hold && backupId !== undefined ? () => hold(backupId) : undefined,
+      hold: hold && backupId !== undefined ? () => hold(backupId, logIdsOf(set.bases)) : undefined,
       condition: needsSource(set) ? `the source of set ${set.id.slice(0, 8)} is intact` : undefined,
     },
   };

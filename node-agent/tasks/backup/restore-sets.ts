@@ -3,6 +3,7 @@
  * restore's working folders, and describe the previous files relative to *bases*:
  *
  * - `backup:ID`: a backup in the module's repository.
+ * - `log:ID`: a log of the archive in the same repository.
  * - `set:ID-N`: a part of this set, or of the set that an undo has restored.
  * - `directory:PATH`: the source of `--from-directory`, if the disk had no room for a copy of it.
  */
@@ -33,6 +34,9 @@ export const partBase = (setId: string, index: number): string => `set:${partNam
 
 export const backupIdsOf = (bases: readonly string[]): string[] =>
   bases.flatMap((base) => /^backup:(.*)/.exec(base)?.[1] ?? []);
+
+export const logIdsOf = (bases: readonly string[]): string[] =>
+  bases.flatMap((base) => /^log:(.*)/.exec(base)?.[1] ?? []);
 
 /** The set builds on a backup or a directory, and not only on sets. */
 export const needsSource = ({ bases }: RestoreSet): boolean =>
@@ -69,7 +73,7 @@ export async function registerSet(
   await runTool("sync", "-f", setFolder);
 }
 
-/** Opens the set's parts and all of its bases, except a backup. */
+/** Opens the set's parts and all of its bases, except those in the repository. */
 export async function openBases(
   folder: string,
   set: RestoreSet,

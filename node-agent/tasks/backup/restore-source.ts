@@ -3,24 +3,21 @@ import type { RestoreSpec } from "#model/contract/backups.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { archivedChanges } from "./archived-changes.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
-import type { ChangeTarget } from "./change-target.ts";
 
 export type Progress = (text: string) => void;
 
 export type FurtherChanges = {
   /** Names the resulting state in messages, in place of the backup. */
   readonly name: string;
-  /** The directories that the changes refer to. A target has the same ones, in any order. */
+  /** The directories that the changes refer to, in the order of their file ids. */
   readonly paths: readonly string[];
-  /** The exclusions that each of these directories had when the changes were made. */
-  readonly notReplicated: readonly (readonly string[])[];
-  /** Runs while the application still does. `folder` is empty, private and on the target's disk. */
+  readonly untilMs: number;
+  /** The logs that lead from the base to that time. */
+  readonly logs: readonly { readonly id: string; readonly segments: number }[];
+  /** For `apply`. `folder` is empty, private and on the target's disk. */
   download(folder: string, onProgress: Progress): Promise<void>;
-  /**
-   * Changes directories that equal the base. In place, the module is stopped meanwhile, and a
-   * rejection rolls the whole restore back. The caller flushes.
-   */
-  apply(folder: string, target: ChangeTarget, onProgress: Progress): Promise<void>;
+  /** Changes a copy of the base. `roots` are the copies of `paths`. The caller flushes. */
+  apply(folder: string, roots: readonly string[], onProgress: Progress): Promise<void>;
 };
 
 export type RestoreSource = {

@@ -5,8 +5,6 @@ import { cases } from "#model/testing/length.ts";
 import { discardMarker } from "../../storage/change-log/incomplete-marker.ts";
 import { changeRandomly, digestAt, MIB } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount, TestPair, unwrap } from "../../storage/engine/testing/pair.ts";
-import { openChangeTarget } from "./change-target.ts";
-import type { FurtherChanges } from "./restore-source.ts";
 import { BackupRig, plainSource } from "./testing/backup-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
@@ -15,23 +13,6 @@ function overwrite(path: string, offsetBytes: number, text: string): void {
   fs.writeSync(fd, text, offsetBytes);
   fs.closeSync(fd);
 }
-
-/** Writes one page of `large`, as a replay of the archive would. */
-const onePage = (paths: readonly string[], isFailing: boolean): FurtherChanges => ({
-  name: "A later state",
-  paths,
-  notReplicated: paths.map(() => []),
-  download: async () => undefined,
-  async apply(_, target) {
-    using opened = openChangeTarget(target);
-    const path = `${target.directories[0]?.root}/large`;
-    const fd = fs.openSync(path, "r");
-    opened.undo.trees?.[0]?.beforeContent(fd, 7 * MIB, 8, 0);
-    fs.closeSync(fd);
-    overwrite(path, 7 * MIB, "replayed");
-    if (isFailing) throw new Error("the replay failed");
-  },
-});
 
 async function createMirror() {
   const pair = new TestPair();
@@ -80,7 +61,7 @@ test.runIf(canMount)(
       fs.writeSync(fd, original, 3 * MIB, 100, 3 * MIB);
       fs.closeSync(fd);
     };
-    const job = rig.fromBackup(id, { changes: onePage(rig.paths, false) });
+    const job = rig.fromBackup(id);
     await rig.stage(job);
     overwrite(`${path}/large`, 3 * MIB, "again");
     fs.appendFileSync(`${path}/large`, "more");
@@ -90,7 +71,6 @@ test.runIf(canMount)(
     const previous = digestAt(path);
     const [set = ""] = /\w+$/.exec(await rig.swap(job)) ?? [];
     expect(rig.tasks).toEqual(["plan with backup", "replace"]);
-    original.write("replayed", 7 * MIB);
     expect(fs.readFileSync(`${path}/large`).equals(original)).toBe(true);
     expect(fs.readFileSync(`${path}/pid`, "utf8")).toBe("123\n");
 
@@ -110,7 +90,7 @@ test.runIf(canMount)(
 );
 
 test.runIf(canMount).each(Array.from({ length: cases(1) }, (_, at) => at + 2))(
-  "seed %i: random late changes are undone, a failed replay is rolled back, and a set keeps its backup (needs root)",
+  "seed %i: random late changes are undone, a failed restore is rolled back, and a set keeps its backup (needs root)",
   async (seed) => {
     const { backups, rig, id, path, stop, copy } = await createMirror();
     await changeRandomly(path, 10 + seed, 40);
@@ -127,9 +107,14 @@ test.runIf(canMount).each(Array.from({ length: cases(1) }, (_, at) => at + 2))(
     const undoSet = await rig.restore(rig.undo(job));
     expect(digestAt(path)).toBe(previous);
 
-    const failing = rig.fromBackup(id, { changes: onePage(rig.paths, true) });
-    await expect(rig.restore(failing)).rejects.toThrow(
-      "the replay failed. The files are as they were",
+    const { run } = rig;
+    rig.run = async (task, onBytes) => {
+      const result = await run(task, onBytes);
+      if (task.kind === "replace") throw new Error("a late failure");
+      return result;
+    };
+    await expect(rig.restore(rig.fromBackup(id))).rejects.toThrow(
+      "a late failure. The files are as they were",
     );
     expect(digestAt(path)).toBe(previous);
     await rig.purge(undoSet);

@@ -7,9 +7,11 @@ import type { ReplicatedTree, ReplicationEngine } from "../../storage/engine-por
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
 import { OPEN_DIRECTORY } from "../../storage/resync/tree.ts";
 import { RESTORE_FOLDER } from "../../storage/undo-port.ts";
+import { replayText } from "./archived-changes.ts";
 import type { DeltaDirectory } from "./delta-folder.ts";
 import type { RunTask } from "./delta-process.ts";
-import { type Bases, NEEDS_COPY, type TreeSource } from "./delta-source.ts";
+import { type Bases, SKELETON, type TreeSource } from "./delta-source.ts";
+import type { DeltaResult } from "./delta-tasks.ts";
 import {
   makeRestoreFolder,
   type OpenDirectory,
@@ -22,7 +24,8 @@ import {
 } from "./restore-disk.ts";
 import type { Origin, WorkingDirectory } from "./restore-origins.ts";
 import { partBase } from "./restore-sets.ts";
-import type { Progress } from "./restore-source.ts";
+import type { FurtherChanges, Progress } from "./restore-source.ts";
+import { NEEDS_COPY } from "./source-tree.ts";
 
 export type RestoreTarget = {
   /** The module's folder in the state directory. */
@@ -49,8 +52,6 @@ export type Staged = {
 };
 
 export const workingFolder = ({ hidden }: OpenDirectory): string => join(hidden, RESTORE_FOLDER);
-export const changesFolder = ([first]: readonly WorkingDirectory[]): string =>
-  join(first?.folder ?? "", "changes");
 
 export async function openWorking(
   paths: readonly string[],
@@ -76,8 +77,7 @@ export async function taskArguments(
     const [tree, source] = [trees.find(({ path }) => path === one.path), sources.get(one.path)];
     if (tree === undefined || source === undefined)
       throw new Error(`${one.path} is no longer a directory of the module`);
-    const isReplayed = !isCopied && origin.changes !== undefined;
-    return { ...one, notReplicated: tree.notReplicated, source, isReplayed };
+    return { ...one, notReplicated: tree.notReplicated, source };
   });
   const own = Object.fromEntries(working.map(({ base, folder }) => [base, folder]));
   const others = isCopied ? {} : await origin.direct?.openBases(handles);
@@ -86,8 +86,7 @@ export async function taskArguments(
 
 /** No earlier restore may be unfinished. */
 export async function stageRestore(target: RestoreTarget, origin: Origin): Promise<Staged> {
-  if (hasOtherExclusions(origin, target) || (await shouldCopy(origin)))
-    return await stage(target, origin, true);
+  if (await shouldCopy(origin)) return await stage(target, origin, true);
   try {
     await origin.direct?.hold?.();
   } catch (error) {
@@ -101,14 +100,6 @@ export async function stageRestore(target: RestoreTarget, origin: Origin): Promi
       : Promise.reject(error),
   );
 }
-
-/** A replay in place could then write to a file that has become local. */
-const hasOtherExclusions = ({ changes }: Origin, { trees }: RestoreTarget): boolean =>
-  changes !== undefined &&
-  trees.some(({ path, notReplicated }) => {
-    const recorded = changes.notReplicated[changes.paths.indexOf(path)] ?? [];
-    return recorded.toSorted().join("\0") !== notReplicated.toSorted().join("\0");
-  });
 
 async function shouldCopy({ direct, copy, prefersCopy, sizes }: Origin): Promise<boolean> {
   if (direct === undefined || copy === undefined) return copy !== undefined;
@@ -150,10 +141,6 @@ async function stage(target: RestoreTarget, origin: Origin, isCopied: boolean): 
       isHeld || direct?.condition === undefined
         ? ""
         : `. Warning: the restore keeps no copy of it, and can be undone only while ${direct.condition}`;
-    if (changes !== undefined) {
-      await mkdir(changesFolder(working));
-      await changes.download(changesFolder(working), onProgress);
-    }
     if (direct === undefined) warning = await copyOrigin(origin, working, sources, onProgress);
     else for (const one of working) sources.set(one.path, await direct.source(one));
     const { directories, bases } = await taskArguments(
@@ -162,15 +149,19 @@ async function stage(target: RestoreTarget, origin: Origin, isCopied: boolean): 
       working,
       handles,
     );
-    // Without a watch, the files that change from now on are compared again after the stop.
-    const watch = await engine?.openSnapshot({ isWatch: true });
-    if (watch?.ok) watchId = watch.value.id;
     const totalBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
-    onProgress(progressText("Comparing", 0, totalBytes));
-    const plan = (mounted: Bases) =>
-      run({ kind: "plan", directories, bases: { ...bases, ...mounted } }, (bytes) =>
+    const plan = async (mounted: Bases): Promise<DeltaResult> => {
+      const task = { directories, bases: { ...bases, ...mounted } };
+      if (direct !== undefined && changes !== undefined)
+        await replayOnSkeletons(target, changes, task);
+      // Without a watch, the files that change from now on are compared again after the stop.
+      const watch = await engine?.openSnapshot({ isWatch: true });
+      if (watch?.ok) watchId = watch.value.id;
+      onProgress(progressText("Comparing", 0, totalBytes));
+      return await run({ kind: "plan", ...task }, (bytes) =>
         onProgress(progressText("Comparing", bytes, totalBytes)),
       );
+    };
     const { differingBytes = 0 } = await (direct?.withBackup?.(plan) ?? plan({}));
     const text = `${name} is ready to replace ${paths.join(", ")}; ${bytesText(differingBytes)} differ${warning}`;
     return { text, setId, origin, isCopied, isHeld, sources, discard };
@@ -180,6 +171,31 @@ async function stage(target: RestoreTarget, origin: Origin, isCopied: boolean): 
   }
 }
 
+/** The module may list its directories in another order by now. */
+const inArchiveOrder = <T extends { readonly path: string }>(
+  { paths }: FurtherChanges,
+  directories: readonly T[],
+): T[] =>
+  paths.map((path) => {
+    const directory = directories.find((one) => one.path === path);
+    if (directory === undefined) throw new Error(`the archive also needs the directory ${path}`);
+    return directory;
+  });
+
+async function replayOnSkeletons(
+  { run, onProgress }: RestoreTarget,
+  changes: FurtherChanges,
+  task: { readonly directories: readonly DeltaDirectory[]; readonly bases: Bases },
+): Promise<void> {
+  const { logs, untilMs } = changes;
+  const directories = inArchiveOrder(changes, task.directories);
+  onProgress("Replaying the archive");
+  await run({ kind: "replay", ...task, directories, logs, untilMs }, (reachedMs) =>
+    onProgress(replayText(reachedMs)),
+  );
+  for (const { folder } of directories) await removeTree(join(folder, SKELETON));
+}
+
 /** Fills `sources`. Returns a warning to append, or nothing. */
 async function copyOrigin(
   { sizes, copy, changes }: Origin,
@@ -187,6 +203,11 @@ async function copyOrigin(
   sources: Map<string, TreeSource>,
   onProgress: Progress,
 ): Promise<string> {
+  const downloads = join(working[0]?.folder ?? "", "changes");
+  if (changes !== undefined) {
+    await mkdir(downloads);
+    await changes.download(downloads, onProgress);
+  }
   await requireSpace(working, sizes);
   let warning = "";
   const directories: { path: string; root: string }[] = [];
@@ -199,6 +220,9 @@ async function copyOrigin(
     directories.push({ path: one.path, root: join(one.folder, copied.source.path) });
     warning ||= copied.warning;
   }
-  await changes?.apply(changesFolder(working), { directories, undoFolders: null }, onProgress);
+  if (changes === undefined) return warning;
+  const roots = inArchiveOrder(changes, directories).map(({ root }) => root);
+  await changes.apply(downloads, roots, onProgress);
+  await removeTree(downloads);
   return warning;
 }

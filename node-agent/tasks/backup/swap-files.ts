@@ -15,7 +15,7 @@ import { flushDirectory } from "../../storage/directories/records.ts";
 import { preferStore } from "../../storage/files/file-records.ts";
 import { currentBoot, readMountRecord } from "../../storage/offline-changes/mount-record.ts";
 import { WATCH_FILES } from "../../storage/undo-port.ts";
-import type { Bases } from "./delta-source.ts";
+import { type Bases, REPLAYED } from "./delta-source.ts";
 import {
   exists,
   openDirectories,
@@ -27,7 +27,6 @@ import {
 import type { WorkingDirectory } from "./restore-origins.ts";
 import { partName, readChecked, registerSet } from "./restore-sets.ts";
 import {
-  changesFolder,
   openWorking,
   type RestoreTarget,
   type Staged,
@@ -60,7 +59,7 @@ const TEMPORARY = [
   "patch",
   "steps",
   "files",
-  "changes",
+  REPLAYED,
   "supplement",
   "corrections",
   ...Object.values(WATCH_FILES),
@@ -180,18 +179,9 @@ export async function swapFiles(
     let result = await replace({});
     if (result.needsSource) result = (await origin.direct?.withBackup?.(replace)) ?? result;
     if (result.bases === undefined) throw new Error("the source of the restore is not available");
-    const undoFolders = working.map((one) => one.folder);
-    if (!staged.isCopied)
-      await origin.changes?.apply(changesFolder(working), { directories, undoFolders }, onProgress);
     await runTool("sync", "-f", ...working.map(({ root }) => root));
     const applied = { ...journal, bases: [...result.bases] };
     await writeRecordAsync(path, applied);
-    const local = directories.filter((one) => one.isReplayed && one.notReplicated.length > 0);
-    // The restore is complete, and a failure leaves these entries in the set.
-    if (local.length > 0)
-      await target
-        .run({ kind: "local", directories: local, bases }, () => undefined)
-        .catch(() => undefined);
     await finish(folder, applied);
     const { unsupported } = result;
     return unsupported

@@ -5,6 +5,8 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import type { FileTime } from "../../platform/linux/stat.ts";
+import type { Position } from "../../storage/archive/replay.ts";
+import type { FileId } from "../../storage/operation.ts";
 import { metaOf, symlinkTarget } from "../../storage/resync/metadata.ts";
 import { entriesOf } from "../../storage/resync/read-directory.ts";
 import { FileFailure, pathKey, showPath } from "../../storage/resync/tree.ts";
@@ -25,12 +27,24 @@ export type EntryMeta = {
   readonly target?: string | undefined;
 };
 
+/** The records of a log that change one file under one id. */
+export type Span = {
+  readonly log: string;
+  /** The log's number on the way from the base. */
+  readonly order: number;
+  readonly fileId: FileId;
+  readonly first: Position;
+  readonly last: Position;
+};
+
 /** A file in a *base* (restore-sets.ts), overlaid with the pages that undo logs have saved. */
 export type Content = {
   readonly base: string;
   readonly path: string;
   /** Detects a change of a file that is not ours. */
   readonly stamp?: string | undefined;
+  /** The archive's changes, which precede `logs`. `path` is empty if the archive has created the file. */
+  readonly spans?: readonly Span[];
   /** Oldest first. */
   readonly logs?: readonly (readonly [base: string, inode: InodeId])[];
 };
@@ -45,6 +59,17 @@ export type Entry = {
   readonly isSparse: boolean;
   readonly content?: Content | undefined;
 };
+
+export type FileEntry = Entry & { readonly content: Content };
+
+export const logBase = (log: string): string => `log:${log}`;
+
+/** All that is needed to read the content. */
+export const basesOf = ({ base, spans = [], logs = [] }: Content): string[] => [
+  base,
+  ...spans.map(({ log }) => logBase(log)),
+  ...logs.map(([other]) => other),
+];
 
 export const typeOf = ({ mode }: EntryMeta): number => mode & file.S_IFMT;
 export const childOf = (directory: string, name: string): string =>

@@ -117,7 +117,7 @@ export class Spool {
   /** The segment stays in the spool until it is uploaded, so that it counts toward the limit. */
   async #stage(id: string, number: number): Promise<LogSummary> {
     const source = this.#spooled(id, number);
-    const summary = await SegmentReader.check(source, id, number).catch((error: unknown) => {
+    const summary = await SegmentReader.check(source).catch((error: unknown) => {
       throw error instanceof DamagedSegment ? new BrokenLog(error.message) : error;
     });
     const path = join(this.#logFolder(id), segmentPath(id, number));

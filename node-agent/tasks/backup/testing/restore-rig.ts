@@ -8,7 +8,7 @@ import type { BackupRepository } from "../backup-repository.ts";
 import type { RunTask } from "../delta-process.ts";
 import { type DeltaTask, runDeltaTask } from "../delta-tasks.ts";
 import { ModuleRestores, type RestoreJob } from "../module-restores.ts";
-import { backupOrigin, directoryOrigin, type Origin } from "../restore-origins.ts";
+import { backupOrigin, directoryOrigin, type HoldBackup, type Origin } from "../restore-origins.ts";
 import type { FurtherChanges } from "../restore-source.ts";
 import type { SwapTarget } from "../swap-files.ts";
 
@@ -94,7 +94,7 @@ export class RestoreRig {
   ): RestoreJob {
     const { repository, folder } = this;
     if (repository === null) throw new Error("set the repository first");
-    const hold = (backupId: string) => this.restores.hold(repository, backupId);
+    const hold: HoldBackup = (...held) => this.restores.hold(repository, ...held);
     return this.job(async () =>
       backupOrigin(
         { repository, folder, hold, ...options },
