@@ -9,6 +9,8 @@ export const TARGET_DISK = "/backups";
 const MIB = 1024 * 1024;
 /** Changes about 10 MiB of pages and WAL. */
 const MISTAKE = "-t 50";
+const SERVER_LOG = "/var/log/postgresql/postgresql-*-main.log";
+const WAL_FILE_MIB = 16;
 const PEER_FOLDER = `${TARGET_DISK}/peer`;
 const PEER = `pgbackrest --config=${PEER_FOLDER}/config --stanza=db`;
 const PEER_CONFIG = `[global]
@@ -19,6 +21,16 @@ compress-type=zst
 start-fast=y
 `;
 
+/** The WAL files that PostgreSQL has deleted between a line of its log and its next start. */
+async function removedWalMiB({ site }: DatabaseRig, lineCount: number): Promise<number> {
+  const log = await site.on("node1", `tail -n +${lineCount + 1} ${SERVER_LOG}`);
+  const [untilStop = ""] = log.split("database system is shut down");
+  const counts = Array.from(untilStop.matchAll(/added, (\d+) removed/g), ([, count]) =>
+    Number(count),
+  );
+  return WAL_FILE_MIB * counts.reduce((sum, count) => sum + count, 0);
+}
+
 /** Counts until both nodes are in sync again, and so includes the database's stop and recovery. */
 export async function undoInPlace(rig: DatabaseRig): Promise<object> {
   const { site, database } = rig;
@@ -26,6 +38,7 @@ export async function undoInPlace(rig: DatabaseRig): Promise<object> {
   await rig.sql("CHECKPOINT");
   const [original, lsn] = [await rig.sql(contents), await rig.sql("SELECT pg_current_wal_lsn()")];
   const at = new Date().toISOString();
+  const lineCount = Number(await site.on("node1", `cat ${SERVER_LOG} | wc -l`));
   await rig.pgbench(MISTAKE);
   await rig.sql("CHECKPOINT");
   const walBytes = Number(await rig.sql(`SELECT pg_current_wal_lsn() - '${lsn}'`));
@@ -47,10 +60,13 @@ export async function undoInPlace(rig: DatabaseRig): Promise<object> {
   const secondsFrom = (first: string, last: string): number =>
     ((step(last)?.finishedAtMs ?? Number.NaN) - (step(first)?.startedAtMs ?? Number.NaN)) / 1000;
   await rig.waitForArchive();
+  const removedMiB = await removedWalMiB(rig, lineCount);
   return {
     differingMiB,
+    removedMiB,
     writtenMiB,
-    allowedMiB: 3 * differingMiB + 64,
+    // A deleted file differs too, but needs to be written only once.
+    allowedMiB: 3 * differingMiB + removedMiB + 64,
     comparisonSeconds: secondsFrom("fetch", "fetch"),
     outageSeconds: secondsFrom("halt", "promote"),
     resyncSeconds: secondsFrom("launch", "replicate"),
