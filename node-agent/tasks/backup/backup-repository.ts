@@ -16,7 +16,7 @@ import { isWithin } from "../../storage/fuse/mount-table.ts";
 import { type Hold, holdsIn } from "./backup-holds.ts";
 import type { Restic } from "./restic.ts";
 import { hasCause, RepositoryLost, ResticError } from "./restic-error.ts";
-import { runAttributeTask } from "./restore-disk.ts";
+import { runAttributeTask, unsupportedText } from "./restore-disk.ts";
 import type { Corrections } from "./source-tree.ts";
 import { largeSparseFiles, restoreSparseFile, type SparseFile } from "./sparse-files.ts";
 import { type StoredLog, storedLogs } from "./stored-logs.ts";
@@ -424,10 +424,7 @@ export class BackupRepository {
       directory: directory ?? "",
       supplement,
     });
-    return (
-      unsupportedAttributes &&
-      `. Warning: this file system cannot store all attributes (${unsupportedAttributes})`
-    );
+    return unsupportedText(unsupportedAttributes);
   }
 
   /** A restore needs it more than once, and each run of restic takes half a second. */

@@ -1,4 +1,4 @@
-/** Writes out the tree from before a restore, for `replication aside restore`. Never overwrites. */
+/** Writes out a listed tree: the one from before a restore, or part of a replayed one. Never overwrites. */
 import { closeSync, fsyncSync, mkdirSync, mkdtempDisposableSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { ERRNO } from "../../platform/linux/errno.ts";
@@ -33,14 +33,27 @@ const RENAME_NOREPLACE = 1;
 /** A directory whose entries are being written. `to` is null if they are skipped. */
 type OpenFolder = { readonly entry: Entry; readonly to: string | null; readonly isNew: boolean };
 
-/** `suffix` is appended to a name that is taken. `onLost` gets each file whose source is gone. */
-export async function exportPrevious(
-  source: SourceReader,
-  base: string,
-  destination: string,
-  suffix: string,
-  onLost: (path: string) => void,
-): Promise<RestoreCounts> {
+export type Export = {
+  entries(): Iterable<Entry>;
+  readonly destination: string;
+  /** Appended to a name that is taken. */
+  readonly suffix: string;
+  /** Gets each file whose source is gone. */
+  onLost(path: string): void;
+  /** Gets each entry whose extended attributes the file system cannot store. */
+  onUnsupported?(path: string): void;
+  beforeWrite?(bytes: number): void;
+};
+
+export async function exportTree(source: SourceReader, options: Export): Promise<RestoreCounts> {
+  const {
+    entries,
+    destination,
+    suffix,
+    onLost,
+    onUnsupported,
+    beforeWrite = () => undefined,
+  } = options;
   mkdirSync(destination, { recursive: true, mode: 0o700 });
   const tree = treeAt(openSync(destination, "r"));
   const counts = { restored: 0, renamed: 0, skipped: 0 };
@@ -58,7 +71,7 @@ export async function exportPrevious(
       open.pop();
       if (to === null) continue;
       tree.with(bytesOf(to), OPEN_DIRECTORY, (fd) => {
-        if (isNew) setMeta(fd, entry.meta);
+        if (isNew && !setMeta(fd, entry.meta)) onUnsupported?.(entry.path);
         checkCall(file.fsync(fd), "fsync");
       });
     }
@@ -79,12 +92,17 @@ export async function exportPrevious(
       counts[to === null ? "skipped" : to === path ? "restored" : "renamed"] += 1;
     if (isDirectory) open.push({ entry, to, isNew: true });
     if (to === null) return;
-    create(source, tree, entry, to, firstNames.get(entry.linkTo ?? ""), assembled.get(entry.path));
+    const from = {
+      linkTo: firstNames.get(entry.linkTo ?? ""),
+      assembled: assembled.get(entry.path),
+    };
+    create(source, tree, entry, to, from, beforeWrite);
+    if (!isDirectory && !tree.with(bytesOf(to), OPEN_ENTRY, (fd) => setMeta(fd, entry.meta)))
+      onUnsupported?.(entry.path);
     if (entry.linkCount > 1) firstNames.set(entry.linkTo ?? entry.path, to);
   };
   try {
     const isEmpty = tree.with(bytesOf(""), OPEN_DIRECTORY, namesIn)?.length === 0;
-    const entries = (): Generator<Entry> => source.entries({ kind: "set", base }, () => false);
     const isLost = ({ content }: Entry): boolean => content !== undefined && source.isLost(content);
     using batches = replayedBatches(entries(), isLost);
     using scratch = new DisposableStack();
@@ -100,6 +118,7 @@ export async function exportPrevious(
             `/proc/self/fd/${folderFd}`,
             source,
             batches.next().value ?? [],
+            beforeWrite,
           );
         }
         naming(entry.path, () => write(entry));
@@ -119,13 +138,17 @@ async function assembleIn(
   folder: string,
   source: SourceReader,
   entries: readonly FileEntry[],
+  beforeWrite: (bytes: number) => void,
 ): Promise<Map<string, string>> {
   using handles = new DisposableStack();
   const files = entries.map((entry, index) => {
     const path = join(folder, `${index}`);
     const fd = handles.adopt(openSync(path, CREATE, 0o600), closeSync);
     naming(entry.path, () => sizeFile(entry, fd));
-    const accept: Accept = (offsetBytes, bytes) => writePart(entry, fd, offsetBytes, bytes);
+    const accept: Accept = (offsetBytes, bytes) => {
+      beforeWrite(bytes.length);
+      writePart(entry, fd, offsetBytes, bytes);
+    };
     return { entry, path, fd, accept };
   });
   await assemble(source, files);
@@ -138,8 +161,8 @@ function create(
   tree: Tree,
   entry: Entry,
   to: string,
-  linkTo: string | undefined,
-  assembled: string | undefined,
+  { linkTo, assembled }: Readonly<Record<"linkTo" | "assembled", string | undefined>>,
+  beforeWrite: (bytes: number) => void,
 ): void {
   const { meta, content } = entry;
   const created = tree.with(bytesOf(parentOf(to)), OPEN_DIRECTORY, (parentFd) => {
@@ -157,7 +180,7 @@ function create(
     using reader = source.open(content);
     return withOpened(file.openat(parentFd, cName(to), CREATE, 0o600), (fd) => {
       try {
-        copyContent(entry, reader, fd, () => undefined);
+        copyContent(entry, reader, fd, beforeWrite);
         return checkCall(file.fsync(fd), "fsync");
       } catch (error) {
         file.unlinkat(parentFd, cName(to), 0);
@@ -166,5 +189,4 @@ function create(
     });
   });
   checkCall(created ?? -ERRNO.ENOENT, "create");
-  if (typeOf(meta) !== file.S_IFDIR) tree.with(bytesOf(to), OPEN_ENTRY, (fd) => setMeta(fd, meta));
 }

@@ -12,7 +12,7 @@ import { type Entry, ListWriter } from "./tree-list.ts";
 
 export type ReplayListing = {
   /** In the order of their file ids. */
-  readonly directories: readonly DeltaDirectory[];
+  readonly directories: readonly Pick<DeltaDirectory, "path" | "folder" | "base" | "source">[];
   readonly bases: Bases;
   readonly logs: readonly { readonly id: string; readonly segments: number }[];
   readonly untilMs: number;

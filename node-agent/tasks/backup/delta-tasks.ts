@@ -10,12 +10,14 @@ import { bytesOf, checkCall } from "../../storage/undo/inodes.ts";
 import { UndoSet } from "../../storage/undo/undo-set.ts";
 import { UndoWriter } from "../../storage/undo/undo-writer.ts";
 import { revert, StepApplier } from "./delta-apply.ts";
-import { exportPrevious } from "./delta-export.ts";
+import { exportTree } from "./delta-export.ts";
+import { type Extraction, extractReplayed } from "./delta-extract.ts";
 import { type DeltaDirectory, DeltaFolder, type OnStep } from "./delta-folder.ts";
 import { planDirectory } from "./delta-plan.ts";
 import { listReplayed, type ReplayListing } from "./delta-replay.ts";
 import { type Bases, openUndoLog, SourceReader } from "./delta-source.ts";
 import { listSteps, NeedsSource, type StepList } from "./delta-steps.ts";
+import type { Entry } from "./tree-list.ts";
 
 export type DeltaTask =
   | {
@@ -26,6 +28,7 @@ export type DeltaTask =
       readonly stateDirectory?: string;
     }
   | ({ readonly kind: "replay" } & ReplayListing)
+  | ({ readonly kind: "extract" } & Extraction)
   | {
       readonly kind: "revert";
       readonly directories: readonly Pick<DeltaDirectory, "root" | "folder">[];
@@ -58,6 +61,7 @@ export async function runDeltaTask(task: DeltaTask, onBytes: OnBytes): Promise<D
     await listReplayed(task, onBytes);
     return {};
   }
+  if (task.kind === "extract") return { unsupported: await extractReplayed(task, onBytes) };
   let doneBytes = 0;
   let totalBytes: number | undefined;
   const onStep: OnStep = (bytes) => {
@@ -72,8 +76,10 @@ export async function runDeltaTask(task: DeltaTask, onBytes: OnBytes): Promise<D
       lost = { count: (lost?.count ?? 0) + 1, example: lost?.example ?? showPath(bytesOf(path)) };
     };
     const counts: RestoreCounts[] = [];
-    for (const { base, to } of task.copies)
-      counts.push(await exportPrevious(source, base, to, task.suffix, onLost));
+    for (const { base, to: destination } of task.copies) {
+      const entries = (): Generator<Entry> => source.entries({ kind: "set", base }, () => false);
+      counts.push(await exportTree(source, { entries, destination, suffix: task.suffix, onLost }));
+    }
     return { counts, lost };
   }
   if (task.kind === "revert") {

@@ -5,9 +5,12 @@ import { readMounts } from "../../platform/linux/mount.ts";
 import { isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import { OPEN_DIRECTORY } from "../../storage/resync/tree.ts";
 import type { BackupRepository } from "./backup-repository.ts";
+import { runInChild } from "./delta-process.ts";
+import { extractPath } from "./replay-step.ts";
 import {
   exists,
   makeRestoreFolder,
+  PARTIAL,
   pathOf,
   removeTree,
   requireSpace,
@@ -15,14 +18,16 @@ import {
   runTool,
   withCopyProgress,
 } from "./restore-disk.ts";
+import { backupOrigin } from "./restore-origins.ts";
 import {
   type FurtherChanges,
   nameOf,
   type Progress,
   type RestoreSource,
 } from "./restore-source.ts";
+import { NEEDS_COPY } from "./source-tree.ts";
+import { areNested } from "./tree-list.ts";
 
-export const PARTIAL = ".mirrorfarm-partial";
 const NOT_FOUND = "is not in this backup: give the full path of a replicated file or folder";
 
 async function applyChanges(
@@ -58,20 +63,23 @@ export async function restoreToDirectory(
   source: RestoreSource,
   destination: string,
   nodeId: string,
-  options: { readonly path?: string | undefined; readonly onProgress?: Progress } = {},
+  options: {
+    readonly path?: string | undefined;
+    readonly onProgress?: Progress;
+    /** The module's folder in the state directory. With it, one path of an archive needs no copy of the base. */
+    readonly folder?: string;
+  } = {},
 ): Promise<string> {
   const { backup, changes } = source;
-  const { onProgress = () => undefined } = options;
+  const { onProgress = () => undefined, folder } = options;
   const only = options.path && resolve(options.path);
-  // Further changes can move any file to that path, so they need all of the base.
+  // Further changes can move any file to that path, so a copy needs all of the base.
   const included = changes === undefined ? only : undefined;
   const bytes =
     included === undefined
       ? await repository.size(backup)
       : (await repository.describe(backup, [included])).sizes.get(included);
-  const isOutside = (one: string): boolean =>
-    !isWithin(only ?? "/", one) && !isWithin(one, only ?? "/");
-  if (bytes === undefined || (only && changes?.paths.every(isOutside)))
+  if (bytes === undefined || (only && changes?.paths.every((one) => !areNested(one, only))))
     throw new Error(`${only} ${NOT_FOUND}`);
   const path = resolved(destination);
   await mkdir(path, { recursive: true });
@@ -83,19 +91,35 @@ export async function restoreToDirectory(
   }
   const partial = join(to, PARTIAL);
   await removeTree(partial);
-  await requireSpace([{ path, root: to }], new Map([[path, bytes]]));
   // The descriptor's own path is a symlink, which restic would try to replace.
   const files = join(await makeRestoreFolder(partial, handles), "files");
   await mkdir(files);
   const copy = async (): Promise<string> => {
+    await requireSpace([{ path, root: to }], new Map([[path, bytes]]));
     const text = await withCopyProgress(to, bytes, onProgress, () =>
       repository.restore(backup, files, included),
     );
     await applyChanges(changes, join(files, "../changes"), files, onProgress);
+    return text;
+  };
+  const extract = async (): Promise<string> => {
+    if (!only || changes === undefined || folder === undefined) return await copy();
+    const work = join(files, "../work");
+    const origin = await backupOrigin({ repository, folder }, source, changes.paths);
+    return await extractPath({ run: runInChild, onProgress }, origin, {
+      path: only,
+      to: files,
+      work,
+    })
+      .finally(() => removeTree(work))
+      .catch((error: Error) => (error.message === NEEDS_COPY ? copy() : Promise.reject(error)));
+  };
+  const restore = async (): Promise<string> => {
+    const text = await extract();
     if (only !== undefined) await keepOnly(files, only);
     return text;
   };
-  const warning = await copy().catch(async (error: unknown) => {
+  const warning = await restore().catch(async (error: unknown) => {
     await removeTree(partial);
     throw error;
   });

@@ -208,7 +208,8 @@ export class Skeleton implements ReplayTarget, Disposable {
     const { path, meta, content, linkCount, isSparse } = entry;
     checkCall(createEntry(parentFd, cName(name), meta), "create");
     withEntry(parentFd, bytesOf(name), (fd) => {
-      setMeta(fd, meta);
+      // A copy loses these attributes too, but reports that.
+      if (!setMeta(fd, meta)) throw new Error(NEEDS_COPY);
       this.#inodes.set(keyOf(fd), {
         ...{ origin: { directory, path }, content, isSparse, spans: [] },
         ...{ hiddenLinks: linkCount - 1, sizeBytes: meta.sizeBytes },

@@ -1,13 +1,19 @@
-/** Restores in place to a time, on the primary of two real engines, from a real repository. */
+/** Restores to a time without a copy of the base, on the primary of two real engines, from a real repository. */
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { cases, IS_LONG } from "#model/testing/length.ts";
-import { changeRandomly, digestAt, MIB } from "../../storage/engine/testing/disk-changes.ts";
+import {
+  changeRandomly,
+  digestAt,
+  LoopDisk,
+  MIB,
+} from "../../storage/engine/testing/disk-changes.ts";
 import { canMount, unwrap } from "../../storage/engine/testing/pair.ts";
 import { randomOf } from "../../storage/resync/testing/random-writer.ts";
+import { restoreToDirectory } from "./fetch-files.ts";
 import { findSource } from "./restore-source.ts";
 import { ArchiveRig } from "./testing/archive-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
@@ -51,8 +57,8 @@ async function rebase(rig: ArchiveRig): Promise<void> {
 
 const setOf = (text: string): string => /set aside as (\w+)/.exec(text)?.[1] ?? "";
 
-describe.skipIf(!canMount)("a restore in place to a time", { timeout: 400_000 }, () => {
-  test("writes only the pages that differ, however much has changed since the base", async () => {
+describe.skipIf(!canMount)("a restore to a time", { timeout: 400_000 }, () => {
+  test("in place, writes only the pages that differ, however much has changed since the base", async () => {
     const rig = await ArchiveRig.create();
     const [table, journal] = [`${rig.live()}/table`, `${rig.live()}/journal`];
     const random = randomOf(1);
@@ -158,6 +164,39 @@ os.setxattr("acl", "system.posix_acl_default", struct.pack("<I", 2) + b"".join(s
     expect(restores.tasks).toContain("replay with backup");
     expect(digests()).toEqual(wanted.digests);
     expect(fs.statSync(`${rig.live()}/other/second`).nlink).toBe(2);
+  });
+
+  test("one path is restored to a disk that has no room for the base", async () => {
+    const rig = await ArchiveRig.create();
+    shell(
+      rig.live(),
+      "mkdir -p old/é; head -c 90M /dev/urandom >large; echo x | tee old/é/{a,b} >old/other",
+    );
+    await rebase(rig);
+    shell(rig.live(), "mv old new; cd new/é; echo y >>a; ln a link; head -c 2M /dev/urandom >c");
+    const [{ atMs }, folder] = [await rig.moment(), `${rig.live()}/new/é`];
+    const wanted = digestAt(folder);
+    shell(rig.live(), "rm -r new");
+    await rig.archiveUpTo(atMs);
+    const disk = `${rig.pair.folder}/small`;
+    const mounted = new LoopDisk(disk, "ext4", 96);
+    onTestFinished(() => mounted.unmount());
+    const repository = rig.repository.open();
+    const source = await findSource(repository, {
+      backupId: (await rig.repository.ids())[0],
+      atMs,
+    });
+    const restore = (to: string, path: string) =>
+      restoreToDirectory(repository, source, `${disk}/${to}`, "node1", {
+        path,
+        folder: rig.pair.folder,
+      });
+    await restore("one", folder);
+    expect(digestAt(`${disk}/one${folder}`)).toBe(wanted);
+    expect(String(shell(`${disk}/one`, "find . -type f | wc -l"))).toBe("4\n");
+    await expect(restore("two", `${rig.live()}/old`)).rejects.toThrow("is not in this backup");
+    await expect(restore("two", `${rig.live()}/large`)).rejects.toThrow("not enough space");
+    expect(fs.readdirSync(`${disk}/two`)).toEqual([]);
   });
 
   test("a changed file that the application deletes during or after the comparison is read again", async () => {

@@ -16,6 +16,8 @@ import { OPEN_DIRECTORY } from "../../storage/resync/tree.ts";
 import type { AttributeTask } from "./attributes-main.ts";
 import { IN_BACKGROUND } from "./restic.ts";
 
+/** The folder in which a restore to a directory works. */
+export const PARTIAL = ".mirrorfarm-partial";
 const PROGRESS_MS = 1_000;
 const TOOL_MS_MAX = 48 * 3_600_000;
 
@@ -74,6 +76,10 @@ export function progressText(verb: string, bytes: number, totalBytes: number): s
   const done = Math.min(bytes, totalBytes);
   return `${verb} (${Math.floor((100 * done) / totalBytes)} %, ${bytesText(done)} of ${bytesText(totalBytes)})`;
 }
+
+/** A warning to append to a result, or nothing. */
+export const unsupportedText = (path: string | undefined): string =>
+  path ? `. Warning: this file system cannot store all attributes (${path})` : "";
 
 /** Neither `cp` nor an older restic reports its progress, so this follows the disk's free space. */
 export async function withCopyProgress<T>(

@@ -77,6 +77,7 @@ export async function fetchOrder(call: RestoreOrder): Promise<string> {
     return await restoreToDirectory(repository, source, to, mirror.module.durable.nodeId, {
       path,
       onProgress,
+      folder,
     });
   }
   if (mirror.module.data.isClosed) {

@@ -5,9 +5,8 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import type { Bases, TreeSource } from "./delta-source.ts";
-import { PARTIAL } from "./fetch-files.ts";
 import { findLog, withMountedBackup } from "./mounted-backup.ts";
-import { exists, type OpenDirectory, resolved, runTool } from "./restore-disk.ts";
+import { exists, type OpenDirectory, PARTIAL, resolved, runTool } from "./restore-disk.ts";
 import {
   backupIdsOf,
   logIdsOf,

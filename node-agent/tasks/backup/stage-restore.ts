@@ -7,11 +7,11 @@ import type { ReplicatedTree, ReplicationEngine } from "../../storage/engine-por
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
 import { OPEN_DIRECTORY } from "../../storage/resync/tree.ts";
 import { RESTORE_FOLDER } from "../../storage/undo-port.ts";
-import { replayText } from "./archived-changes.ts";
 import type { DeltaDirectory } from "./delta-folder.ts";
 import type { RunTask } from "./delta-process.ts";
-import { type Bases, SKELETON, type TreeSource } from "./delta-source.ts";
+import type { Bases, TreeSource } from "./delta-source.ts";
 import type { DeltaResult } from "./delta-tasks.ts";
+import { inArchiveOrder, replayOnSkeletons } from "./replay-step.ts";
 import {
   makeRestoreFolder,
   type OpenDirectory,
@@ -24,7 +24,7 @@ import {
 } from "./restore-disk.ts";
 import type { Origin, WorkingDirectory } from "./restore-origins.ts";
 import { partBase } from "./restore-sets.ts";
-import type { FurtherChanges, Progress } from "./restore-source.ts";
+import type { Progress } from "./restore-source.ts";
 import { NEEDS_COPY } from "./source-tree.ts";
 
 export type RestoreTarget = {
@@ -169,31 +169,6 @@ async function stage(target: RestoreTarget, origin: Origin, isCopied: boolean): 
     await discard();
     throw error;
   }
-}
-
-/** The module may list its directories in another order by now. */
-const inArchiveOrder = <T extends { readonly path: string }>(
-  { paths }: FurtherChanges,
-  directories: readonly T[],
-): T[] =>
-  paths.map((path) => {
-    const directory = directories.find((one) => one.path === path);
-    if (directory === undefined) throw new Error(`the archive also needs the directory ${path}`);
-    return directory;
-  });
-
-async function replayOnSkeletons(
-  { run, onProgress }: RestoreTarget,
-  changes: FurtherChanges,
-  task: { readonly directories: readonly DeltaDirectory[]; readonly bases: Bases },
-): Promise<void> {
-  const { logs, untilMs } = changes;
-  const directories = inArchiveOrder(changes, task.directories);
-  onProgress("Replaying the archive");
-  await run({ kind: "replay", ...task, directories, logs, untilMs }, (reachedMs) =>
-    onProgress(replayText(reachedMs)),
-  );
-  for (const { folder } of directories) await removeTree(join(folder, SKELETON));
 }
 
 /** Fills `sources`. Returns a warning to append, or nothing. */

@@ -23,6 +23,7 @@ import {
   removeTree,
   requireUnused,
   runTool,
+  unsupportedText,
 } from "./restore-disk.ts";
 import type { WorkingDirectory } from "./restore-origins.ts";
 import { partName, readChecked, registerSet } from "./restore-sets.ts";
@@ -183,10 +184,7 @@ export async function swapFiles(
     const applied = { ...journal, bases: [...result.bases] };
     await writeRecordAsync(path, applied);
     await finish(folder, applied);
-    const { unsupported } = result;
-    return unsupported
-      ? `. Warning: this file system cannot store all attributes (${unsupported})`
-      : "";
+    return unsupportedText(result.unsupported);
   } catch (error) {
     const isRolledBack = (await settleInterrupted(target).catch(() => undefined)) !== undefined;
     const state = isRolledBack ? "The files are as they were" : "Repeat the restore";

@@ -6,6 +6,7 @@ import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import type { FileTime } from "../../platform/linux/stat.ts";
 import type { Position } from "../../storage/archive/replay.ts";
+import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { FileId } from "../../storage/operation.ts";
 import { metaOf, symlinkTarget } from "../../storage/resync/metadata.ts";
 import { entriesOf } from "../../storage/resync/read-directory.ts";
@@ -76,6 +77,8 @@ export const childOf = (directory: string, name: string): string =>
   directory === "" ? name : `${directory}/${name}`;
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf("/")));
 export const nameIn = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
+/** One absolute path is the other, or a folder above it. */
+export const areNested = (a: string, b: string): boolean => isWithin(a, b) || isWithin(b, a);
 export const cName = (path: string): Uint8Array => withNul(bytesOf(nameIn(path)));
 
 export const namesIn = (directoryFd: number): string[] =>
