@@ -15,6 +15,8 @@ test("random additions around a chunk's end return exactly the missing bytes", (
     for (let step = 0; step < 25; step += 1) {
       const start = FIRST + Math.floor(random() * 200);
       const part: Part = [start, start + Math.floor(random() ** 4 * 120)];
+      if (part[0] < part[1] && (part[0] >= CHUNK_BYTES || part[1] <= CHUNK_BYTES))
+        expect(set.overlaps(...part)).toBe(offsetsOf([part]).some((at) => model.has(at)));
       const added = set.add(...part);
       expect(offsetsOf(added)).toEqual(offsetsOf([part]).filter((at) => !model.has(at)));
       expect(added.filter(([from, to]) => from < CHUNK_BYTES && to > CHUNK_BYTES)).toEqual([]);

@@ -32,6 +32,14 @@ export class ByteSet {
     return added;
   }
 
+  /** The range must lie within one chunk. */
+  overlaps(startBytes: number, endBytes: number): boolean {
+    const start = startBytes % CHUNK_BYTES;
+    const bounds = this.#chunks.get((startBytes - start) / CHUNK_BYTES) ?? [];
+    const next = bounds.findIndex((bound) => bound > start);
+    return next % 2 === 1 || (bounds[next] ?? CHUNK_BYTES) < start + endBytes - startBytes;
+  }
+
   /** In ascending order. */
   *parts(): Generator<Part> {
     for (const [number, bounds] of [...this.#chunks].sort(([a], [b]) => a - b)) {

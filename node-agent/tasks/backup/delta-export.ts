@@ -1,18 +1,22 @@
 /** Writes out a listed tree: the one from before a restore, or part of a replayed one. Never overwrites. */
-import { closeSync, fsyncSync, mkdirSync, mkdtempDisposableSync, openSync } from "node:fs";
-import { join } from "node:path";
+import { closeSync, mkdirSync, openSync } from "node:fs";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
-import { cString } from "../../platform/linux/library.ts";
 import type { RestoreCounts } from "../../storage/aside/restore-thread.ts";
 import { CREATE } from "../../storage/resync/local-copy.ts";
-import { OPEN_DIRECTORY, OPEN_ENTRY, type Tree } from "../../storage/resync/tree.ts";
+import {
+  OPEN_DIRECTORY,
+  OPEN_ENTRY,
+  OPEN_TO_CHANGE,
+  showPath,
+  type Tree,
+} from "../../storage/resync/tree.ts";
 import { bytesOf, checkCall, withOpened } from "../../storage/undo/inodes.ts";
 import { sizeFile, writePart } from "./delta-pages.ts";
 import { type SourceReader, treeAt } from "./delta-source.ts";
 import { copyContent } from "./delta-stager.ts";
 import { statusOf } from "./file-attributes.ts";
-import { type Accept, assemble, isReplayed, replayedBatches } from "./replayed-content.ts";
+import { type Accept, assemble, replayedBatches } from "./replayed-content.ts";
 import {
   childOf,
   cName,
@@ -28,10 +32,11 @@ import {
   typeOf,
 } from "./tree-list.ts";
 
-const RENAME_NOREPLACE = 1;
-
 /** A directory whose entries are being written. `to` is null if they are skipped. */
 type OpenFolder = { readonly entry: Entry; readonly to: string | null; readonly isNew: boolean };
+
+/** A replayed file, which stays empty until all others are written. `path` is in the destination. */
+type Unfilled = FileEntry & { readonly links: string[] };
 
 export type Export = {
   entries(): Iterable<Entry>;
@@ -59,8 +64,10 @@ export async function exportTree(source: SourceReader, options: Export): Promise
   const counts = { restored: 0, renamed: 0, skipped: 0 };
   const open: OpenFolder[] = [];
   const firstNames = new Map<string, string>();
-  /** The replayed files of the current batch, by their paths in the set. */
-  let assembled = new Map<string, string>();
+  const unfilled = new Map<string, Unfilled>();
+  const setAttributes = (fd: number, entry: Entry): void => {
+    if (!setMeta(fd, entry.meta)) onUnsupported?.(entry.path);
+  };
   const closeUpTo = (path: string | null): void => {
     for (
       let last = open.at(-1);
@@ -71,7 +78,7 @@ export async function exportTree(source: SourceReader, options: Export): Promise
       open.pop();
       if (to === null) continue;
       tree.with(bytesOf(to), OPEN_DIRECTORY, (fd) => {
-        if (isNew && !setMeta(fd, entry.meta)) onUnsupported?.(entry.path);
+        if (isNew) setAttributes(fd, entry);
         checkCall(file.fsync(fd), "fsync");
       });
     }
@@ -92,68 +99,65 @@ export async function exportTree(source: SourceReader, options: Export): Promise
       counts[to === null ? "skipped" : to === path ? "restored" : "renamed"] += 1;
     if (isDirectory) open.push({ entry, to, isNew: true });
     if (to === null) return;
-    const from = {
-      linkTo: firstNames.get(entry.linkTo ?? ""),
-      assembled: assembled.get(entry.path),
-    };
-    create(source, tree, entry, to, from, beforeWrite);
-    if (!isDirectory && !tree.with(bytesOf(to), OPEN_ENTRY, (fd) => setMeta(fd, entry.meta)))
-      onUnsupported?.(entry.path);
+    const [linkTo, { content }] = [firstNames.get(entry.linkTo ?? ""), entry];
+    create(source, tree, entry, to, linkTo, beforeWrite);
+    if (linkTo !== undefined) unfilled.get(linkTo)?.links.push(to);
+    else if (content?.spans !== undefined)
+      unfilled.set(to, { ...entry, content, path: to, linkTo: undefined, links: [] });
+    else if (!isDirectory) tree.with(bytesOf(to), OPEN_ENTRY, (fd) => setAttributes(fd, entry));
     if (entry.linkCount > 1) firstNames.set(entry.linkTo ?? entry.path, to);
   };
   try {
     const isEmpty = tree.with(bytesOf(""), OPEN_DIRECTORY, namesIn)?.length === 0;
-    const isLost = ({ content }: Entry): boolean => content !== undefined && source.isLost(content);
-    using batches = replayedBatches(entries(), isLost);
-    using scratch = new DisposableStack();
     for (const entry of entries()) {
       if (entry.path === "") open.push({ entry, to: "", isNew: isEmpty });
-      else if (isLost(entry)) onLost(entry.path);
-      else {
-        if (isReplayed(entry) && !assembled.has(entry.path)) {
-          const prefix = `/proc/self/fd/${tree.rootFd}/.mirrorfarm-partial-`;
-          const { path } = scratch.use(mkdtempDisposableSync(prefix));
-          const folderFd = scratch.adopt(openSync(path, OPEN_DIRECTORY), closeSync);
-          assembled = await assembleIn(
-            `/proc/self/fd/${folderFd}`,
-            source,
-            batches.next().value ?? [],
-            beforeWrite,
-          );
-        }
-        naming(entry.path, () => write(entry));
+      else if (entry.content !== undefined && source.isLost(entry.content)) onLost(entry.path);
+      else naming(entry.path, () => write(entry));
+    }
+    closeUpTo(null);
+    for (const batch of replayedBatches([...unfilled.values()])) {
+      using handles = new DisposableStack();
+      const files = batch.map((entry) => openUnfilled(tree, entry, unfilled, handles, beforeWrite));
+      await assemble(source, files);
+      for (const { entry, fd } of files) {
+        setAttributes(fd, entry);
+        checkCall(file.fsync(fd), "fsync");
+        unfilled.delete(entry.path);
       }
     }
-    // The removal changes the destination's mtime.
-    scratch.dispose();
-    closeUpTo(null);
     return counts;
   } finally {
+    for (const one of [...unfilled.values()].flatMap(({ path, links }) => [path, ...links]))
+      tree.with(bytesOf(parentOf(one)), OPEN_DIRECTORY, (fd) => file.unlinkat(fd, cName(one), 0));
     closeSync(tree.rootFd);
   }
 }
 
-/** Returns the path of each file. */
-async function assembleIn(
-  folder: string,
-  source: SourceReader,
-  entries: readonly FileEntry[],
+/** A file that another process has written meanwhile is neither filled nor removed. */
+function openUnfilled(
+  tree: Tree,
+  entry: Unfilled,
+  unfilled: Map<string, Unfilled>,
+  handles: DisposableStack,
   beforeWrite: (bytes: number) => void,
-): Promise<Map<string, string>> {
-  using handles = new DisposableStack();
-  const files = entries.map((entry, index) => {
-    const path = join(folder, `${index}`);
-    const fd = handles.adopt(openSync(path, CREATE, 0o600), closeSync);
-    naming(entry.path, () => sizeFile(entry, fd));
-    const accept: Accept = (offsetBytes, bytes) => {
+): { entry: Unfilled; fd: number; accept: Accept } {
+  return naming(entry.path, () => {
+    const fd = handles.adopt(
+      checkCall(tree.open(bytesOf(entry.path), OPEN_TO_CHANGE), "open"),
+      file.close,
+    );
+    const { type, sizeBytes } = statusOf(fd);
+    if (type !== file.S_IFREG || sizeBytes > 0) {
+      unfilled.delete(entry.path);
+      throw new Error(`${showPath(bytesOf(entry.path))} was changed by another process`);
+    }
+    sizeFile(entry, fd);
+    const accept: Accept = (offsetBytes, bytes, isSparse) => {
       beforeWrite(bytes.length);
-      writePart(entry, fd, offsetBytes, bytes);
+      writePart(fd, offsetBytes, bytes, isSparse);
     };
-    return { entry, path, fd, accept };
+    return { entry, fd, accept };
   });
-  await assemble(source, files);
-  for (const { fd } of files) fsyncSync(fd);
-  return new Map(files.map(({ entry, path }) => [entry.path, path]));
 }
 
 function create(
@@ -161,7 +165,7 @@ function create(
   tree: Tree,
   entry: Entry,
   to: string,
-  { linkTo, assembled }: Readonly<Record<"linkTo" | "assembled", string | undefined>>,
+  linkTo: string | undefined,
   beforeWrite: (bytes: number) => void,
 ): void {
   const { meta, content } = entry;
@@ -169,14 +173,8 @@ function create(
     if (linkTo !== undefined)
       return tree.with(bytesOf(linkTo), OPEN_ENTRY, (fd) => linkFile(fd, parentFd, cName(to)));
     if (content === undefined) return createEntry(parentFd, cName(to), meta);
-    if (assembled !== undefined)
-      return file.renameat2(
-        file.AT_FDCWD,
-        cString(assembled),
-        parentFd,
-        cName(to),
-        RENAME_NOREPLACE,
-      );
+    if (content.spans !== undefined)
+      return withOpened(file.openat(parentFd, cName(to), CREATE, 0o600), () => 0);
     using reader = source.open(content);
     return withOpened(file.openat(parentFd, cName(to), CREATE, 0o600), (fd) => {
       try {

@@ -19,6 +19,7 @@ export type PatchRange = readonly [offsetBytes: number, lengthBytes: number, at:
 export type WatchedFile = {
   readonly fd: number;
   readonly sizeBytes: number;
+  isHole(offsetBytes: number, lengthBytes: number): boolean;
   /** Fills `into`. */
   read(offsetBytes: number, into: Uint8Array): void;
 };
@@ -49,22 +50,22 @@ export function sizeFile({ meta: { sizeBytes }, isSparse }: Entry, fd: number): 
   checkCall(isAllocated ? allocate(fd, 0, 0, sizeBytes) : ftruncate(fd, sizeBytes), "allocate");
 }
 
-/** Writes to a new file that has the entry's size. */
+/** Writes to a new file, which has its final size. */
 export function writePart(
-  { meta: { sizeBytes }, isSparse }: Entry,
   fd: number,
   offsetBytes: number,
   bytes: Uint8Array,
+  isSparse: boolean,
 ): void {
-  if (isSparse) writeSparsely(fd, bytes, offsetBytes, sizeBytes);
-  else writeAt(fd, bytes, offsetBytes, NO_PATH);
+  if (!isSparse) writeAt(fd, bytes, offsetBytes, NO_PATH);
+  else if (!isZero(bytes)) writeSparsely(fd, bytes, offsetBytes, Number.POSITIVE_INFINITY);
 }
 
 type Staging = {
   /** Creates a file of the restored size. */
   open(): number;
   beforeWrite(bytes: number): void;
-  /** Zeros need no staging, but the undo log needs room for the data that they replace. */
+  /** Zeros need no staging, but the file or the undo log needs room for them. */
   onZeroed(bytes: number): void;
 };
 
@@ -77,6 +78,7 @@ export class PagePatch {
   readonly #sizeBytes: number;
   readonly #staging: Staging;
   readonly #pages = new ByteSet();
+  readonly #holes = new ByteSet();
   #fd: number | undefined;
 
   constructor(live: WatchedFile, sizeBytes: number, staging: Staging) {
@@ -86,8 +88,10 @@ export class PagePatch {
   }
 
   /** The part must not cross a multiple of `CHUNK_BYTES`, or overlap an earlier one. */
-  add(offsetBytes: number, part: Uint8Array): void {
+  add(offsetBytes: number, part: Uint8Array, isSparse: boolean): void {
     const endBytes = offsetBytes + part.length;
+    const isHole = isSparse && isZero(part);
+    if (isHole && this.#live.isHole(offsetBytes, part.length)) return;
     const base = offsetBytes - (offsetBytes % PAGE_BYTES);
     const length = Math.min(this.#sizeBytes, Math.ceil(endBytes / PAGE_BYTES) * PAGE_BYTES) - base;
     const [want, have] = [wanted.subarray(0, length), present.subarray(0, length)];
@@ -97,13 +101,18 @@ export class PagePatch {
     want.set(part, offsetBytes - base);
     for (const [start, end] of differingRuns(want, have, this.#live.sizeBytes - base)) {
       this.#fd ??= this.#staging.open();
+      // Only whole pages of the part can become holes.
+      const first = Math.max(base + start, Math.ceil(offsetBytes / PAGE_BYTES) * PAGE_BYTES);
+      const last = Math.min(base + end, endBytes - (endBytes % PAGE_BYTES));
+      if (isHole) this.#holes.add(first, last);
       let newBytes = 0;
       for (const [from, to] of this.#pages.add(base + start, base + end)) {
         newBytes += to - from;
         if (!isZero(wantedIn(from, to))) {
           this.#staging.beforeWrite(to - from);
           writeAt(this.#fd, wantedIn(from, to), from, NO_PATH);
-        } else if (hasData(this.#live.fd, from, to - from)) this.#staging.onZeroed(to - from);
+        } else if (!isHole || hasData(this.#live.fd, from, to - from))
+          this.#staging.onZeroed(to - from);
       }
       if (newBytes === end - start) continue;
       // A page that was staged before holds other parts already.
@@ -112,7 +121,13 @@ export class PagePatch {
     }
   }
 
+  /** A hole has -1 as its offset. Call this once. */
   ranges(): PatchRange[] {
-    return Array.from(this.#pages.parts(), ([start, end]) => [start, end - start, start]);
+    const holes = Array.from(
+      this.#holes.parts(),
+      ([start, end]): PatchRange => [start, end - start, -1],
+    );
+    const data = [...this.#pages.parts()].flatMap((part) => this.#holes.add(...part));
+    return holes.concat(data.map(([start, end]) => [start, end - start, start]));
   }
 }

@@ -157,6 +157,10 @@ export class FileStager {
     const watched = (fd: number): WatchedFile => ({
       fd,
       sizeBytes: liveBytes,
+      isHole: (offsetBytes, lengthBytes) =>
+        offsetBytes + lengthBytes <= liveBytes &&
+        !hasData(fd, offsetBytes, lengthBytes) &&
+        this.#watchedSize(inode) === undefined,
       read: (offsetBytes, into) => {
         into.fill(0, readAt(fd, into, offsetBytes, NO_PATH));
         this.#withWatch((watch) => overlay(watch, inode, offsetBytes, into));
@@ -176,7 +180,7 @@ export class FileStager {
     using reader = this.#folder.source.open(entry.content);
     const before = this.#patchBytes;
     const ranges = withOpened(reopenToRead(pathFd), (fd) =>
-      this.#compare(entry, reader, watched(fd), inode),
+      this.#compare(entry, reader, watched(fd)),
     );
     if (ranges === null) {
       checkCall(file.ftruncate(this.#folder.patchFd, before), "ftruncate");
@@ -219,9 +223,10 @@ export class FileStager {
     sizeFile(entry, fd);
     requests.push({
       entry,
-      accept(offsetBytes, bytes) {
+      accept: (offsetBytes, bytes, isSparse) => {
+        if (isSparse && isZero(bytes)) return this.#folder.onStep(bytes.length);
         beforeWrite(bytes.length);
-        writePart(entry, fd, offsetBytes, bytes);
+        writePart(fd, offsetBytes, bytes, isSparse);
       },
     });
     return `files/${name}`;
@@ -252,9 +257,9 @@ export class FileStager {
     });
     requests.push({
       entry,
-      accept: (offsetBytes, bytes) => {
+      accept: (offsetBytes, bytes, isSparse) => {
         this.#folder.onStep(bytes.length);
-        patch.add(offsetBytes, bytes);
+        patch.add(offsetBytes, bytes, isSparse);
       },
     });
     results.set(`files/${name}`, () => reuseWith(patch.ranges()));
@@ -286,17 +291,14 @@ export class FileStager {
   #compare(
     { meta: { sizeBytes } }: FileEntry,
     reader: FileReader,
-    { fd, sizeBytes: liveBytes, read }: WatchedFile,
-    inode: InodeId,
+    { fd, sizeBytes: liveBytes, isHole, read }: WatchedFile,
   ): PatchRange[] | null {
     const ranges: PatchRange[] = [];
     const limit = this.#patchBytes + sizeBytes / 2;
     for (let offset = 0; offset < sizeBytes; offset += CHUNK_BYTES) {
       const length = Math.min(CHUNK_BYTES, sizeBytes - offset);
       this.#folder.onStep(length);
-      const areHoles = !hasData(fd, offset, length) && reader.isHole(offset, length);
-      if (areHoles && offset + length <= liveBytes && this.#watchedSize(inode) === undefined)
-        continue;
+      if (isHole(offset, length) && reader.isHole(offset, length)) continue;
       const [want, have] = [wanted.subarray(0, length), present.subarray(0, length)];
       reader.read(offset, want);
       read(offset, have);
@@ -321,21 +323,17 @@ export class FileStager {
 
 /** Fills an empty file. `beforeWrite` gets the length of each chunk. */
 export function copyContent(
-  entry: Entry,
+  { meta: { sizeBytes }, isSparse }: Entry,
   reader: FileReader,
   fd: number,
   beforeWrite: (bytes: number) => void,
 ): void {
-  const {
-    meta: { sizeBytes },
-    isSparse,
-  } = entry;
   checkCall(file.ftruncate(fd, sizeBytes), "ftruncate");
   for (let offset = 0; offset < sizeBytes; offset += CHUNK_BYTES) {
     const bytes = wanted.subarray(0, Math.min(CHUNK_BYTES, sizeBytes - offset));
     if (isSparse && reader.isHole(offset, bytes.length)) continue;
     reader.read(offset, bytes);
     beforeWrite(bytes.length);
-    writePart(entry, fd, offset, bytes);
+    writePart(fd, offset, bytes, isSparse);
   }
 }

@@ -294,6 +294,7 @@ class StepLister implements Disposable {
       this.#add({ kind: "place", path, staged: staged ?? `files/${name}` });
     }
     if (reuse !== undefined) {
+      const { pages } = reuse;
       if (!isInPlace || live.entry.meta.sizeBytes !== meta.sizeBytes)
         this.#add({ kind: "resize", path, sizeBytes: meta.sizeBytes });
       for (const [from, ranges] of [
@@ -301,7 +302,9 @@ class StepLister implements Disposable {
         ["patch", reuse.ranges],
       ] as const) {
         for (const range of ranges) {
-          this.#add({ kind: "write", path, from, range, pages: reuse.pages, isSparse });
+          // A `PagePatch` marks its holes.
+          const mayBeHole = from === "watch" || pages === undefined || range[2] < 0;
+          this.#add({ kind: "write", path, from, range, pages, isSparse: isSparse && mayBeHole });
           this.#writtenBytes += range[1];
         }
       }

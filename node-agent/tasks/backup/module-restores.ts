@@ -209,12 +209,11 @@ export class ModuleRestores implements RestoreSets {
       run({ kind: "export", copies, bases: { ...bases, ...mounted }, suffix }, () => undefined);
     const directories = set.bases.flatMap((base) => /^directory:(.*)/s.exec(base)?.[1] ?? []);
     let cause = `${directories.join(" or ")} has changed`;
-    const withBackup = await setBackup(folder, set, this.#options.repository(), "export").catch(
-      (error: unknown) => {
-        cause = describeError(error);
-        return undefined;
-      },
-    );
+    const onLost = (error: unknown): undefined => {
+      cause = describeError(error);
+    };
+    const repository = this.#options.repository();
+    const withBackup = await setBackup(folder, set, repository, "export", onLost).catch(onLost);
     const { counts = [], lost } = await (withBackup?.(copy) ?? copy({}));
     if (lost === undefined) return counts;
     throw new Error(

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runProgram } from "../../platform/exec-file.ts";
 import { readMounts } from "../../platform/linux/mount.ts";
-import type { BackupRepository, Catalogue, StoredBackup } from "./backup-repository.ts";
+import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
 import type { Bases } from "./delta-source.ts";
 import { hasCause, ResticError } from "./restic-error.ts";
 import { pathOf, resolved } from "./restore-disk.ts";
@@ -24,11 +24,8 @@ class Superseded extends Error {}
 const unmount = (path: string): Promise<unknown> =>
   runProgram("umount", ["-l", path], { timeout: EXIT_MS_MAX });
 
-export function findLog({ logs }: Catalogue, id: string): StoredLog {
-  const log = logs.all.find((one) => one.id === id);
-  if (log === undefined) throw new Error(`log ${id} of the archive is no longer in the repository`);
-  return log;
-}
+export const lostLog = (id: string): Error =>
+  new Error(`log ${id} of the archive is no longer in the repository`);
 
 /**
  * Calls `use` with the roots of the backup's files and of the logs. Rejects with `NEEDS_COPY` if
@@ -41,8 +38,12 @@ export async function withMountedBackup<T>(
   use: (bases: Bases) => Promise<T>,
 ): Promise<T> {
   for (let tries = 1; ; tries += 1) {
-    const catalogue = logIds.length === 0 ? null : await repository.list();
-    const logs = logIds.flatMap((id) => (catalogue === null ? [] : findLog(catalogue, id)));
+    const stored = logIds.length === 0 ? [] : (await repository.list()).logs.all;
+    const logs = logIds.map((id) => {
+      const log = stored.find((one) => one.id === id);
+      if (log === undefined) throw lostLog(id);
+      return log;
+    });
     try {
       return await withMount(repository, backup, logs, mountPoint, use);
     } catch (error) {

@@ -23,6 +23,7 @@ import { treeAt } from "./delta-source.ts";
 import { statusOf } from "./file-attributes.ts";
 import { NEEDS_COPY, type SourceTree } from "./source-tree.ts";
 import {
+  type Content,
   childOf,
   cName,
   createEntry,
@@ -58,7 +59,8 @@ type Directory = SkeletonDirectory & {
 type Inode = {
   /** Undefined if the archive has created it. */
   readonly origin?: { readonly directory: Directory; readonly path: string };
-  readonly content?: Entry["content"];
+  readonly content?: Content | undefined;
+  readonly original?: Content["original"];
   /** The names of a directory's origin that have been copied, and may have been removed since. */
   copied?: Set<string>;
   /** The difference between the real link count and the skeleton's. */
@@ -206,13 +208,18 @@ export class Skeleton implements ReplayTarget, Disposable {
 
   #create(directory: Directory, parentFd: number, name: string, entry: Entry): void {
     const { path, meta, content, linkCount, isSparse } = entry;
+    const original = { sizeBytes: meta.sizeBytes, isSparse };
     checkCall(createEntry(parentFd, cName(name), meta), "create");
     withEntry(parentFd, bytesOf(name), (fd) => {
       // A copy loses these attributes too, but reports that.
       if (!setMeta(fd, meta)) throw new Error(NEEDS_COPY);
       this.#inodes.set(keyOf(fd), {
-        ...{ origin: { directory, path }, content, isSparse, spans: [] },
-        ...{ hiddenLinks: linkCount - 1, sizeBytes: meta.sizeBytes },
+        ...newInode(),
+        ...original,
+        origin: { directory, path },
+        content,
+        original,
+        hiddenLinks: linkCount - 1,
       });
     });
   }
@@ -263,14 +270,14 @@ export class Skeleton implements ReplayTarget, Disposable {
   #read({ skeleton, base }: Directory, own: string, path: string): [Entry, Inode] {
     const result = skeleton.with(bytesOf(own), OPEN_ENTRY, (fd): [Entry, Inode] => {
       const inode = this.#inodeOf(fd);
-      const { sizeBytes, isSparse, spans, content } = inode;
+      const { sizeBytes, isSparse, spans, content, original } = inode;
       const { meta, linkCount: skeletonLinks } = readEntry(fd, path);
       const linkCount = skeletonLinks + inode.hiddenLinks;
       const linkTo = linkCount > 1 ? keyOf(fd) : undefined;
       const entry = { path, meta: { ...meta, sizeBytes }, linkCount, linkTo, isSparse, content };
       const isAsInBase = typeOf(meta) !== file.S_IFREG || (content && spans.length === 0);
       if (isAsInBase) return [entry, inode];
-      return [{ ...entry, content: { base, path: "", ...content, spans } }, inode];
+      return [{ ...entry, content: { base, path: "", ...content, spans, original } }, inode];
     });
     assert(result !== null, "the skeleton stays as it is");
     return result;

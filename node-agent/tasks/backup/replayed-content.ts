@@ -17,13 +17,16 @@ import { type Entry, type FileEntry, naming, type Span } from "./tree-list.ts";
 
 /** Each batch reads the archive once more. */
 const BATCH_FILES_MAX = 65_536;
-/** FALLOC_FL_PUNCH_HOLE and FALLOC_FL_ZERO_RANGE. */
-const FALLOCATE_ZEROES = 0x02 | 0x10;
+/** Modes of fallocate(2). */
+const [PUNCH_HOLE, ZERO_RANGE] = [0x02, 0x10];
 const ZEROS = Buffer.alloc(CHUNK_BYTES);
 const chunk = Buffer.alloc(CHUNK_BYTES);
 
-/** Gets the parts of a file in any order. None crosses a multiple of `CHUNK_BYTES`. */
-export type Accept = (offsetBytes: number, bytes: Uint8Array) => void;
+/**
+ * Gets the parts of a file in any order. None crosses a multiple of `CHUNK_BYTES`. `isSparse`: the
+ * part's zeros are holes.
+ */
+export type Accept = (offsetBytes: number, bytes: Uint8Array, isSparse: boolean) => void;
 export type ContentRequest = { readonly entry: FileEntry; readonly accept: Accept };
 
 /** The first name of a file that the archive has changed. */
@@ -33,12 +36,11 @@ export const isReplayed = <T extends Entry>(entry: T): entry is T & FileEntry =>
 /** The replayed files among `entries`. The process may keep two descriptors for each of a batch. */
 export function* replayedBatches<T extends Entry>(
   entries: Iterable<T>,
-  isLeftOut: (entry: T) => boolean = () => false,
 ): Generator<(T & FileEntry)[]> {
   const length = Math.min(BATCH_FILES_MAX, raiseDescriptorLimit(REPLAY_DESCRIPTORS) / 4);
   let batch: (T & FileEntry)[] = [];
   for (const entry of entries) {
-    if (!isReplayed(entry) || isLeftOut(entry) || batch.push(entry) < length) continue;
+    if (!isReplayed(entry) || batch.push(entry) < length) continue;
     yield batch;
     batch = [];
   }
@@ -49,13 +51,21 @@ class Assembly {
   readonly entry: FileEntry;
   readonly #accept: Accept;
   readonly #done = new ByteSet();
+  /** A newer fallocate(2) has filled the holes that the remaining layers have here. */
+  readonly #reserved = new ByteSet();
   /** A newer truncation has removed what the remaining layers hold from here on. */
   #limitBytes: number;
 
   constructor({ entry, accept }: ContentRequest) {
     this.entry = entry;
-    this.#accept = (offsetBytes, bytes) => naming(entry.path, () => accept(offsetBytes, bytes));
     this.#limitBytes = entry.meta.sizeBytes;
+    this.#accept = (offsetBytes, bytes, mayBeSparse) => {
+      const isSparse =
+        mayBeSparse &&
+        entry.isSparse &&
+        !this.#reserved.overlaps(offsetBytes, offsetBytes + bytes.length);
+      naming(entry.path, () => accept(offsetBytes, bytes, isSparse));
+    };
   }
 
   addUndoLogs(source: SourceReader): void {
@@ -63,7 +73,7 @@ class Assembly {
       const log = source.undoLog(base);
       for (const { start, end, savedAt } of log.savedRanges(inode, 0, this.#limitBytes)) {
         log.readSaved(savedAt, chunk.subarray(0, end - start));
-        this.#add(start, end, (from, to) => chunk.subarray(from - start, to - start));
+        this.#add(start, end, chunk, true);
       }
     }
   }
@@ -75,32 +85,39 @@ class Assembly {
     }
     const start = change.offsetBytes;
     if (change.kind === "write") {
-      const { data } = change;
-      this.#add(start, start + data.length, (from, to) => data.subarray(from - start, to - start));
-    } else if ((change.mode & FALLOCATE_ZEROES) !== 0) {
-      this.#add(start, start + change.lengthBytes, (from, to) => ZEROS.subarray(0, to - from));
+      this.#add(start, start + change.data.length, change.data, false);
+      return;
     }
+    const end = Math.min(start + change.lengthBytes, this.#limitBytes);
+    if ((change.mode & (PUNCH_HOLE | ZERO_RANGE)) === 0) this.#reserved.add(start, end);
+    else this.#add(start, end, null, (change.mode & PUNCH_HOLE) !== 0);
   }
 
   addBase(source: SourceReader): void {
     const { meta, content } = this.entry;
-    const { base, path } = content;
-    using reader = path === "" ? null : source.open({ base, path });
-    for (let start = 0; start < meta.sizeBytes; start += CHUNK_BYTES) {
-      const parts = this.#done.add(start, Math.min(start + CHUNK_BYTES, meta.sizeBytes));
-      if (parts.length === 0) continue;
-      const endBytes = (parts.at(-1)?.[1] ?? start) - start;
-      const baseBytes = reader === null ? 0 : Math.min(this.#limitBytes - start, endBytes);
-      if (baseBytes > 0) reader?.read(start, chunk.subarray(0, baseBytes));
-      chunk.fill(0, Math.max(0, baseBytes), endBytes);
-      for (const [from, to] of parts) this.#accept(from, chunk.subarray(from - start, to - start));
+    const { base, path, original } = content;
+    const baseBytes = Math.min(this.#limitBytes, original?.sizeBytes ?? 0);
+    using reader = baseBytes === 0 ? null : source.open({ base, path });
+    for (let start = 0; start < baseBytes; start += CHUNK_BYTES) {
+      const parts = this.#done.add(start, Math.min(start + CHUNK_BYTES, baseBytes));
+      if (parts.length > 0)
+        reader?.read(start, chunk.subarray(0, (parts.at(-1)?.[1] ?? 0) - start));
+      for (const [from, to] of parts)
+        this.#accept(from, chunk.subarray(from - start, to - start), original?.isSparse === true);
     }
+    this.#limitBytes = meta.sizeBytes;
+    this.#add(baseBytes, meta.sizeBytes, null, true);
     this.#done.clear();
   }
 
-  #add(start: number, end: number, read: (from: number, to: number) => Uint8Array): void {
+  /** `bytes` begin at `start`. Null stands for zeros. */
+  #add(start: number, end: number, bytes: Uint8Array | null, isSparse: boolean): void {
     for (const [from, to] of this.#done.add(start, Math.min(end, this.#limitBytes)))
-      this.#accept(from, read(from, to));
+      this.#accept(
+        from,
+        bytes?.subarray(from - start, to - start) ?? ZEROS.subarray(0, to - from),
+        isSparse,
+      );
   }
 }
 

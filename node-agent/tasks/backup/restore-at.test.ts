@@ -13,6 +13,7 @@ import {
 } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount, unwrap } from "../../storage/engine/testing/pair.ts";
 import { randomOf } from "../../storage/resync/testing/random-writer.ts";
+import { runInChild } from "./delta-process.ts";
 import { restoreToDirectory } from "./fetch-files.ts";
 import { findSource } from "./restore-source.ts";
 import { ArchiveRig } from "./testing/archive-rig.ts";
@@ -55,6 +56,7 @@ async function rebase(rig: ArchiveRig): Promise<void> {
   await rig.repository.open().restic.run(["forget", ...ids]);
 }
 
+const allocatedMib = (path: string): number => Math.round((fs.statSync(path).blocks * 512) / MIB);
 const setOf = (text: string): string => /set aside as (\w+)/.exec(text)?.[1] ?? "";
 
 describe.skipIf(!canMount)("a restore to a time", { timeout: 400_000 }, () => {
@@ -266,5 +268,115 @@ os.setxattr("acl", "system.posix_acl_default", struct.pack("<I", 2) + b"".join(s
     const { restores, job } = await inPlace(rig, atMs);
     rig.repository.shell("find repo/data -type f -size +900k -delete");
     await expect(restores.stage(job)).rejects.toThrow("the repository is damaged");
+  });
+
+  test("a file that was once sparse keeps the space that it has reserved since", async () => {
+    const rig = await ArchiveRig.create();
+    shell(
+      rig.live(),
+      `for name in deleted patched; do truncate -s 8M $name; fallocate -l 8M $name; done
+      truncate -s 8M zeroed hollow; dd if=/dev/zero of=zeroed bs=1M count=8 conv=notrunc status=none`,
+    );
+    const { atMs } = await rig.moment();
+    shell(
+      rig.live(),
+      "rm deleted zeroed; head -c 8M /dev/urandom | tee hollow | dd of=patched conv=notrunc status=none bs=1M",
+    );
+    const { restores, job, stop } = await inPlace(rig, atMs);
+    await stop();
+    await restores.restore(job);
+    const names = ["deleted", "patched", "zeroed", "hollow"];
+    expect(names.map((name) => allocatedMib(`${rig.live()}/${name}`))).toEqual([8, 8, 8, 0]);
+  });
+
+  test("the holes of a file that the archive has created are not read or counted", async () => {
+    const rig = await ArchiveRig.create();
+    shell(rig.live(), "for name in deleted stays; do truncate -s 4G $name; echo x >>$name; done");
+    await unwrap(rig.pair.a.engine.flush());
+    await sleep(5);
+    const atMs = Date.now();
+    await sleep(5);
+    shell(rig.live(), "rm deleted");
+    const { restores, job } = await inPlace(rig, atMs);
+    const readMib = (): number =>
+      Number(/rchar: (\d+)/.exec(fs.readFileSync("/proc/thread-self/io", "utf8"))?.[1]) / MIB;
+    const before = readMib();
+    const text = await restores.stage(job);
+    expect(readMib() - before).toBeLessThan(100);
+    expect(text).not.toContain("GiB differ");
+  });
+
+  test("an export writes a hard link whose first name is skipped", async () => {
+    const rig = await ArchiveRig.create();
+    shell(rig.live(), "echo data >a; ln a b; echo last >z");
+    const { atMs } = await rig.moment();
+    shell(rig.live(), "echo more >>a");
+    const { restores, job, stop } = await inPlace(rig, atMs);
+    await restores.stage(job);
+    await stop();
+    const set = setOf(await restores.swap(job));
+    const to = `${restores.folder}/export${rig.live()}`;
+    shell("/", `mkdir -p ${to}; touch ${to}/a ${to}/a.aside-${set}`);
+    await restores.copySet(set, "export");
+    expect(fs.readFileSync(`${to}/b`, "utf8")).toBe("data\nmore\n");
+  });
+
+  test("without a log, an export writes the files that need only the base or the set", async () => {
+    const rig = await ArchiveRig.create();
+    shell(rig.live(), "head -c 100K /dev/urandom >old");
+    await rebase(rig);
+    shell(rig.live(), "head -c 1M /dev/urandom >new");
+    const { atMs } = await rig.moment();
+    shell(rig.live(), "echo later | tee -a old >whole");
+    const { restores, job, stop } = await inPlace(rig, atMs);
+    await restores.stage(job);
+    await stop();
+    const set = setOf(await restores.swap(job));
+    const namesAfterExport = async (name: string): Promise<string[]> => {
+      await restores.copySet(set, name).catch(() => undefined);
+      return fs.readdirSync(`${restores.folder}/${name}${rig.live()}`).sort();
+    };
+    rig.repository.shell("find repo/data -type f -size +900k -delete");
+    expect(await namesAfterExport("damaged")).toEqual(["old", "whole"]);
+    const repository = rig.repository.open();
+    const { logs } = await repository.list();
+    const ids = [...logs.all, ...logs.superseded].map(({ snapshotId }) => snapshotId);
+    await repository.restic.run(["forget", ...ids]);
+    expect(await namesAfterExport("forgotten")).toEqual(["old", "whole"]);
+  });
+
+  test("odd names, exchanges, unnamed files and capabilities are restored by the child process", async () => {
+    const rig = await ArchiveRig.create();
+    const python = (script: string) =>
+      execFileSync("python3", ["-c", `import os, ctypes\n${script}`], { cwd: rig.live() });
+    python(`os.mkdir(b"d\\xff"); os.mkdir("e"); os.chmod("e", 0o3777)
+for name in b"d\\xff/f\\xfe", b"d\\xff/f\\xfd", b"e/x", b"cap", b"suid", b"n" * 255: open(name, "wb").write(os.urandom(70000))
+os.link(b"d\\xff/f\\xfe", b"e/l\\xfc"); os.symlink(b"\\xff", "sym"); os.chmod("suid", 0o6755); os.utime("e/x", (-5, -5))
+os.setxattr("cap", "security.capability", bytes.fromhex("0100000200200000" + "00" * 12)); os.setxattr("e/x", "user.a", b"\\xff")`);
+    const unnamed = fs.openSync(rig.live(), 0o20200002, 0o640);
+    fs.writeSync(unnamed, "early", 5000);
+    await rebase(rig);
+    fs.writeSync(unnamed, "late", 9000);
+    execFileSync("ln", ["-L", `/proc/${process.pid}/fd/${unnamed}`, `${rig.live()}/named`]);
+    fs.closeSync(unnamed);
+    python(`assert ctypes.CDLL(None).renameat2(-100, b"d\\xff", -100, b"e", 2) == 0
+for name in b"e/f\\xfe", b"cap", b"suid", b"n" * 255: open(name, "ab").write(b"more")
+os.link(b"d\\xff/x", b"y\\xfb"); os.rename("sym", b"e/s\\xfa"); os.mkdir(b"d\\xff/new"); os.truncate(b"d\\xff/l\\xfc", 100)`);
+    await rig.rejoin();
+    python(
+      `os.truncate(b"e/f\\xfe", 90000); os.unlink(b"d\\xff/l\\xfc"); open(b"y\\xfb", "r+b").write(b"z")`,
+    );
+    const wanted = await rig.moment();
+    shell(rig.live(), "rm -r e; echo x >>cap; echo x >>named");
+    const { restores, job, stop, digests } = await inPlace(rig, wanted.atMs);
+    restores.run = runInChild;
+    await restores.stage(job);
+    await stop();
+    const previous = digests();
+    const set = setOf(await restores.swap(job));
+    expect(digests()).toEqual(wanted.digests);
+    expect(digestAt((await restores.copySet(set)) + rig.live())).toBe(previous[0]);
+    await restores.restore(restores.undo(job));
+    expect(digests()).toEqual(previous);
   });
 });

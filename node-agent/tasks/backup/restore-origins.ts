@@ -5,7 +5,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import type { Bases, TreeSource } from "./delta-source.ts";
-import { findLog, withMountedBackup } from "./mounted-backup.ts";
+import { lostLog, withMountedBackup } from "./mounted-backup.ts";
 import { exists, type OpenDirectory, PARTIAL, resolved, runTool } from "./restore-disk.ts";
 import {
   backupIdsOf,
@@ -174,22 +174,30 @@ export async function directoryOrigin(source: string, paths: readonly string[]):
   };
 }
 
-/** Mounts the backup and the logs that a set builds on. Undefined if it needs none. */
+/**
+ * Mounts the backup and the logs that a set builds on. Undefined if it needs none. With
+ * `onLostLog`, a missing log is left out.
+ */
 export async function setBackup(
   folder: string,
   set: RestoreSet,
   repository: BackupRepository | null,
   purpose: string,
+  onLostLog?: (error: Error) => void,
 ): Promise<WithBases | undefined> {
   const [id] = backupIdsOf(set.bases);
   if (id === undefined) return undefined;
   const need = `set ${set.id.slice(0, 8)} holds only the differences from backup ${id}`;
   if (repository === null) throw new Error(`${need}: enable backups to its repository first`);
-  const logIds = logIdsOf(set.bases);
   try {
     const catalogue = await repository.list();
     const backup = await repository.find(id, catalogue);
-    for (const logId of logIds) findLog(catalogue, logId);
+    const logIds = logIdsOf(set.bases).filter((logId) => {
+      if (catalogue.logs.all.some((log) => log.id === logId)) return true;
+      if (onLostLog === undefined) throw lostLog(logId);
+      onLostLog(lostLog(logId));
+      return false;
+    });
     return (use) =>
       withMountedBackup(repository, { backup, logIds }, mountPointIn(folder, purpose), use);
   } catch (error) {

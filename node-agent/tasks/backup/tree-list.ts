@@ -44,8 +44,10 @@ export type Content = {
   readonly path: string;
   /** Detects a change of a file that is not ours. */
   readonly stamp?: string | undefined;
-  /** The archive's changes, which precede `logs`. `path` is empty if the archive has created the file. */
+  /** The archive's changes, which precede `logs`. */
   readonly spans?: readonly Span[];
+  /** With `spans`, the file in the base. Absent, with an empty `path`, if the archive has created it. */
+  readonly original?: { readonly sizeBytes: number; readonly isSparse: boolean } | undefined;
   /** Oldest first. */
   readonly logs?: readonly (readonly [base: string, inode: InodeId])[];
 };
