@@ -68,6 +68,18 @@ export async function restoredRows(
   return (await site.on("node1", check(database))).split("\n");
 }
 
+/** Runs the consistency check of the server that runs on node1, and returns its rows. */
+export async function servedRows(site: Site, { unit, parameters }: Database): Promise<string[]> {
+  const postgres = `runuser -u postgres -- /usr/lib/postgresql/${parameters["version"]}/bin`;
+  const check =
+    unit === "mariadb"
+      ? `mariadb-check --extended soak | grep -E '^soak.commits +OK$' >&2
+        mariadb -BNe 'SELECT id FROM commits' soak`
+      : `cd /; ${postgres}/pg_amcheck --install-missing --heapallindexed soak >&2
+        ${postgres}/psql -XAtc 'SELECT id FROM commits' soak`;
+  return (await site.on("node1", check)).split("\n");
+}
+
 /** Installs the database on both nodes, and mirrors node1's with the ready module. */
 export async function protectDatabase(
   site: Site,

@@ -6,7 +6,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { assert, describe, expect, test } from "vitest";
 import type { Period } from "#model/backup/restore-point.ts";
 import { randomOf } from "../../../node-agent/storage/resync/testing/random-writer.ts";
-import { protectDatabase, restoreAside, restoredRows, serveOnClient } from "../../site/backups.ts";
+import {
+  protectDatabase,
+  restoreAside,
+  restoredRows,
+  servedRows,
+  serveOnClient,
+} from "../../site/backups.ts";
 import { installedDatabases } from "../../site/databases.ts";
 import { Guide } from "../../site/guide.ts";
 import { Ledger } from "../../site/ledger.ts";
@@ -22,6 +28,8 @@ import { eventually, useSite } from "../../site/use-site.ts";
 import { LACKING, outsideTools } from "../outside/tools.ts";
 
 const RESTORES = Number(process.env["MIRRORFARM_RESTORES"] || 100);
+/** The share of the restores that are in place. They come last, because each leaves a gap. */
+const IN_PLACE = 0.15;
 const WEED = process.env["SEAWEEDFS"];
 const S3 = "s3:http://10.77.0.20:9000/";
 const TEST_MS_MAX = 3_600_000;
@@ -176,20 +184,23 @@ describe("restores to random times", () => {
       while (!windows.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs))
         atMs = firstMs + Math.floor(random() * (lastMs - firstMs));
       const [choice, database] = [`--at ${new Date(atMs).toISOString()}`, databases[index]];
-      const restored = database
-        ? await restoredRows(site, database, choice)
-        : (
-            await site.on(
-              "node1",
-              `cat ${await restoreAside(site, "files", choice)}/srv/files/entries`,
-            )
-          ).split("\n");
+      const [name = "", isInPlace] = [names[index], round >= RESTORES * (1 - IN_PLACE)];
+      // The ledger's client goes on writing.
       const written = writes[index] ?? timedAcks(ledger.acks);
+      if (isInPlace)
+        await site.cli(`backup restore ${name} ${choice} --node node1 --yes --confirm ${name}`);
+      const entries = async (root: string): Promise<string[]> =>
+        (await site.on("node1", `cat ${root}/srv/files/entries`)).split("\n");
+      const restored = database
+        ? await (isInPlace ? servedRows(site, database) : restoredRows(site, database, choice))
+        : await entries(isInPlace ? "" : await restoreAside(site, name, choice));
       expect(misplacedWrites(written, restored, atMs), `${names[index]} ${choice}`).toEqual({
         missing: [],
         early: [],
       });
-      console.log(`${names[index]} ${choice}: ${restored.length} of ${written.length} writes`);
+      console.log(
+        `${name} ${choice}${isInPlace ? " in place" : ""}: ${restored.length} of ${written.length} writes`,
+      );
     }
   });
 });
