@@ -1,5 +1,6 @@
-/** restic's cache of repository metadata, which restic itself neither flushes nor limits. */
-import { rm, statfs } from "node:fs/promises";
+/** restic's local files: its packs, and its cache of metadata, which it neither flushes nor limits. */
+import { access, constants, rm, statfs } from "node:fs/promises";
+import { freemem } from "node:os";
 import { join } from "node:path";
 import { programOutput } from "../../platform/exec-file.ts";
 
@@ -8,6 +9,20 @@ const MIB = 1024 * 1024;
 const SMALL_BYTES = 16 * MIB;
 const KEPT_BYTES_MAX = 1024 * MIB;
 const FREE_BYTES_MIN = 1024 * MIB;
+
+/**
+ * A backup assembles its packs in unnamed files, about 100 MiB at a time. On the state disk, they
+ * would add the whole upload to that disk's writes.
+ */
+export const SHARED_MEMORY = "/dev/shm";
+
+export async function hasSpareMemory(): Promise<boolean> {
+  const shared = await access(SHARED_MEMORY, constants.W_OK).then(
+    () => statfs(SHARED_MEMORY),
+    () => null,
+  );
+  return shared !== null && Math.min(freemem(), shared.bavail * shared.bsize) >= FREE_BYTES_MIN;
+}
 
 const remove = (path: string): Promise<void> =>
   rm(path, { recursive: true, force: true }).catch(() => undefined);

@@ -21,6 +21,7 @@ const CAUSES = [
   ],
   ["space", /^ignoring error.*no space left/i, "the disk to restore to is full"],
   ["space", /\/(tmp\/run-|restic\/cache\/).*no space left/i, "the node's state disk is full"],
+  ["space", /\/dev\/shm\/restic-.*no space left/i, "/dev/shm on the node is full"],
   [
     "full",
     /no space left|quota|insufficient storage|minimum free d/i,

@@ -9,7 +9,7 @@ import * as z from "zod/mini";
 import type { Repository } from "#model/contract/backups.ts";
 import { addSecrets } from "../../platform/redaction.ts";
 import { resticAccess } from "./restic-access.ts";
-import { ResticCache } from "./restic-cache.ts";
+import { hasSpareMemory, ResticCache, SHARED_MEMORY } from "./restic-cache.ts";
 import { hasCause, ResticError } from "./restic-error.ts";
 
 const OUTPUT_BYTES_MAX = 128 * 1024 * 1024;
@@ -147,7 +147,7 @@ export class Restic {
       ...access.environment,
       RESTIC_CACHE_DIR: options.cachePath ?? this.cache.path,
       RESTIC_PROGRESS_FPS: "1",
-      TMPDIR: temporary.path,
+      TMPDIR: args[0] === "backup" && (await hasSpareMemory()) ? SHARED_MEMORY : temporary.path,
       TZ: "UTC",
     };
     const program = [...(options.wrapper ?? []), "restic", ...access.options];
