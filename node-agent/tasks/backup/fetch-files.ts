@@ -106,13 +106,12 @@ export async function restoreToDirectory(
     if (!only || changes === undefined || folder === undefined) return await copy();
     const work = join(files, "../work");
     const origin = await backupOrigin({ repository, folder }, source, changes.paths);
-    return await extractPath({ run: runInChild, onProgress }, origin, {
-      path: only,
-      to: files,
-      work,
-    })
-      .finally(() => removeTree(work))
-      .catch((error: Error) => (error.message === NEEDS_COPY ? copy() : Promise.reject(error)));
+    const runner = { run: runInChild, onProgress };
+    const text = await extractPath(runner, origin, { path: only, to: files, work }).catch(
+      (error: Error) => (error.message === NEEDS_COPY ? null : Promise.reject(error)),
+    );
+    await removeTree(work);
+    return text ?? (await copy());
   };
   const restore = async (): Promise<string> => {
     const text = await extract();
