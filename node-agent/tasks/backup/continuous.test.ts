@@ -1,12 +1,14 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { Logs } from "#model/backup/archive-logs.ts";
 import { cases, IS_LONG } from "#model/testing/length.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { changeRandomly, MIB } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount, unwrap } from "../../storage/engine/testing/pair.ts";
+import { BackupRepository } from "./backup-repository.ts";
 import { ArchiveRig, type Moment } from "./testing/archive-rig.ts";
 
 const gapsOf = async (rig: ArchiveRig) => (await rig.periods()).filter(({ isGap }) => isGap);
@@ -128,6 +130,29 @@ describe.skipIf(!canMount)("continuous backups", { timeout: 400_000 }, () => {
     expect(rig.repository.shell("ls")).toContain("pruned");
     await expectRestored(rig, [moment]);
     expect(await baseCount(rig)).toBe(1);
+  });
+
+  test("an append-only target with 10,000 superseded uploads raises an alert until they are deleted", async () => {
+    const rig = await ArchiveRig.create();
+    await rig.archiveUpTo(Date.now());
+    const settings = { ...rig.settings, isAppendOnly: true };
+    const { archive, backups } = rig.newAgent("a");
+    const errorAfterUpload = async () => {
+      await archive.poll(settings);
+      await archive.upload(settings);
+      return backups.facts(settings).archiveAttempt?.error;
+    };
+    const catalogue = await rig.repository.open().list();
+    const old = catalogue.logs.all.flatMap((log) =>
+      Array.from({ length: 10_000 }, () => ({ ...log, segments: 0 })),
+    );
+    const logs = new Logs([...catalogue.logs.all, ...old]);
+    using _ = vi
+      .spyOn(BackupRepository.prototype, "list")
+      .mockResolvedValueOnce({ ...catalogue, logs });
+    expect(await errorAfterUpload()).toContain("restic forget --tag mirrorfarm-archive=app");
+    rig.passedMs += 3_600_000;
+    expect(await errorAfterUpload()).toBeNull();
   });
 
   test("an upload without its placeholders saves no snapshot", async () => {

@@ -1,6 +1,7 @@
 /** Stages what a file lacks to be the restored one: its differing pages, or all of it. */
 import { closeSync, fstatSync, rmSync } from "node:fs";
 import { assert } from "#model/shared/assert.ts";
+import { bytesText } from "#model/shared/quantity-text.ts";
 import { kernelUnixMs } from "../../platform/linux/clock.ts";
 import { RESERVE_TEXT, spareBytes } from "../../platform/linux/disk-space.ts";
 import * as file from "../../platform/linux/file.ts";
@@ -192,9 +193,10 @@ export class FileStager {
   }
 
   requireRoom(bytes: number): void {
-    if (spareBytes(this.#folder.patchFd) >= bytes) return;
+    const missingBytes = bytes - spareBytes(this.#folder.patchFd);
+    if (missingBytes <= 0) return;
     throw new Error(
-      `not enough space for ${this.#folder.directory.path}: the restore keeps both versions of what differs, and a reserve (${RESERVE_TEXT}). Purge set-aside files or enlarge the disk`,
+      `not enough space for ${this.#folder.directory.path}: the restore keeps both versions of what differs, and a reserve (${RESERVE_TEXT}). It has found ${bytesText(this.stagedBytes)} of differences so far, and lacks at least ${bytesText(missingBytes)}. Purge set-aside files or enlarge the disk`,
     );
   }
 

@@ -30,7 +30,7 @@ const CAUSES = [
   [
     "locked",
     /already locked/,
-    "another restic process has locked the repository; an abandoned lock expires after 30 min",
+    "another restic process has locked the repository, as a running restore does; an abandoned lock expires after 30 min",
   ],
   [
     "denied",
