@@ -9,6 +9,7 @@ import { readRollbackState, writeRollbackState } from "../../storage/change-log/
 import { digestAt } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import { runInChild } from "./delta-process.ts";
+import { isInterrupted } from "./swap-files.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
 const PREVIOUS = ["./a:old", "./gone:old", "./same:same", "./sub/b:old"];
@@ -27,6 +28,8 @@ function createApp(diskSize?: string) {
   });
   shell(`mkdir -p empty app/sub base/sub; echo same | tee app/same base/same
     echo old | tee app/a app/gone app/sub/b; echo own >app/sub/local; echo new | tee base/a base/sub/b`);
+  // Otherwise the number of steps depends on which mtimes fall into one clock tick.
+  shell("find base -exec touch -d 2020-01-01 {} +");
   const files = (name: string) =>
     shell(`cd ${name}; grep -r --exclude-dir='.mirrorfarm*' . . | sort`).split("\n");
   return { base, shell, files, rig: new RestoreRig(`${base}/state`, `${base}/app`, ["sub/local"]) };
@@ -82,6 +85,12 @@ test.each(CRASHES)(
       "another job": rig.fromDirectory(`${base}/base`),
       "an undo": rig.undo(first),
     }[sequel];
+    if (sequel === "an undo" && !isInterrupted(rig.folder)) {
+      // A rollback without changes takes no step, and so has succeeded.
+      await expect(rig.stage(job)).rejects.toThrow("the restore changed nothing");
+      expect(files("app")).toEqual([...PREVIOUS, LOCAL]);
+      return;
+    }
     if (job !== first) await rig.stage(job);
     const result = await rig.swap(job);
     expect(await rig.restart().swap(rig.target, job)).toBe(result);
