@@ -1,2 +1,13 @@
-/** The commit of release 0.4.0, whose nodes and witness run beside this release during an upgrade. */
-export const LAST_RELEASE = "6492709b";
+/** The commit of each release, oldest first. This release must open the stored data of all. */
+export const RELEASES = {
+  "0.1.0": "e9c9a56",
+  "0.2.0": "821a264",
+  "0.3.0": "395a597f",
+  "0.4.0": "6492709b",
+} as const;
+export type Version = keyof typeof RELEASES;
+export const VERSIONS = Object.keys(RELEASES) as readonly Version[];
+
+/** The release whose nodes and witness run beside this one during an upgrade. */
+export const LAST_VERSION: Version = "0.4.0";
+export const LAST_RELEASE: string = RELEASES[LAST_VERSION];

@@ -121,10 +121,10 @@ export class Site {
   }
 
   /** Nodes that are not `members` get only the package. */
-  async installCluster(members = this.nodes.map(({ name }) => name)): Promise<void> {
+  async installCluster(members = this.nodes.map(({ name }) => name), deb?: string): Promise<void> {
     await Promise.all([
-      this.installPackage("control").then(() => this.installServer()),
-      ...this.nodes.map(({ name }) => this.installPackage(name)),
+      this.installPackage("control", deb).then(() => this.installServer()),
+      ...this.nodes.map(({ name }) => this.installPackage(name, deb)),
     ]);
     const addresses = members.map((name) => `${name}=${this.lab.network.address(name)}`);
     await this.join(await this.cli(`cluster create ${CLUSTER} ${addresses.join(" ")}`));
@@ -153,15 +153,19 @@ export class Site {
     await this.lab?.down();
   }
 
-  /** Copies the .deb into a directory of the machine. */
-  async copyPackage(machine: string, directory: string): Promise<void> {
+  packageUnderTest(): Promise<string> {
     this.#deb ??= Promise.resolve(this.#options.deb ?? debianPackage(this.lab.folder));
-    const deb = await this.#deb;
+    return this.#deb;
+  }
+
+  /** Copies a .deb, by default the one under test, into a directory of the machine. */
+  async copyPackage(machine: string, directory: string, other?: string): Promise<void> {
+    const deb = other ?? (await this.packageUnderTest());
     copyFileSync(deb, this.lab.machine(machine).path(`${directory}/${basename(deb)}`));
   }
 
-  async installPackage(machine: string): Promise<void> {
-    await this.copyPackage(machine, "/tmp");
+  async installPackage(machine: string, deb?: string): Promise<void> {
+    await this.copyPackage(machine, "/tmp", deb);
     await this.on(machine, "dpkg --force-unsafe-io -i /tmp/mirrorfarm_*.deb; sync -f /srv");
   }
 

@@ -3,12 +3,12 @@ import { randomBytes } from "node:crypto";
 import { promises as fs } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { LAST_RELEASE } from "../../../test/setup/last-release.ts";
+import { LAST_VERSION, RELEASES } from "../../../test/setup/last-release.ts";
 import type { ReplicationEngine } from "../engine-port.ts";
 import { canMount, TestNode, TestPair } from "./testing/pair.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
-const hasRelease = spawnSync("git", ["-C", ROOT, "cat-file", "-e", LAST_RELEASE]).status === 0;
+const hasRelease = spawnSync("git", ["-C", ROOT, "cat-file", "-e", RELEASES["0.3.0"]]).status === 0;
 const PAGE_BYTES = 8192;
 const COMMITS = 50;
 
@@ -56,10 +56,13 @@ describe.skipIf(!canMount)("the live stream (needs root and FUSE)", { timeout: 6
   });
 
   test.skipIf(!hasRelease).each([
-    ["primary", "a"],
-    ["secondary", "b"],
-  ] as const)("is not compressed if the %s runs 0.3.0 (optional: Git history)", async (_, node) => {
-    const unpack = `git -C "$0" archive ${LAST_RELEASE} package.json model node-agent | tar -x
+    ["not compressed", "primary", "0.3.0"],
+    ["not compressed", "secondary", "0.3.0"],
+    ["compressed", "primary", LAST_VERSION],
+    ["compressed", "secondary", LAST_VERSION],
+  ] as const)("is %s if the %s runs %s (optional: Git history)", async (result, role, version) => {
+    const node = role === "primary" ? "a" : "b";
+    const unpack = `git -C "$0" archive ${RELEASES[version]} package.json model node-agent | tar -x
       ln -s "$0/node_modules" .`;
     execFileSync("sh", ["-ec", unpack, ROOT], { cwd: pair.folder });
     const released: { newReplicationEngine(): ReplicationEngine } = process
@@ -70,6 +73,7 @@ describe.skipIf(!canMount)("the live stream (needs root and FUSE)", { timeout: 6
     pair[node] = new TestNode(pair[node].name, pair[node].folder, released.newReplicationEngine());
     await pair.open();
     await pair.attach();
-    expect(await commitToLog()).toBeGreaterThan(1);
+    if (result === "compressed") expect(await commitToLog()).toBeLessThan(0.2);
+    else expect(await commitToLog()).toBeGreaterThan(1);
   });
 });

@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { ROOT } from "../../../packaging/sources.ts";
 import { run } from "../../lab/command.ts";
+import { RELEASES, VERSIONS, type Version } from "../../setup/last-release.ts";
 import { bareWorkstation } from "./bare-workstation.ts";
 import {
   ACCOUNT,
@@ -13,10 +14,9 @@ import {
 } from "./provider/layout.ts";
 import type { Workstation } from "./workstation.ts";
 
-const COMMITS = { "0.1.0": "e9c9a56", "0.2.0": "821a264", "0.3.0": "395a597f" };
-const TERRAFORM_RELEASES = ["0.2.0", "0.3.0"] as const;
+const TERRAFORM_RELEASES = VERSIONS.filter((version) => version !== "0.1.0");
 const hasReleases =
-  (await run("git", ["-C", ROOT, "show", "--no-patch", ...Object.values(COMMITS)])).code === 0;
+  (await run("git", ["-C", ROOT, "show", "--no-patch", ...Object.values(RELEASES)])).code === 0;
 const COMMON = {
   cluster: "shop",
   module: { name: "db", ports: [5432] },
@@ -37,8 +37,8 @@ beforeEach(async () => {
   return bare.stop;
 }, 300_000);
 
-const checkOut = (version: keyof typeof COMMITS): Promise<string> =>
-  workstation.type(`git -C ${ROOT} archive ${COMMITS[version]} | tar -x`);
+const checkOut = (version: Version): Promise<string> =>
+  workstation.type(`git -C ${ROOT} archive ${RELEASES[version]} | tar -x`);
 
 const tofu = (cloud: string, line: string): Promise<string> =>
   workstation.type(`tofu -chdir=infra/terraform/${cloud} ${line}`);
@@ -64,7 +64,7 @@ const send = (method: string, url: string, body: object): Promise<string> =>
 describe.skipIf(!hasReleases)(
   `released stacks${hasReleases ? "" : " (needs the Git history)"}`,
   () => {
-    test.each(["0.1.0", "0.2.0", "0.3.0"] as const)("AWS, from %s", async (version) => {
+    test.each(VERSIONS)("AWS, from %s", async (version) => {
       await checkOut(version);
       const diff =
         await workstation.type(`ln -s ${ROOT}/node_modules; cp ${import.meta.dirname}/synthesize.txt app.mjs
@@ -74,7 +74,8 @@ describe.skipIf(!hasReleases)(
         node_modules/.bin/cdk diff --no-notices --app new --template $file $(basename $file .template.json)
       done`);
       expect(diff).toMatch(/^Stack /m);
-      if (version !== "0.3.0") expect(diff).toContain("[+] AWS::EC2::SecurityGroupIngress");
+      if (["0.1.0", "0.2.0"].includes(version))
+        expect(diff).toContain("[+] AWS::EC2::SecurityGroupIngress");
       expect(diff.match(/^\[[~-]\] .*(replace|replaced|destroy|orphan)$/gm) ?? []).toEqual([]);
     });
 

@@ -1,42 +1,23 @@
 /** The steps of docs/guides/upgrade.md with real packages, checked by PostgreSQL's own client. */
-import { copyFileSync, globSync, mkdirSync } from "node:fs";
-import { basename, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { IS_LONG } from "#model/testing/length.ts";
-import { agentProcessId } from "../../lab/agent-process.ts";
-import { must } from "../../lab/command.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
+import { LAST_VERSION } from "../../setup/last-release.ts";
 import { postgresVersion, psql } from "../../site/databases.ts";
+import {
+  installLastRelease,
+  PREVIOUS_DEB,
+  replaceAgent,
+  upgradeControlPlane,
+  upgradeNode,
+} from "../../site/package-upgrade.ts";
 import type { Site } from "../../site/site.ts";
 import { SqlClient } from "../../site/sql-client.ts";
-import { eventually, useSite } from "../../site/use-site.ts";
-
-const RELEASE = { version: "0.3.0", commit: "395a597f" };
-const PREVIOUS_DEB = process.env["PREVIOUS_DEB"];
-const ROOT = join(import.meta.dirname, "../../..");
-const BUILD_MS_MAX = 240_000;
-
-async function buildRelease(folder: string): Promise<string> {
-  mkdirSync(folder);
-  // Not `npm run package`, whose setup would empty this checkout's node_modules through the link.
-  const script = `cd "$1"; git -C "$0" archive ${RELEASE.commit} | tar -x; ln -s "$0/node_modules" .
-    "$2" node_modules/vite/bin/vite.js build console --logLevel warn
-    "$2" packaging/main.ts --format deb --arch ${process.arch} --output deb`;
-  await must("sh", ["-ec", script, ROOT, folder, process.execPath], { limitMs: BUILD_MS_MAX });
-  return globSync(join(folder, "deb/*.deb")).join();
-}
+import { useSite } from "../../site/use-site.ts";
 
 async function installRelease(site: Site): Promise<void> {
   await site.bootMachines();
-  const deb = PREVIOUS_DEB ?? (await buildRelease(join(site.lab.folder, "release")));
-  const copy = `/tmp/${basename(deb)}`;
-  for (const name of ["control", "node1", "node2"]) {
-    copyFileSync(deb, site.machine(name).path(copy));
-    await site.on(name, `dpkg --force-unsafe-io -i ${copy}`);
-  }
-  await site.installServer();
-  const members = site.nodes.map(({ name }) => `${name}=${site.lab.network.address(name)}`);
-  await site.join(await site.cli(`cluster create prod ${members.join(" ")}`));
+  await installLastRelease(site);
   await site.onNodes(`chown postgres: /var/lib/postgresql
     pg_createcluster ${postgresVersion()} main -o 'listen_addresses=*' -- --no-sync
     echo 'host all all 10.77.0.0/24 trust' >>/etc/postgresql/${postgresVersion()}/main/pg_hba.conf`);
@@ -45,27 +26,9 @@ async function installRelease(site: Site): Promise<void> {
 }
 
 describe.runIf(IS_LONG || PREVIOUS_DEB)(
-  `an upgrade of the ${RELEASE.version} package (optional: the long form or PREVIOUS_DEB)`,
+  `an upgrade of the ${LAST_VERSION} package (optional: the long form or PREVIOUS_DEB)`,
   () => {
     const site = useSite({ disks: ["/var/lib/postgresql"] }, installRelease);
-
-    async function upgrade(machine: string): Promise<void> {
-      await site.on(machine, "rm /tmp/mirrorfarm_*.deb");
-      await site.installPackage(machine);
-    }
-
-    async function replaceAgent(node: string, replace: () => Promise<unknown>): Promise<void> {
-      const previous = agentProcessId(site.machine(node));
-      await replace();
-      await eventually(() => agentProcessId(site.machine(node)) ?? previous).not.toBe(previous);
-      const sinceMs = Date.now();
-      await site.waitForView(
-        "db",
-        ({ health, nodes }) =>
-          health === "Protected" &&
-          nodes.every(({ receivedAtMs }) => (receivedAtMs ?? 0) > sinceMs),
-      );
-    }
 
     const database = { name: "db", client: psql(`postgresql://postgres@${LAB_VIP}/postgres`) };
     let client: SqlClient;
@@ -83,13 +46,10 @@ describe.runIf(IS_LONG || PREVIOUS_DEB)(
     }
 
     test("breaks no connection and loses no commit", async () => {
-      expect(await site.cli("--version")).toContain(RELEASE.version);
       await expectNoInterruption(async () => {
-        await upgrade("control");
-        await site.installServer();
-        for (const node of ["node2", "node1"]) await replaceAgent(node, () => upgrade(node));
+        await upgradeControlPlane(site);
+        for (const node of ["node2", "node1"]) await upgradeNode(site, node);
       });
-      expect((await site.onNodes("mirrorfarm --version")).join()).not.toContain(RELEASE.version);
     });
 
     test("gives CPU priority to the agent and the old guard, and to nothing else", async () => {
@@ -104,7 +64,7 @@ describe.runIf(IS_LONG || PREVIOUS_DEB)(
       const offset = site.journal("node1").length;
       await expectNoInterruption(async () => {
         for (const node of ["node2", "node1"])
-          await replaceAgent(node, () => site.on(node, "systemctl reload mirrorfarm"));
+          await replaceAgent(site, node, () => site.on(node, "systemctl reload mirrorfarm"));
       });
       expect(site.journal("node1").slice(offset)).not.toMatch(
         /lease expired|fence lifted|to ALONE/,

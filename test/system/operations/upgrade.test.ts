@@ -7,28 +7,30 @@ import { dataProcessIds } from "../../lab/agent-process.ts";
 import { BareSite } from "../../lab/bare-site.ts";
 import { LabCluster, machineIdOf, startControlPlane, stopControlPlane } from "../../lab/cluster.ts";
 import { must, run } from "../../lab/command.ts";
+import { LAST_VERSION, RELEASES, VERSIONS } from "../../setup/last-release.ts";
 import { OWN_CODE_CACHE } from "../../setup/shared-builds.ts";
 import { farmArchive, mirrorArchive } from "../../site/module-source.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
-const PREVIOUS_COMMIT = "395a597f";
 /**
- * Only 0.3.0 can run beside this release. The nodes of an earlier one are upgraded while both are
- * stopped, or through 0.3.0, which leaves their original data processes running.
+ * The nodes of a release before the last are upgraded while both are stopped, or through each
+ * release in between, which leaves their original data processes running.
  */
-const RELEASES = [
-  { version: "0.1.0", commit: "e9c9a56", route: "with both nodes stopped" } as const,
-  { version: "0.2.0", commit: "821a264", route: "with both nodes stopped" } as const,
-  { version: "0.2.0", commit: "821a264", route: "through 0.3.0" } as const,
-  { version: "0.3.0", commit: PREVIOUS_COMMIT, route: "node by node" } as const,
+const UPGRADES = [
+  { version: "0.1.0", route: "with both nodes stopped" } as const,
+  { version: "0.2.0", route: "with both nodes stopped" } as const,
+  { version: "0.2.0", route: "through each release" } as const,
+  { version: "0.3.0", route: "with both nodes stopped" } as const,
+  { version: "0.3.0", route: "through each release" } as const,
+  { version: LAST_VERSION, route: "node by node" } as const,
 ].slice(IS_LONG ? 0 : -1);
 const ROOT = join(import.meta.dirname, "../../..");
-const FILES = "package.json model node-agent functions";
+const FILES = "package.json model node-agent functions command modules";
 const NODES = ["node1", "node2"];
 const RUN = `${process.execPath} /srv/product`;
 const STATE = "--state /srv/mirrorfarm";
 const ENABLE_BACKUPS = "backup enable shop --to /srv/backups";
-const COMMITS = RELEASES.map(({ commit }) => commit);
+const COMMITS = Object.values(RELEASES);
 const hasReleases = (await run("git", ["-C", ROOT, "show", "--no-patch", ...COMMITS])).code === 0;
 
 /** Appends consecutive numbers through one descriptor, and exits at the first error. */
@@ -49,7 +51,8 @@ const previousCli = (args: string, secret = "$MIRRORFARM_SECRET"): Promise<strin
   );
 
 async function unpackRelease(commit: string, machine: string): Promise<void> {
-  const unpack = `git -C "$0" archive ${commit} ${FILES} | tar -x -C "$1"`;
+  const present = `$(git -C "$0" ls-tree --name-only ${commit} ${FILES})`;
+  const unpack = `git -C "$0" archive ${commit} ${present} | tar -x -C "$1"`;
   await must("sh", ["-c", unpack, ROOT, site.lab.machine(machine).path("/srv/product")]);
 }
 
@@ -101,7 +104,7 @@ async function startModules(): Promise<void> {
 
 /** Installs the release of `commit`, or this checkout. */
 async function replaceFiles(node: string, commit?: string): Promise<void> {
-  await site.on(node, `cd /srv/product; rm -r ${FILES}`);
+  await site.on(node, `cd /srv/product; rm -rf ${FILES}`);
   if (commit === undefined) await site.on(node, `cd '${ROOT}'; cp -r ${FILES} /srv/product`);
   else await unpackRelease(commit, node);
 }
@@ -172,16 +175,18 @@ const storedRecords = async (): Promise<object[]> => [
   ...(await list("/v1/clusters/lab/events?limit=500", "events")),
 ];
 
-describe.skipIf(!hasReleases).each(RELEASES)(
+describe.skipIf(!hasReleases).each(UPGRADES)(
   "an upgrade from $version $route (optional: Git history)",
-  ({ version, commit, route }) => {
+  ({ version, route }) => {
     const ownSite: BareSite = new BareSite(() => {
       site = ownSite;
       restarts = 0;
-      return startRelease(commit);
+      return startRelease(RELEASES[version]);
     });
     useSite(ownSite);
-    const lacksBackups = version !== "0.3.0";
+    const laterVersions = VERSIONS.slice(VERSIONS.indexOf(version) + 1);
+    const lacksBackups = laterVersions.includes("0.3.0");
+    const lacksRepairs = laterVersions.includes("0.4.0");
     const keepsDataProcesses = route !== "with both nodes stopped";
 
     test("upgrading the control plane keeps users, keys, history and running modules", async () => {
@@ -209,7 +214,7 @@ describe.skipIf(!hasReleases).each(RELEASES)(
     if (keepsDataProcesses) {
       test("upgrading each node restarts no application", async () => {
         const before = dataProcessIds(site.lab.machine("node1"));
-        if (route === "through 0.3.0") await upgradeNodeByNode(PREVIOUS_COMMIT);
+        for (const later of laterVersions) await upgradeNodeByNode(RELEASES[later]);
         await upgradeNodeByNode();
         expect(dataProcessIds(site.lab.machine("node1"))).toEqual(before);
       });
@@ -220,7 +225,9 @@ describe.skipIf(!hasReleases).each(RELEASES)(
       });
     }
 
-    test("the upgraded cluster verifies the mirror once, and can repair a file", async () => {
+    test("the upgraded cluster verifies the mirror, and can repair a file", async () => {
+      // A mirror of a release before 0.4.0 is verified without a command.
+      if (!lacksRepairs) await site.cli("replication verify shop");
       await site.waitForView("shop", ({ nodes }) =>
         nodes.every(({ report }) => report?.replication?.comparison?.last?.result?.unkept === 0),
       );
@@ -230,7 +237,7 @@ describe.skipIf(!hasReleases).each(RELEASES)(
         "unshare -m sh -ec 'umount -l /srv/shop; echo evil >/srv/shop/damaged'",
       );
       const repair = "replication repair shop /srv/shop/damaged --from";
-      if (keepsDataProcesses)
+      if (keepsDataProcesses && lacksRepairs)
         await expect(site.cli(`${repair} node2`)).rejects.toThrow("still of the previous release");
       await site.cli(`${repair} node1`);
       expect(await site.on("node2", "cat /srv/shop/damaged")).toBe("good");

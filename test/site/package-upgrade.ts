@@ -1,0 +1,69 @@
+/** The steps of docs/guides/upgrade.md, from the last release's package to the one under test. */
+import { globSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import manifest from "../../package.json" with { type: "json" };
+import { agentProcessId } from "../lab/agent-process.ts";
+import { must, waitFor } from "../lab/command.ts";
+import { LAST_RELEASE, LAST_VERSION } from "../setup/last-release.ts";
+import type { Site } from "./site.ts";
+
+/** The last release's package, which is otherwise built from the Git history. */
+export const PREVIOUS_DEB: string | undefined = process.env["PREVIOUS_DEB"];
+const ROOT = join(import.meta.dirname, "../..");
+const BUILD_MS_MAX = 240_000;
+const RELOAD_MS_MAX = 90_000;
+const POLL_MS = 200;
+
+async function buildRelease(folder: string): Promise<string> {
+  mkdirSync(folder);
+  // Not `npm run package`, whose setup would empty this checkout's node_modules through the link.
+  const script = `cd "$1"; git -C "$0" archive ${LAST_RELEASE} | tar -x; ln -s "$0/node_modules" .
+    "$2" node_modules/vite/bin/vite.js build console --logLevel warn
+    "$2" packaging/main.ts --format deb --arch ${process.arch} --output deb`;
+  await must("sh", ["-ec", script, ROOT, folder, process.execPath], { limitMs: BUILD_MS_MAX });
+  return globSync(join(folder, "deb/*.deb")).join();
+}
+
+/** Installs a cluster of the last release on the booted machines. */
+export async function installLastRelease(site: Site): Promise<void> {
+  const deb = PREVIOUS_DEB ?? (await buildRelease(join(site.lab.folder, "release")));
+  // Builds the new package now, because a build would disturb the running cluster.
+  await site.packageUnderTest();
+  await site.installCluster(undefined, deb);
+}
+
+async function upgradePackage(site: Site, machine: string): Promise<void> {
+  const before = await site.on(machine, "rm /tmp/mirrorfarm_*.deb; mirrorfarm --version");
+  await site.installPackage(machine);
+  const after = await site.on(machine, "mirrorfarm --version");
+  if (before !== LAST_VERSION || after !== manifest.version)
+    throw new Error(`${machine} was upgraded from ${before} to ${after}`);
+}
+
+export async function upgradeControlPlane(site: Site): Promise<void> {
+  await upgradePackage(site, "control");
+  await site.installServer();
+}
+
+export const upgradeNode = (site: Site, node: string): Promise<void> =>
+  replaceAgent(site, node, () => upgradePackage(site, node));
+
+/** Resolves when the node has a new agent, and fresh reports show all modules as Protected. */
+export async function replaceAgent(
+  site: Site,
+  node: string,
+  replace: () => Promise<unknown>,
+): Promise<void> {
+  const previous = agentProcessId(site.machine(node));
+  await replace();
+  const isReplaced = (): boolean => (agentProcessId(site.machine(node)) ?? previous) !== previous;
+  await waitFor(`a new agent on ${node}`, isReplaced, RELOAD_MS_MAX, POLL_MS);
+  const sinceMs = Date.now();
+  for (const { id } of (await site.snapshot()).modules) {
+    await site.waitForView(
+      id,
+      ({ health, nodes }) =>
+        health === "Protected" && nodes.every(({ receivedAtMs }) => (receivedAtMs ?? 0) > sinceMs),
+    );
+  }
+}
