@@ -7,6 +7,7 @@ import type { TokenAnswer } from "#model/contract/enrolment.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { clusterHealthLabel } from "#model/states/module-health.ts";
+import { tieBreakerText } from "#model/states/tie-breaker.ts";
 import { addProjectCommands } from "../cloud/operate/commands.ts";
 import {
   CLOUD_ONLY,
@@ -22,6 +23,7 @@ import { CliError, EXIT } from "../shared/exit.ts";
 import { readInputFile } from "../shared/read-input-file.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table } from "../shared/terminal.ts";
+import { addTieBreakerCommand } from "./tie-breaker-command.ts";
 import { addTimersCommand } from "./timers-command.ts";
 
 type ConfirmOptions = { readonly yes?: boolean; readonly confirm?: string };
@@ -70,6 +72,7 @@ export function addClusterCommands(program: Command, session: Session): void {
       show(session, name, xml),
     );
   addTimersCommand(cluster, session);
+  addTieBreakerCommand(cluster, session);
   confirmable("import <name> <file>")
     .description("create a cluster from cluster.xml, or replace its networks and nodes")
     .action((name: string, file: string, options: ConfirmOptions) =>
@@ -211,6 +214,7 @@ async function show(session: Session, name: string | undefined, asXml: boolean):
     [
       `Cluster: ${settings.id}`,
       `Timers: ${settings.timers}`,
+      `Tie-breaker: ${tieBreakerText(settings)}`,
       `Address driver: ${settings.addressDriver}`,
       `Modules: ${modules.join(", ") || "none"}`,
       "",

@@ -63,6 +63,9 @@ export const ByModuleSettings = z.strictObject({
 export const TimerProfile = z.enum(["fast", "default", "tolerant"]);
 export type TimerProfile = z.infer<typeof TimerProfile>;
 
+export const TieBreaker = z.enum(["on", "off", "auto"]);
+export type TieBreaker = z.infer<typeof TieBreaker>;
+
 export const ClusterNode = z.object({ id: NodeName, addresses: NodeAddresses });
 export type ClusterNode = z.infer<typeof ClusterNode>;
 
@@ -93,6 +96,8 @@ export const ClusterSettings = z.object({
   networks: z.array(Word).check(z.minLength(1), z.maxLength(8)),
   nodes: z.array(ClusterNode).check(z.maxLength(NODES_MAX)),
   timers: TimerProfile,
+  /** Absent, which means `off`, in a cluster that was created before 0.5.0. */
+  tieBreaker: z.optional(TieBreaker),
   addressDriver: AddressDriverKind,
   /** Absent where the driver needs none. */
   addressSettings: z.optional(AddressSettings),
@@ -251,6 +256,7 @@ export const ClusterRequest = z.object({
   timers: z.optional(TimerProfile),
   /** Refuse a new profile that an agent would apply only at its next restart. */
   requireLiveTimers: z.optional(z.boolean()),
+  tieBreaker: z.optional(TieBreaker),
   /** Changing the driver discards the previous driver's settings. */
   addressDriver: z.optional(AddressDriverKind),
   addressSettings: z.optional(AddressSettings),

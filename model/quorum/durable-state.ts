@@ -61,6 +61,8 @@ export type DurableState = {
   readonly released: Release | null;
   /** Primary: the votes that let it serve alone until the peer rejoins. */
   readonly standingVotes: readonly StandingVote[];
+  /** Secondary: the primary holds this node's vote, and may have continued alone. Since 0.5.0. */
+  readonly lentVote?: { readonly id: string; readonly epoch: Epoch };
   readonly forced: Forced | null;
   /** /proc/sys/kernel/random/boot_id when this state was written. */
   readonly bootId: string;

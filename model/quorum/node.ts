@@ -25,6 +25,7 @@ import {
   withRole,
   withSecondary,
 } from "./node/state.ts";
+import { stepLending } from "./node/tie-breaker.ts";
 import { giveStandingVote, stepFollowing, stepWaiting } from "./node/wait.ts";
 import { catchUp, patchWatermarks, stepWatermarks } from "./node/watermark-steps.ts";
 import { driveVotes, noteRejection, voteAnswered, voteFailed } from "./node/witness.ts";
@@ -124,6 +125,8 @@ function settle(s: NodeState, nowMs: BootMs): NodeState {
 function step(s: NodeState, nowMs: BootMs): NodeState {
   const marked = stepWatermarks(s, nowMs);
   if (marked !== s) return marked;
+  const lent = stepLending(s, nowMs);
+  if (lent !== s) return lent;
   const paired = stepPairing(s, nowMs);
   if (paired !== s) return paired;
   const retried = retryFailedDisk(s, nowMs);

@@ -93,7 +93,14 @@ export type PeerState = {
   readonly application?: PublishedApplication | undefined;
   /** As secondary of a module that switches over on a failed probe. No vote reads it. Since 0.4.0. */
   readonly probe?: PublishedProbe | undefined;
+  /** The tie-breaker (node/tie-breaker.ts). Since 0.5.0. */
+  readonly loan?: VoteLoan | undefined;
 };
+
+/** The primary requests and returns the vote, and the secondary lends it. */
+export type VoteLoan = { readonly step: "requested" | "lent" | "returned"; readonly id: string };
+
+export const hasLentVote = (peer: PeerState): boolean => peer.loan?.step === "lent";
 
 export type PublishedProbe = {
   readonly isAnswered?: true | undefined;

@@ -44,6 +44,8 @@ export type LossFacts = {
     /** A `CopyEvidence`, and the module's `<rfs sync>`; older agents report neither. */
     readonly copy?: string | undefined;
     readonly sync?: string | undefined;
+    /** The primary may have continued alone on this node's vote, unknown to the witness. */
+    readonly hasLentVote?: boolean | undefined;
     /** A comparison found that the copy differs from the primary's. */
     readonly differs?: boolean;
     /** A resync did not finish, so the copy mixes old, new and partial files. */
@@ -139,6 +141,11 @@ function recordedLoss({ node, record, alone }: LossFacts, own: ReportedCopy): Po
     if (own.isUnclean) {
       return unknown(
         `${node} crashed and lost any writes not flushed to disk: possible data loss is unknown.`,
+      );
+    }
+    if (own.hasLentVote === true) {
+      return unknownBecause(
+        `${node} was in sync at last contact, but the tie-breaker allowed the primary to continue without it`,
       );
     }
     if (own.isUnreachable === true) {

@@ -41,7 +41,12 @@ export type QuorumTimers = {
   readonly resyncHoldOffMs: number;
   /** A node that is not primary retries its failed disk after this long. */
   readonly faultRetryMs: number;
+  /** The secondary lends its vote once both nodes have missed the witness for this long. Absent: never. */
+  readonly tieBreakerAfterMs?: number;
 };
+
+/** Longer than a restart of the control plane, during which failover should stay automatic. */
+export const TIE_BREAKER_AFTER_MS = 60_000;
 
 /** The share of a lease that its holder counts, so that its count ends first despite 5 % drift. */
 export const HOLDER_SHARE = 0.9;

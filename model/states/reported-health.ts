@@ -70,7 +70,7 @@ function healthWithoutPrimary(
     return null;
   const { quorum, maintenance, preflight } = secondary.report;
   const isFailoverOff = preflight?.some(({ subject }) => subject === "failover");
-  if (quorum?.outdated || maintenance != null || isFailoverOff) return null;
+  if (quorum?.outdated || quorum?.voteLent || maintenance != null || isFailoverOff) return null;
   const why = `${primary.nodeId} is unreachable; ${secondary.nodeId} is waiting for its lease to expire.`;
   return { health: "Failing over", why };
 }
@@ -179,6 +179,7 @@ function whyUnprotected({
 }: ModuleReport): string | null {
   if (quorum?.outdated || replication?.halfWritten) return "has an outdated copy";
   if (replication?.attached === false) return "has no replication connection";
+  if (quorum?.voteLent) return "has lent its vote to the primary, and cannot take over by itself";
   if (quorum?.transition != null) return "is changing its role";
   const absent = isServing(state) ? vips.find(({ present }) => !present) : undefined;
   if (absent !== undefined) return `does not have the virtual IP ${absent.address}`;

@@ -7,6 +7,7 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { unchecked } from "#model/contract/routes/request.ts";
+import { TIE_BREAKER_EFFECT, tieBreakerText } from "#model/states/tie-breaker.ts";
 import { timersInUse } from "#model/states/timers-in-use.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
@@ -40,6 +41,10 @@ export function TimersSection({ state }: { readonly state: ClusterState }) {
             {profile === null ? "is not reporting its profile" : `still uses ${profile}`}
           </StatusIndicator>
         ))}
+        <div>
+          Tie-breaker: {tieBreakerText(state.cluster.settings)}. {TIE_BREAKER_EFFECT} Change it with{" "}
+          <code>mirrorfarm cluster tie-breaker</code>.
+        </div>
       </SpaceBetween>
       {isChanging && <ChangeDialog state={state} onClose={() => setChanging(false)} />}
     </Container>

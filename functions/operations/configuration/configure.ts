@@ -69,6 +69,7 @@ export async function putCluster(
       networks: ["default"],
       nodes: [],
       timers: "default",
+      tieBreaker: "auto",
       addressDriver: "arp",
     };
     const settings: ClusterSettings = {
@@ -83,6 +84,8 @@ export async function putCluster(
     if (driverSettings !== undefined) settings.addressSettings = driverSettings;
     const addressMoves = request.addressMoves ?? before.addressMoves;
     if (addressMoves !== undefined) settings.addressMoves = addressMoves;
+    const tieBreaker = request.tieBreaker ?? before.tieBreaker;
+    if (tieBreaker !== undefined) settings.tieBreaker = tieBreaker;
     const endpoints = request.endpoints ?? before.endpoints;
     if (endpoints !== undefined) settings.endpoints = endpoints;
     const changesAddresses = addressDriver !== undefined || addressSettings !== undefined;

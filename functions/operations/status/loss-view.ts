@@ -46,6 +46,7 @@ export function lossOf(
             outdated: quorum.outdated,
             reportedAtMs: own.record.receivedAtMs,
             isUnreachable: isReportStale(own.record, nowMs),
+            hasLentVote: quorum.voteLent,
             isUnclean: quorum.unclean ?? false,
             copy: own.module.replication?.copy,
             sync: own.module.replication?.sync,

@@ -13,6 +13,7 @@ import {
 import { maintenanceOf, untilText } from "./maintenance.ts";
 import { promotionIntent } from "./promotion-intent.ts";
 import { type LeadingRole, type NodeState, secondaryOf } from "./state.ts";
+import { holdsLentVote } from "./tie-breaker.ts";
 
 /** One sentence for the status: what this node is doing, why, and any action for the operator. */
 export function explain(s: NodeState, nowMs: BootMs): string {
@@ -75,6 +76,9 @@ function explainFollowing(s: NodeState): string {
   }
   if (s.durable.outdated) return `out of sync: resyncing from ${peer}`;
   if (s.attachedEpoch !== s.durable.epoch) return `waiting for the replication stream from ${peer}`;
+  if (s.durable.lentVote !== undefined) {
+    return `in sync with ${peer}, which holds this node's vote (tie-breaker): no automatic failover`;
+  }
   return `in sync with ${peer}, ready to take over`;
 }
 
@@ -95,6 +99,9 @@ function explainLeading(s: NodeState, role: LeadingRole, nowMs: BootMs): string 
       return `writes paused: ${detached} disconnected while joining; waiting for quorum`;
     const voter = connectedPeer(s, detached, nowMs) === null ? "the control plane" : detached;
     return `writes paused: waiting for quorum to continue without ${detached} (vote requested from ${voter})`;
+  }
+  if (holdsLentVote(s) && requiredPeers(s, role).length > 0) {
+    return `primary, in sync with ${s.config.peers[0]} and holding its vote (tie-breaker): no automatic failover`;
   }
   if (joining !== null) {
     return `${joining} has caught up: waiting for the control plane to record it as in sync`;

@@ -1,6 +1,7 @@
 /** A new machine with the last primary's data disk continues as that node would after a crash. */
 import type { BootMs } from "../../shared/ids.ts";
 import { isInherited } from "../durable-state.ts";
+import { hasLentVote } from "../peer-state.ts";
 import { isBelow } from "../watermarks.ts";
 import { isAvailable, isRequired, livePeers, recordedSet } from "./facts.ts";
 import { type NodeState, patchDurable, report } from "./state.ts";
@@ -26,5 +27,6 @@ export function acceptInheritedCopy(s: NodeState, nowMs: BootMs): NodeState {
 function mayPeerTakeOver(s: NodeState, nowMs: BootMs): boolean {
   const [peer] = livePeers(s, nowMs);
   if (peer === undefined) return nowMs < s.bootWaitUntilMs;
+  if (hasLentVote(peer)) return false;
   return s.config.hasFailover && isRequired(s, peer.nodeId) && !peer.outdated && isAvailable(peer);
 }

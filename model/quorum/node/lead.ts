@@ -1,5 +1,5 @@
 import type { BootMs, NodeId } from "../../shared/ids.ts";
-import { highestVotedEpoch } from "../durable-state.ts";
+import { hasOpenVote, highestVotedEpoch } from "../durable-state.ts";
 import type { PeerState } from "../peer-state.ts";
 import { stallThresholds } from "../timers.ts";
 import {
@@ -34,6 +34,7 @@ import {
   withRole,
   withSecondary,
 } from "./state.ts";
+import { holdsLentVote, requestLoan } from "./tie-breaker.ts";
 
 /**
  * The primary's transitions. They all protect one invariant: a write is acknowledged without the
@@ -61,6 +62,8 @@ const forPeer =
 const LEADING_STEPS = [
   forPeer(takeStandingVote),
   forPeer(detectPeerDetached),
+  forPeer(requestLoan),
+  forPeer(useLentVote),
   supersedeOpenVote,
   raiseForcedEpoch,
   stepFence,
@@ -76,18 +79,28 @@ function takeStandingVote(s: NodeState, role: LeadingRole, id: NodeId): NodeStat
   const given = viewOf(s, id).state?.standingVoteGiven ?? null;
   const { voteRequest } = secondaryOf(role, id);
   if (voteRequest === null || given?.id !== voteRequest.id || given.epoch !== role.epoch) return s;
+  const text = `${id} marked itself outdated: continuing alone`;
+  return report(withStandingVote(s, role, id), "event", text);
+}
+
+/** Continues alone on a lent vote, where this node would otherwise need the witness. */
+function useLentVote(s: NodeState, role: LeadingRole, id: NodeId, nowMs: BootMs): NodeState {
+  if (!holdsLentVote(s) || hasStandingVote(s, id, role.epoch)) return s;
+  // The successor must stay in the set, and no write is waiting.
+  if (role.handover?.step === "signing" || hasOpenVote(s.durable)) return s;
+  if (isPeerLeaseFresh(s, id, role.epoch, nowMs) && !mustShrink(s, role, id)) return s;
+  const text = `continuing without ${id}: the tie-breaker gave this node its vote`;
+  return report(withStandingVote(s, role, id), "event", text);
+}
+
+function withStandingVote(s: NodeState, role: LeadingRole, id: NodeId): NodeState {
   const others = s.durable.standingVotes.filter((v) => v.from !== id);
   const voted = patchDurable(s, {
     standingVotes: [...others, { from: id, epoch: role.epoch }],
     inSync: s.durable.inSync.filter((n) => n !== id),
     joining: s.durable.joining === id ? null : s.durable.joining,
   });
-  const without = withSecondary(voted, role, id, {
-    voteRequest: null,
-    isAttached: false,
-    resync: null,
-  });
-  return report(without, "event", `${id} marked itself outdated: continuing alone`);
+  return withSecondary(voted, role, id, { voteRequest: null, isAttached: false, resync: null });
 }
 
 /**

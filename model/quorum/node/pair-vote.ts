@@ -2,7 +2,7 @@ import type { BootMs, Epoch, NodeId } from "../../shared/ids.ts";
 import { err, ok, type Result } from "../../shared/result.ts";
 import { hasOpenVote, highestVotedEpoch } from "../durable-state.ts";
 import { areSameTerms, type PairDecision, type PairTerms, pairTermsText } from "../pair.ts";
-import { highestVotedEpochOf, type PeerState } from "../peer-state.ts";
+import { hasLentVote, highestVotedEpochOf, type PeerState } from "../peer-state.ts";
 import { copyObstacle, effectiveState, isCopyInvalid } from "./copy.ts";
 import {
   canHandOverAsPair,
@@ -225,6 +225,7 @@ export function chooseTerms(x: PeerState, y: PeerState): Result<Chosen, string> 
   const lastPrimary = nodes.find((n) => n.nodeId === first.primary);
   const set = lastPrimary === undefined ? [] : inSyncSetOf(lastPrimary, nodes, topEpoch);
   const eligible = nodes.filter((n) => set.includes(n.nodeId) && !n.outdated);
+  if (eligible.some(hasLentVote)) return err("the last primary has not returned a lent vote");
   const clean = eligible.filter((n) => !n.isUnclean);
   const candidates = clean.length > 0 ? clean : eligible;
   const successor =

@@ -3,6 +3,7 @@ import type { PeerState, PublishedRole } from "../peer-state.ts";
 import { isCopyInvalid } from "./copy.ts";
 import { hasStandingVote, isWitnessUnreachable, livePeer, viewOf } from "./facts.ts";
 import { type NodeState, secondaryOf } from "./state.ts";
+import { publishedLoan } from "./tie-breaker.ts";
 import { publishedWatermarks } from "./watermark-facts.ts";
 
 /** The heartbeat's payload. It is derived from the state, so no update can be missed. */
@@ -43,6 +44,7 @@ export function peerStateOf(s: NodeState, to: NodeId, nowMs: BootMs): PeerState 
     ...(isCopyInvalid(s) ? { isCopyInvalid: true } : {}),
     ...(s.copy?.kind === "added" ? { addedData: s.copy.data } : {}),
     ...publishedMaintenance(s),
+    ...publishedLoan(s),
     ...publishedWatermarks(s, to),
     ...(durable.forced === null ? {} : { isForcedUnheard: true }),
     ...(s.notice === null ? {} : { notice: s.notice }),

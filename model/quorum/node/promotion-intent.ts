@@ -1,6 +1,6 @@
 import type { BootMs } from "../../shared/ids.ts";
 import { isInherited } from "../durable-state.ts";
-import type { PeerState } from "../peer-state.ts";
+import { hasLentVote, type PeerState } from "../peer-state.ts";
 import { copyObstacle, freshStart } from "./copy.ts";
 import {
   diskFailedText,
@@ -18,6 +18,7 @@ import {
 } from "./facts.ts";
 import { isInMaintenance } from "./maintenance.ts";
 import type { NodeState, Purpose } from "./state.ts";
+import { mayReturnVote } from "./tie-breaker.ts";
 import { isRestored, RESTORED } from "./watermark-facts.ts";
 
 /**
@@ -164,7 +165,7 @@ function afterUncleanBoot(s: NodeState, nowMs: BootMs): PromotionIntent {
   );
   // This wait has no timeout, because this copy lacks writes that the peer holds. If the peer
   // cannot reach the witness, the pair decides (pair-vote.ts).
-  if (better !== undefined) {
+  if (better !== undefined && (!hasLentVote(better) || mayReturnVote(s))) {
     const off = "; failover is off: run force-primary on that node";
     return wait(
       `this node crashed: ${better.nodeId} did not and has priority${s.config.hasFailover ? "" : off}`,
@@ -183,6 +184,12 @@ function afterUncleanBoot(s: NodeState, nowMs: BootMs): PromotionIntent {
 
 function asSecondary(s: NodeState, nowMs: BootMs): PromotionIntent {
   const last = lastPrimary(s);
+  if (s.durable.lentVote !== undefined) {
+    return wait(
+      `the tie-breaker gave this node's vote to ${last}, which may have continued alone: waiting for it; ` +
+        "if that node is down, force-primary promotes this copy",
+    );
+  }
   const release = viewOf(s, last).state?.release ?? null;
   if (release !== null && release.epoch === s.durable.epoch && release.to === s.config.self) {
     // Valid even after an OS crash, because the primary saw this disk synced before it released.

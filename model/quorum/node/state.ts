@@ -184,6 +184,8 @@ export type Secondary = {
   readonly deniedSinceMs: BootMs | null;
   /** The open request for the peer's standing vote. */
   readonly voteRequest: { readonly id: string; readonly sinceMs: BootMs } | null;
+  /** The open request to borrow the peer's vote (tie-breaker.ts). */
+  readonly loanId?: string | undefined;
   readonly resync: { readonly attempt: number; readonly setAside: boolean } | null;
   readonly resyncNotBeforeMs: BootMs;
   /** `defaultprim` has tried to return the role to this peer. It tries once for each absence. */

@@ -100,8 +100,11 @@ function routineReadMs(s: NodeState, nowMs: BootMs): number {
   return isRecovering || peerLacksWitness(s, nowMs) ? WAITING_READ_MS : idleReadMs(s);
 }
 
-const idleReadMs = ({ config, witness }: NodeState): number =>
-  Math.max(config.timers.witnessCheckMs, Math.min(witness.idleReadMs ?? 0, IDLE_READ_MS_MAX));
+/** The tie-breaker's delay begins only with a failed request. */
+function idleReadMs({ config, witness }: NodeState): number {
+  const { witnessCheckMs, tieBreakerAfterMs = IDLE_READ_MS_MAX } = config.timers;
+  return Math.max(witnessCheckMs, Math.min(witness.idleReadMs ?? 0, tieBreakerAfterMs));
+}
 
 function readIntent(s: NodeState, nowMs: BootMs, everyMs: number): WitnessIntent | null {
   if (isWatermarkReportDue(s, nowMs)) return { kind: "read" };

@@ -7,7 +7,8 @@
 import { WITNESS } from "../durable-state.ts";
 import type { WitnessRecord } from "../record.ts";
 import { holdsWitnessVote, isRequired } from "./facts.ts";
-import { type NodeState, patchDurable, report } from "./state.ts";
+import { type NodeState, patchDurable, report, withSecondary } from "./state.ts";
+import { holdsLentVote } from "./tie-breaker.ts";
 
 /** `record` must come from a granted request: a read voids nothing. */
 export function takeWitnessVote(s: NodeState, record: WitnessRecord): NodeState {
@@ -18,7 +19,12 @@ export function takeWitnessVote(s: NodeState, record: WitnessRecord): NodeState 
 }
 
 /** No voter renews a revoked node's leases or informs it of a successor, so its votes must end too. */
-export function endVotesOfRevokedNode(s: NodeState): NodeState {
+export function endVotesOfRevokedNode(revoked: NodeState): NodeState {
+  const { role, config } = revoked;
+  const s =
+    role.kind === "leading" && holdsLentVote(revoked)
+      ? withSecondary(revoked, role, config.peers[0], { loanId: undefined })
+      : revoked;
   if (s.durable.standingVotes.length === 0) return s;
   const text = "this node's key is revoked: giving up its standing vote";
   const witness = { ...s.witness, leaseUntilMs: null };

@@ -78,6 +78,7 @@ const PeerStateSchema: z.ZodMiniType<PeerState> = z.object({
       hasSwitched: z.optional(z.literal(true)),
     }),
   ),
+  loan: z.optional(z.object({ step: z.enum(["requested", "lent", "returned"]), id: Id })),
   notice: z.optional(z.object({ isGoing: z.boolean(), patienceMs: Count })),
 });
 

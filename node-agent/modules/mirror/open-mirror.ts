@@ -49,6 +49,8 @@ export type MirrorPorts = ModulePorts & {
   readonly replicationListen: { readonly host: string; readonly port: number };
   /** The control plane or the peer has reported this node's key as revoked. */
   isRevoked?(): boolean;
+  /** Undefined while the tie-breaker is off. */
+  tieBreakerAfterMs?(): number | undefined;
   sign(text: string): string;
   newId(): string;
   newEngine(): ReplicationEngine;
@@ -127,6 +129,7 @@ export function openMirror(
     incarnation: ports.newId().replaceAll("-", "").slice(0, INCARNATION_LENGTH),
     store: machine.openStore(join(folder, "quorum.json"), moduleId, ports.nodeId),
     isRevoked: () => ports.isRevoked?.() === true,
+    tieBreakerAfterMs: () => ports.tieBreakerAfterMs?.(),
     isDiscarding: () => machine.isDiscarding?.(folder) === true,
     sign: ports.sign,
     newId: ports.newId,

@@ -1,11 +1,20 @@
 /**
- * A request for a standing vote has an id, which the peer repeats in its answer. Only the
+ * A request for a standing or lent vote has an id, which the peer repeats in its answer. Only the
  * equality of ids matters, so they are renumbered in their order of appearance in the world.
  */
+import type { DurableState } from "#model/quorum/durable-state.ts";
 import type { LeadingRole } from "#model/quorum/node/state.ts";
 import type { PeerState } from "#model/quorum/peer-state.ts";
 import type { ExploredNode, ExploredState } from "./explored-node.ts";
-import { IDS, type Id, peersOf, type Strays, type World, withNode } from "./explored-world.ts";
+import {
+  durableOf,
+  IDS,
+  type Id,
+  peersOf,
+  type Strays,
+  type World,
+  withNode,
+} from "./explored-world.ts";
 import { memo, memo2 } from "./memo.ts";
 
 type WithId = { readonly id: string } | null | undefined;
@@ -18,6 +27,11 @@ const stateOf = (w: World, id: Id): ExploredState | undefined => {
 /** The open request to that peer. */
 const voteRequestOf = (s: ExploredState | undefined, peer: Id): WithId =>
   s?.role.kind === "leading" ? s.role.secondaries[peer]?.voteRequest : null;
+
+function loanRequestOf(s: ExploredState | undefined, peer: Id): WithId {
+  const id = s?.role.kind === "leading" ? s.role.secondaries[peer]?.loanId : undefined;
+  return id === undefined ? null : { id };
+}
 
 /** The ids of all requests by `id`, wherever they are stored. */
 function idsOf(w: World, id: Id): readonly string[] {
@@ -32,6 +46,14 @@ function idsOf(w: World, id: Id): readonly string[] {
       voteFor(id, own?.peers[peerId]?.state?.standingVoteGiven),
       w.strays.beats[`${id}>${peerId}`]?.state.standingVoteAsk,
       voteFor(id, w.strays.beats[`${peerId}>${id}`]?.state.standingVoteGiven),
+      ...[
+        loanRequestOf(own, peerId),
+        durableOf(w.nodes[peerId])?.lentVote,
+        peer?.peers[id]?.state?.loan,
+        own?.peers[peerId]?.state?.loan,
+        w.strays.beats[`${id}>${peerId}`]?.state.loan,
+        w.strays.beats[`${peerId}>${id}`]?.state.loan,
+      ].map((loan) => voteFor(id, loan)),
     ];
   });
   return [...new Set(occurrences.flatMap((n) => (n === null || n === undefined ? [] : [n.id])))];
@@ -122,18 +144,26 @@ const renamedState = (s: PeerState, rename: Rename): PeerState => ({
   ...s,
   standingVoteAsk: rename(s.standingVoteAsk),
   standingVoteGiven: rename(s.standingVoteGiven),
+  ...(s.loan && { loan: rename(s.loan) }),
 });
+
+const renamedDurable = <D extends DurableState | null>(durable: D, rename: Rename): D =>
+  durable?.lentVote === undefined ? durable : { ...durable, lentVote: rename(durable.lentVote) };
 
 function renamedRole(role: LeadingRole, rename: Rename): LeadingRole {
   const secondaries = Object.entries(role.secondaries).map(([id, one]) => [
     id,
-    { ...one, voteRequest: rename(one.voteRequest) },
+    {
+      ...one,
+      voteRequest: rename(one.voteRequest),
+      ...(one.loanId && { loanId: rename({ id: one.loanId }).id }),
+    },
   ]);
   return { ...role, secondaries: Object.fromEntries(secondaries) };
 }
 
 function renamedNode(node: ExploredNode, rename: Rename): ExploredNode {
-  if (node.kind === "dead") return node;
+  if (node.kind === "dead") return { ...node, durable: renamedDurable(node.durable, rename) };
   const { role, peers, outputs, voteGiven } = node.state;
   const renamed = (state: PeerState) => renamedState(state, rename);
   const state = {
@@ -141,9 +171,11 @@ function renamedNode(node: ExploredNode, rename: Rename): ExploredNode {
     role: role.kind === "leading" ? renamedRole(role, rename) : role,
     peers: mapReceived(peers, renamed),
     voteGiven: rename(voteGiven),
+    durable: renamedDurable(node.state.durable, rename),
     outputs: outputs === null ? null : mapPublished(outputs, renamed),
   };
-  return { ...node, state };
+  const shell = { ...node.shell, durable: renamedDurable(node.shell.durable, rename) };
+  return { ...node, state, shell };
 }
 
 function renamedStrays(strays: Strays, rename: Rename): Strays {

@@ -18,6 +18,7 @@ const USAGE = `usage: npm run explore -- [options]
   --faults N               limit for all faults together (default: 2, or 1 with free clocks);
                            3 needs 12 GB
   --again                  reset the limits whenever the pair has recovered
+  --tie-breaker            turn the tie-breaker on, and start in an outage of the witness
   --only                   disable the kinds of faults that are not named
   --depth N                stop at N moves
   --states N               stop after N states
@@ -32,6 +33,7 @@ if (values.help) {
   process.exit(0);
 }
 const hasSharedClock = values.clocks !== "free";
+const hasTieBreaker = values["tie-breaker"];
 const bounds = DEFAULT_BOUNDS[hasSharedClock ? "together" : "free"];
 const kinds = {
   crashes: faultLimit("crashes", bounds.budget.crashes),
@@ -49,6 +51,7 @@ const startedMs = performance.now();
 const seconds = (): number => Math.round((performance.now() - startedMs) / 100) / 10;
 const done = await explore({
   hasSharedClock,
+  hasTieBreaker,
   resetsWhenIdle: values.again,
   budget,
   epochsMax: numberOption("epochs", bounds.epochsMax),
@@ -64,7 +67,12 @@ process.exitCode = done.violation !== null ? 1 : done.isComplete ? 0 : 3;
 
 function report(result: SearchResult): void {
   const clocks = hasSharedClock ? "together" : "free";
-  const replayOptions = { hasSharedClock, resetsWhenIdle: values.again, budget } as const;
+  const replayOptions = {
+    hasSharedClock,
+    hasTieBreaker,
+    resetsWhenIdle: values.again,
+    budget,
+  } as const;
   const coverage = coverageOf(result.roleEvents);
   if (values.json) {
     const counterexample =
@@ -133,6 +141,7 @@ function readArguments() {
         depth: text,
         states: text,
         again: { type: "boolean", default: false },
+        "tie-breaker": { type: "boolean", default: false },
         only: { type: "boolean", default: false },
         cells: { type: "boolean", default: false },
         json: { type: "boolean", default: false },

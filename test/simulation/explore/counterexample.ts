@@ -9,12 +9,15 @@ import { eachMove, type Move } from "./moves.ts";
 import { BUDGET_RESET, type SearchOptions, type Violation } from "./search.ts";
 import { inSyncWorld } from "./start.ts";
 
-type ReplayOptions = Pick<SearchOptions, "hasSharedClock" | "resetsWhenIdle" | "budget">;
+type ReplayOptions = Pick<
+  SearchOptions,
+  "hasSharedClock" | "resetsWhenIdle" | "budget" | "hasTieBreaker"
+>;
 
 export function counterexampleOf(violation: Violation, options: ReplayOptions): readonly string[] {
   if (violation.moves.length === 0) return [`so: ${violation.invariant}`];
   for (const id of IDS) {
-    const lines = replay(inSyncWorld(id), violation.moves, options);
+    const lines = replay(inSyncWorld(id, options.hasTieBreaker), violation.moves, options);
     if (lines !== null) return [...lines, `so: ${violation.invariant}`];
   }
   return violation.moves;
@@ -72,6 +75,7 @@ function nodeLine(id: string, node: ExploredNode): string {
     durable?.outdated ? "outdated" : "",
     durable?.isUnclean ? "unclean" : "",
     durable?.joining ? `joining ${durable.joining}` : "",
+    ...(durable?.lentVote === undefined ? [] : ["has lent its vote"]),
     ...(durable?.standingVotes.map((vote) => `holds a standing vote of ${vote.from}`) ?? []),
     (durable?.asked ?? 0) > 0 ? `asked for ${durable?.asked}` : "",
     durable?.pairVote ? `voted for ${durable.pairVote.terms.epoch}` : "",

@@ -34,6 +34,7 @@ type DriverOptions = {
   readonly hasSharedClock: boolean;
   /** The fault budget resets whenever the pair is in sync and idle, so epochs are unbounded. */
   readonly resetsWhenIdle: boolean;
+  readonly hasTieBreaker?: boolean;
 };
 
 export class Driver {
@@ -51,10 +52,13 @@ export class Driver {
   readonly hasSharedClock: boolean;
   readonly resetsWhenIdle: boolean;
 
-  constructor({ hasSharedClock, resetsWhenIdle }: DriverOptions) {
+  constructor({ hasSharedClock, resetsWhenIdle, hasTieBreaker }: DriverOptions) {
     this.hasSharedClock = hasSharedClock;
     this.resetsWhenIdle = resetsWhenIdle;
-    this.timers = exploredTimers(hasSharedClock);
+    const timers = exploredTimers(hasSharedClock);
+    // The canonical state caps the age of an unanswered request at `witnessAwayAfter`.
+    const tieBreakerAfterMs = timers.witnessAwayAfterMs;
+    this.timers = hasTieBreaker ? { ...timers, tieBreakerAfterMs } : timers;
     const config = (id: Id) => configOf(id, this.timers);
     this.#configs = { a: config("a"), b: config("b") };
   }

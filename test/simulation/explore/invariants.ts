@@ -134,7 +134,8 @@ function holders(all: readonly Id[], nodeIds: readonly Id[]): Holders {
 function checkAckWithout(w: World, id: Id, peer: Id, epoch: number): void {
   const { record, ledger } = w;
   const isRecorded = record !== null && record.epoch === epoch && record.inSync.includes(peer);
-  if (isRecorded && durableOf(w.nodes[peer])?.outdated !== true) {
+  const durable = durableOf(w.nodes[peer]);
+  if (isRecorded && durable?.outdated !== true && durable?.lentVote?.epoch !== epoch) {
     throw new InvariantViolation(`S5: ${id} acknowledges alone while ${peer} may be promoted`);
   }
   const newest = Math.max(0, ...Object.keys(ledger.primaries).map(Number));

@@ -26,6 +26,8 @@ export type SearchOptions = {
   readonly stop?: Int32Array;
   /** All clocks advance together, so leases hold and the single-primary invariant (S1) is checked. */
   readonly hasSharedClock: boolean;
+  /** Turns the tie-breaker on, and starts with both nodes cut from the witness at no cost. */
+  readonly hasTieBreaker?: boolean;
   readonly budget: Budget;
   readonly epochsMax: number;
   readonly statesMax: number;
@@ -82,7 +84,8 @@ export class Search {
 
   run(): SearchResult {
     try {
-      for (const id of this.#options.primaries) this.#add(inSyncWorld(id), FULL_BUDGET, -1);
+      for (const id of this.#options.primaries)
+        this.#add(inSyncWorld(id, this.#options.hasTieBreaker), FULL_BUDGET, -1);
     } catch (thrown) {
       this.#violation = { invariant: `${violationText(thrown)} (at the first start)`, moves: [] };
     }

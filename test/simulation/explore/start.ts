@@ -3,17 +3,18 @@ import { NO_FAULTS } from "./budgets.ts";
 import { Driver } from "./driver.ts";
 import { freshWorld, IDS, type Id, type World } from "./explored-world.ts";
 import { isServedInSync } from "./in-sync.ts";
+import { withoutWitness } from "./moves/witness.ts";
 import { eachMove } from "./moves.ts";
 
 /** Two nodes after their first start, once they are in sync. */
-export function inSyncWorld(primary: Id): World {
+export function inSyncWorld(primary: Id, isWitnessCut = false): World {
   // A shared clock reaches this state in the fewest moves.
   const driver = new Driver({ hasSharedClock: true, resetsWhenIdle: false });
   const queue: World[] = [startedWorld(driver, primary)];
   const seen = new Set<string>();
   for (let w = queue.shift(); w !== undefined; w = queue.shift()) {
     const isSettled = IDS.every((id) => isQuiet(w, id));
-    if (isServedInSync(w) && isSettled) return w;
+    if (isServedInSync(w) && isSettled) return isWitnessCut ? withoutWitness(w) : w;
     eachMove(driver, w, NO_FAULTS, ({ after }) => {
       if (after instanceof Error) throw after;
       const text = JSON.stringify(after);

@@ -1,7 +1,7 @@
 import { missingOf } from "./coverage.ts";
 import { type Outcome, type RunOptions, runPlan } from "./run.ts";
 import { shrink } from "./shrink.ts";
-import { type Plan, planOf } from "./swarm.ts";
+import { type Plan, planOf, withTieBreaker } from "./swarm.ts";
 
 export type BatchOptions = {
   readonly first: number;
@@ -18,6 +18,7 @@ export type BatchOptions = {
   readonly onlyKinds?: readonly string[] | null;
   /** Overrides the sync mode that the seed draws. */
   readonly sync?: Plan["sync"] | null;
+  readonly hasTieBreaker?: boolean;
   readonly write?: (line: string) => void;
   readonly log: (text: string) => void;
   /** Called periodically during a long batch. */
@@ -120,15 +121,17 @@ export async function runBatch(options: BatchOptions): Promise<BatchResult> {
     const eventual = batch.staleReads ? " --eventual" : "";
     const kinds = batch.onlyKinds ? ` --kinds ${batch.onlyKinds.join(",")}` : "";
     const sync = batch.sync ? ` --sync ${batch.sync}` : "";
-    const replay = `npm run sim -- --seed ${seed} --hours ${hours}${sync}${kinds}${faultsFlag}${eventual}`;
+    const tieBreaker = batch.hasTieBreaker ? " --tie-breaker" : "";
+    const replay = `npm run sim -- --seed ${seed} --hours ${hours}${sync}${kinds}${tieBreaker}${faultsFlag}${eventual}`;
     log(`replay: ${replay} --trace /tmp/trace.jsonl`);
     return { invariant, seed, text, replay };
   }
 }
 
-function planFor(seed: number, { hours, onlyFaults, onlyKinds, sync }: BatchOptions): Plan {
+function planFor(seed: number, options: BatchOptions): Plan {
+  const { hours, onlyFaults, onlyKinds, sync, hasTieBreaker } = options;
   const drawn = planOf(seed, hours, onlyKinds ?? null);
-  const plan = { ...drawn, sync: sync ?? drawn.sync };
+  const plan = { ...(hasTieBreaker ? withTieBreaker(drawn) : drawn), sync: sync ?? drawn.sync };
   if (onlyFaults === null) return plan;
   return { ...plan, faults: plan.faults.filter(({ id }) => onlyFaults.includes(id)) };
 }

@@ -38,6 +38,7 @@ async function simulate(options: SimOptions): Promise<number> {
     onlyKinds: options.onlyKinds,
     onlyFaults: options.onlyFaults,
     sync: options.sync,
+    hasTieBreaker: options.hasTieBreaker,
     ...(trace === null ? {} : { write: (line) => void writeSync(trace, `${line}\n`) }),
     log: (text) => {
       if (!options.isJson) console.log(text);

@@ -97,7 +97,8 @@ function promotableNode(world: World): SimNode | null {
       ({ module, quorum }) =>
         !module.restores.has(node.id) &&
         module.committed.inSync.includes(node.id) &&
-        quorum?.outdated === false,
+        quorum?.outdated === false &&
+        quorum.lentVote === undefined,
     );
   return world.both().find(isComplete) ?? null;
 }

@@ -82,8 +82,14 @@ export class LivenessTimers {
     if (!replica.isOperational || quorum === null || quorum.outdated) return false;
     if (!committed.inSync.includes(replica.id) || world.activeFaults > 0) return false;
     if (this.#module.restores.has(replica.id)) return false;
+    // The stated price of the tie-breaker: only the primary can return a lent vote.
+    if (quorum.lentVote !== undefined && !this.#mayReturnVote(replica.peer)) return false;
     if (!isWitnessCurrent && !replica.peer.isOperational) return false;
     return world.net.isHealthy && !world.sockets.isBlocked && world.controlPlane.isHealthy;
+  }
+
+  #mayReturnVote(primary: SimReplica): boolean {
+    return primary.isOperational && primary.quorum?.outdated === false;
   }
 
   /** A legitimate, bounded reason for the lack of service, or null. */

@@ -12,6 +12,7 @@ export type SimOptions = {
   readonly sync: Plan["sync"] | null;
   /** Runs these mutants instead of a batch. An empty list selects all of them. */
   readonly mutants: readonly string[] | null;
+  readonly hasTieBreaker: boolean;
   readonly isJson: boolean;
   readonly continuesAfterViolation: boolean;
   /** Skips idle time instead of simulating it. */
@@ -31,6 +32,7 @@ export const USAGE = `usage: npm run sim -- [options]
   --kinds A,B        inject only these kinds of faults; cloud announcements (announcedEnd,
                      announcedPause), regionImpaired and machineReplaced occur only when named
   --sync MODE        ${SYNC_MODES.join(", ")} (default: chosen by the seed)
+  --tie-breaker      turn the tie-breaker on, and begin each episode with an outage of the witness
   --faults 27,28     inject only these of the seed's faults, as listed after a violation
   --no-shrink        do not minimise the fault list of a violation
   --no-skip          simulate idle time, instead of skipping it in multiples of 40.2 s (the period
@@ -78,6 +80,7 @@ const parse = (args: readonly string[]) =>
       all: flag,
       coverage: flag,
       eventual: flag,
+      "tie-breaker": flag,
       "no-skip": flag,
       "no-shrink": flag,
     },
@@ -120,6 +123,7 @@ function validate({
     onlyFaults,
     traceFile: values.trace ?? null,
     mutants: values.mutants ? positionals : null,
+    hasTieBreaker: values["tie-breaker"],
     isJson: values.json,
     continuesAfterViolation: values.all,
     skipsIdleTime: !values["no-skip"],

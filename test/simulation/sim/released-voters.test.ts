@@ -27,7 +27,7 @@ describe.skipIf(!hasRelease).each(IS_LONG ? ["a", "b", "witness", "b,witness"] :
 
     test("simulation finds no violation", async () => {
       const seeds = IS_LONG ? 100 : 3;
-      const result = await run(voters, `cli.ts --seeds ${seeds} --kinds ${KINDS}`);
+      const result = await run(voters, `cli.ts --seeds ${seeds} --kinds ${KINDS} --tie-breaker`);
       expect(result).toMatchObject({ seeds, violations: [] });
     });
   },

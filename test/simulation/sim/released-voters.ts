@@ -17,12 +17,9 @@ const DISPATCHERS: Readonly<Record<string, string>> = {
   "model/quorum/node.ts": `
     import { decideNode as released } from "./node.ts${RELEASED}";
     import { decideNode as current } from "./node.ts?current";
-    import { fromReleased, toReleased } from "${new URL("released-names.ts", import.meta.url)}";
     const voters = ${JSON.stringify(voters)};
     export const decideNode = (state, event, nowMs) =>
-      voters.includes(state.config.self)
-        ? fromReleased(released(toReleased(state), toReleased(event), nowMs))
-        : current(state, event, nowMs);`,
+      (voters.includes(state.config.self) ? released : current)(state, event, nowMs);`,
   "model/quorum/decide-vote.ts": `
     export * from "./decide-vote.ts${voters.includes("witness") ? RELEASED : "?current"}";`,
 };

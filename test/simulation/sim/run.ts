@@ -39,6 +39,7 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Out
     defaultPrimary: plan.defaultPrimary,
     hasSecondModule: plan.hasSecondModule,
     sync: plan.sync,
+    tieBreakerAfterMs: plan.tieBreakerAfterMs,
   });
   const onRejection = (error: unknown): void => world.fail(error);
   process.on("unhandledRejection", onRejection);

@@ -92,6 +92,7 @@ export class SimHosted {
       newMemory: () => new SharedArrayBuffer(MEMORY_BYTES),
       findSurvivor: () => null,
       replicationListen: { host: machine.id, port: 7410 },
+      tieBreakerAfterMs: () => world.tieBreakerAfterMs,
       isRevoked: () => node.isRevoked,
       sign: (text) => signatureOf(machine.id, text),
       newId: () => this.#newId(),

@@ -30,6 +30,7 @@ export type Plan = {
   readonly hasSecondModule: boolean;
   /** The final healing first restores only the witness and one up-to-date node. */
   readonly healsMajorityFirst: boolean;
+  readonly tieBreakerAfterMs?: number;
   readonly faults: readonly PlannedFault[];
   readonly episodes: readonly Episode[];
 };
@@ -93,4 +94,17 @@ export function planOf(seed: number, hours: number, only: readonly string[] | nu
     hasSecondModule: prng.chance(0.15),
     sync: prng.pick(SYNC_MODES),
   };
+}
+
+/** Turns the tie-breaker on with a short delay, and adds an outage of the witness to each episode. */
+export function withTieBreaker(plan: Plan): Plan {
+  const prng = new Prng(plan.seed).fork("tie-breaker");
+  const outages = plan.episodes.map(({ atMs, lastsMs }, index) => ({
+    id: plan.faults.length + index,
+    atMs,
+    name: "witnessAway",
+    lastsMs: prng.between(15_000, 15_000 + lastsMs),
+  }));
+  const tieBreakerAfterMs = prng.pick([1000, 4000, 10_000]);
+  return { ...plan, tieBreakerAfterMs, faults: [...plan.faults, ...outages] };
 }

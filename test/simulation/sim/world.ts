@@ -23,6 +23,8 @@ export type WorldOptions = ModuleOptions & {
   readonly seed: number;
   readonly checkers: (moduleId: string) => readonly Checker[];
   readonly profile?: "fast" | "default" | "tolerant";
+  /** Turns the tie-breaker on. */
+  readonly tieBreakerAfterMs?: number | undefined;
   readonly addressMovedBy?: keyof typeof DRIVERS;
   /** Adds a second module on the same nodes, which prefers the other node. @default false */
   readonly hasSecondModule?: boolean;
@@ -46,6 +48,7 @@ export class World {
   readonly profile: "fast" | "default" | "tolerant";
   readonly settings: ClusterSettings;
   readonly isMovedByCloud: boolean;
+  readonly tieBreakerAfterMs: number | undefined;
   readonly modules: readonly SimModule[];
   readonly controlPlane: SimControlPlane;
   readonly a: SimNode;
@@ -78,6 +81,7 @@ export class World {
     this.sockets = new SimSockets(this.net);
     this.trace = new Trace(() => this.clock.trueMs, options.write ?? null);
     this.idle = new IdleSkipper(this, options.skipsIdleTime ?? true);
+    this.tieBreakerAfterMs = options.tieBreakerAfterMs;
     this.isMovedByCloud = options.addressMovedBy === "cloud";
     this.settings = settings(this.profile, DRIVERS[options.addressMovedBy ?? "nodes"]);
     const random = this.prng.fork("world");

@@ -29,6 +29,7 @@ export type MirrorModuleOptions = {
   readonly incarnation: string;
   readonly lifeCycle: Pick<LifeCycleWord, "read" | "write">;
   isRevoked?(): boolean;
+  tieBreakerAfterMs?(): number | undefined;
   sign(text: string): string;
   newId(): string;
   /** Reads the replicated directories directly, so it must run before they are mounted. */

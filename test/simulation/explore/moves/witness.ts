@@ -7,7 +7,7 @@ import { answerTo, IDS, type Id, type World, withAnswer, withNode } from "../exp
 import { isNetworkHealthy, isServedInSync, isServedWithCurrentCopies } from "../in-sync.ts";
 import { Interner } from "../interner.ts";
 import { memo } from "../memo.ts";
-import { healWitness, isCut, type Offer } from "./move.ts";
+import { healWitness, isCut, type Offer, withCut } from "./move.ts";
 
 export const requestOf = (w: World, id: Id): VoteRequest | null => {
   const node = w.nodes[id];
@@ -84,6 +84,12 @@ const withReadDue = memo((node: ExploredNode): ExploredNode => {
   const witness = { ...node.state.witness, lastAnswerMs: null };
   return { ...node, state: { ...node.state, witness } };
 });
+
+/** Both nodes are about to read the record, and neither reaches the witness. */
+export function withoutWitness(w: World): World {
+  const nodes = { a: withReadDue(w.nodes.a), b: withReadDue(w.nodes.b) };
+  return withCut({ ...w, nodes }, ["a>w", "b>w"]);
+}
 
 function deliverAnswer(driver: Driver, w: World, id: Id, answer: VoteAnswer): World {
   const key = answerKey(answer);
