@@ -60,6 +60,25 @@ describe("exhaustive exploration of a pair and its witness", () => {
     expect(movesOverEpochLimit).toBe(0);
   });
 
+  test(
+    "with the tie-breaker, no invariant is violated during an outage of the witness",
+    async () => {
+      const { budget, epochsMax } = DEFAULT_BOUNDS.together;
+      const { violation, isComplete, states } = await explore({
+        hasTieBreaker: true,
+        hasSharedClock: true,
+        resetsWhenIdle: false,
+        epochsMax,
+        budget: { ...budget, faults: isLong ? 2 : 1 },
+        statesMax: 60_000_000,
+        depthMax: Number.POSITIVE_INFINITY,
+      });
+      expect({ invariant: violation?.invariant, isComplete }).toEqual({ isComplete: true });
+      expect(states).toBeGreaterThan(30_000);
+    },
+    MINUTES_MAX * 60_000,
+  );
+
   test("a search cut short by its depth limit is reported as incomplete", async () => {
     const { isComplete, depth, violation } = await search("together", 3);
     expect({ isComplete, depth, violation }).toEqual({

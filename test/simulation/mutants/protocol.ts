@@ -216,4 +216,28 @@ export const PROTOCOL: readonly Mutant[] = [
     replace: "true",
     caughtBy: { scenario: "replaced-machine" },
   },
+  {
+    id: "M90",
+    description: "a secondary seeks promotion although it has lent its vote",
+    file: `${NODE}/promotion-intent.ts`,
+    find: "s.durable.lentVote !== undefined",
+    replace: "false",
+    caughtBy: { explore: "--tie-breaker --only --strays 1" },
+  },
+  {
+    id: "M91",
+    description: "a primary uses a vote that it has only requested",
+    file: `${NODE}/tie-breaker.ts`,
+    find: ' && requestedLoanId(s) === peerLoanId(s, "lent")',
+    replace: "",
+    caughtBy: { explore: "--tie-breaker --only --strays 1" },
+  },
+  {
+    id: "M92",
+    description: "a secondary takes its vote back on any heartbeat that does not request it",
+    file: `${NODE}/tie-breaker.ts`,
+    find: 'peerLoanId(s, "returned") !== lentVote.id',
+    replace: 'peerLoanId(s, "requested") === lentVote.id',
+    caughtBy: { explore: "--tie-breaker --only --crashes 1" },
+  },
 ];

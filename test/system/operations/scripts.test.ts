@@ -43,6 +43,20 @@ test("a broken start script fails the command, and status still names it after m
   await site.onNodes("rm /srv/start");
 });
 
+test("a standby that cannot start the application hands its copy to the returning primary", async () => {
+  const module = await site.protect("back", { ...application(), service: 'maxloop="0"' });
+  await site.on("node2", "echo 'echo tried >>/srv/back/starts; exit 127' > /srv/start");
+  await site.on("node1", "sync -f /srv");
+  await site.powerOff("node1");
+  await module.waitForStates({ node2: "STOP" }, 60_000);
+  await site.boot("node1");
+  await module.waitForStates({ node1: "ALONE", node2: "STOP" }, 60_000);
+  await expect.poll(instances, { timeout: 20_000 }).toEqual(["1", "0"]);
+  expect(await site.on("node1", "cat /srv/back/starts")).toBe("tried");
+  await module.command({ kind: "stop" });
+  await site.on("node2", "rm /srv/start");
+});
+
 test.each([
   ["hangs", 'starttimeout="8s"', "sleep 9999", "start timed out after 8 s"],
   ["fails", 'startfailure="stopstart"', "exit 5", "start_prim exited 5"],
