@@ -387,3 +387,23 @@ test("a stopping agent stops its modules gracefully and sends a final report", a
   expect(control.reports.length).toBeGreaterThan(reportCount);
   expect(running.modules.get("shop")?.isFullyStopped).toBe(true);
 });
+
+test("an agent keeps reporting while a module is slow to stop", async () => {
+  const running = await startWithModule();
+  const module = running.modules.get("shop");
+  assert(module !== undefined, "the module is open");
+  const leave = module.leave.bind(module);
+  const mayLeave = Promise.withResolvers<void>();
+  vi.spyOn(module, "leave").mockImplementation((why) => mayLeave.promise.then(() => leave(why)));
+  const stopped = running.stop();
+  agent = null;
+  running.log("shop", { kind: "decided", severity: "I", text: "still stopping" });
+  try {
+    await expect
+      .poll(() => JSON.stringify(control.reports), { timeout: 15_000 })
+      .toContain("still stopping");
+  } finally {
+    mayLeave.resolve();
+    await stopped;
+  }
+});

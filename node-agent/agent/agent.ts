@@ -155,11 +155,10 @@ export class Agent {
   /** Stops gracefully: every module switches over or stops, within its time limits. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    this.#reporter.stop();
     await this.#applier.stop();
     await this.#hosted.leaveAll();
     this.#runFile.end();
-    await this.#reporter.now();
+    await this.#reporter.finish();
     this.#parts.farmHeartbeats?.close();
     for (const peering of this.#hosted.peerings.all) await peering.close();
     this.#parts.client.close();

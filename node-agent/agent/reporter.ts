@@ -31,6 +31,7 @@ export class Reporter {
   /** The end of the backoff. Changes do not shorten it, to spare an overloaded control plane. */
   #notBeforeMs = 0;
   #isReporting = false;
+  #scheduledReport: Promise<void> | null = null;
   #isStopped = false;
   readonly #flushes = new Set<() => void>();
 
@@ -59,6 +60,16 @@ export class Reporter {
   stop(): void {
     this.#isStopped = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
+  }
+
+  /** Sends a last report, after the one in flight. */
+  async finish(): Promise<void> {
+    this.stop();
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const limit = setTimeout(resolve, FLUSH_MS_MAX);
+    await Promise.race([this.#scheduledReport, promise]);
+    clearTimeout(limit);
+    await this.now();
   }
 
   async now(): Promise<void> {
@@ -97,7 +108,7 @@ export class Reporter {
     this.#timer = setTimeout(() => {
       this.#dueMs = Number.POSITIVE_INFINITY;
       if (this.#isReporting) this.#schedule(DEBOUNCE_MS);
-      else void this.now();
+      else this.#scheduledReport = this.now();
     }, dueMs - nowMs);
   }
 }

@@ -3,6 +3,7 @@ import type { ModuleConfig } from "#model/module/config.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { isServing, type ModuleState, rolesOf } from "#model/states/lifecycle.ts";
 import { readProcFile } from "../../platform/process-files.ts";
+import { type ProcessIo, readProcessIo } from "../../platform/process-io.ts";
 import {
   commandLineOf,
   hasEnvironmentEntry,
@@ -31,8 +32,8 @@ export interface Leftover {
   readonly name: string;
   /** systemd is stopping this unit. */
   readonly isStopping?: boolean;
-  /** The bytes that this process has written so far. */
-  readonly writtenBytes?: number;
+  /** Present for a process of the application that is able to run. */
+  readonly io?: ProcessIo | undefined;
   /** Sends SIGTERM. Present for a top-level process of the application that is able to run. */
   readonly terminate?: (() => void) | undefined;
   /** Resolves with true if SIGKILL was delivered. */
@@ -228,14 +229,12 @@ export class LinuxApplicationProcesses implements ApplicationProcesses {
       return signal(processId, "SIGKILL");
     };
     // Other users of the mount, such as a copy job, were not asked to stop and must not delay it.
-    const written = isContained ? writtenBytes(processId) : 0;
+    const canFinish = isContained && canHandleSignals(readProc(`${processId}/status`));
+    const io = canFinish ? readProcessIo(processId) : undefined;
     // A parent shuts its children down in its own order.
-    const isTopLevel = isContained && !leftoverIds.has(entry.parentId);
-    const canTerminate = isTopLevel && canHandleSignals(readProc(`${processId}/status`));
+    const canTerminate = canFinish && !leftoverIds.has(entry.parentId);
     const terminate = canTerminate ? () => void signal(processId, "SIGTERM") : undefined;
-    return [
-      { name: `${entry.command} (pid ${processId})`, writtenBytes: written, terminate, kill },
-    ];
+    return [{ name: `${entry.command} (pid ${processId})`, io, terminate, kill }];
   }
 
   /** `Restart=` would bring the process back. A unit older than the role, such as cron, stays. */
@@ -273,12 +272,6 @@ export function canHandleSignals(status: string): boolean {
   const pending = [...status.matchAll(/^(?:Sig|Shd)Pnd:\s+(\w+)$/gm)];
   const isKilled = pending.some(([, mask]) => (BigInt(`0x${mask}`) & SIGKILL_BIT) !== 0n);
   return !isKilled && !/^State:\s+T/m.test(status);
-}
-
-/** `write_bytes` misses write-through FUSE files, and `wchar` misses mapped files. */
-function writtenBytes(processId: number): number {
-  const counters = readProc(`${processId}/io`).matchAll(/^(?:wchar|write_bytes): (\d+)$/gm);
-  return Math.max(0, ...[...counters].map((match) => Number(match[1])));
 }
 
 function uptimeTicks(): number {

@@ -260,30 +260,37 @@ test("a stop sends SIGTERM to a running start script, and waits for its handler"
   expect(files.recorded()).toEqual(["began", "finished"]);
 }, 30_000);
 
-describe("an application that writes nothing after SIGTERM", () => {
+describe("an application that handles SIGTERM", () => {
   /** Handles SIGTERM by running `shutdown`. It blocks on a FIFO, so it has no child process. */
-  async function startApplication(shutdown: string, stopTimeout: string): Promise<number> {
+  async function startApplication(
+    shutdown: string,
+    stopTimeout: string,
+    speed = 100,
+  ): Promise<number> {
     const wait = "mkfifo idle; record $$; while :; do read -r _ <> idle; done";
     files.script("app", `trap '${shutdown}' TERM; ${wait}`);
     files.script("start_both", "./app &");
-    await open(`<user nicestoptimeout="${stopTimeout}"/>`, 100);
+    await open(`<user nicestoptimeout="${stopTimeout}"/>`, speed);
     await run("start");
     await until(() => files.recorded().length > 0);
     return Number(files.recorded()[0]);
   }
 
   test.each([
-    ["with", "exit 0"],
-    ["without", null],
-  ])("gets the stop timeout to exit, %s a stop script", async (_, body) => {
-    await startApplication("sleep 2 && record saved; exit", "1h");
-    if (body !== null) files.script("stop_both", body);
+    ["has 12 s to exit without a stop script", "sleep 2", 1],
+    [
+      "has longer while it flushes",
+      "for n in $(seq 40); do printf %8192s >>pages; sleep 0.1; done",
+      4,
+    ],
+  ])("%s", async (_, shutdown, speed) => {
+    await startApplication(`${shutdown} && record saved; exit`, "1h", speed);
     expect(await run("stop")).toMatchObject({ outcome: "done" });
     expect(files.recorded()).toContain("saved");
   });
 
-  test("is killed after the stop timeout", async () => {
-    const id = await startApplication("record ignored", "20s");
+  test("is killed before the stop timeout if it does no I/O", async () => {
+    const id = await startApplication("record ignored", "24h", 10);
     expect(await run("stop")).toMatchObject({ outcome: "done" });
     expect([files.recorded().slice(1), commandLineOf(id)]).toEqual([["ignored"], ""]);
   });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { ProcessIo } from "../../platform/process-io.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import type { Leftover } from "./application-processes.ts";
 import { ensureStopped } from "./ensure-stopped.ts";
@@ -95,6 +96,26 @@ test.each([
   ["hangs after flushing for 20 s", 20_000, Number.POSITIVE_INFINITY, 25],
   ["never stops writing", Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 70],
 ])("SIGKILL is timed by the writes of a process that %s", async (_, writeMs, exitMs, expected) => {
-  const writing = (nowMs: number) => ({ writtenBytes: 10_000 * Math.min(nowMs, writeMs) });
+  const writing = (nowMs: number) => ({ io: wrote(Math.min(nowMs, writeMs), 10_000) });
   expect(await killTime(exitMs, writing)).toBe(expected);
+});
+
+function wrote(calls: number, bytesPerCall: number): ProcessIo {
+  const writes = { calls: Math.floor(calls), bytes: Math.floor(calls) * bytesPerCall };
+  return { writes, ownWrites: writes, diskBytes: 0, isBlocked: false };
+}
+const IDLE = wrote(0, 0);
+
+test.each<[string, number | null, (nowMs: number) => ProcessIo]>([
+  ["is idle", 12, () => IDLE],
+  ["logs 100 lines a second", 12, (ms) => wrote(ms / 10, 120)],
+  ["rewrites a status file", 12, (ms) => ({ ...wrote(ms / 10, 30), diskBytes: 409.6 * ms })],
+  ["polls with ps", 12, (ms) => ({ ...IDLE, writes: wrote(ms / 250, 4_096).writes })],
+  ["writes a page every 2 s", null, (ms) => wrote(ms / 2_000, 8_192)],
+  ["begins to flush on SIGTERM", null, (ms) => wrote(Math.max(0, ms - 11_000), 8_192)],
+  ["writes a mapped file", null, (ms) => ({ ...IDLE, diskBytes: 1_000 * ms })],
+  ["waits in one long fsync", null, () => ({ ...IDLE, isBlocked: true })],
+])("a process that outlasts SIGTERM and %s is killed at second %s", async (_, expected, ioAt) => {
+  const terminate = (): void => undefined;
+  expect(await killTime(50_000, (nowMs) => ({ io: ioAt(nowMs), terminate }))).toBe(expected);
 });

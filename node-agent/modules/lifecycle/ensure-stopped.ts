@@ -1,13 +1,13 @@
 import type { NodeTimers } from "../../platform/clock.ts";
 import type { Leftover } from "./application-processes.ts";
+import { FlushWatch } from "./flush-watch.ts";
 import type { StopAttempt } from "./life-cycle.ts";
 
 /** A stop script often only sends a signal: the application gets this long before SIGTERM. */
 const STOP_GRACE_MS = 10_000;
 const FORCE_GRACE_MS = 2_000;
-/** A process counts as flushing for this long after each `FLUSH_BYTES`, which a log rarely reaches. */
-const FLUSH_MS = 5_000;
-const FLUSH_BYTES = 256 * 1024;
+/** The time to exit, or to begin a flush, after SIGTERM. */
+const SIGTERM_GRACE_MS = 2_000;
 const KILL_WAIT_MS = 3_000;
 const RETRY_MS = 10_000;
 const POLL_MS_MIN = 20;
@@ -51,40 +51,34 @@ export async function ensureStopped(attempt: StopAttempt, ports: StopPorts): Pro
 
 /**
  * Waits for the grace period, and then up to the stop timeout while a unit is stopping or a process
- * is flushing. Idle processes get SIGTERM and the rest of that timeout, as under systemd.
+ * is flushing. Idle processes get SIGTERM, and 12 s in all: the service is down during this wait.
  */
 async function waitForStop(ports: StopPorts, graceMs: number): Promise<readonly Leftover[]> {
-  let countedBytes = new Map<string, number>();
-  let flushingUntilMs = 0;
-  const isBusy = (alive: readonly Leftover[], atMs: number): boolean => {
-    const previous = countedBytes;
-    countedBytes = new Map();
-    for (const { name, writtenBytes = 0 } of alive) {
-      const counted = previous.get(name) ?? writtenBytes;
-      const hasFlushed = writtenBytes - counted >= FLUSH_BYTES;
-      if (hasFlushed) flushingUntilMs = atMs + FLUSH_MS;
-      countedBytes.set(name, hasFlushed ? writtenBytes : counted);
-    }
-    return alive.some((one) => one.isStopping === true || atMs < flushingUntilMs);
-  };
-  const alive = await waitForExit(
-    ports,
-    graceMs,
-    (found, waitedMs) => isBusy(found, waitedMs) || found.length > 0,
-  );
-  if (isBusy(alive, graceMs)) {
-    ports.log(`Waiting for ${namesOf(alive)}: still stopping or writing after the stop scripts`);
-  } else if (!alive.some(({ terminate }) => terminate !== undefined)) return alive;
+  const flushes = new FlushWatch();
+  let deadlineMs: number | null = null;
+  let hasLoggedWait = false;
   const signalled = new Set<string>();
-  return await waitForExit(ports, ports.stopTimeoutMs, (found, waitedMs) => {
-    if (isBusy(found, graceMs + waitedMs)) return true;
-    const idle = found.filter(({ terminate }) => terminate !== undefined);
+  return await waitForExit(ports, graceMs + ports.stopTimeoutMs, (alive, waitedMs) => {
+    if (alive.length === 0) return false;
+    const isBusy = flushes.isFlushing(alive, waitedMs) || alive.some((one) => one.isStopping);
+    if (waitedMs < graceMs) return true;
+    if (isBusy) {
+      if (!hasLoggedWait)
+        ports.log(
+          `Waiting for ${namesOf(alive)}: still stopping or writing after the stop scripts`,
+        );
+      hasLoggedWait = true;
+      return true;
+    }
+    const idle = alive.filter(({ terminate }) => terminate !== undefined);
     for (const { name, terminate } of idle.filter((one) => !signalled.has(one.name))) {
       ports.log(`Sending SIGTERM to ${name}: still running after the stop scripts`);
       signalled.add(name);
       terminate?.();
     }
-    return idle.length > 0;
+    // Set once, so that a process which keeps forking cannot extend it.
+    deadlineMs ??= Math.max(waitedMs, STOP_GRACE_MS) + SIGTERM_GRACE_MS;
+    return idle.length > 0 && waitedMs < deadlineMs;
   });
 }
 
