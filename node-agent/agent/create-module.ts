@@ -4,6 +4,7 @@ import {
   type NodeConfiguration,
 } from "#model/contract/configuration.ts";
 import { nodeAddressConflict } from "#model/module/fit.ts";
+import type { PortScope } from "#model/module/port-scope.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ModuleEntry } from "../../model/contract/configuration.ts";
@@ -21,6 +22,7 @@ export type ModuleHost = {
   readonly peerings: Peerings;
   readonly slots: ReplicationSlots;
   configuration(): NodeConfiguration | null;
+  portScope(installed: InstalledModule, configuration: NodeConfiguration): PortScope;
   onChanged(moduleId: ModuleId): void;
   announceReload(exceptModuleId: ModuleId): Promise<void>;
   reapply(): void;
@@ -46,9 +48,10 @@ export function createModule(
     addressDriverOf((host.configuration() ?? configuration).cluster, entry.id).driver !== "arp";
   const isAddressUsableAsSource = (): boolean =>
     isUsableAsSource((host.configuration() ?? configuration).cluster, entry.id);
+  const portScope = (): PortScope => host.portScope(installed, configuration);
   if (config.mode !== "mirror") {
     const { modulePorts, farmHeartbeats: heartbeats } = parts;
-    const ports = { ...modulePorts, isAddressRouted };
+    const ports = { ...modulePorts, isAddressRouted, portScope };
     const isShared = configuration.cluster.addressDriver === "arp" && heartbeats !== null;
     // Nodes come and go without a new version of the module.
     const nodes = () =>
@@ -72,6 +75,7 @@ export function createModule(
         void host.announceReload(entry.id).finally(() => ports.restartAgent(reason)),
       isAddressRouted,
       isAddressUsableAsSource,
+      portScope,
     },
     peering,
     installed,

@@ -1,6 +1,7 @@
 import type { NodeCommand } from "#model/contract/commands.ts";
 import type { NodeConfiguration } from "#model/contract/configuration.ts";
 import type { ModuleReport, NodeReportAnswer } from "#model/contract/report.ts";
+import { type PortScope, portScopeOf } from "#model/module/port-scope.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { ModuleEntry } from "../../model/contract/configuration.ts";
@@ -44,6 +45,7 @@ export class HostedModules {
       slots: this.#slots,
       configuration,
       announceReload,
+      portScope: (...module) => this.#portScope(...module),
       reapply: () => void reapply(),
       onChanged: (moduleId) => {
         this.#healthWatches.get(moduleId)?.onModuleChanged();
@@ -189,6 +191,14 @@ export class HostedModules {
       await module.close();
       return false;
     }
+  }
+
+  #portScope({ moduleId, config }: InstalledModule, openedWith: NodeConfiguration): PortScope {
+    const { cluster, modules } = this.#configuration ?? openedWith;
+    const others = modules
+      .filter(({ id }) => id !== moduleId)
+      .map(({ id }) => this.#modules.get(id)?.installed.config);
+    return portScopeOf({ id: moduleId, config }, cluster, this.#context.parts.nodeId, others);
   }
 
   #watchHealth(configuration: NodeConfiguration, hosted: HostedModule): void {

@@ -1,12 +1,14 @@
 /**
  * Either end of a connection to a gated port, controlled by lines on standard input.
  *
- * `gate-peer.ts server`: `open` and `close` switch the gate of port 8080.
+ * `gate-peer.ts server`: `open` and `close` switch the gate of port 8080; `only` or `except`,
+ * followed by addresses, sets its scope.
  * `gate-peer.ts client HOST`: `connect` prints "connected" and any error, also a later one; `send`
  * prints the echoed reply.
  */
 import { connect, createServer, type Socket } from "node:net";
 import { createInterface } from "node:readline";
+import { ALL_ADDRESSES, type PortScope } from "#model/module/port-scope.ts";
 import { ServiceGate } from "../../node-agent/modules/vip/service-gate.ts";
 
 const PORT = 8080;
@@ -22,7 +24,8 @@ function client(): Socket {
   return socket.on("data", (data) => print(String(data)));
 }
 
-const gate = new ServiceGate("shop", [PORT, 8443], print);
+let scope: PortScope = ALL_ADDRESSES;
+const gate = new ServiceGate("shop", [PORT, 8443], print, () => scope);
 if (role === "server") {
   createServer((socket) => socket.on("error", () => undefined).pipe(socket)).listen(PORT, () =>
     print("listens"),
@@ -32,6 +35,8 @@ let connection: Socket | undefined;
 for await (const line of createInterface({ input: process.stdin })) {
   if (line === "connect") connection = client();
   if (line === "send") connection?.write("echo");
+  const [kind, ...addresses] = line.split(" ");
+  if (kind === "only" || kind === "except") scope = { kind, addresses };
   if (line === "open") gate.open();
   if (line === "close") gate.close();
 }

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import type { PortScope } from "#model/module/port-scope.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import type { InstalledModule } from "../../cluster/configuration/module-store.ts";
 import type { PublicFiles } from "../../cluster/configuration/public-files.ts";
@@ -35,6 +36,7 @@ export type ModulePorts = {
   readonly isAddressRouted?: () => boolean;
   /** Whether that driver lets the application open connections from the virtual IP. */
   readonly isAddressUsableAsSource?: () => boolean;
+  readonly portScope?: () => PortScope;
   readonly reboot?: (() => Promise<unknown>) | undefined;
 };
 
@@ -75,6 +77,7 @@ export function openParts(
     areAddressesMovedByArp,
     isAddressRouted: ports.isAddressRouted,
     isAddressUsableAsSource: ports.isAddressUsableAsSource,
+    portScope: ports.portScope,
     sparedProcessIds: ports.sparedProcessIds,
     nowUnixMs: ports.clock.unixMs,
     directories: directoriesOf(ports, installed, userVar),

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import type { ModuleConfig } from "#model/module/config.ts";
+import type { PortScope } from "#model/module/port-scope.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import { CheckerSet } from "../checkers/checker-set.ts";
@@ -34,6 +35,7 @@ export type MachineParts = {
   readonly areAddressesMovedByArp: boolean;
   readonly isAddressRouted?: (() => boolean) | undefined;
   readonly isAddressUsableAsSource?: (() => boolean) | undefined;
+  readonly portScope?: (() => PortScope) | undefined;
   /** The agent's own processes, which the fence never stops. */
   sparedProcessIds(): readonly number[];
   nowUnixMs(): UnixMs;
@@ -73,7 +75,7 @@ export function machineParts(options: MachineParts): ServiceParts {
   };
   const { ports } = config.service;
   return {
-    newGate: (onProblem) => new ServiceGate(moduleId, ports, onProblem),
+    newGate: (onProblem) => new ServiceGate(moduleId, ports, onProblem, options.portScope),
     newKeeper: (isMissing, restore) => new AddressKeeper(systemTimers, isMissing, restore),
     ...openIdentity({
       moduleId,

@@ -2,39 +2,69 @@
  * Blocks a module's ports on a node that does not serve it. A load balancer cannot be relied on for
  * this: with no healthy node it sends to all of them ("fail open"), and after a failover it leaves
  * existing connections on the old primary. The gate resets new and established connections, but
- * accepts new local ones for checkers and operators.
+ * accepts new local ones for checkers and operators. It covers only the module's addresses, because
+ * another service may use the same port on another one.
  *
  * Each module has one nftables table (nft(8)). The table outlives the agent, so that a node stays
  * closed until an agent knows that it serves. It is restored if another program changes it.
  */
 
+import { ALL_ADDRESSES, type PortScope } from "#model/module/port-scope.ts";
+import { areEqual } from "#model/shared/equal.ts";
 import { Backoff } from "../../platform/backoff.ts";
 import { deleteInetTable } from "./netlink.ts";
 import { runTool } from "./network-tool.ts";
 import { NftTables } from "./nft-tables.ts";
+import { IP_VERSIONS, nftMatch, socketFilter } from "./port-filters.ts";
+
+const SCOPE_POLL_MS = 500;
 
 export const NEW_CONNECTIONS = "tcp flags & (syn | ack) == syn";
 
-export const rejectionText = (name: string, ports: readonly number[], condition: string): string =>
-  `table inet ${name} {
+export function rejectionText(
+  name: string,
+  ports: readonly number[],
+  condition: string,
+  scope: PortScope = ALL_ADDRESSES,
+): string {
+  const rules = IP_VERSIONS.flatMap((version) => nftMatch(scope, version, "daddr") ?? []).map(
+    (to) =>
+      `iif != "lo" ${to} tcp dport { ${ports.join(", ")} } ${condition} reject with tcp reset`,
+  );
+  return `table inet ${name} {
   chain refuse {
     type filter hook input priority filter; policy accept;
-    iif != "lo" tcp dport { ${ports.join(", ")} } ${condition} reject with tcp reset
+    ${rules.join("\n    ")}
   }
 }`;
+}
 
 export class ServiceGate {
   readonly #name: string;
   readonly #tables: NftTables;
   readonly #ports: readonly number[];
   readonly #onProblem: (text: string) => void;
+  readonly #currentScope: () => PortScope;
+  readonly #scopeTimer: NodeJS.Timeout;
+  #scope = ALL_ADDRESSES;
   #desiredState: "open" | "closed" | null = null;
   #isPending = false;
   #isReconciling = false;
   #isEnded = false;
   #error: string | null = null;
 
-  constructor(moduleId: string, ports: readonly number[], onProblem: (text: string) => void) {
+  constructor(
+    moduleId: string,
+    ports: readonly number[],
+    onProblem: (text: string) => void,
+    currentScope: () => PortScope = () => ALL_ADDRESSES,
+  ) {
+    this.#currentScope = currentScope;
+    // Other modules come and go, and the address driver can change.
+    this.#scopeTimer = setInterval(() => {
+      if (this.#desiredState === "closed" && !areEqual(currentScope(), this.#scope))
+        void this.#reconcile();
+    }, SCOPE_POLL_MS).unref();
     this.#name = `mirrorfarm-${moduleId}`;
     this.#ports = ports;
     this.#onProblem = onProblem;
@@ -61,6 +91,7 @@ export class ServiceGate {
   /** Stops maintaining the table and leaves it as it is. */
   end(): void {
     this.#isEnded = true;
+    clearInterval(this.#scopeTimer);
     this.#tables.stopWatching();
   }
 
@@ -103,9 +134,10 @@ export class ServiceGate {
   }
 
   async #closeNow(): Promise<string | null> {
+    this.#scope = this.#currentScope();
     const problem = await this.#reject("");
-    const ports = this.#ports.map((port) => `sport = :${port}`).join(" or ");
-    const sockets = ["-Htn", "state", "connected", "exclude", "time-wait", `( ${ports} )`];
+    const filter = socketFilter(this.#ports, this.#scope);
+    const sockets = ["-Htn", "state", "connected", "exclude", "time-wait", filter];
     // Resets idle connections too. Without CONFIG_INET_DIAG_DESTROY, a client gets its reset only
     // when it next sends (ss(8), --kill).
     await runTool("ss", ["-K", ...sockets]);
@@ -119,6 +151,6 @@ export class ServiceGate {
   }
 
   #reject(condition: string): Promise<string | null> {
-    return this.#tables.replace(rejectionText(this.#name, this.#ports, condition));
+    return this.#tables.replace(rejectionText(this.#name, this.#ports, condition, this.#scope));
   }
 }

@@ -199,5 +199,6 @@ function rerouteDelays(reroute: VirtualAddressPlan["reroute"]): readonly number[
  * CONFIG_INET_DIAG_DESTROY (ss(8)).
  */
 async function resetConnections(address: string): Promise<void> {
-  await runProgram("ss", ["-K", "-H", "src", address], { timeout: RESET_MS_MAX });
+  const source = address.includes(":") ? `[${address}]` : address;
+  await runProgram("ss", ["-K", "-H", "src", source], { timeout: RESET_MS_MAX });
 }

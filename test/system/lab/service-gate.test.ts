@@ -65,3 +65,28 @@ test("a modified gate rule is restored, and reloading a saved ruleset resets no 
   await network.inHost("server", `nft 'flush ruleset; ${saved}'`);
   await waitForGate(false);
 }, 60_000);
+
+test.each([
+  ["only 10.77.0.51 fd00::51", `only ${SERVER.address} fd00::51`],
+  [`except ${SERVER.address} fd00::51`, "except 10.77.0.51"],
+])(
+  "a gate for %s spares the clients of another address, until it is for %s",
+  async (other, own) => {
+    server.send(other);
+    server.send("close");
+    await expect.poll(rules, { timeout: MS_MAX }).toContain("syn");
+    client.send("send");
+    expect(await client.readLine()).toBe("echo");
+    await network.inHost("client", `bash -c ': </dev/tcp/${SERVER.address}/8080'`);
+
+    server.send(own);
+    expect(await client.readLine()).toBe("ECONNRESET");
+    client.send("connect");
+    expect(await client.readLine()).toBe("ECONNREFUSED");
+    server.send("open");
+    await waitForGate(false);
+    client.send("connect");
+    expect(await client.readLine()).toBe("connected");
+  },
+  60_000,
+);
