@@ -305,6 +305,8 @@ const CASES: readonly Case[] = [
     "addresses.default",
   ],
   ["join --url $AGENTS --node node4 --state $FOLDER/node3 --recover", 8, "is node3, not node4"],
+  ["node accept node3", 2, "NODE=MACHINE"],
+  ["node accept node3=m2", 3, "/node3/acceptance", "is not waiting"],
   ["node revoke node3 --yes --confirm node3", 0, "/node3/revocation"],
   [
     `node allow node3 --aws 123456789012/role --azure ${UUID}/${UUID} --gcp shop-prod/europe-west3-a/db --replaces`,

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from "commander";
-import { Address } from "#model/contract/common.ts";
+import { Address, Id, NodeName } from "#model/contract/common.ts";
 import { TokenRequest } from "#model/contract/enrolment.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { addJoinCommand } from "../../node-agent/cli/join-command.ts";
@@ -50,11 +50,30 @@ export function addNodeCommands(program: Command, session: Session): void {
   addSetIdsCommand(node, session);
   addKeyCommands(node, session);
   node
+    .command("accept")
+    .description("let a node continue with its data after its machine id has changed")
+    .argument("<node=machine...>", "as printed by status; the previous machines must be off")
+    .action((pairs: string[]) => acceptMachines(session, pairs));
+  node
     .command("set-address")
     .description("change a node's IP address; the node keeps its key and data")
     .argument("<node>", "the node's name")
     .argument("<address...>", "NETWORK=ADDRESS, or just ADDRESS if the cluster has one network")
     .action((name: string, addresses: string[]) => setAddress(session, name, addresses));
+}
+
+async function acceptMachines(session: Session, pairs: readonly string[]): Promise<void> {
+  const accepted = pairs.map((pair) => {
+    const [, node = "", machine = ""] = /^(.*)=(.*)$/.exec(pair) ?? [];
+    if (NodeName.safeParse(node).success && Id.safeParse(machine).success) return { node, machine };
+    const remedy = "give NODE=MACHINE, as mirrorfarm status prints it";
+    throw new CliError(EXIT.usage, plain(`invalid machine "${pair}"`), remedy);
+  });
+  for (const { node, machine } of accepted) {
+    await session.api().call(nodeApi.accept, { n: node, body: { machine } });
+    if (!session.json) session.terminal.out(`accepted machine ${machine} as ${node}`);
+  }
+  if (session.json) session.terminal.out(JSON.stringify({ accepted }));
 }
 
 async function setAddress(

@@ -92,6 +92,11 @@ export const IncumbentRecord = z.object({
   run: z.nullable(AgentRunSchema),
   /** The last refused attempt by a second machine with the same identity, shown in the status. */
   second: z.optional(z.object({ text: Sentence, instanceId: Id, atMs: UnixMs })),
+  /** Present if that attempt was a takeover request. */
+  waiting: z.optional(z.object({ machine: Id, sinceMs: UnixMs, isClean: z.boolean() })),
+  /** The machine that an operator has accepted. */
+  accepted: z.optional(z.object({ machine: Id, atMs: UnixMs })),
+  keepsData: z.optional(z.literal(true)),
 });
 export type IncumbentRecord = z.infer<typeof IncumbentRecord>;
 

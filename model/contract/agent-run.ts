@@ -37,6 +37,20 @@ export function parseRun(text: string): AgentRun | null {
  * `POST /v1/nodes/self/takeover`: an agent claims the node's identity before doing anything else if
  * its disk was last used by another machine, or if it was refused as a duplicate.
  */
-export const TakeoverRequest = z.object({ run: AgentRunSchema });
-/** The agent's new generation. Its copies are trusted again after a resync. */
-export const TakeoverAnswer = z.object({ generation: z.int().check(z.positive()) });
+export const TakeoverRequest = z.object({
+  run: AgentRunSchema,
+  /** The last agent that used this disk, if it stopped gracefully. */
+  stoppedInstanceId: z.optional(Id),
+});
+/** The agent's new generation. Without `keepsData`, its copies are trusted only after a resync. */
+export const TakeoverAnswer = z.object({
+  generation: z.int().check(z.positive()),
+  keepsData: z.optional(z.boolean()),
+});
+export type TakeoverAnswer = z.infer<typeof TakeoverAnswer>;
+
+/** `POST /v1/clusters/:c/nodes/:n/acceptance` names a waiting machine, as the node's warning does. */
+export const AcceptRequest = z.object({ machine: Id });
+
+/** Begins the remedy in the warning of a node whose new machine awaits an operator. */
+export const ACCEPT_CONDITION = "If the previous machines are off and these have their disks, run:";

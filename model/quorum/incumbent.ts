@@ -23,7 +23,7 @@ export type AgentRun = {
   readonly hears: readonly NodeId[];
 };
 
-/** The agent that runs a node. Only `run` and `generation` are durable. */
+/** The agent that runs a node. `heardAtMs` and `rival` are not durable. */
 export type Incumbent = {
   readonly generation: number;
   /** Null if an operator has freed the node for another machine, and none has claimed it yet. */
@@ -31,6 +31,8 @@ export type Incumbent = {
   readonly heardAtMs: UnixMs;
   /** An agent of another boot that claimed this node while `run` was still being heard. */
   readonly rival: Rival | null;
+  /** `run` took the node over with the previous machine's own disks, so its copies and votes count. */
+  readonly keepsData?: true | undefined;
 };
 
 type Rival = {
@@ -106,16 +108,39 @@ export type Neighbour = {
   readonly nodeId: NodeId;
   readonly heardAtMs: UnixMs | null;
   readonly hearsNode: boolean;
+  /** That node was shut down cleanly too, and its disk now waits in another machine. */
+  readonly isMoving?: boolean;
+};
+
+/** What else is known about a machine that requests a takeover. */
+export type TakeoverEvidence = {
+  /** The last agent that used the machine's disk, if it stopped gracefully. */
+  readonly stoppedInstanceId?: string | undefined;
+  /** The time since the first of its requests. */
+  readonly waitedMs?: number;
+  /** An operator has stated that the previous machine is off, and that this one has its disks. */
+  readonly isAccepted?: boolean;
+  /** The mirrors whose recorded primary is this node. No other node may have their data. */
+  readonly primaryOf?: readonly string[];
 };
 
 export type TakeoverDecision =
   | { readonly kind: "granted"; readonly incumbent: Incumbent }
-  | { readonly kind: "refused"; readonly reason: string };
+  | {
+      readonly kind: "refused";
+      readonly reason: string;
+      /** What can end the wait. Absent while the previous machine appears to be running. */
+      readonly awaits?: "time" | "operator";
+    };
+
+/** The disk holds the final state of the last agent that the control plane has heard. */
+export const isCleanMove = (incumbent: Incumbent | null, evidence: TakeoverEvidence): boolean =>
+  incumbent?.run != null && incumbent.run.instanceId === evidence.stoppedInstanceId;
 
 /**
  * Another machine, with a cloned or moved disk, asks to become the node. This is granted once
- * neither the control plane nor another node hears the previous machine. If no other node is
- * reachable to confirm that, an operator must issue a new token.
+ * neither the control plane nor another node hears the previous machine. The new machine keeps its
+ * data after a clean shutdown or an operator's acceptance, and is resynced otherwise.
  */
 export function decideTakeover(
   nodeId: NodeId,
@@ -123,21 +148,33 @@ export function decideTakeover(
   neighbours: readonly Neighbour[],
   claim: AgentRun,
   nowMs: UnixMs,
+  evidence: TakeoverEvidence = {},
 ): TakeoverDecision {
+  const { waitedMs = 0, isAccepted = false, primaryOf = [] } = evidence;
   const generation = Math.max(incumbent?.generation ?? 0, claim.generation) + 1;
-  const run = { ...claim, generation };
-  const granted = { kind: "granted", incumbent: asIncumbent(run, nowMs) } as const;
-  if (incumbent !== null && incumbent.run === null) return granted;
+  const grant = (keepsData: boolean): TakeoverDecision => ({
+    kind: "granted",
+    incumbent: { ...asIncumbent({ ...claim, generation }, nowMs), ...(keepsData && { keepsData }) },
+  });
+  if (incumbent !== null && incumbent.run === null) return grant(false);
   // A retry after a lost answer gets the same generation.
   if (incumbent?.run?.instanceId === claim.instanceId) return { kind: "granted", incumbent };
-  // This machine has already taken over, but its agent restarted before saving the answer.
-  if (incumbent?.run?.bootId === claim.bootId) return granted;
-  if (incumbent !== null && nowMs - incumbent.heardAtMs < RUN_TIMEOUT_MS) {
-    return { kind: "refused", reason: alreadyRuns(nodeId, incumbent, nowMs) };
+  const isClean = isCleanMove(incumbent, evidence);
+  // This machine has already taken over, but restarted before saving the answer.
+  if (incumbent?.run != null && isSameMachine(incumbent.run, claim)) {
+    return grant(isClean || incumbent.keepsData === true);
   }
   const reachable = neighbours.filter(
     ({ heardAtMs }) => heardAtMs !== null && nowMs - heardAtMs < RUN_TIMEOUT_MS,
   );
+  // The previous machine may have booted too, and not have reached the control plane yet.
+  if (isClean && waitedMs < RUN_TIMEOUT_MS) {
+    const reason = `checking for ${RUN_TIMEOUT_MS / 1000} s that the previous machine of ${nodeId} stays off`;
+    return { kind: "refused", reason, awaits: "time" };
+  }
+  if (incumbent !== null && nowMs - incumbent.heardAtMs < RUN_TIMEOUT_MS) {
+    return { kind: "refused", reason: alreadyRuns(nodeId, incumbent, nowMs) };
+  }
   const observer = reachable.find(({ hearsNode }) => hearsNode);
   if (observer !== undefined) {
     return {
@@ -145,13 +182,22 @@ export function decideTakeover(
       reason: `node ${nodeId} is already running: ${observer.nodeId} receives its heartbeats`,
     };
   }
-  if (neighbours.length > 0 && reachable.length === 0) {
+  // A disk of an earlier generation has missed all that a later machine did.
+  if (isAccepted) return grant(claim.generation === generation - 1);
+  // Two unreachable nodes may be serving together, even after a clean shutdown.
+  const isMovedWithPeer = isClean && neighbours.some(({ isMoving }) => isMoving);
+  if (neighbours.length > 0 && reachable.length === 0 && !isMovedWithPeer) {
     const names = neighbours.map((one) => one.nodeId).join(", ");
     const reason = `cannot verify that node ${nodeId} is not running elsewhere: ${names} is also unreachable`;
-    return { kind: "refused", reason };
+    return { kind: "refused", reason, awaits: "operator" };
   }
-  return granted;
+  if (isClean || primaryOf.length === 0) return grant(isClean);
+  const reason = `node ${nodeId} is the last primary of ${primaryOf[0]}, and this disk has no record of its last shutdown`;
+  return { kind: "refused", reason, awaits: "operator" };
 }
+
+const isSameMachine = (a: AgentRun, b: AgentRun): boolean =>
+  a.bootId === b.bootId || (a.machineId !== null && a.machineId === b.machineId);
 
 const accept = (incumbent: Incumbent): RunDecision => ({
   outcome: { kind: "accepted" },

@@ -21,7 +21,7 @@ import { migrateState } from "../cluster/configuration/state-format.ts";
 import { ControlPlaneClient, describeFailure } from "../cluster/control-plane/client.ts";
 import { SecondRegionFile } from "../cluster/control-plane/second-region-file.ts";
 import { rememberServersIn } from "../cluster/control-plane/verifying-agent.ts";
-import { readMachineId } from "../cluster/enrolment/machine-record.ts";
+import { readMachineId, recordShutdown } from "../cluster/enrolment/machine-record.ts";
 import { keepCertificateFresh } from "../cluster/enrolment/renewal.ts";
 import { loadIdentity, type NodeIdentity } from "../cluster/identity/identity-store.ts";
 import { signingKey, signText } from "../cluster/identity/node-signature.ts";
@@ -538,6 +538,7 @@ async function run(agent: Agent, runtime: Runtime, portCheck: PortCheck): Promis
       if (openSystemd() !== null) void releaseUnitsOnRequest();
       // Stop scripts still call `safekit`.
       void agent.stop().then(() => {
+        recordShutdown(settings.stateDirectory, runtime.instanceId);
         local.close();
         process.exit(0);
       });

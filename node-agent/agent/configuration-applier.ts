@@ -40,6 +40,8 @@ export class ConfigurationApplier {
     const offered = isColdStart
       ? await this.#context.parts.client.configuration(0, 0, AbortSignal.timeout(CATCH_UP_MS_MAX))
       : null;
+    // The response may have been that another machine is now this node.
+    if (this.#context.signal.aborted) return;
     await this.#follower.begin(offered?.ok ? offered.value : null);
     void this.#follower.follow();
   }

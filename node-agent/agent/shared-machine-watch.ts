@@ -1,7 +1,12 @@
 import type { AgentRun } from "#model/quorum/incumbent.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import type { ControlPlaneClient } from "../cluster/control-plane/client.ts";
-import { openMachineRecord, writeMachineRecord } from "../cluster/enrolment/machine-record.ts";
+import {
+  openMachineRecord,
+  readShutdown,
+  recordShutdown,
+  writeMachineRecord,
+} from "../cluster/enrolment/machine-record.ts";
 import { markCopiesOutdated, takeOverNode } from "../cluster/enrolment/replace-node.ts";
 import type { NodeIdentity } from "../cluster/identity/identity-store.ts";
 import { openLocalApi } from "./local-api.ts";
@@ -36,6 +41,7 @@ export async function claimNodeIdentity(
   const record = openMachineRecord(stateDirectory, machineId);
   const run = { ...options.run, generation: record.generation };
   const generation = record.mustAsk ? await awaitAdmission(options, run) : record.generation;
+  recordShutdown(stateDirectory, null);
   return (agent) => {
     let isLeaving = false;
     const leaveCluster = async (reason: string): Promise<void> => {
@@ -88,15 +94,25 @@ async function awaitAdmission(
   });
   const onWaiting = (text: string) => {
     status = text.slice(0, 900);
-    log(`C agent ${status}: this machine is leaving the cluster`);
+    log(`C agent this machine is not admitted yet: ${status}`);
   };
   const run = { ...agentRun, hears: [] };
-  const generation = await takeOverNode({ client, run, signal: stopping.signal, onWaiting });
+  const stoppedInstanceId = readShutdown(stateDirectory);
+  const admission = await takeOverNode({
+    client,
+    run,
+    stoppedInstanceId,
+    signal: stopping.signal,
+    onWaiting,
+  });
   local.close();
-  if (generation === null) process.exit(0);
-  markCopiesOutdated(stateDirectory, nodeId);
+  if (admission === null) process.exit(0);
+  const { generation, keepsData = false } = admission;
+  if (!keepsData) markCopiesOutdated(stateDirectory, nodeId);
   writeMachineRecord(stateDirectory, agentRun.machineId, { generation, mustAsk: false });
-  log(`S agent this machine is now ${nodeId}; its data needs a full resync`);
+  log(
+    `S agent this machine is now ${nodeId}; ${keepsData ? "it keeps its data" : "its data needs a full resync"}`,
+  );
   for (const signal of signals) process.off(signal, stop);
   return generation;
 }

@@ -40,8 +40,7 @@ const identityRoutes = (deps: ApiDeps): readonly Route[] => [
     summary: "Transfers this node's identity to the calling machine.",
     async handle({ body, caller }) {
       const { clusterId, nodeId } = asNode(caller);
-      const taken = await deps.incumbents.takeOver(clusterId, nodeId, body.run);
-      return taken.ok ? ok({ generation: taken.value }) : taken;
+      return await deps.incumbents.takeOver(clusterId, nodeId, body.run, body.stoppedInstanceId);
     },
   }),
 ];

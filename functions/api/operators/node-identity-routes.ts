@@ -1,4 +1,4 @@
-/** Changes a node's addresses, revokes its key or replaces its machine. */
+/** Changes a node's addresses, revokes its key or accepts or replaces its machine. */
 
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
@@ -19,6 +19,7 @@ const identityOf = async ({ cp }: Pick<ApiDeps, "cp">, { c, n }: ParamsOf<typeof
 
 export const nodeIdentityRoutes = (deps: ApiDeps): readonly Route[] => [
   addressesRoute(deps),
+  acceptRoute(deps),
   route(nodeApi.revoke, {
     role: "admin",
     summary: "Revokes the node's key. The control plane and the other nodes reject it.",
@@ -59,6 +60,19 @@ export const nodeIdentityRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
 ];
+
+const acceptRoute = (deps: ApiDeps): Route =>
+  route(nodeApi.accept, {
+    role: "admin",
+    summary: "Lets a machine with a new id continue as the node, with the node's key and data.",
+    change: {
+      command: ({ params: { c, n }, body }) => line(c, "node", "accept", `${n}=${body.machine}`),
+    },
+    async handle({ params: { c, n }, body }) {
+      const accepted = await deps.incumbents.accept(c, n, body.machine);
+      return accepted.ok ? ok({}) : accepted;
+    },
+  });
 
 const addressesRoute = (deps: ApiDeps): Route =>
   route(nodeApi.setAddresses, {

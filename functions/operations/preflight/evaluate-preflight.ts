@@ -2,6 +2,7 @@
  * Evaluates a module's failover readiness from its nodes' last reports. Pure. preflights.ts adds
  * the address driver's cloud checks.
  */
+import { ACCEPT_CONDITION } from "#model/contract/agent-run.ts";
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/snapshot.ts";
 import { utcText } from "#model/shared/utc-text.ts";
@@ -146,7 +147,7 @@ function versionFinding(node: ModuleOnNode, { id, nodes }: ModuleView): Prefligh
 }
 
 function connectionFinding(
-  { id, silent, lastReportAtMs }: NodeView,
+  { id, silent, lastReportAtMs, warnings }: NodeView,
   nowMs: number,
 ): PreflightFinding {
   const subject = `control plane connection of ${id}`;
@@ -155,7 +156,9 @@ function connectionFinding(
     lastReportAtMs === null
       ? "never connected"
       : `no report for ${secondsText(nowMs - lastReportAtMs)}`;
-  const remedy = "check that the node and its agent are running and can reach the control plane";
+  const remedy =
+    warnings.find((text) => text.includes(ACCEPT_CONDITION)) ??
+    "check that the node and its agent are running and can reach the control plane";
   return red(subject, since, remedy);
 }
 

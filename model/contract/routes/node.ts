@@ -1,3 +1,4 @@
+import { AcceptRequest } from "../agent-run.ts";
 import { NodeMachines } from "../attested-join.ts";
 import { CertificateList, JoinTokenList } from "../credentials.ts";
 import {
@@ -38,6 +39,10 @@ export const nodeApi = {
     body: ReplaceRequest,
     response: TokenAnswer,
     status: 201,
+  }),
+  accept: declareRoute("POST", "/v1/clusters/:c/nodes/:n/acceptance", {
+    body: AcceptRequest,
+    response: Nothing,
   }),
   setAddresses: declareRoute("PUT", "/v1/clusters/:c/nodes/:n/addresses", {
     body: AddressChange,

@@ -137,9 +137,15 @@ export class ControlPlaneClient {
   }
 
   /** Requests the node's identity from the machine that had it. Returns the new generation. */
-  takeOver(run: AgentRun): Promise<Result<{ readonly generation: number }, CallFailure>> {
+  takeOver(
+    run: AgentRun,
+    stoppedInstanceId?: string,
+  ): Promise<Result<TakeoverAnswer, CallFailure>> {
     const [path, timeoutMs] = [agentApi.takeover.path, CALL_MS_MAX];
-    return this.#json({ method: "POST", path, json: { run }, timeoutMs }, TakeoverAnswer);
+    return this.#json(
+      { method: "POST", path, json: { run, stoppedInstanceId }, timeoutMs },
+      TakeoverAnswer,
+    );
   }
 
   /** Server clock minus ours; null before the first report was answered. */

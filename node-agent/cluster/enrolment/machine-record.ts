@@ -1,8 +1,8 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { Id } from "#model/contract/common.ts";
-import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
+import { readRecord, syncDirectory, writeRecord } from "../../platform/atomic-file.ts";
 import { host } from "../../platform/host.ts";
 
 /**
@@ -48,6 +48,28 @@ export function writeMachineRecord(
 ): MachineRecord {
   writeRecord(pathOf(stateDirectory), { format: 1, machineId, ...record });
   return record;
+}
+
+/** A separate file, because earlier releases reject a `machine.json` with another field. */
+const shutdownPathOf = (stateDirectory: string): string => join(stateDirectory, "shutdown.json");
+
+/** The instance id of the last agent that used this disk, if it stopped gracefully. */
+export function readShutdown(stateDirectory: string): string | undefined {
+  const found = readRecord(shutdownPathOf(stateDirectory));
+  return found.kind === "read" ? Id.safeParse(found.value).data : undefined;
+}
+
+/** Call it with the agent's instance id after its last vote, and with null before its first. */
+export function recordShutdown(stateDirectory: string, instanceId: string | null): void {
+  try {
+    if (instanceId !== null) writeRecord(shutdownPathOf(stateDirectory), instanceId);
+    else {
+      rmSync(shutdownPathOf(stateDirectory));
+      syncDirectory(stateDirectory);
+    }
+  } catch {
+    // A failed disk must not prevent a start or a stop. The next agent's first request voids a record.
+  }
 }
 
 /** For Xen guests without the SMBIOS UUID (DMTF DSP0134, 7.2.1). */

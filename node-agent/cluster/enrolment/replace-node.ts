@@ -1,5 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import type { TakeoverAnswer } from "#model/contract/agent-run.ts";
 import { ModuleName } from "#model/contract/common.ts";
 import { clonedDurableState } from "#model/quorum/durable-state.ts";
 import type { AgentRun } from "#model/quorum/incumbent.ts";
@@ -13,6 +14,7 @@ import { QuorumStore } from "../identity/quorum-store.ts";
 export type TakeoverOptions = {
   readonly client: Pick<ControlPlaneClient, "takeOver">;
   readonly run: AgentRun;
+  readonly stoppedInstanceId?: string | undefined;
   readonly signal: AbortSignal;
   /** Receives the reason for the wait, whenever it changes. */
   onWaiting(reason: string): void;
@@ -23,13 +25,13 @@ export type TakeoverOptions = {
  * generation, or null after an abort. Meanwhile the agent contacts no peer, grants no lease and
  * serves nothing, so a clone can wait indefinitely without harm.
  */
-export async function takeOverNode(options: TakeoverOptions): Promise<number | null> {
+export async function takeOverNode(options: TakeoverOptions): Promise<TakeoverAnswer | null> {
   const { client, run, signal, onWaiting } = options;
   const backoff = controlPlaneBackoff();
   let lastReason = "";
   while (!signal.aborted) {
-    const response = await client.takeOver(run);
-    if (response.ok) return response.value.generation;
+    const response = await client.takeOver(run, options.stoppedInstanceId);
+    if (response.ok) return response.value;
     const { error } = response;
     const reason = error.kind === "unknown" ? UNREACHABLE : describeFailure(error);
     const hasChanged = reason.replace(LAST_HEARD, "") !== lastReason;
