@@ -49,3 +49,17 @@ export const ProjectCopy = z.object({
   content: z.string().check(z.maxLength(PROJECT_COPY_CHARACTERS_MAX)),
 });
 export type ProjectCopy = z.infer<typeof ProjectCopy>;
+
+export const ProjectAuthor = z.object({
+  /** As in the audit log. */
+  actor: Sentence,
+  atMs: UnixMs,
+  /** False for an admin of only some clusters. */
+  isGlobalAdmin: z.boolean(),
+});
+
+export const StoredProject = z.extend(ProjectCopy, {
+  /** Absent if release 0.4.0 stored the copy. `isCaller`: it was stored with the calling API key. */
+  changedBy: z.optional(z.extend(ProjectAuthor, { isCaller: z.boolean() })),
+});
+export type StoredProject = z.infer<typeof StoredProject>;

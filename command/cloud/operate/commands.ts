@@ -56,8 +56,8 @@ export function addProjectCommands(cluster: Command, session: Session): void {
     .action(async (name: string, options: DestroyOptions) =>
       (await import("./destroy-cluster.ts")).destroyCluster(session, name, options),
     );
-  command("restore-project", "restore a lost project directory from the control plane").action(
-    async (name: string, options: StartOptions) =>
+  confirmable("restore-project", "restore a lost project directory from the control plane").action(
+    async (name: string, options: StopOptions) =>
       (await import("./project-copy.ts")).restoreProject(session, name, options),
   );
 }

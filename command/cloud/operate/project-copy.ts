@@ -1,17 +1,22 @@
 /** A copy of a project in the control plane, from which a lost directory is restored. */
+
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, matchesGlob, posix } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import * as z from "zod/mini";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
-import { PROJECT_COPY_CHARACTERS_MAX } from "#model/contract/updates.ts";
+import { PROJECT_COPY_CHARACTERS_MAX, type StoredProject } from "#model/contract/updates.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { utcText } from "#model/shared/utc-text.ts";
+import { confirmDanger } from "../../shared/confirm.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Session } from "../../shared/session.ts";
+import { plain } from "../../shared/terminal.ts";
 import { loginsOf } from "../choices.ts";
 import {
   ADMIN_PASSWORD_FILE,
   CA_KEY_FILE,
+  CHOICES_FILE,
   LOCK_FILE,
   PASSWORD_FILE,
   readChoices,
@@ -88,17 +93,37 @@ export async function saveProjectCopy(
   }
 }
 
+function authorText(name: string, changedBy: StoredProject["changedBy"]): string {
+  if (changedBy === undefined)
+    return "The project's author is unknown, because release 0.4.0 did not record it.";
+  const scope = changedBy.isGlobalAdmin ? "all clusters" : `${name} but not of all clusters`;
+  return `The project was last changed at ${utcText(changedBy.atMs)} by ${plain(changedBy.actor)}, an admin of ${scope}.`;
+}
+
+const REVIEW_WARNING = [
+  "Cluster commands run the project's code on this machine, with your cloud credentials.",
+  "Review all restored files, including hidden ones, before you run any command in the directory.",
+];
+
 export async function restoreProject(
   session: Session,
   name: string,
-  options: ProjectOptions,
+  options: ProjectOptions & { readonly yes?: boolean; readonly confirm?: string },
 ): Promise<void> {
   const directory = directoryOf(name, options);
   if (existsSync(directory) && readdirSync(directory).length > 0)
     throw new CliError(EXIT.conflict, `${directory} is not empty`, "choose another --directory");
-  unpackProject((await session.api(name).call(cloudApi.getProject)).content, directory);
-  session.terminal.out(session.json ? JSON.stringify({ directory }) : `restored ${directory}`);
-  const choices = readChoices(directory);
+  const { content, changedBy } = await session.api(name).call(cloudApi.getProject);
+  session.terminal.err(authorText(name, changedBy));
+  if (!changedBy?.isGlobalAdmin && !changedBy?.isCaller) {
+    const { yes = false, confirm = null } = options;
+    await confirmDanger(session.terminal, name, REVIEW_WARNING, { yes, confirm });
+  }
+  unpackProject(content, directory);
+  session.terminal.out(
+    session.json ? JSON.stringify({ directory, changedBy }) : `restored ${directory}`,
+  );
+  const choices = existsSync(join(directory, CHOICES_FILE)) ? readChoices(directory) : null;
   const logins = choices === null ? [] : loginsOf(choices);
   if (logins.length === 0) return;
   const files = [

@@ -1,8 +1,5 @@
-import { failure } from "#model/contract/errors.ts";
-import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { updateApi } from "#model/contract/routes/job.ts";
-import { ProjectCopy } from "#model/contract/updates.ts";
-import { err, ok } from "#model/shared/result.ts";
+import { ok } from "#model/shared/result.ts";
 import { listJobs } from "../../operations/jobs/engine/job-store.ts";
 import { startJob } from "../../operations/jobs/engine/start-job.ts";
 import {
@@ -10,14 +7,11 @@ import {
   updatePlan,
   updateScope,
 } from "../../operations/jobs/kinds/update/update.ts";
-import { Collection } from "../../state/collection.ts";
 import { newestFirst, pageOf } from "../../state/paging.ts";
 import { type ApiDeps, findCluster } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, type Route, route } from "../http/route.ts";
-
-const PROJECT = "project";
-const projects = ({ cp }: ApiDeps) => new Collection(cp.records, "projects", ProjectCopy);
+import { projectRoutes } from "./project-routes.ts";
 
 export const updateRoutes = (deps: ApiDeps): readonly Route[] => [
   route(updateApi.start, {
@@ -59,23 +53,5 @@ export const updateRoutes = (deps: ApiDeps): readonly Route[] => [
       return ok({ jobs: items, next });
     },
   }),
-  route(cloudApi.saveProject, {
-    role: "admin",
-    summary: "Stores a copy of the cluster's cloud project.",
-    change: null,
-    async handle({ params: { c }, body }) {
-      const cluster = await findCluster(deps, c);
-      if (!cluster.ok) return cluster;
-      const saved = await projects(deps).change(c, PROJECT, () => ok(body));
-      return saved.ok ? ok({}) : saved;
-    },
-  }),
-  route(cloudApi.getProject, {
-    role: "admin",
-    summary: "Returns the stored copy of the cluster's cloud project.",
-    async handle({ params: { c } }) {
-      const stored = await projects(deps).read(c, PROJECT);
-      return stored ? ok(stored.value) : err(failure("notFound", `no project is stored for ${c}`));
-    },
-  }),
+  ...projectRoutes(deps),
 ];

@@ -5,7 +5,7 @@ import { AddressPermissions } from "../configuration.ts";
 import { EventBridgeEvent } from "../event-bridge.ts";
 import { PageQuery, paged } from "../paging.ts";
 import { Provisioning } from "../provisioning.ts";
-import { PROJECT_COPY_CHARACTERS_MAX, ProjectCopy } from "../updates.ts";
+import { PROJECT_COPY_CHARACTERS_MAX, ProjectCopy, StoredProject } from "../updates.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 const AffectedNodes = z.object({ nodes: z.array(z.object({ cluster: NodeName, node: NodeName })) });
@@ -17,7 +17,7 @@ export const cloudApi = {
     bodyBytesMax: 2 * PROJECT_COPY_CHARACTERS_MAX,
     response: Nothing,
   }),
-  getProject: declareRoute("GET", "/v1/clusters/:c/project", { response: ProjectCopy }),
+  getProject: declareRoute("GET", "/v1/clusters/:c/project", { response: StoredProject }),
   reportEvent: declareRoute("POST", "/v1/cloud-events", {
     body: EventBridgeEvent,
     response: AffectedNodes,
