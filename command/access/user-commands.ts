@@ -6,6 +6,7 @@ import type { KeyView, PersonView, PersonWithPassword } from "#model/contract/us
 import { durationOption } from "../shared/options.ts";
 import type { Session } from "../shared/session.ts";
 import { age, plain, table } from "../shared/terminal.ts";
+import { type RevokeOptions, removeUser, revokeKey } from "./revoke-access.ts";
 
 const ROLE_HELP =
   "viewer, operator or admin; use CLUSTER=ROLE for one cluster, as in prod=operator,viewer";
@@ -51,10 +52,7 @@ function addUserCommands(user: Command, session: Session): void {
   user
     .command("remove <name>")
     .description("remove a user and revoke their sessions and API keys")
-    .action(async (name: string) => {
-      await session.api().call(accessApi.removeUser, { id: userId(name) });
-      terminal.out(session.json ? JSON.stringify({ removed: name }) : `user ${name} removed`);
-    });
+    .action((name: string) => removeUser(session, userId(name), name));
 }
 
 function addPasswordCommands(user: Command, session: Session): void {
@@ -103,11 +101,10 @@ function addKeyCommands(key: Command, session: Session): void {
     });
   key
     .command("revoke <id>")
-    .description("revoke an API key immediately")
-    .action(async (id: string) => {
-      await session.api().call(accessApi.revokeKey, { id });
-      terminal.out(session.json ? JSON.stringify({ revoked: id }) : `API key ${id} revoked`);
-    });
+    .description("revoke an API key immediately, and name the keys that it created")
+    .option("--cascade", "also revoke the keys that it created, directly or indirectly")
+    .option("--dry-run", "only list the keys and users that it created")
+    .action((id: string, options: RevokeOptions) => revokeKey(session, id, options));
 }
 
 type KeyOptions = { readonly role: Grants; readonly for: number };

@@ -120,6 +120,27 @@ export const NewKey = z.object({
 /** The secret is shown only here. */
 export const KeyWithSecret = z.object({ key: KeyView, secret: z.string() });
 
+/** What a key or user has created, directly or through other keys and users. */
+export const Descendants = z.object({
+  keys: z.array(KeyView),
+  /** Includes users whose password it has reset. */
+  users: z.array(PersonView),
+  /** Keys that it could have created before release 0.5.0, which began to record creators. */
+  possibleKeys: z.array(KeyView),
+});
+export type Descendants = z.infer<typeof Descendants>;
+export const RevokeKeyQuery = z.object({
+  /** Also revokes the keys that the key created, even if the key itself is already gone. */
+  cascade: z.optional(z.enum(["true", "false"])),
+});
+/** A control plane before release 0.5.0 sends neither field. */
+export const RevokedAccess = z.object({
+  alsoRevoked: z.optional(z.array(KeyView)),
+  /** The descendants that still have access. */
+  remaining: z.optional(Descendants),
+});
+export type RevokedAccess = z.infer<typeof RevokedAccess>;
+
 /** One changed field. Null means that the field was absent. */
 const AuditDifference = z.object({
   path: z.string(),

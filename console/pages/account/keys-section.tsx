@@ -1,5 +1,6 @@
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
+import Checkbox from "@cloudscape-design/components/checkbox";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
@@ -14,6 +15,7 @@ import { useSession } from "../../shell/session.tsx";
 import { useLoaded } from "../../shell/use-loaded.ts";
 import { useRequest } from "../../shell/use-request.ts";
 import { momentText } from "../../view/format.ts";
+import { DescendantLists } from "./descendant-lists.tsx";
 import { NewKeyDialog } from "./new-key-dialog.tsx";
 
 const COLUMNS: readonly TableProps.ColumnDefinition<KeyView>[] = [
@@ -106,8 +108,11 @@ function RevokeDialog({
 }) {
   const { api } = useSession();
   const request = useRequest(api);
+  const descendants = useLoaded(accessApi.keyDescendants, { id: revoked.id });
+  const [isCascade, setIsCascade] = useState(false);
   const send = async () => {
-    if ((await request.send(accessApi.revokeKey, { id: revoked.id })) !== null) {
+    const query = { cascade: isCascade ? "true" : undefined } as const;
+    if ((await request.send(accessApi.revokeKey, { id: revoked.id, query })) !== null) {
       onClose();
     }
   };
@@ -121,7 +126,13 @@ function RevokeDialog({
     >
       <SpaceBetween size="s">
         <Box>Clients that use this key lose access immediately.</Box>
-        <Box variant="code">{`mirrorfarm key revoke ${revoked.id}`}</Box>
+        <DescendantLists origin={revoked.name} loaded={descendants} />
+        {(descendants.value?.keys.length ?? 0) > 0 && (
+          <Checkbox checked={isCascade} onChange={({ detail }) => setIsCascade(detail.checked)}>
+            Also revoke the keys that it created
+          </Checkbox>
+        )}
+        <Box variant="code">{`mirrorfarm key revoke ${revoked.id}${isCascade ? " --cascade" : ""}`}</Box>
       </SpaceBetween>
     </Dialog>
   );

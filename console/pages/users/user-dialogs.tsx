@@ -13,6 +13,7 @@ import type { ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useLoaded } from "../../shell/use-loaded.ts";
 import { useRequest } from "../../shell/use-request.ts";
+import { DescendantLists } from "../account/descendant-lists.tsx";
 
 interface DialogCallbacks {
   /** `secret` is a temporary password to show once. */
@@ -113,6 +114,7 @@ export function ResetDialog({ user, onDone, onClose }: UserDialogProps) {
 }
 
 export function RemoveDialog({ user, onDone, onClose }: UserDialogProps) {
+  const descendants = useLoaded(accessApi.userDescendants, { id: user.id });
   const request = useRequest(useSession().api);
   const send = async () => {
     const done = await request.send(accessApi.removeUser, { id: user.id });
@@ -130,6 +132,7 @@ export function RemoveDialog({ user, onDone, onClose }: UserDialogProps) {
         The user's sessions and API keys are revoked immediately. Clients that use those keys lose
         access.
       </Box>
+      <DescendantLists origin={user.name} loaded={descendants} />
     </Dialog>
   );
 }

@@ -1,9 +1,11 @@
 /** User accounts. Admins manage them, but only ever see a temporary password. */
+
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { type Grants, roleIn } from "#model/contract/grants.ts";
 import type { PersonView } from "#model/contract/users.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../state/records.ts";
+import { joinLineages } from "./lineage.ts";
 import { validatePassword } from "./passwords.ts";
 import type { AccountRecord } from "./records.ts";
 import { generateSecret, type UserDeps } from "./user.ts";
@@ -65,6 +67,7 @@ export class Accounts {
     grants: Grants,
     password: AccountRecord["password"],
     endsAtMs: number | null,
+    lineage: string[] = [],
   ): Promise<AccountRecord | null> {
     const { records, clock, random } = this.#deps;
     const nowMs = clock.nowMs();
@@ -79,13 +82,18 @@ export class Accounts {
       browsers: [],
       createdAtMs: nowMs,
       lastSignInAtMs: endsAtMs === null ? nowMs : null,
+      lineage,
     };
     const isNew = await records.accounts.write(EVERYWHERE, localId(name), 0, account);
     return isNew ? account : null;
   }
 
   /** Creates an account with a temporary password, which cannot be retrieved later. */
-  async invite(name: string, grants: Grants): Promise<Result<WithPassword, ApiFailure>> {
+  async invite(
+    name: string,
+    grants: Grants,
+    lineage: string[] = [],
+  ): Promise<Result<WithPassword, ApiFailure>> {
     const { records, clock, passwords, random } = this.#deps;
     if ((await records.accounts.list(EVERYWHERE)).length >= ACCOUNTS_MAX) {
       return err(failure("tooMany", `account limit reached (${ACCOUNTS_MAX})`));
@@ -93,7 +101,8 @@ export class Accounts {
     const password = generateSecret(random).slice(0, 24);
     const hash = await passwords.hash(password);
     if (!hash.ok) return hash;
-    const account = await this.add(name, grants, hash.value, clock.nowMs() + TEMPORARY_PASSWORD_MS);
+    const endsAtMs = clock.nowMs() + TEMPORARY_PASSWORD_MS;
+    const account = await this.add(name, grants, hash.value, endsAtMs, lineage);
     if (account === null) return err(failure("conflict", `user ${name} already exists`));
     return ok({ person: viewOf(localId(name), account), password });
   }
@@ -108,7 +117,10 @@ export class Accounts {
   }
 
   /** Ends all sessions. API keys stay valid, because the old password does not reveal them. */
-  async resetPassword(id: string): Promise<Result<WithPassword, ApiFailure>> {
+  async resetPassword(
+    id: string,
+    lineage: string[] = [],
+  ): Promise<Result<WithPassword, ApiFailure>> {
     const { clock, passwords, random } = this.#deps;
     const password = generateSecret(random).slice(0, 24);
     const hash = await passwords.hash(password);
@@ -121,6 +133,7 @@ export class Accounts {
             passwordEndsAtMs: clock.nowMs() + TEMPORARY_PASSWORD_MS,
             sessionStamp: random.id("stamp"),
             browsers: [],
+            lineage: joinLineages(current.lineage, lineage),
           })
         : err(failure("refused", "this user's password is managed by the identity provider")),
     );

@@ -2,6 +2,7 @@
  * API keys for programs and the CLI. A key never has more permissions than its owner has now:
  * removing the account or one of its roles restricts the key too.
  */
+
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { areWithin, commonGrants, type Grants, roleIn } from "#model/contract/grants.ts";
 import type { KeyView } from "#model/contract/users.ts";
@@ -9,6 +10,7 @@ import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Versioned } from "../../state/collection.ts";
 import { StoreError } from "../../state/ports.ts";
 import { EVERYWHERE } from "../../state/records.ts";
+import { CREATOR_REVOKED, lineageFrom } from "./lineage.ts";
 import type { KeyRecord } from "./records.ts";
 import { generateSecret, MACHINE, sha256, type User, type UserDeps } from "./user.ts";
 
@@ -22,7 +24,7 @@ const LAST_USE_INTERVAL_MS = 3_600_000;
 /** Keys of an identity provider's user stop working this long after the user's last sign-in. */
 const PROVIDER_CLAIMS_TTL_MS = 30 * 24 * 3_600_000;
 
-const viewOf = ({ accountId, accountSerial, ...key }: KeyRecord): KeyView => key;
+const viewOf = ({ accountId, accountSerial, lineage, ...key }: KeyRecord): KeyView => key;
 
 export class ApiKeys {
   readonly #deps: UserDeps;
@@ -70,6 +72,8 @@ export class ApiKeys {
     }
     const owner = await this.#owner(creator.id);
     if (owner === null) return err(failure("notSignedIn", "this account is no longer active"));
+    const lineage = await lineageFrom(records, creator);
+    if (lineage === null) return err(CREATOR_REVOKED);
     const nowMs = clock.nowMs();
     const { credential } = creator;
     const endsAtMs = credential.kind === "key" ? credential.expiresAtMs : Number.MAX_SAFE_INTEGER;
@@ -84,8 +88,14 @@ export class ApiKeys {
       createdAtMs: nowMs,
       lastUsedAtMs: null,
       expiresAtMs: Math.min(nowMs + expiresInMs, endsAtMs),
+      lineage,
     };
     await records.keys.write(EVERYWHERE, sha256(secret), 0, key);
+    // A concurrent cascade may have listed the keys before this write.
+    if ((await lineageFrom(records, creator)) === null) {
+      await this.revoke(key.id, null);
+      return err(CREATOR_REVOKED);
+    }
     return ok({ key: viewOf(key), secret });
   }
 

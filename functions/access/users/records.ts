@@ -10,6 +10,9 @@ import { Collection } from "../../state/collection.ts";
 import type { RecordStore } from "../../state/ports.ts";
 import { PasswordHash } from "./passwords.ts";
 
+/** See lineage.ts. Absent before release 0.5.0. */
+const Lineage = z.optional(z.array(Id));
+
 /** Keyed by `local:NAME`, or by a hash of the identity provider's issuer and subject. */
 export const AccountRecord = z.object({
   name: Word,
@@ -26,6 +29,7 @@ export const AccountRecord = z.object({
   browsers: z.array(z.string()),
   createdAtMs: UnixMs,
   lastSignInAtMs: z.nullable(UnixMs),
+  lineage: Lineage,
 });
 export type AccountRecord = z.infer<typeof AccountRecord>;
 
@@ -48,6 +52,7 @@ export const KeyRecord = z.object({
   createdAtMs: UnixMs,
   expiresAtMs: UnixMs,
   lastUsedAtMs: z.nullable(UnixMs),
+  lineage: Lineage,
 });
 export type KeyRecord = z.infer<typeof KeyRecord>;
 

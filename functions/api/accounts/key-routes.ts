@@ -1,10 +1,12 @@
 /** Users manage their own API keys. Global admins manage all keys. */
 
-import { failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { grantsText } from "#model/contract/grants.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import type { KeyView } from "#model/contract/users.ts";
-import { err, ok } from "#model/shared/result.ts";
+import type { Descendants, KeyView } from "#model/contract/users.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
+import { descendantsOf, revokeDescendants } from "../../access/users/descendants.ts";
+import type { User } from "../../access/users/user.ts";
 import { pageOf } from "../../state/paging.ts";
 import type { ApiDeps } from "../http/api-deps.ts";
 import { asUser } from "../http/caller.ts";
@@ -38,24 +40,55 @@ export const keyRoutes = ({ users }: ApiDeps): readonly Route[] => [
   route(accessApi.revokeKey, {
     role: "viewer",
     scope: "anywhere",
-    summary: "Revokes an API key immediately.",
+    summary: "Revokes an API key immediately, and names or also revokes the keys that it created.",
     change: {
-      command: ({ params }) => line(null, "key", "revoke", params.id),
-      async readState({ params }) {
+      command: ({ params, query }) =>
+        line(null, "key", "revoke", params.id, ...(query.cascade === "true" ? ["--cascade"] : [])),
+      async readState({ params }, response) {
+        const others = response?.alsoRevoked?.map(({ id, name }) => [id, name]) ?? [];
+        if (others.length > 0) return { alsoRevoked: Object.fromEntries(others) };
         const found = (await users.keys.list(null)).find(({ id }) => id === params.id);
         return found === undefined ? null : { name: found.name, grants: found.grants };
       },
     },
-    async handle({ params, caller }) {
+    async handle({ params: { id }, query, caller }) {
       const user = asUser(caller);
-      const isAmong = (keys: readonly KeyView[]) => keys.some(({ id }) => id === params.id);
-      if (isAmong(await users.keys.managedBy(user))) {
-        if (await users.keys.revoke(params.id, null)) return ok({});
-      } else if (isAmong(await users.keys.list(user.id))) {
-        const message = `key ${params.id} has permissions that the calling key lacks`;
-        return err(failure("forbidden", message, "sign in, or use a key with those permissions"));
-      }
-      return err(failure("notFound", "API key not found, or owned by another user"));
+      const isCascade = query.cascade === "true";
+      const before = await findDescendants(users, user, id);
+      if (!before.ok) return before;
+      if (!(await users.keys.revoke(id, null)) && !isCascade) return err(KEY_NOT_FOUND);
+      const alsoRevoked = isCascade ? await revokeDescendants(users, user, id) : [];
+      const { possibleKeys } = before.value;
+      return ok({
+        alsoRevoked,
+        remaining: { ...(await descendantsOf(users, user, id)), possibleKeys },
+      });
     },
   }),
+  route(accessApi.keyDescendants, {
+    role: "viewer",
+    scope: "anywhere",
+    summary: "Returns the keys and users that an API key created, directly or indirectly.",
+    handle: ({ params, caller }) => findDescendants(users, asUser(caller), params.id),
+  }),
 ];
+
+const KEY_NOT_FOUND = failure("notFound", "API key not found, or owned by another user");
+
+/** Succeeds if the caller manages the key, or if the key is gone and has left descendants. */
+async function findDescendants(
+  users: ApiDeps["users"],
+  user: User,
+  id: string,
+): Promise<Result<Descendants, ApiFailure>> {
+  const isAmong = (keys: readonly KeyView[]): boolean => keys.some((key) => key.id === id);
+  const found = await descendantsOf(users, user, id);
+  if (isAmong(await users.keys.managedBy(user))) return ok(found);
+  if (isAmong(await users.keys.list(user.id))) {
+    const message = `key ${id} has permissions that the calling key lacks`;
+    return err(failure("forbidden", message, "sign in, or use a key with those permissions"));
+  }
+  // A lineage also holds account serials.
+  const isGone = id.startsWith("key") && !isAmong(await users.keys.list(null));
+  return isGone && found.keys.length + found.users.length > 0 ? ok(found) : err(KEY_NOT_FOUND);
+}

@@ -1,11 +1,15 @@
-import { failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { type Grants, grantsText } from "#model/contract/grants.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import { err, ok } from "#model/shared/result.ts";
+import type { Descendants } from "#model/contract/users.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
 import { localId } from "../../access/users/accounts.ts";
+import { descendantsOf } from "../../access/users/descendants.ts";
+import { CREATOR_REVOKED, lineageFrom } from "../../access/users/lineage.ts";
 import { pageOf } from "../../state/paging.ts";
+import { EVERYWHERE } from "../../state/records.ts";
 import type { ApiDeps } from "../http/api-deps.ts";
-import type { Caller } from "../http/caller.ts";
+import { asUser, type Caller } from "../http/caller.ts";
 import { line, word } from "../http/command-lines.ts";
 import { type Route, route } from "../http/route.ts";
 
@@ -26,6 +30,7 @@ export const userRoutes = (deps: ApiDeps): readonly Route[] => [
   grantsRoute(deps),
   resetRoute(deps),
   removeRoute(deps),
+  descendantsRoute(deps),
 ];
 
 const listRoute = ({ users }: ApiDeps): Route =>
@@ -46,7 +51,11 @@ const inviteRoute = ({ users }: ApiDeps): Route =>
       command: ({ body }) => line(null, "user", "create", body.name, ...roleOption(body.grants)),
       readState: ({ body }) => grantsOf(users, localId(body.name)),
     },
-    handle: ({ body }) => users.accounts.invite(body.name, body.grants),
+    async handle({ body, caller }) {
+      const lineage = await lineageFrom(users.deps.records, asUser(caller));
+      if (lineage === null) return err(CREATOR_REVOKED);
+      return users.accounts.invite(body.name, body.grants, lineage);
+    },
   });
 
 const grantsRoute = ({ users }: ApiDeps): Route =>
@@ -71,7 +80,11 @@ const resetRoute = ({ users }: ApiDeps): Route =>
     role: "admin",
     summary: "Issues a new temporary password, shown once, and ends the user's sessions.",
     change: { command: ({ params }) => line(null, "user", "reset-password", nameOf(params.id)) },
-    handle: ({ params }) => users.accounts.resetPassword(params.id),
+    async handle({ params, caller }) {
+      const lineage = await lineageFrom(users.deps.records, asUser(caller));
+      if (lineage === null) return err(CREATOR_REVOKED);
+      return users.accounts.resetPassword(params.id, lineage);
+    },
   });
 
 const removeRoute = ({ users }: ApiDeps): Route =>
@@ -86,7 +99,26 @@ const removeRoute = ({ users }: ApiDeps): Route =>
       if (isSelf(caller, params.id)) {
         return err(failure("refused", "you cannot remove your own account", "ask another admin"));
       }
+      const remaining = await findDescendants(users, caller, params.id);
+      if (!remaining.ok) return remaining;
       const removed = await users.accounts.remove(params.id);
-      return removed.ok ? ok({}) : removed;
+      return removed.ok ? ok({ remaining: remaining.value }) : removed;
     },
   });
+
+const descendantsRoute = ({ users }: ApiDeps): Route =>
+  route(accessApi.userDescendants, {
+    role: "admin",
+    summary: "Returns the users that a user created, directly or indirectly, and their API keys.",
+    handle: ({ params, caller }) => findDescendants(users, caller, params.id),
+  });
+
+async function findDescendants(
+  users: ApiDeps["users"],
+  caller: Caller,
+  id: string,
+): Promise<Result<Descendants, ApiFailure>> {
+  const account = await users.deps.records.accounts.read(EVERYWHERE, id);
+  if (account === null) return err(failure("notFound", "user not found"));
+  return ok(await descendantsOf(users, asUser(caller), account.value.serial));
+}

@@ -2,6 +2,7 @@ import { PageQuery, paged } from "../paging.ts";
 import {
   AuditPage,
   AuditQuery,
+  Descendants,
   KeyList,
   KeyWithSecret,
   NewGrants,
@@ -13,6 +14,8 @@ import {
   ProviderChoice,
   ProviderSettings,
   ProviderView,
+  RevokedAccess,
+  RevokeKeyQuery,
 } from "../users.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
@@ -25,14 +28,19 @@ export const accessApi = {
   }),
   setGrants: declareRoute("PUT", "/v1/people/:id", { body: NewGrants, response: PersonView }),
   resetPassword: declareRoute("POST", "/v1/people/:id/password", { response: PersonWithPassword }),
-  removeUser: declareRoute("DELETE", "/v1/people/:id", { response: Nothing }),
+  removeUser: declareRoute("DELETE", "/v1/people/:id", { response: RevokedAccess }),
   listKeys: declareRoute("GET", "/v1/keys", { query: PageQuery, response: paged(KeyList) }),
   createKey: declareRoute("POST", "/v1/keys", {
     body: NewKey,
     response: KeyWithSecret,
     status: 201,
   }),
-  revokeKey: declareRoute("DELETE", "/v1/keys/:id", { response: Nothing }),
+  revokeKey: declareRoute("DELETE", "/v1/keys/:id", {
+    query: RevokeKeyQuery,
+    response: RevokedAccess,
+  }),
+  keyDescendants: declareRoute("GET", "/v1/keys/:id/descendants", { response: Descendants }),
+  userDescendants: declareRoute("GET", "/v1/people/:id/descendants", { response: Descendants }),
   getProvider: declareRoute("GET", "/v1/provider", { response: ProviderChoice }),
   setProvider: declareRoute("PUT", "/v1/provider", {
     body: ProviderSettings,

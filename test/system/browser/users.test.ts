@@ -106,6 +106,16 @@ describe.skipIf(!HAS_CHROMIUM)(`users${SKIP_NOTE}`, () => {
     await choosePassword(bob.page);
     await bob.page.waitForURL("**/c/prod");
 
+    const child = { name: "child", grants: { "*": "viewer" }, expiresInMs: 3_600_000 } as const;
+    await server.asUser(await server.key("leaked", child.grants), "POST", "/v1/keys", child);
+    await ann.page.reload();
+    await ann.page.getByRole("button", { name: "Revoke leaked" }).click();
+    await visibleText(ann.page, "machine-key/child (viewer)").waitFor();
+    await ann.page.getByLabel("Also revoke the keys that it created").check();
+    await checkPage(ann.page, "revoke");
+    await ann.page.getByRole("button", { name: "Revoke", exact: true }).click();
+    await visibleText(ann.page, "No API keys. Create one to use the CLI.").waitFor();
+
     await open(ann.page, "Audit log");
     await visibleText(ann.page, "mirrorfarm user create bob --role viewer").waitFor();
     await visibleText(ann.page, "change own password").waitFor();
