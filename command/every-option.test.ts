@@ -86,7 +86,7 @@ const CASES: readonly Case[] = [
     "start prod --timeout 0s",
     "destroy prod --yes --confirm prod --delete-data --delete-backups",
   ].map((line): Case => [`cluster ${line} --directory $FOLDER/none`, 3, "no project in"]),
-  ["cluster restore-project prod --directory $FOLDER/none", 3, "no project is stored"],
+  ["cluster restore-project prod --yes --confirm prod --directory $FOLDER/none", 3, "no project is stored"],
   ["--json status", 0, '"modules":['],
   ["status --json", 0, '"modules":['],
   ["module --cluster other wait shop --state PRIM", 3, "/v1/clusters/other/"],
@@ -325,6 +325,8 @@ const CASES: readonly Case[] = [
     '"addressMoves":"afterStart"',
   ],
   ["user create bob --role viewer", 0, '"grants":{"*":"viewer"}'],
+  ["key revoke key-1 --cascade", 3, "DELETE /v1/keys/key-1?cascade=true"],
+  ["key revoke key-1 --dry-run", 3, "GET /v1/keys/key-1/descendants"],
   ["user grant bob --role prod=admin", 0, "> bob: prod=admin"],
   ["key create ci --role viewer --for 1h", 0, '"grants":{"*":"viewer"},"expiresInMs":3600000'],
   [
