@@ -25,7 +25,7 @@ import {
 } from "./step.ts";
 
 /** Writes can wait while a new agent starts. */
-const RELOAD_MS = 3000;
+export const RELOAD_MS = 3000;
 /** How long the service runs on one node while the other lacks its disk. */
 const COMMITS_WITHOUT_DISK = 50;
 

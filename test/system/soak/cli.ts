@@ -57,6 +57,7 @@ const program = new Command("npm run soak --")
       .choices(FAILOVER_METHODS)
       .default("power-cut"),
   )
+  .option("--upgrade", "begin with the last release ($PREVIOUS_DEB), and upgrade it under load")
   .option("--agent <checkout>", "run the package of another checkout", parsePath)
   .option("--root <directory>", "the nodes' root file system (default: the host's)", parsePath)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))

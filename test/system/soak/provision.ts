@@ -1,8 +1,10 @@
 /** Installs the applications, the agent and the modules on two new nodes, as an operator would. */
 
+import { installLastRelease } from "../../site/package-upgrade.ts";
 import type { SystemdNode } from "../systemd/systemd-node.ts";
 import { FARM } from "./farm.ts";
 import { fillStore, installStore, STORE } from "./file-store/setup.ts";
+import { releasedTemplates } from "./module-file.ts";
 import { type SoakSite, viewOf } from "./soak-site.ts";
 
 const FIRST_PRIMARY = "node1";
@@ -30,7 +32,7 @@ async function createData(site: SoakSite, node: SystemdNode): Promise<void> {
 }
 
 /** Returns the first listing of the file store. */
-export async function provision(site: SoakSite): Promise<string[]> {
+export async function provision(site: SoakSite, usesLastRelease: boolean): Promise<string[]> {
   for (const address of FARM.clientAddresses)
     await site.on("client", `ip address add ${address}/24 dev eth0`);
   await Promise.all(
@@ -39,9 +41,10 @@ export async function provision(site: SoakSite): Promise<string[]> {
       if (node.name === FIRST_PRIMARY) await createData(site, node);
     }),
   );
-  await site.installCluster();
+  await (usesLastRelease ? installLastRelease(site) : site.installCluster());
+  const templates = usesLastRelease ? releasedTemplates : undefined;
   for (const service of site.services) {
-    service.revision = await site.installRevision(service);
+    service.revision = await site.installRevision(service, {}, templates);
     await site.until(`${service.name} on both nodes`, (snapshot) =>
       viewOf(snapshot, service).nodes.every(({ report }) => report !== null),
     );

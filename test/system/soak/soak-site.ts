@@ -1,5 +1,6 @@
 /** The soak test's cluster. It logs the operator's commands, and tracks the expected state of each service. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Templates } from "#model/archive/templates.ts";
 import type { ClusterSnapshot, ModuleView } from "#model/contract/snapshot.ts";
 import type { Finished } from "../../lab/command.ts";
 import type { Database } from "../../site/databases.ts";
@@ -107,10 +108,14 @@ export class SoakSite extends Site {
   }
 
   /** Installs the next revision of the module file and returns its number. */
-  async installRevision(service: Service, overrides: ScriptOverrides = {}): Promise<number> {
+  async installRevision(
+    service: Service,
+    overrides: ScriptOverrides = {},
+    source?: Templates,
+  ): Promise<number> {
     const revision = ++service.installedRevisions;
     const path = `/srv/${service.name}.safe`;
-    this.write("control", path, await moduleFile(service, revision, overrides));
+    this.write("control", path, await moduleFile(service, revision, overrides, source));
     await this.cli(`module install ${path} ${moduleOptions(service, revision)}`);
     return revision;
   }

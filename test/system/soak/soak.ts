@@ -17,6 +17,7 @@ import { awaitProtected, monitor } from "./invariants.ts";
 import { provision } from "./provision.ts";
 import { type Service, SoakSite } from "./soak-site.ts";
 import { type Action, checkFailover, type FailoverMethod } from "./step.ts";
+import { upgradeUnderLoad } from "./upgrade.ts";
 
 /** Generous, because the disk images are sparse. */
 const DISK_MIB = 8192;
@@ -28,6 +29,8 @@ export type SoakOptions = {
   readonly steps?: number;
   readonly actions: readonly Action[];
   readonly failover: FailoverMethod;
+  /** Installs the last release, and upgrades it before the first step. */
+  readonly upgrade?: boolean;
   /** The package under test. @default that of this checkout */
   readonly deb?: string | undefined;
   /** The nodes' root file system. @default the site's */
@@ -66,7 +69,7 @@ export class Soak {
     await site.bootMachines();
     try {
       site.services.push(...databases.map((database) => this.#createService(site, database)));
-      const listing = await provision(site);
+      const listing = await provision(site, this.#options.upgrade === true);
       const result = await this.#operateUnderLoad(site, listing);
       rmSync(this.#folder, { recursive: true });
       return result;
@@ -130,6 +133,12 @@ export class Soak {
     const { seed, minutes, steps, actions, failover } = this.#options;
     await awaitProtected(site);
     await impact.begin();
+    if (this.#options.upgrade === true) {
+      this.#enter("the upgrade");
+      await upgradeUnderLoad(site, impact);
+      await checkStore(site, store);
+      console.log("upgrade: passed");
+    }
     const endMs = performance.now() + minutes * 60_000;
     const random = new Prng(seed);
     const done: string[] = [];
