@@ -63,6 +63,12 @@ test("a reading that comes too soon repeats the last rates, and a new engine res
   expect(read(5, 3000)?.operationsPerSecond).toBe(2);
 });
 
+test.each(["bytesSubmitted", "bytesSent"])("a reset of %s gives no negative rate", (counter) => {
+  const meter = new TrafficMeter();
+  meter.read({ ...NONE, operationsSubmitted: 5, [counter]: 900 }, 0);
+  expect(meter.read({ ...NONE, operationsSubmitted: 9 }, 1000)).toBeNull();
+});
+
 test("a latency beyond the last bucket is counted, but has no percentile", () => {
   const meter = new TrafficMeter();
   meter.read({ ...NONE, latencies: [0] }, 0);

@@ -14,6 +14,13 @@ type Sample = { readonly atMs: BootMs; readonly metrics: EngineMetrics };
 /** Rates over a shorter interval would be mostly noise. */
 const INTERVAL_MS_MIN = 200;
 
+/** A new engine's counters start at zero, but some may already have passed the old engine's. */
+const isReset = (now: EngineMetrics, before: EngineMetrics): boolean =>
+  now.operationsSubmitted < before.operationsSubmitted ||
+  now.bytesSubmitted < before.bytesSubmitted ||
+  now.bytesSent < before.bytesSent ||
+  countsSince(now.latencies, before.latencies).some((count) => count < 0);
+
 /** Computes rates from consecutive readings of an engine's counters. */
 export class TrafficMeter {
   #previousSample: Sample | null = null;
@@ -22,8 +29,7 @@ export class TrafficMeter {
   /** Null until there are two readings of one engine. */
   read(metrics: EngineMetrics, atMs: BootMs): ReplicationTraffic | null {
     const previous = this.#previousSample;
-    // A new engine's counters start at zero.
-    if (previous === null || metrics.operationsSubmitted < previous.metrics.operationsSubmitted) {
+    if (previous === null || isReset(metrics, previous.metrics)) {
       this.#previousSample = { atMs, metrics };
       this.#last = null;
       return null;
