@@ -373,6 +373,21 @@ describe("--local", () => {
     rmSync(directory, { recursive: true });
   });
 
+  test("doctor checks this node, and is inconclusive at best", async () => {
+    const doctor = ["--local", "--state", directory, "doctor"];
+    expect(await cli(doctor)).toMatchObject({
+      status: 10,
+      out: expect.stringContaining("Checked shop on node1 only: 0 of"),
+    });
+    expect((await cli([...doctor, "other"])).err).toContain("other is not installed on node1");
+  });
+
+  test("force-primary to another node does not promote this one", async () => {
+    const force = "module force-primary shop --to node2 --yes --confirm shop".split(" ");
+    expect(await cli(["--local", "--state", directory, ...force])).toMatchObject({ status: 2 });
+    expect(requests.at(-1)).toBe("GET /v1/status");
+  });
+
   test("sends commands to the local agent and reports its refusals", async () => {
     const local = ["--local", "--state", directory];
     expect((await cli([...local, "status"])).out).toMatch(/shop +node1 +● PRIM/);

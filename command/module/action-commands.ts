@@ -200,7 +200,12 @@ export async function actLocally(
   const { terminal } = session;
   const isForced = request.kind === "force-primary";
   if (isForced) {
-    const consequence = localForceConsequence(await localAgent(session).status(), moduleId);
+    const status = await localAgent(session).status();
+    if (request.node !== status.nodeId) {
+      const text = `--local promotes only this node, which is ${status.nodeId}`;
+      throw new CliError(EXIT.usage, text, `run the command on ${request.node}`);
+    }
+    const consequence = localForceConsequence(status, moduleId);
     await confirmForce(session, moduleId, consequence, options);
   }
   const isConfirmed = isForced || (request.kind === "switchover" && options.confirm === moduleId);

@@ -29,6 +29,14 @@ export function forceConsequence(view: ModuleView, node: string, nowMs: number):
 
 /** The `--local` variant, which can use only this node's report. */
 export function localForceConsequence(status: LocalStatus, moduleId: string): readonly string[] {
+  return [
+    `This promotes this node to primary of ${moduleId} even if it is missing acknowledged writes.`,
+    "The other node may still be primary: make sure it is powered off to avoid split brain.",
+    localLossText(status, moduleId),
+  ];
+}
+
+export function localLossText(status: LocalStatus, moduleId: string): string {
   const found = status.report.modules.find((module) => module.moduleId === moduleId);
   const quorum = found?.quorum ?? null;
   const localCopy =
@@ -45,11 +53,7 @@ export function localForceConsequence(status: LocalStatus, moduleId: string): re
           fallbackAtMs: found?.replication?.fallbackAtMs,
           outdatedSinceMs: quorum.outdatedSinceMs ?? null,
         };
-  return [
-    `This promotes this node to primary of ${moduleId} even if it is missing acknowledged writes.`,
-    "The other node may still be primary: make sure it is powered off to avoid split brain.",
-    localCopy === null
-      ? "The amount of data missing on this node is unknown."
-      : localPossibleLoss(status.nodeId, localCopy).text,
-  ];
+  return localCopy === null
+    ? "The amount of data missing on this node is unknown."
+    : localPossibleLoss(status.nodeId, localCopy).text;
 }

@@ -1,4 +1,5 @@
 import { Command } from "commander";
+import { host } from "../../node-agent/platform/host.ts";
 import { Api } from "./api.ts";
 import { type Environment, readContext } from "./context.ts";
 import { escapedTerminal } from "./escaped-terminal.ts";
@@ -48,6 +49,13 @@ export class Session {
 
   get stateDirectory(): string {
     return this.#options.state;
+  }
+
+  /** The start of a printed command that addresses the same agent as this one. */
+  get localCli(): string {
+    const { state } = this.#options;
+    if (state === host.stateDirectory) return "mirrorfarm --local";
+    return `mirrorfarm --local --state '${state.replaceAll("'", "'\\''")}'`;
   }
 
   /** The exit code if the command does not throw. */

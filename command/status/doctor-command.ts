@@ -1,9 +1,11 @@
 import type { Command } from "commander";
 import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
+import { localAgent } from "../../node-agent/cli/local-agent.ts";
 import { CliError, EXIT, PREFLIGHT_EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, toned } from "../shared/terminal.ts";
+import { localPreflight } from "./local-findings.ts";
 
 /** `doctor` prints one line per failover readiness check, then a summary. */
 export function addDoctorCommand(program: Command, session: Session): void {
@@ -13,16 +15,12 @@ export function addDoctorCommand(program: Command, session: Session): void {
     .description("check failover readiness (read-only)")
     .option("-q, --quiet", "hide passed checks")
     .action(async (moduleId: string | undefined, options: { quiet?: boolean }) => {
-      const api = session.api();
-      const all = (await api.snapshot()).modules.map(({ id }) => id);
-      const names = moduleId === undefined ? all : [moduleId];
-      if (names.length === 0)
+      const results = await (session.local ? checkLocally : checkCluster)(session, moduleId);
+      if (results.length === 0)
         throw new CliError(
           EXIT.notFound,
           "no module is installed: run mirrorfarm module install FILE.safe",
         );
-      const results: Preflight[] = [];
-      for (const name of names) results.push(await api.call(moduleApi.preflight, { m: name }));
       const isQuiet = options.quiet ?? false;
       session.terminal.out(
         session.json
@@ -31,6 +29,26 @@ export function addDoctorCommand(program: Command, session: Session): void {
       );
       session.setStatus(Math.max(...results.map(({ outcome }) => PREFLIGHT_EXIT[outcome])));
     });
+}
+
+async function checkCluster(session: Session, moduleId?: string): Promise<Preflight[]> {
+  const api = session.api();
+  const all = (await api.snapshot()).modules.map(({ id }) => id);
+  const results: Preflight[] = [];
+  for (const m of moduleId === undefined ? all : [moduleId])
+    results.push(await api.call(moduleApi.preflight, { m }));
+  return results;
+}
+
+async function checkLocally(session: Session, moduleId?: string): Promise<Preflight[]> {
+  const status = await localAgent(session).status();
+  const { modules, problems = [] } = status.report;
+  // A module that failed to load appears only in a problem.
+  const all = new Set([...modules, ...problems].flatMap((one) => one.moduleId ?? []));
+  if (moduleId !== undefined && !all.has(moduleId))
+    throw new CliError(EXIT.notFound, `module ${moduleId} is not installed on ${status.nodeId}`);
+  const names = moduleId === undefined ? [...all] : [moduleId];
+  return names.map((name) => localPreflight(status, name, session.localCli));
 }
 
 const OUTCOME_STYLES = {

@@ -5,6 +5,7 @@ import type { NodeReport } from "#model/contract/report.ts";
 import type { QueryInput } from "#model/contract/routes/request.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
 import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { problemsIn } from "#model/states/problems.ts";
 import { localHealth } from "#model/states/reported-health.ts";
 import { localAgent } from "../../node-agent/cli/local-agent.ts";
@@ -15,6 +16,7 @@ import type { Session } from "../shared/session.ts";
 import { parseDuration, plain, table, timeText } from "../shared/terminal.ts";
 import { limitOption, severityOption } from "./event-options.ts";
 import { fleetStatus } from "./fleet-status.ts";
+import { recoveryOf } from "./local-findings.ts";
 import { healthExit, NODE_HEADER, nodeRow, problemLine, renderStatus } from "./render-status.ts";
 import { usageTable } from "./render-usage.ts";
 import { restoreLine, unfinishedRestores } from "./restore-status.ts";
@@ -74,7 +76,8 @@ async function localStatus(session: Session, options: { exitCode?: boolean }): P
   for (const problem of status.report.problems ?? []) {
     terminal.out(problemLine(problem.moduleId ?? status.nodeId, problem));
   }
-  for (const { moduleId, backup } of status.report.modules) {
+  for (const module of status.report.modules) {
+    const { moduleId, backup } = module;
     if (backup?.attempt != null) {
       const last = lastBackupText(backup, terminal.nowMs());
       terminal.out(
@@ -84,7 +87,13 @@ async function localStatus(session: Session, options: { exitCode?: boolean }): P
       );
     }
     const problems = problemsIn({ ...status.report, problems: [] }, moduleId);
+    problems.push(...lostWritesProblems(status.nodeId, module, session.localCli));
     for (const problem of problems) terminal.out(problemLine(moduleId, problem));
+  }
+  for (const module of status.report.modules) {
+    const recovery = recoveryOf(status, module, session.localCli);
+    if (recovery !== null)
+      terminal.out(["", ...recovery.warnings, `  ${recovery.command}`].map(plain).join("\n"));
   }
 }
 

@@ -22,6 +22,8 @@ export const AsideFacts = z.object({
   newest: z.array(AsideSet).check(z.maxLength(ASIDE_SETS_REPORTED)),
   /** Some set may hold acknowledged writes that the primary lacks. */
   mayHoldLostWrites: z.optional(z.boolean()),
+  /** The id of the newest such set. Since 0.5.0. */
+  lostWritesSet: z.optional(z.string()),
 });
 export type AsideFacts = z.infer<typeof AsideFacts>;
 

@@ -37,6 +37,14 @@ export type ModuleStateWord = z.infer<typeof ModuleStateWord>;
 export const Readiness = z.enum(["Ready", "Transient", "NotReady"]);
 export type Readiness = z.infer<typeof Readiness>;
 
+/** The node has lost its peer, and serves again only if a voter returns or by force-primary. */
+export const Stranded = z.object({
+  lacksWitness: z.boolean(),
+  /** The virtual IP leads to the peer, and only the unreachable control plane can move it. */
+  isAddressElsewhere: z.boolean(),
+});
+export type Stranded = z.infer<typeof Stranded>;
+
 /** The node's view of the quorum, which may differ from the witness record. */
 export const QuorumFacts = z.object({
   epoch: Epoch,
@@ -46,6 +54,8 @@ export const QuorumFacts = z.object({
   /** The node's lease, with its issuers and remaining time; null if it holds none. */
   grant: z.nullable(z.object({ voters: z.array(Word).check(z.maxLength(8)), remainingMs: Count })),
   fenced: z.boolean(),
+  /** Since 0.5.0. */
+  stranded: z.optional(Stranded),
   /** A change of role in progress on this node; absent from older agents. */
   transition: z.optional(z.nullable(z.enum(["checking", "promoting", "handingOver", "stopping"]))),
   /** Changed by a forced promotion. Equal epochs with different ids hold divergent data. */

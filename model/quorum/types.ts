@@ -38,6 +38,8 @@ export type Command =
   | { readonly kind: "start"; readonly dataFrom: NodeId | null }
   | { readonly kind: "stop" }
   | { readonly kind: "switchover" }
+  /** A fenced primary gives up before `giveUpAfter`, so that it can be forced. Others ignore it. */
+  | { readonly kind: "giveUp" }
   /**
    * Makes this node primary although it may lack acknowledged writes. `historyId` is a random id
    * from the shell. With `withoutWitness`, the operator vouches that the peer is down.

@@ -8,6 +8,7 @@ import Tabs from "@cloudscape-design/components/tabs";
 import { lazy, Suspense } from "react";
 import { useParams, useSearchParams } from "react-router";
 import type { ModuleView } from "#model/contract/snapshot.ts";
+import { WRITES_SET_ASIDE } from "#model/states/lost-writes.ts";
 import { healthLabel } from "#model/states/module-health.ts";
 import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
 import { ActionButton } from "../../actions/action-button.tsx";
@@ -61,7 +62,7 @@ function problemAlert({ nodeId, code, impact, path, text, remedy }: LocatedProbl
   return (
     <Alert
       key={`${nodeId}/${code}/${path}`}
-      type={ALERT_TYPES[path === undefined ? impact : "failover"]}
+      type={ALERT_TYPES[path === undefined && code !== WRITES_SET_ASIDE ? impact : "failover"]}
       header={`Problem on ${nodeId}`}
     >
       <div className="any-text">{text}</div>

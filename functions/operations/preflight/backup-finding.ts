@@ -2,7 +2,7 @@
 import { lastBackupText } from "#model/backup/backup-status.ts";
 import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
 import type { ModuleView } from "#model/contract/snapshot.ts";
-import { outcomeOf } from "./evaluate-preflight.ts";
+import { outcomeOf } from "#model/states/findings.ts";
 
 const OUTCOMES = {
   current: "green",

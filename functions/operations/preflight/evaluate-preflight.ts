@@ -7,7 +7,8 @@ import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflig
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/snapshot.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
-import { breaksPeerLink, type LocatedProblem, problemsOf } from "#model/states/problems.ts";
+import { outcomeOf, problemFinding } from "#model/states/findings.ts";
+import { breaksPeerLink, problemsOf } from "#model/states/problems.ts";
 import { versionText } from "#model/states/reported-health.ts";
 import { probeFindings, switchoverFindings, versionFindings } from "./application-findings.ts";
 
@@ -72,20 +73,6 @@ const unknown = (subject: string, text: string): PreflightFinding => ({
   text,
   outcome: "unknown",
 });
-
-function problemFinding(problem: LocatedProblem): PreflightFinding {
-  const { code, nodeId, impact, failsDoctor, text, remedy } = problem;
-  // A failover still works, but only while the other Region is up or if the firewall has been
-  // fixed.
-  const harmless = ["regionUnreachable", "wasUnreachable"].includes(code) ? "unknown" : "green";
-  return {
-    subject: `${code.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`).slice(0, 128)} on ${nodeId}`,
-    // A failed self-test needs a repair even if this module does not use the mechanism.
-    outcome: impact === "none" && !failsDoctor && !code.startsWith("selfTest") ? harmless : "red",
-    text,
-    ...(remedy === undefined ? {} : { remedy }),
-  };
-}
 
 /** `hasCause`: another finding is red and explains why the module is not Protected. */
 function serviceFinding(module: ModuleView, hasCause: boolean): PreflightFinding {
@@ -218,11 +205,6 @@ function localFindings({ nodeId, report, silent }: ModuleOnNode): readonly Prefl
     ...finding,
     subject: `${finding.subject} on ${nodeId}`,
   }));
-}
-
-export function outcomeOf(findings: readonly PreflightFinding[]): PreflightOutcome {
-  if (findings.some(({ outcome }) => outcome === "red")) return "red";
-  return findings.some(({ outcome }) => outcome === "unknown") ? "unknown" : "green";
 }
 
 export function preflightSummary(id: string, findings: readonly PreflightFinding[]): string {

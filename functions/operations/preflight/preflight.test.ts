@@ -4,6 +4,7 @@ import { Preflight, type PreflightFinding } from "#model/contract/preflight.ts";
 import type { ModuleReport } from "#model/contract/report.ts";
 import { ClusterSnapshot } from "#model/contract/snapshot.ts";
 import { VoteAnswerSchema } from "#model/contract/votes.ts";
+import { outcomeOf } from "#model/states/findings.ts";
 import type { AddressDriver } from "../../addresses/reconciler/address-driver.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
 import { memoryControlPlane } from "../../testing/memory-control-plane.ts";
@@ -11,7 +12,7 @@ import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
 import { TestServer } from "../../testing/test-server.ts";
 import { withBackupFinding } from "./backup-finding.ts";
-import { evaluatePreflight, outcomeOf, preflightSummary } from "./evaluate-preflight.ts";
+import { evaluatePreflight, preflightSummary } from "./evaluate-preflight.ts";
 import { Preflights } from "./preflights.ts";
 
 const MODULE = "/v1/clusters/prod/modules/shop";
@@ -67,6 +68,19 @@ test("two healthy nodes in sync pass the preflight", async () => {
     text: "A failover of shop would work right now.",
   });
   expect((await server.admin("GET", "/v1/clusters/prod/modules/no/preflight")).status).toBe(404);
+});
+
+test("set-aside writes are a warning that names their set, until it is purged", async () => {
+  const aside = { count: 2, newest: [], mayHoldLostWrites: true, lostWritesSet: "3fa81c20aa" };
+  await sendReport(1, "SECOND", { aside });
+  const remedy = expect.stringContaining("aside purge shop --node node2 --set 3fa81c20`");
+  expect((await snapshot()).modules[0]).toMatchObject({
+    health: "Protected",
+    nodes: [{ problems: [] }, { problems: [{ code: "writesSetAside", remedy }] }],
+  });
+  expect((await check()).outcome).toBe("unknown");
+  await sendReport(1, "SECOND", { aside: { count: 1, newest: [] } });
+  expect((await check()).outcome).toBe("green");
 });
 
 test("with a required backup target, a mirror without backups is not green", async () => {

@@ -4,6 +4,7 @@ import { addressDriverOf, type ClusterSettings } from "#model/contract/configura
 import type { Preflight, PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
 import type { Change, ModuleView, NodeView } from "#model/contract/snapshot.ts";
 import { unheldAddress } from "#model/states/address-gap.ts";
+import { outcomeOf } from "#model/states/findings.ts";
 import type { AddressDriver } from "../../addresses/reconciler/address-driver.ts";
 import { openCall } from "../../addresses/reconciler/call.ts";
 import type { DriverOf } from "../../addresses/reconciler/reconcile-target.ts";
@@ -12,12 +13,7 @@ import { EVERYWHERE } from "../../state/records.ts";
 import type { LiveViews } from "../status/live-views.ts";
 import { addressPreflight, checkTargets } from "./address-preflight.ts";
 import { withBackupFinding } from "./backup-finding.ts";
-import {
-  evaluatePreflight,
-  outcomeOf,
-  preflightSummary,
-  standbysOf,
-} from "./evaluate-preflight.ts";
+import { evaluatePreflight, preflightSummary, standbysOf } from "./evaluate-preflight.ts";
 import { failoverTimeFindings } from "./failover-time.ts";
 
 /** Limits cloud API calls, however many users request the check. */

@@ -13,6 +13,7 @@ import type { WitnessRow } from "#model/contract/votes.ts";
 import { withProbeProblems } from "#model/health/probe-results.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { markSuperseded } from "#model/states/freshness.ts";
+import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { newerCopyText } from "#model/states/newer-copy.ts";
 import { problemsIn, problemsOf, withoutSymptoms } from "#model/states/problems.ts";
 import { reportedHealth } from "#model/states/reported-health.ts";
@@ -189,6 +190,8 @@ function moduleOnNode(source: ViewSource, entry: ModuleEntry, nodeId: string): M
   const report = record?.report.modules.find((module) => module.moduleId === moduleId) ?? null;
   const current = currentReport(source.reports, nodeId, source.nowMs);
   const problems = current === null ? [] : problemsIn(current, moduleId);
+  // The files stay on a node that has stopped reporting.
+  problems.push(...lostWritesProblems(nodeId, report));
   return {
     nodeId,
     report,

@@ -6,7 +6,8 @@ import { livePeers } from "./facts.ts";
 import { firstHandoverStep, successorOf } from "./lead.ts";
 import { beginMaintenance, endMaintenance } from "./maintenance.ts";
 import { becomeCandidate } from "./promote.ts";
-import { type NodeState, patch, patchDurable, report, withRole } from "./state.ts";
+import { type NodeState, patch, patchDurable, report, toWaiting, withRole } from "./state.ts";
+import { isFencedPrimary } from "./stranded.ts";
 
 const refusal = (commandName: string, cause: string): string => `${commandName} refused: ${cause}`;
 
@@ -25,6 +26,8 @@ export function command(s: NodeState, c: Command, nowMs: BootMs): NodeState {
       return patchDurable(patch(s, { dataFrom: null }), { isStartWanted: false });
     case "switchover":
       return switchover(s, nowMs);
+    case "giveUp":
+      return giveUp(s, nowMs);
     case "forcePrimary":
       return forcePrimary(s, c, nowMs);
     case "maintenanceOn":
@@ -53,6 +56,13 @@ function switchover(s: NodeState, nowMs: BootMs): NodeState {
   return withRole(s, { ...s.role, handover });
 }
 
+function giveUp(s: NodeState, nowMs: BootMs): NodeState {
+  if (s.role.kind !== "leading" || !isFencedPrimary(s)) return s;
+  if (!s.role.hasServed) return toWaiting(s, nowMs);
+  const because = "fenced: stepping down for force-primary";
+  return withRole(report(s, "critical", because), { kind: "steppingDown", because });
+}
+
 function forcePrimary(
   s: NodeState,
   c: Extract<Command, { kind: "forcePrimary" }>,
@@ -65,6 +75,11 @@ function forcePrimary(
   const leading = livePeers(s, nowMs).find((peer) => peer.role === "leading");
   if (leading !== undefined) return refuse(`${leading.nodeId} is primary`);
   if (s.copy?.kind === "unusable") return refuse(s.copy.reason);
+  if (isFencedPrimary(s)) {
+    return refuse(
+      `this primary has no quorum: power off ${s.config.peers[0]}, then repeat the command on this node with --local and --without-witness`,
+    );
+  }
   switch (s.role.kind) {
     case "waiting":
     case "following":

@@ -22,9 +22,9 @@ import { ASIDE_FOLDER } from "../exclusions.ts";
 import { withPart } from "../resync/aside-disk.ts";
 import {
   describeSet,
+  findLostWritesSet,
   isRestoreSet,
   linksOf,
-  mayHoldLostWrites,
   ON_DATA_DISK,
   originsOf,
   partsOf,
@@ -163,7 +163,8 @@ export class AsideStore {
     const sets = await storedSets(this.#folder);
     const newest = sets.slice(0, ASIDE_SETS_REPORTED).map((set) => this.#describe(set));
     const facts = { count: sets.length, newest: await Promise.all(newest) };
-    return (await mayHoldLostWrites(sets)) ? { ...facts, mayHoldLostWrites: true } : facts;
+    const lostWritesSet = await findLostWritesSet(sets);
+    return lostWritesSet === null ? facts : { ...facts, mayHoldLostWrites: true, lostWritesSet };
   }
 
   async #describe(set: StoredSet): Promise<AsideSet> {

@@ -41,11 +41,12 @@ export async function storedSets(moduleFolder: string): Promise<StoredSet[]> {
 export const isRestoreSet = async ({ folder }: StoredSet): Promise<boolean> =>
   (await stat(join(folder, RESTORE_SET)).catch(nullIfMissing)) !== null;
 
-export async function mayHoldLostWrites(sets: readonly StoredSet[]): Promise<boolean> {
-  for (const { folder } of sets) {
-    if ((await stat(join(folder, LOST_WRITES_FILE)).catch(nullIfMissing)) !== null) return true;
+/** The id of the first set that may hold acknowledged writes which the primary lacks. */
+export async function findLostWritesSet(sets: readonly StoredSet[]): Promise<string | null> {
+  for (const { id, folder } of sets) {
+    if ((await stat(join(folder, LOST_WRITES_FILE)).catch(nullIfMissing)) !== null) return id;
   }
-  return false;
+  return null;
 }
 
 /** The replicated directory that each numbered folder came from; null if the set does not say. */

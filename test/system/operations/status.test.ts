@@ -1,10 +1,12 @@
 /** Status and doctor name the cause of each problem. */
 
-import { expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { ModuleView } from "#model/contract/snapshot.ts";
+import { IS_LONG } from "#model/testing/length.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
+import { Ledger } from "../../site/ledger.ts";
 import { mirrorArchive, virtualIp } from "../../site/module-source.ts";
-import { useSite } from "../../site/use-site.ts";
+import { eventually, useSite } from "../../site/use-site.ts";
 
 /** Without the checkers, which would keep the module in WAIT before it adds the address. */
 const withAddress = (address: string) => ({
@@ -22,6 +24,96 @@ async function expectReported(name: string, cause: RegExp): Promise<ModuleView> 
   expect(doctor.code).toBe(20);
   return view;
 }
+
+describe("without the peer and the control plane", () => {
+  const FORCE = /mirrorfarm --local module force-primary .*/g;
+  const SET_ASIDE = "has set aside files that may hold acknowledged writes";
+  const orders = new Ledger(site, "orders", "10.77.0.77");
+  const status = (node: string): Promise<string> => site.on(node, "mirrorfarm --local status");
+
+  beforeAll(() => orders.start("node1", "node2", { service: 'boot="auto"' }));
+  afterAll(() => site.cli("module stop orders"));
+
+  async function loseLinkAnd(node: string): Promise<void> {
+    await site.lab.network.isolate("control");
+    await site.powerOff(node);
+  }
+
+  async function runPrintedCommand(node: string, peer: string): Promise<void> {
+    await eventually(() => status(node)).toContain("--without-witness");
+    const printed = await status(node);
+    const commands = printed.match(FORCE) ?? [];
+    expect(commands).toHaveLength(1);
+    const doctor = await site.tryOn(node, "mirrorfarm --local doctor");
+    expect([doctor.code, doctor.stdout.match(FORCE)]).toEqual([20, commands]);
+    for (const text of [printed, doctor.stdout])
+      expect(text).toContain(`make sure that ${peer} is powered off`);
+    const before = orders.acks.length;
+    await site.on(node, commands.join());
+    await eventually(() => orders.acks.length).toBeGreaterThan(before + 20);
+    expect(await status(node)).not.toContain("force-primary");
+  }
+
+  async function expectHealing(primary: string, peer: string): Promise<void> {
+    await site.lab.network.heal();
+    await site.boot(peer);
+    const sinceMs = Date.now();
+    await site.waitForView("orders", ({ nodes }) =>
+      nodes.every(({ receivedAtMs }) => (receivedAtMs ?? 0) > sinceMs),
+    );
+    await orders.expectServing(primary, "PRIM");
+    await orders.expectComplete(peer);
+  }
+
+  test("a fenced primary serves after the printed command, and the pair heals", async () => {
+    await site.on("node1", "echo old >/srv/orders/note; sync /srv/orders/note /srv/orders");
+    await loseLinkAnd("node2");
+    await eventually(() => status("node1")).toContain("fenced: no quorum");
+    await runPrintedCommand("node1", "node2");
+    await site.on("node1", "echo newer >/srv/orders/note");
+    await expectHealing("node1", "node2");
+  });
+
+  test("set-aside writes stay in status and doctor until the printed commands have run", async () => {
+    await eventually(() => site.cli("status")).toContain(`node2 ${SET_ASIDE}`);
+    if (IS_LONG) {
+      await site.powerOff("node2");
+      await orders.expectServing("node1", "ALONE");
+      await site.on("control", "systemctl restart mirrorfarm-server");
+      await eventually(() => site.cli("status")).toContain(SET_ASIDE);
+      await expectHealing("node1", "node2");
+    }
+    expect(await status("node2")).toContain(SET_ASIDE);
+    const { stdout } = await site.tryCli("doctor --quiet");
+    const [restore, purge] = stdout.match(/mirrorfarm replication aside [^`]*/g) ?? [];
+    await site.on("control", `${restore}; ${purge} --yes --confirm orders`);
+    expect(await site.on("node2", "cat /root/orders-*/srv/orders/note")).toBe("old");
+    await eventually(() => site.cli("status")).not.toContain(SET_ASIDE);
+  });
+
+  test.runIf(IS_LONG)(
+    "a primary serves after it gave up, and after a reboot (optional: the long form)",
+    async () => {
+      await loseLinkAnd("node2");
+      await eventually(() => status("node1")).toContain("resuming as primary");
+      await runPrintedCommand("node1", "node2");
+      await site.machine("node1").shutDown();
+      await site.boot("node1");
+      await runPrintedCommand("node1", "node2");
+      await expectHealing("node1", "node2");
+    },
+  );
+
+  test.runIf(IS_LONG)("a surviving secondary serves (optional: the long form)", async () => {
+    await loseLinkAnd("node1");
+    await runPrintedCommand("node2", "node1");
+    await expectHealing("node2", "node1");
+    await eventually(() => status("node1")).toContain(SET_ASIDE);
+    const [restore, purge] = (await status("node1")).match(/mirrorfarm --local repl[^`]*/g) ?? [];
+    await site.on("node1", `${restore}; ${purge} --yes --confirm orders`);
+    expect(await status("node1")).not.toContain(SET_ASIDE);
+  });
+});
 
 test("a first start is reported as starting, and not as a failover", async () => {
   const scripts = { start_prim: "until [ -e /srv/go ]; do sleep 0.1; done" };

@@ -228,6 +228,10 @@ async function forcePrimary(
 ): Promise<Outcome> {
   const { module } = mirror;
   const seenEpoch = command.epoch ?? module.durable.epoch;
+  if (command.withoutWitness === true && seenEpoch === module.durable.epoch) {
+    module.control.command({ kind: "giveUp" });
+    await mirror.until(() => !module.isTooEarlyToForce, limitMs / 2);
+  }
   const historyId = module.newId();
   const { startCount } = module.control;
   const wasStopped = !module.control.isStartWanted && !module.control.isTemporarilyStopped;

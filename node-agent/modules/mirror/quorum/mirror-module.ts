@@ -177,6 +177,14 @@ export class MirrorModule {
     return this.#loop.transition;
   }
 
+  get stranded(): QuorumLoop["stranded"] {
+    return this.#loop.stranded;
+  }
+
+  get isTooEarlyToForce(): boolean {
+    return this.#loop.isTooEarlyToForce;
+  }
+
   get isInMaintenance(): boolean {
     return this.#loop.isInMaintenance;
   }

@@ -18,7 +18,7 @@ type ModuleControlOptions = Pick<MirrorModuleOptions, "store" | "clock"> & {
 type MaintenanceRequest = Omit<Extract<Command, { kind: "maintenanceOn" }>, "kind" | "nowUnixMs">;
 
 const ACTION_OF: Readonly<
-  Record<Exclude<Command["kind"], "maintenanceOn" | "maintenanceOff">, ScriptAction>
+  Record<Exclude<Command["kind"], "maintenanceOn" | "maintenanceOff" | "giveUp">, ScriptAction>
 > = { start: "start", stop: "stop", switchover: "swap", forcePrimary: "start" };
 
 /**
@@ -133,7 +133,11 @@ export class ModuleControl {
   }
 
   #post(command: Command): readonly string[] {
-    if (command.kind !== "maintenanceOn" && command.kind !== "maintenanceOff") {
+    if (
+      command.kind !== "maintenanceOn" &&
+      command.kind !== "maintenanceOff" &&
+      command.kind !== "giveUp"
+    ) {
       this.#action = ACTION_OF[command.kind];
     }
     if (command.kind === "switchover") this.#switchoverError = null;

@@ -1,3 +1,4 @@
+import type { Stranded } from "#model/contract/report.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
 import {
@@ -7,6 +8,7 @@ import {
   rejoinStepOf,
   roleSummaryOf,
 } from "#model/quorum/node/role-summary.ts";
+import { isTooEarlyToForce, strandedOf } from "#model/quorum/node/stranded.ts";
 import { decideNode, type NodeState, type Unstarted } from "#model/quorum/node.ts";
 import type { NodeConfig, NodeEffect, NodeEvent } from "#model/quorum/types.ts";
 import { describeError } from "#model/shared/describe-error.ts";
@@ -78,6 +80,14 @@ export class QuorumLoop {
     if (role.kind !== "leading") return null;
     if (role.handover !== null) return role.handover.to === null ? "stopping" : "handingOver";
     return role.hasServed ? null : "promoting";
+  }
+
+  get stranded(): Stranded | null {
+    return "durable" in this.#state ? strandedOf(this.#state, this.#options.nowBootMs()) : null;
+  }
+
+  get isTooEarlyToForce(): boolean {
+    return "durable" in this.#state && isTooEarlyToForce(this.#state);
   }
 
   get rejoinStep(): RejoinStep | null {

@@ -43,7 +43,7 @@ export type ReportInputs = {
 
 export function moduleReport(inputs: ReportInputs): ModuleReport {
   const { module } = inputs;
-  const { durable } = module;
+  const { durable, stranded } = module;
   const { view } = module.service;
   const readiness = statusOf({
     state: view.state,
@@ -70,6 +70,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
           ? null
           : { voters: [...leaseVoters], remainingMs: Math.max(0, Math.floor(leaseRemainingMs)) },
       fenced: module.isFenced,
+      ...(stranded === null ? {} : { stranded }),
       transition: module.transition,
       historyId: durable.historyId,
       copyHistoryId: durable.copyHistoryId,

@@ -3,6 +3,7 @@ import type { JobStep } from "#model/contract/jobs.ts";
 import type { ModuleView } from "#model/contract/snapshot.ts";
 import { isOnlyCopy } from "#model/quorum/members.ts";
 import { assert } from "#model/shared/assert.ts";
+import { WRITES_SET_ASIDE } from "#model/states/lost-writes.ts";
 import { resyncOf } from "#model/states/resync-text.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { afterRejectedAction, endWith, releaseClaim } from "../../engine/decide-task.ts";
@@ -161,7 +162,8 @@ function checkResync(context: MoveContext): Verdict {
   const target = nodeOf(view, context.to);
   const isInSync = view.witness?.inSync.includes(context.to) && isReady(target, "SECOND");
   // A problem of the other node does not make the move incomplete.
-  if (isInSync && target?.problems?.length === 0) return provisional(done(healthText(view)));
+  if (isInSync && target?.problems?.every(({ code }) => code === WRITES_SET_ASIDE))
+    return provisional(done(healthText(view)));
   // A target with many old files scans them before the resync reports any progress.
   const isReceiving =
     target?.silent === false && target.report?.state === "SECOND" && target.report.quorum?.outdated;
