@@ -24,6 +24,8 @@ is_superseded() { false; }
 defines_unit=no
 # no: the module controls only the units in $SERVICES.
 related_units=yes
+# The account for `as_application` if the unit has no User=, because its program changes the user itself.
+default_account=
 
 BUSY=75
 permit=/run/mirrorfarm-$SAFEMODULE.serving
@@ -39,10 +41,83 @@ recovery_folder=/run/mirrorfarm-$SAFEMODULE.recovery
 recovery_drop_in=mirrorfarm-$SAFEMODULE.recovery.conf
 units=$(echo "$SERVICES" | tr , '\n')
 
+# Unlike `echo`, it leaves backslashes alone.
+print_line() { printf '%s\n' "$*"; }
+
 fail() {
-  echo "$*" >&2
+  print_line "$*" >&2
   exit 1
 }
+
+# as_account ACCOUNT GROUPS COMMAND... An empty ACCOUNT is root. GROUPS are added to the account's own.
+as_account() (
+  # With a plain assignment, the agent would open the module's files to accounts named like any function's first argument.
+  target_account=$(print_line "${1:-root}") added_groups=$2
+  shift 2
+  if [ "$target_account" = root ] || [ "$(id -u)" != 0 ]; then
+    "$@"
+    exit
+  fi
+  if ! group_ids=$(id -G -- "$target_account" 2> /dev/null); then
+    # A dynamic user exists only while its unit runs.
+    group_ids=$(cat /proc/sys/kernel/overflowgid)
+    case $target_account in *[!0-9]*) target_account=$(cat /proc/sys/kernel/overflowuid) ;; esac
+  fi
+  [ -z "$added_groups" ] || group_ids="$group_ids $(getent group $added_groups | cut -d : -f 3)"
+  cd / && exec setpriv --reuid="$target_account" --regid="${group_ids%% *}" --groups="$(echo $group_ids | tr ' ' ,)" -- "$@"
+)
+
+# Runs a program as the first unit's user. Use it for every file, setting and program that the application can change.
+as_application() (
+  identity=$(timeout 5 systemctl show --property=User,Group,SupplementaryGroups "${SERVICES%%,*}" 2> /dev/null) ||
+    [ -n "$default_account" ] || fail "systemd does not report the user of $SERVICES"
+  unit_account=$(print_line "$identity" | sed -n 's/^User=//p')
+  as_account "${unit_account:-$default_account}" "$(print_line "$identity" | sed -n 's/^[A-Za-z]*Groups\?=//p')" "$@"
+)
+
+# foreign_owners PATH [TYPES]. Prints the accounts other than root that own a step of the path, from the top.
+foreign_owners() { namei -l -- "$1" 2> /dev/null | awk -v type="^[${2:--dl}]" '$0 ~ type && $2 != "root" { print $2 }'; }
+
+# For a path that the unit opens as root: another account's link must lead to a file of that account.
+require_safe_links() {
+  for link_owner in $(foreign_owners "$1" l); do
+    stat -L --printf '%U\n%u\n' -- "$1" 2> /dev/null | grep -qxF -- "$link_owner" ||
+      fail "$1 leads through a link of $link_owner to a file that $link_owner does not own: remove the link"
+  done
+}
+
+# Filters the application's output for $((...)), where Bash would run commands.
+digits() { sed -n '1s/^\([0-9][0-9]*\).*/\1/p'; }
+
+# Prints a value as one argument of a unit's command line.
+unit_argument() {
+  print_line "$1" | LC_ALL=C sed 's/[\\"]/\\&/g; s/[$%]/&&/g; s/.*/"&"/'
+}
+
+# unit_arguments PARAMETER VALUE. Splits a value into such arguments. Quotes group words, and
+# a backslash is special only before a quote, outside single quotes.
+unit_arguments() {
+  WORDS=$2 LC_ALL=C awk -v single="'" 'BEGIN {
+    text = ENVIRON["WORDS"] " "
+    for (i = 1; i <= length(text); i++) {
+      c = substr(text, i, 1)
+      if (quote == "" && c ~ /[ \t\r\n]/) {
+        if (in_word) printf "\"%s\" ", word
+        word = ""; in_word = 0
+        continue
+      }
+      in_word = 1
+      if (c == "\\" && quote != single && index("\"" single, substr(text, i + 1, 1))) c = substr(text, ++i, 1)
+      else if (c == quote) { quote = ""; continue }
+      else if (quote == "" && index("\"" single, c)) { quote = c; continue }
+      word = word (c == "\n" ? "\\n" : c == "\r" ? "\\r" : c == "\"" ? "\\\"" : index("\\$%", c) ? c c : c)
+    }
+    exit (quote != "")
+  }' || fail "parameter $1 has an unmatched quote: close it, or put a backslash before it"
+}
+
+# require_no_colon PARAMETER VALUE
+require_no_colon() { case $2 in *:*) fail "parameter $1 cannot contain a colon: choose another value" ;; esac; }
 
 # Prints another name for a server program that only validates or reports something, so that process
 # checkers and monitoring do not take it for a running server.
@@ -50,7 +125,7 @@ as_check() {
   folder=/run/mirrorfarm-checks/$(printf %s "$1" | tr / _)
   [ -L "$folder/config-check" ] ||
     (umask 022 && mkdir -p "$folder" && ln -s "$1" "$folder/config-check") 2> /dev/null || true
-  if [ -x "$folder/config-check" ]; then echo "$folder/config-check"; else echo "$1"; fi
+  if [ -x "$folder/config-check" ]; then print_line "$folder/config-check"; else print_line "$1"; fi
 }
 
 require_command() {
@@ -68,8 +143,8 @@ require_units() {
 require_unit_files() {
   for unit in $units; do
     properties=$(systemctl show --property=ExecStartPre,ExecStart,EnvironmentFiles,RootDirectory,RootImage "$unit")
-    if echo "$properties" | grep -q '^Root[A-Za-z]*=.'; then continue; fi
-    echo "$properties" |
+    if print_line "$properties" | grep -q '^Root[A-Za-z]*=.'; then continue; fi
+    print_line "$properties" |
       sed -n 's/^Exec[A-Za-z]*={ path=\([^;]*\) ;.* ignore_errors=no .*/\1/p; s/^EnvironmentFiles=\(.*\) (ignore_errors=no)$/\1/p' |
       while read -r path; do
         # An earlier step of the start may create a file in /run.
@@ -96,10 +171,14 @@ require_success() { output=$("$@" 2>&1) || fail "${output:-$* failed}"; }
 
 # require_replicated PATH ADVICE
 require_replicated() (
-  path=$(realpath -m "$1")
-  IFS=,
-  for directory in $DIRECTORIES; do
-    case $path/ in "$(realpath -m "$directory")"/*) return ;; esac
+  path=$(as_application realpath -m -- "$1") || exit
+  is_below() { [ -n "$1" ] && top=$(as_application realpath -m -- "$1") && case $path/ in "$top"/*) ;; *) false ;; esac; }
+  rest=$DIRECTORIES,
+  while [ -n "$rest" ]; do
+    # Unlike an item of a list, $DATA can contain a comma.
+    case $rest in "${DATA-}",*) directory=${DATA-} ;; *) directory=${rest%%,*} ;; esac
+    if is_below "$directory"; then return; fi
+    rest=${rest#"$directory",}
   done
   fail "$path is not replicated: $2"
 )
@@ -111,7 +190,7 @@ require_listener() {
 
 # covers ADDRESSES ADDRESS. True for an empty ADDRESS.
 covers() {
-  [ -z "$2" ] || echo "$1" | tr ', ' '\n\n' | sed 's/^-//; s/^localhost$/127.0.0.1/' |
+  [ -z "$2" ] || print_line "$1" | tr ', ' '\n\n' | sed 'p; s/^-//; s/^localhost$/127.0.0.1/' |
     grep -qxF -e '*' -e 0.0.0.0 -e :: -e '::*' -e "$2"
 }
 
@@ -122,15 +201,16 @@ update_file() {
   printf '%s\n' "$content" > "$1.new" && sync "$1.new" && mv -f "$1.new" "$1"
 }
 
-# Runs as the owner of $DATA, who could otherwise redirect root's write with a link.
-write_certificate() {
+# The owner of $DATA does not identify the application, which can replace $DATA with a link.
+write_certificate() (
   [ -n "${DATA_SERVER_PEM-}" ] || return 0
-  setpriv --reuid="$(stat -Lc %u "$DATA")" --regid="$(stat -Lc %g "$DATA")" --clear-groups sh -ec 'umask 077
+  default_account=${default_account:-$(foreign_owners "$DATA" | head -n 1)}
+  as_application sh -ec 'umask 077
     if printf "%s\n" "$DATA_SERVER_PEM" | cmp -s - "$1"; then exit; fi
     printf "%s\n" "$DATA_SERVER_PEM" > "$1.new"
     sync "$1.new"
     mv -f "$1.new" "$1"' sh "$DATA/server.pem"
-}
+)
 
 # Defines the module's only unit from standard input. It outlives the module, as a plain service.
 define_unit() {

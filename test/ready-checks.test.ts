@@ -21,6 +21,9 @@ test.each([
   const folder = folderForTest("ready-check-");
   const client = CLIENTS[template];
   writeFileSync(join(folder, client), `#!/bin/sh\necho '${reply}'; exit ${code}`, { mode: 0o755 });
+  // The applications' accounts need not exist here. script-links.test.ts changes to a real one.
+  const setpriv = '#!/bin/sh\nshift 3; exec env "$@"';
+  writeFileSync(join(folder, "setpriv"), setpriv, { mode: 0o755 });
   const { status, stdout } = spawnSync("sh", [join(MODULES, "units.sh"), "ready"], {
     encoding: "utf8",
     env: {

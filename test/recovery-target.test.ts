@@ -80,6 +80,7 @@ test.each([
   writeFileSync(join(folder, "ib_logfile0"), "");
   truncateSync(join(folder, "ib_logfile0"), 300 * 1024 * 1024);
   const stubs = `systemctl() { echo ${unit}; }
+    as_application() { "$@"; }
     df() { echo Avail ${freeMiB}M; }
     my_print_defaults() { sed -n 's/^\\([a-z_]*\\) = /--\\1=/p' "$DATA/my.cnf" "\${MYSQL_HOME-}/my.cnf"; }`;
   const start = starter("mariadb", folder, stubs, "innodb_log_file_size");

@@ -478,7 +478,7 @@ test("own modules supply the ports and the data disk's directories, beside a tem
     /module += \{"name":"app","mode":"mirror","ports":\[8080\]\}\n.*"name":"web"/,
   );
   expect(read("p/install.sh")).toMatch(
-    /install_packages nginx.*useradd app\nexit 0\n\).*keep_on_data_disk \/srv\/app; \}\n$/s,
+    /install_packages nginx.*useradd app\nexit 0\n\).*keep_on_data_disk \/srv\/app\n$/s,
   );
   await cli(`${line} --set port=8080`, 0);
   expect(existsSync(join(home, "p/main.tf.old"))).toBe(false);

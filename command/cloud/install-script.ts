@@ -30,9 +30,7 @@ export function installScript(
   for (const { name, units, directories } of own) {
     const lines = [
       ...units.map((unit) => `systemctl disable --now ${unit} || true`),
-      ...directories.map(
-        (path) => `[ -f ${path} ] || { mkdir -p ${path}; keep_on_data_disk ${path}; }`,
-      ),
+      ...directories.map((path) => `[ -f ${path} ] || keep_on_data_disk ${path}`),
     ];
     if (lines.length > 0) parts.push(`# For module ${name}.\n${lines.join("\n")}\n`);
   }

@@ -22,13 +22,23 @@ create_account() {
 
 # create_certificate OWNER DIRECTORY. The module replaces this file with one from the project's CA.
 create_certificate() {
-  (umask 077 && openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj "/CN=$1" -keyout - > "$2/server.pem")
-  chown "$1:" "$2/server.pem"
+  runuser -u "$1" -- sh -c 'umask 077 && openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj "/CN=$1" -keyout - > "$2/server.pem"' sh "$@"
+}
+
+# Another account's link must lead to a file of that account.
+require_safe_links() {
+  for owner in $(namei -l "$1" 2> /dev/null | awk '/^l/ && $2 != "root" { print $2 }'); do
+    [ -n "$(find -H "$1" -maxdepth 0 ! -type l -user "$owner")" ] || { echo "$1: remove the link of $owner" >&2; exit 1; }
+  done
 }
 
 # Mounts a directory from the data disk. Only a disk that lacks it receives this VM's content.
 keep_on_data_disk() {
   mountpoint /data
+  require_safe_links "$1"
+  require_safe_links "/data$1"
+  mkdir -p "$1"
+  [ ! "$1" -ef "/data$1" ] || return 0
   if [ ! -e "/data$1" ]; then
     mkdir -p "$(dirname "/data$1")"
     rm -rf "/data$1.new"
@@ -37,8 +47,14 @@ keep_on_data_disk() {
     mv "/data$1.new" "/data$1"
     sync -f /data
   fi
-  grep -q "^/data$1 " /etc/fstab || echo "/data$1 $1 none bind,nofail 0 0" >> /etc/fstab
   mkdir -p /etc/systemd/system/mirrorfarm.service.d
-  printf '[Unit]\nRequiresMountsFor=%s\n' "$1" >> /etc/systemd/system/mirrorfarm.service.d/application.conf
-  mountpoint -q "$1" || mount "$1"
+  local where=$(realpath "$1")
+  if namei -l "${1%/*}/" | awk '/^d/ && ($2 != "root" || /^.....w/) { n++ } END { exit !n }'; then
+    # Another account could add a link later. Unlike fstab, a mount unit refuses links.
+    printf '[Mount]\nWhat=%s\nWhere=%s\nOptions=bind\n' "/data$1" "$where" > "/etc/systemd/system/$(systemd-escape -p "$where").mount"
+  else
+    grep -q "^/data$1 " /etc/fstab || echo "/data$1 $1 none bind,nofail 0 0" >> /etc/fstab
+  fi
+  printf '[Unit]\nRequiresMountsFor=%s\n' "$where" >> /etc/systemd/system/mirrorfarm.service.d/application.conf
+  mountpoint -q "$1" || mount --bind "/data$1" "$where"
 }

@@ -16,7 +16,7 @@ ALTER SYSTEM SET ssl_cert_file = 'server.pem';
 ALTER SYSTEM SET ssl_key_file = 'server.pem';
 SQL
   # The cloud's firewall limits the clients' addresses.
-  echo 'hostssl all all all scram-sha-256' >> "/etc/postgresql/$version/main/pg_hba.conf"
+  echo 'hostssl all all all scram-sha-256' | runuser -u postgres -- tee -a "/etc/postgresql/$version/main/pg_hba.conf"
 fi
 systemctl disable --now postgresql "postgresql@$version-main"
 keep_on_data_disk /etc/postgresql

@@ -2,7 +2,8 @@ create_account redis /var/lib/redis {{accountId}}
 install_packages redis-server
 systemctl disable --now redis-server
 # The cloud's firewall limits the clients' addresses.
-grep -q '^user default ' /etc/redis/redis.conf || cat >> /etc/redis/redis.conf <<'END'
+runuser -u redis -- grep -q '^user default ' /etc/redis/redis.conf ||
+  dd of=/etc/redis/redis.conf oflag=append,nofollow conv=notrunc status=none <<'END'
 bind 0.0.0.0
 tcp-keepalive 60
 tls-port 6380

@@ -1,11 +1,13 @@
 #!/bin/sh
 # Hooks for units.sh.
 related_units=no
+# An option file can include any file, and can make the server or a client load a library.
+default_account=mysql
 
 # setting NAME DEFAULT
 setting() {
-  value=$(my_print_defaults --mysqld | sed -n "s/^--$(echo "$1" | sed 's/_/[-_]/g')=//p" | tail -n 1)
-  echo "${value:-$2}"
+  value=$(as_application my_print_defaults --mysqld | sed -n "s/^--$(echo "$1" | sed 's/_/[-_]/g')=//p" | tail -n 1)
+  print_line "${value:-$2}"
 }
 
 check_node() {
@@ -28,28 +30,29 @@ server() { PATH=$PATH:/usr/libexec && { command -v mariadbd || command -v mysqld
 
 # With --help the server parses all options and exits. It gets an empty directory instead of the data.
 check_configuration() {
-  require_success my_print_defaults --mysqld
+  require_success as_application my_print_defaults --mysqld
   scratch=/run/mirrorfarm-$SAFEMODULE.check
-  mkdir -p "$scratch"
-  errors=$("$(as_check "$(server)")" --datadir="$scratch" --skip-log-error --skip-log-bin --help --verbose 2>&1 > /dev/null |
+  install -d -m 700 -o "$(as_application id -u)" "$scratch"
+  errors=$(as_application "$(as_check "$(server)")" --datadir="$scratch" --skip-log-error --skip-log-bin --help --verbose 2>&1 > /dev/null |
     grep -E 'unknown (variable|option)|Error while setting|requires an argument|open shared library' || true)
   rm -rf "$scratch"
   # Plugins from INSTALL PLUGIN are listed in the data, so their options are unknown to this check.
-  for plugin in $(grep -aoE '[A-Za-z0-9_]{4,}' "$DATA"/mysql/plugin.M[AY]D 2> /dev/null | sed 's/_/[-_]/g'); do
-    errors=$(echo "$errors" | grep -viE "unknown [a-z]+ '(--)?$plugin" || true)
+  for plugin in $(as_application cat "$DATA/mysql/plugin.MAD" "$DATA/mysql/plugin.MYD" 2> /dev/null |
+    grep -aoE '[A-Za-z0-9_]{4,}' | sed 's/_/[-_]/g'); do
+    errors=$(print_line "$errors" | grep -viE "unknown [a-z]+ '(--)?$plugin" || true)
   done
-  errors=$(echo "$errors" | sed -n 's/.*\[ERROR\] //p')
+  errors=$(print_line "$errors" | sed -n 's/.*\[ERROR\] //p')
   [ -z "$errors" ] || fail "$errors"
 }
 
-print_version() { "$(as_check "$(server)")" --version; }
+print_version() { as_application "$(as_check "$(server)")" --version; }
 
 # The redo log that a recovery replays in a second.
 replayed_mb=10
 
 log_mb() {
   export MYSQL_HOME="$recovery_folder"
-  setting innodb_log_file_size 96M | tr kmgt KMGT | numfmt --from=iec --to-unit=1048576 2> /dev/null || echo 96
+  setting innodb_log_file_size 96M | tr kmgt KMGT | numfmt --from=iec --to-unit=1048576 2> /dev/null | digits | grep . || echo 96
 }
 
 print_recovery_seconds() { echo $((($(log_mb) + replayed_mb - 1) / replayed_mb)); }
@@ -75,9 +78,10 @@ limit_recovery() {
   [ "$limit" -gt 0 ] && [ "$(log_mb)" -gt "$limit" ] || return 0
   ! has_own_home || return
   # The server resizes the log by writing a new one, and does not start if that fails.
-  log=$(cd "$DATA" && realpath "$(setting innodb_log_group_home_dir .)/ib_logfile0")
-  if [ -f "$log" ] && [ "$(df --output=avail -BM "$log" | tr -dc 0-9)" -lt $((2 * limit)) ]; then
-    limit=$(($(stat -c %s "$log") / 1048576))
+  log=$(setting innodb_log_group_home_dir .)/ib_logfile0
+  case $log in /*) ;; *) log=$DATA/$log ;; esac
+  if as_application test -f "$log" && [ "$(as_application df --output=avail -BM "$log" | tr -dc 0-9)" -lt $((2 * limit)) ]; then
+    limit=$(($(as_application stat -Lc %s "$log" | digits) / 1048576))
   fi
   printf '[mysqld]\ninnodb_log_file_size = %sM\n' "$limit" | write_recovery_settings my.cnf || return
   echo "recovery_target=$RECOVERY_TARGET: innodb_log_file_size is $(log_mb) MB"
@@ -88,7 +92,7 @@ before_start() { limit_recovery || echo "cannot apply recovery_target" >&2; }
 # `ping` also succeeds if the server answers "access denied". MariaDB 10.3 has only mysqladmin.
 is_ready() {
   status=0
-  reply=$("$(command -v mariadb-admin || echo mysqladmin)" --connect-timeout=10 ping 2>&1) || status=$?
+  reply=$(as_application "$(command -v mariadb-admin || echo mysqladmin)" --connect-timeout=10 ping 2>&1) || status=$?
   case $reply in
     # Error 1040 precedes the handshake, so newer clients report it as a failed connection.
     *'Too many connections'* | *': 1040'*) echo "too many connections" ;;

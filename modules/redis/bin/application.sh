@@ -4,15 +4,26 @@ related_units=no
 
 # setting NAME DEFAULT
 setting() {
-  value=$(tr -d "\"'\r" < "$CONFIG" | sed -n "s/\s*$//; s/^\s*$1\s\+//Ip" | tail -n 1)
-  echo "${value:-$2}"
+  value=$(as_application cat -- "$CONFIG" | sed -n "s/\s*$//; s/^\s*$1\s\+//Ip" | tail -n 1)
+  case $1:$value in
+    # CONFIG REWRITE writes a path with C escapes.
+    dir:\"*\") value=$(env printf %b "$(print_line "$value" | sed 's/^"//; s/"$//')") ;;
+    dir:\'*\') value=$(print_line "$value" | sed "s/^'//; s/'$//; s/\\\\'/'/g") ;;
+    *) value=$(print_line "$value" | tr -d "\"'") ;;
+  esac
+  print_line "${value:-$2}"
 }
+
+require_readable_configuration() { as_application test -r "$CONFIG" || fail "the user of $SERVICES cannot read $CONFIG"; }
 
 check_node() {
   [ -f "$CONFIG" ] || fail "$CONFIG not found: install Redis, or use --set config=FILE"
   [ -z "${REPLICATED_FILES-}" ] || [ -n "${MIRRORFARM_FILE_STORES-}" ] ||
     fail "this agent cannot replicate $CONFIG: upgrade it, or use --set replicate_config=off"
   command -v "$CLIENT" > /dev/null || fail "$CLIENT not found: install it, or use --set client=PROGRAM"
+  # The unit names the user who reads the file.
+  require_units
+  require_readable_configuration
   require_replicated "$(setting dir /)" "use it as the parameter data"
   for address in 127.0.0.1 "$VIP"; do require_listener "$(setting bind '*')" "$address" "bind in $CONFIG"; done
   [ "$(setting port 6379)" = "$PORT" ] || fail "Redis does not use port $PORT: use --set port=$(setting port 6379)"
@@ -27,17 +38,17 @@ server() { systemctl show --property=ExecStart --value "$SERVICES" | sed -n 's/^
 check_configuration() {
   program=$(server)
   [ -n "$program" ] || return 0
-  user=$(systemctl show --property=User --value "$SERVICES")
+  require_readable_configuration
   # Parsing `logfile` would create the file.
-  output=$({ sed 's/^\s*logfile\s.*//I' "$CONFIG"; printf '\nport end-of-check\n'; } |
-    setpriv --reuid="${user:-root}" --regid="$(id -g "${user:-root}")" --init-groups "$program" - 2>&1) || true
-  case $output in *end-of-check*) ;; *) fail "$CONFIG: $(echo "$output" | tail -n 3)" ;; esac
+  output=$({ as_application sed 's/^\s*logfile\s.*//I' "$CONFIG"; printf '\nport end-of-check\n'; } |
+    as_application "$program" - 2>&1) || true
+  case $output in *end-of-check*) ;; *) fail "$CONFIG: $(print_line "$output" | tail -n 3)" ;; esac
 }
 
-print_version() { [ -z "$(server)" ] || "$(server)" --version; }
+print_version() { [ -z "$(server)" ] || as_application "$(server)" --version; }
 
 is_ready() {
-  reply=$("$CLIENT" -p "$PORT" PING 2>&1) || true
+  reply=$(as_account "$(foreign_owners "$(command -v "$CLIENT")" | head -n 1)" '' "$CLIENT" -p "$PORT" PING 2>&1) || true
   echo "$reply"
   case $reply in
     *PONG* | *NOAUTH* | *NOPERM* | *BUSY* | *'max number of clients'*) ;;
