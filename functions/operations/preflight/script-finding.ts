@@ -1,0 +1,57 @@
+/** The check for unsafe scripts of earlier templates. Only `doctor` runs it, because a failover does not depend on it. */
+import type { ModuleFiles } from "#model/archive/module-files.ts";
+import { textOf } from "#model/archive/module-parameters.ts";
+import { readModuleArchive } from "#model/archive/read-module-archive.ts";
+import { TEMPLATE_PATH } from "#model/archive/templates.ts";
+import { findUnsafeScript } from "#model/archive/unsafe-scripts.ts";
+import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
+import type { ControlPlane } from "../../state/control-plane.ts";
+import { EVERYWHERE } from "../../state/records.ts";
+import { newestOf } from "../../state/versions/version-history.ts";
+import { outcomeOf } from "./evaluate-preflight.ts";
+
+function remedyFor(id: string, newest: ModuleFiles): string {
+  const restart = `mirrorfarm module restart ${id}`;
+  const unsafe = findUnsafeScript(newest);
+  if (unsafe === null) return restart;
+  const mark = /^[\w-]{1,40}$/u.exec(textOf(newest, TEMPLATE_PATH))?.[0];
+  const create = `mirrorfarm module create ${id} --template ${mark ?? unsafe.template ?? "mirror"}`;
+  if (mark !== undefined) return `${create} && ${restart}`;
+  return (
+    `run ${create} --output ${id}-new, repeat your own changes in that folder ` +
+    `(see mirrorfarm module diff ${id} ${id}-new), ` +
+    `then run mirrorfarm module install ${id}-new --name ${id} && ${restart}`
+  );
+}
+
+async function storedFiles(cp: ControlPlane, sha256: string): Promise<ModuleFiles | null> {
+  const archive = await cp.blobs.get(sha256);
+  const files = archive && (await readModuleArchive(archive));
+  return files?.ok ? files.value : null;
+}
+
+export async function withScriptFinding(
+  cp: ControlPlane,
+  clusterId: string,
+  preflight: Preflight,
+): Promise<Preflight> {
+  const cluster = (await cp.clusters.read(EVERYWHERE, clusterId))?.value;
+  const active = cluster?.modules.find(({ id }) => id === preflight.moduleId);
+  if (cluster === undefined || active === undefined) return preflight;
+  const files = await storedFiles(cp, active.sha256);
+  const { sha256 } = newestOf(cluster, active);
+  const newest = sha256 === active.sha256 ? files : await storedFiles(cp, sha256);
+  if (files === null || newest === null) return preflight;
+  const unsafe = findUnsafeScript(files) ?? findUnsafeScript(newest);
+  if (unsafe === null) return preflight;
+  const finding: PreflightFinding = {
+    subject: "script security",
+    outcome: unsafe.isConditional ? "green" : "red",
+    text: `${unsafe.path} of ${active.id} is from a template before 0.5.0: ${unsafe.risk}`,
+    remedy: remedyFor(active.id, newest),
+  };
+  const findings = [...preflight.findings, finding];
+  const text =
+    preflight.text + (unsafe.isConditional ? "" : " Its scripts need a security update.");
+  return { ...preflight, findings, text, outcome: outcomeOf(findings) };
+}
