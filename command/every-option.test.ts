@@ -86,7 +86,11 @@ const CASES: readonly Case[] = [
     "start prod --timeout 0s",
     "destroy prod --yes --confirm prod --delete-data --delete-backups",
   ].map((line): Case => [`cluster ${line} --directory $FOLDER/none`, 3, "no project in"]),
-  ["cluster restore-project prod --yes --confirm prod --directory $FOLDER/none", 3, "no project is stored"],
+  [
+    "cluster restore-project prod --yes --confirm prod --directory $FOLDER/none",
+    3,
+    "no project is stored",
+  ],
   ["--json status", 0, '"modules":['],
   ["status --json", 0, '"modules":['],
   ["module --cluster other wait shop --state PRIM", 3, "/v1/clusters/other/"],

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { PLACEHOLDER } from "../diagnostics/redact.ts";
 import type { ModuleConfig } from "../module/config.ts";
 import {
   bindSecrets,
@@ -13,6 +14,7 @@ import { err, ok, type Result } from "../shared/result.ts";
 import { decodeText } from "./decode-text.ts";
 import { type ArchiveError, CONFIGURATION_PATH, type ModuleFiles } from "./module-files.ts";
 import { readModuleArchive } from "./read-module-archive.ts";
+import { redactedPaths } from "./redacted-paths.ts";
 import { portabilityWarnings } from "./script-portability.ts";
 import { scriptWarnings } from "./script-warnings.ts";
 import { secretsOf } from "./secrets-file.ts";
@@ -39,6 +41,11 @@ export async function loadModule(
 ): Promise<Result<LoadedModule, ModuleError>> {
   const files = await readModuleArchive(archive);
   if (!files.ok) return err({ kind: "archive", error: files.error });
+  const redacted = redactedPaths(files.value).slice(0, 5).join(", ");
+  if (redacted !== "") {
+    const message = `the module has ${PLACEHOLDER} instead of its secrets, in ${redacted}: export it again as an admin`;
+    return err({ kind: "archive", error: { kind: "damaged", message } });
+  }
   const parsed = parseConfiguration(files.value, options);
   if (!parsed.ok) return parsed;
   const sha256 = createHash("sha256").update(archive).digest("hex");

@@ -5,6 +5,9 @@
  */
 export const REDACTED = "[redacted]";
 
+/** Replaces a secret in configuration, which is then refused. A script may well contain `REDACTED`. */
+export const PLACEHOLDER = "[redacted by Mirrorfarm]";
+
 export type Redact = (text: string) => string;
 
 /** A shorter literal would match ordinary words; the patterns still remove it. */
@@ -33,6 +36,28 @@ const ASSIGNMENTS: readonly RegExp[] = [
   String.raw`(<[\w.-]{0,64}?${NAME_END}>)([^<\n]{1,4096})(?=</)`,
 ].map((source) => new RegExp(source, "gi"));
 
+/** Often, but not always, the end of a secret's name. */
+const LIKELY_END =
+  "(?<![a-z])(?:auth|creds|dsn|salt|psk|pin)|key_base|(?:preshared|master)key|(?:root|bind)pw|(?:store|key|db|ssh)pass";
+const LIKELY_NAME = new RegExp(`(?:${LIKELY_END}|^key)$`, "i");
+const ENV_OPTION = String.raw`(?<![\w-])(?-i:-e[ =]{0,8}(?=["']?[A-Z])|--env[ =]{1,8})`;
+
+/**
+ * Like `ASSIGNMENTS`, but removed only where they stand: `AUTH=trust` must neither remove that word
+ * from all logs, nor make its file unreadable for the application.
+ */
+const LIKELY_ASSIGNMENTS: readonly RegExp[] = [
+  ...['"', "'"].map(
+    (quote) =>
+      String.raw`((?:${ENV_OPTION}${quote}\w{1,128}|(?<!\S)${quote}[\w.-]{0,64}?${NAME_END})=)([^${quote}\n]{1,4096})(?=${quote})`,
+  ),
+  // Each image has its own names for its secrets.
+  String.raw`(${ENV_OPTION}\w{1,128}=|--creds |(?:${LIKELY_END})(?:=| = |": ?(?=")))(${QUOTED}|\S{1,4096})`,
+  String.raw`([?&](?:key|sig|(?:x-amz-)?signature)=)([^\s&"']{1,4096})`,
+  String.raw`(https?://)([\w.~%-]{16,512})(?=@)`,
+  String.raw`(\( ?["'][\w.-]{0,64}?(?:${NAME_END}|${LIKELY_END})["'],[ \t]{0,16})(${QUOTED})`,
+].map((source) => new RegExp(source, "gi"));
+
 /** Recognizable without a name. */
 const TOKENS: readonly RegExp[] = [
   /\bmfk_[\w-]{16,512}|\bmft1\.[\w.:-]{16,512}/g,
@@ -49,15 +74,18 @@ const PRIVATE_KEY =
 export const isSecretName = (name: string): boolean =>
   SECRET_NAME.test(name) && name !== "PWD" && name !== "OLDPWD";
 
+export const isLikelySecretName = (name: string): boolean =>
+  isSecretName(name) || LIKELY_NAME.test(name);
+
 const quoteOf = (value: string): string => /^(\\"|["']).*\1$/.exec(value)?.[1] ?? "";
 
-function unquoted(value: string): string {
+export function unquoted(value: string): string {
   const { length } = quoteOf(value);
   return value.slice(length, value.length - length);
 }
 
 /** `$NAME`, `$(command)` and `%NAME%` say where a secret comes from, which helps a diagnosis. */
-const isReference = (value: string): boolean =>
+export const isReference = (value: string): boolean =>
   /^(?:\$[A-Z_][A-Z0-9_]*|\$\{\w+\}|\$\(.*|%\w+%|)$/.test(value);
 
 /** The values that a configuration file or script assigns to secret-looking names. */
@@ -83,7 +111,8 @@ export function redactor(secrets: readonly string[] = []): Redact {
     let text = input.replace(PRIVATE_KEY, (block) => block.replace(/.+/g, REDACTED));
     for (const literal of literals) text = text.replaceAll(literal, REDACTED);
     for (const pattern of TOKENS) text = text.replace(pattern, REDACTED);
-    for (const pattern of ASSIGNMENTS) text = text.replace(pattern, redactAssignment);
+    for (const pattern of [...LIKELY_ASSIGNMENTS, ...ASSIGNMENTS])
+      text = text.replace(pattern, redactAssignment);
     return text;
   };
 }
@@ -125,8 +154,9 @@ const TEXT_FIELDS = ["text", "why", "remedy", "warnings"];
 const TEXT_LENGTH_ALLOWED = 500;
 
 /**
- * Redacts the prose of a message, which stays valid for its schema. Single words outside the text
- * fields are identifiers: a module may be named `postgres` even if that is also its password.
+ * Redacts the prose of a message, which stays valid for its schema. Outside the text fields,
+ * single words other than URLs are identifiers:
+ * a module may be named `postgres` even if that is also its password.
  */
 export function redactedMessage(value: unknown, redact: Redact, field = ""): unknown {
   if (Array.isArray(value)) return value.map((item) => redactedMessage(item, redact, field));
@@ -134,7 +164,7 @@ export function redactedMessage(value: unknown, redact: Redact, field = ""): unk
     if (TEXT_FIELDS.includes(field)) {
       return redact(value).slice(0, Math.max(value.length, TEXT_LENGTH_ALLOWED));
     }
-    return value.includes(" ") ? redact(value).slice(0, value.length) : value;
+    return / |:\/\//.test(value) ? redact(value).slice(0, value.length) : value;
   }
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(

@@ -22,6 +22,7 @@ export const logRoute = (deps: ApiDeps): Route =>
   route(diagnosticApi.logs, {
     role: "viewer",
     summary: "Fetches the newest log entries and script output from the nodes, oldest first.",
+    isRedacted: true,
     async handle({ params: { c }, query, signal }) {
       const nodeIds = await nodesToQuery(deps, c, query);
       if (!nodeIds.ok) return nodeIds;

@@ -9,6 +9,7 @@ import {
 } from "#model/contract/support-archive.ts";
 import { moduleSecrets } from "#model/diagnostics/module-secrets.ts";
 import { redactedJson, redactor } from "#model/diagnostics/redact.ts";
+import { settingsSecrets } from "#model/diagnostics/redact-settings.ts";
 import { ok } from "#model/shared/result.ts";
 import { askNodes } from "../../operations/diagnostics/ask-nodes.ts";
 import type { ClusterRecord } from "../../state/records.ts";
@@ -46,6 +47,11 @@ export const supportArchiveRoute = (deps: ApiDeps): Route =>
           signal,
         }),
       ]);
+      // Each node's configuration has a copy of the address settings.
+      const redact = redactor(settingsSecrets(cluster.value.settings.addressSettings));
+      for (const file of answers.flatMap(({ value }) => value.files)) {
+        if (file.path === "configuration.json") file.text = redact(file.text);
+      }
       const archive = await writeSupportArchive({
         atMs: deps.cp.clock.nowMs(),
         files,
@@ -63,7 +69,7 @@ async function controlPlaneFiles(
   clusterId: string,
   cluster: ClusterRecord,
 ): Promise<SupportFile[]> {
-  const secrets: string[] = [];
+  const secrets = settingsSecrets(cluster.settings.addressSettings);
   const timelines: unknown[] = [];
   for (const module of cluster.modules) {
     // Events quote the output of earlier versions too.

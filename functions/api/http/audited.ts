@@ -78,7 +78,7 @@ export async function audited<P, Q, B, A>(
   return response;
 }
 
-function clusterOf(params: unknown): string | null {
+export function clusterOf(params: unknown): string | null {
   if (typeof params !== "object" || params === null || !("c" in params)) return null;
   return String(params.c);
 }

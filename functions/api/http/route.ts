@@ -15,7 +15,7 @@ import {
 } from "#model/contract/routes/route.ts";
 import { assert } from "#model/shared/assert.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
-import { type Audit, audited, type ChangeContract } from "./audited.ts";
+import { type Audit, audited, type ChangeContract, clusterOf } from "./audited.ts";
 import {
   type BodyOf,
   bodyBytesMax,
@@ -27,8 +27,9 @@ import {
   type ToJsonSchema,
   writeResponse,
 } from "./bodies.ts";
-import type { Caller, RouteRole, RouteScope } from "./caller.ts";
+import { type Caller, mayCall, type RouteRole, type RouteScope } from "./caller.ts";
 import { invalidPath } from "./invalid-path.ts";
+import { redactedResponse } from "./redacted-response.ts";
 import {
   isStrict,
   unknownFields,
@@ -65,6 +66,8 @@ interface Handler<P, Q, B, A> {
   readonly summary: string;
   /** Defines the audit entry; null if the route is not audited. */
   readonly change?: ChangeContract<P, Q, B, A> | null;
+  /** The handler's result has no secret for this caller. By default, only admins get JSON unredacted. */
+  readonly isRedacted?: true;
   readonly responseHeaders?: Readonly<Record<string, string>>;
   readonly handle: (call: Call<P, Q, B>) => Promise<Result<A, ApiFailure>>;
 }
@@ -133,6 +136,10 @@ function buildRoute<R extends RouteDeclaration, A>(
     isAuditOptional || change !== undefined,
     `${method} ${path}: the route must define its audit entry`,
   );
+  const needsRedaction =
+    (role === "viewer" || role === "operator") &&
+    typeof declaration.response !== "string" &&
+    !handler.isRedacted;
   return {
     method,
     path,
@@ -179,7 +186,8 @@ function buildRoute<R extends RouteDeclaration, A>(
       const handled = await audited(audit, change ?? null, checked, () => handler.handle(checked));
       if (!handled.ok) return handled;
       const { value, cookies = [], headers } = withHeaders(handled.value);
-      const response = writeResponse(declaration, value, {
+      const isRestricted = needsRedaction && !mayCall(call.caller, "admin", clusterOf(call.params));
+      const response = writeResponse(declaration, isRestricted ? redactedResponse(value) : value, {
         ...handler.responseHeaders,
         ...headers,
       });

@@ -84,6 +84,7 @@ const streamRoute = (deps: ApiDeps, openStreams: Map<string, number>): Route =>
           clusterId: c,
           after: Number.isSafeInteger(lastEventId) ? lastEventId : query.after,
           signal,
+          isAdmin: mayCall(caller, "admin", c),
           isStillAllowed: () => isStillAllowed(deps, caller, c),
           onEnd: () => openStreams.set(c, (openStreams.get(c) ?? 1) - 1),
         }),
@@ -94,5 +95,7 @@ const streamRoute = (deps: ApiDeps, openStreams: Map<string, number>): Route =>
 /** A user's access may be revoked while the stream is open. */
 async function isStillAllowed(deps: ApiDeps, caller: Caller, c: string): Promise<boolean> {
   const user = await deps.users.revalidate(asUser(caller).credential);
-  return user !== null && mayCall({ kind: "person", ...user }, "viewer", c);
+  // A demoted admin reconnects, and then gets the redacted stream.
+  const role = mayCall(caller, "admin", c) ? "admin" : "viewer";
+  return user !== null && mayCall({ kind: "person", ...user }, role, c);
 }

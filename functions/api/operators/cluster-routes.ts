@@ -4,6 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { failure } from "#model/contract/errors.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
+import { PLACEHOLDER } from "#model/diagnostics/redact.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { makeToken } from "../../access/nodes/enrolment.ts";
 import { withJoinCommand, withRecoveryCommand } from "../../access/nodes/installer.ts";
@@ -14,11 +15,12 @@ import { pageOf } from "../../state/paging.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { type ApiDeps, findCluster } from "../http/api-deps.ts";
 import { apiLine, line } from "../http/command-lines.ts";
+import { redactedResponse } from "../http/redacted-response.ts";
 import { actorOf, mayCall, type Route, route } from "../http/route.ts";
 
 /** For the audit log; null while there is no such cluster. */
 export const settingsOf = async ({ cp }: Pick<ApiDeps, "cp">, clusterId: string) =>
-  (await cp.clusters.read(EVERYWHERE, clusterId))?.value.settings ?? null;
+  redactedResponse((await cp.clusters.read(EVERYWHERE, clusterId))?.value.settings ?? null);
 
 export const clusterRoutes = (deps: ApiDeps): readonly Route[] => [
   route(clusterApi.list, {
@@ -53,10 +55,15 @@ export const clusterRoutes = (deps: ApiDeps): readonly Route[] => [
     role: "admin",
     summary: "Creates the cluster, or updates the given settings.",
     change: {
-      command: ({ params, body }) => apiLine("PUT", `/v1/clusters/${params.c}`, body),
+      command: ({ params, body }) =>
+        apiLine("PUT", `/v1/clusters/${params.c}`, redactedResponse(body) ?? {}),
       readState: ({ params }) => settingsOf(deps, params.c),
     },
     async handle({ params, body, caller }) {
+      if (JSON.stringify(body.addressSettings ?? {}).includes(PLACEHOLDER)) {
+        const text = `addressSettings has ${PLACEHOLDER} instead of a secret`;
+        return err(failure("badRequest", text, "read the settings again as an admin"));
+      }
       const conflict = await virtualIpConflict(deps, params.c, body.nodes ?? []);
       if (conflict !== null) return err(conflict);
       const changed = await putCluster(

@@ -1,8 +1,10 @@
 /** The stream of one reader (https://html.spec.whatwg.org/multipage/server-sent-events.html). */
+
 import { revisionOf } from "../../operations/status/live-views.ts";
 import type { LogRange } from "../../state/ports.ts";
 import { clusterTopic } from "../../state/signals.ts";
 import type { ApiDeps } from "../http/api-deps.ts";
+import { redactedResponse } from "../http/redacted-response.ts";
 
 /** Pings keep proxies from closing the connection and let the client detect a dead one. */
 const PING_MS = 15_000;
@@ -18,6 +20,7 @@ export interface StreamOptions {
   /** The last event that the client received; undefined for a new client. */
   readonly after: number | undefined;
   readonly signal: AbortSignal;
+  readonly isAdmin: boolean;
   readonly isStillAllowed: () => Promise<boolean>;
   readonly onEnd: () => void;
 }
@@ -64,10 +67,11 @@ const frame = (event: string, value: unknown, id?: number): string =>
 
 async function* makeFrames(
   { cp, live }: ApiDeps,
-  { clusterId, after, isStillAllowed }: StreamOptions,
+  { clusterId, after, isAdmin, isStillAllowed }: StreamOptions,
   disconnect: AbortSignal,
 ): AsyncGenerator<string, void, undefined> {
   const topic = clusterTopic(clusterId);
+  const visible = (value: unknown): unknown => (isAdmin ? value : redactedResponse(value));
   let seq = after;
   let revision = 0;
   let sentAtMs = cp.clock.nowMs();
@@ -85,15 +89,15 @@ async function* makeFrames(
       const snapshot = await live.snapshot(clusterId);
       if (snapshot === null) return;
       ({ lastSeq: seq, revision } = snapshot);
-      text += frame("snapshot", snapshot, seq);
+      text += frame("snapshot", visible(snapshot), seq);
     }
     for (const event of await cp.events.after(clusterId, seq, EVENTS_PER_TURN_MAX)) {
       seq = event.seq;
-      text += frame("event", event, seq);
+      text += frame("event", visible(event), seq);
     }
     const changes = await live.changes(clusterId, revision);
     if (changes === null) return;
-    for (const change of changes) text += frame("change", change);
+    for (const change of changes) text += frame("change", visible(change));
     revision = revisionOf(changes, revision);
     const nowMs = cp.clock.nowMs();
     if (text === "" && nowMs - sentAtMs >= PING_MS) text = ": ping\n\n";

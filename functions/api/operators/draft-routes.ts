@@ -4,6 +4,7 @@ import { parametersOf } from "#model/archive/module-parameters.ts";
 import type { ModuleDraft } from "#model/contract/drafts.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { ok } from "#model/shared/result.ts";
+import { redactedModule } from "../../operations/configuration/redacted-module.ts";
 import {
   type DraftTarget,
   installDraft,
@@ -16,7 +17,7 @@ import { sourceView } from "../../operations/drafts/source-view.ts";
 import { newestFirst, pageOf } from "../../state/paging.ts";
 import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
 import { line, word } from "../http/command-lines.ts";
-import { actorOf, type Route, route } from "../http/route.ts";
+import { actorOf, mayCall, type Route, route } from "../http/route.ts";
 
 const targetOf = (
   { cp, validateModule }: ApiDeps,
@@ -37,6 +38,7 @@ const templatesRoute = (): Route =>
     role: "viewer",
     scope: "anywhere",
     summary: "Lists the ready modules and their parameters.",
+    isRedacted: true,
     async handle({ query }) {
       const { items, next } = pageOf(templates.list(), query, ({ name }) => name);
       const described = items.map((template) => ({
@@ -64,11 +66,14 @@ const sourceRoute = (deps: ApiDeps): Route =>
   route(moduleApi.source, {
     role: "viewer",
     summary: "Returns the files and parameter values of a version; by default the newest.",
-    async handle({ params: { c, m }, query }) {
+    isRedacted: true,
+    async handle({ params: { c, m }, query, caller }) {
       const found = await findModule(deps, c, m);
       if (!found.ok) return found;
       const files = await storedSource(targetOf(deps, found.value.cluster, m), query.version);
-      return files.ok ? ok(sourceView(files.value)) : files;
+      if (!files.ok) return files;
+      const isAdmin = mayCall(caller, "admin", c);
+      return ok(sourceView(isAdmin ? files.value : await redactedModule(files.value)));
     },
   });
 

@@ -13,7 +13,7 @@ import { newestOf } from "../../state/versions/version-history.ts";
 import { readAvailability } from "../../witness/outages/outage-records.ts";
 import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
 import { line, word } from "../http/command-lines.ts";
-import { actorOf, type Route, route } from "../http/route.ts";
+import { actorOf, mayCall, type Route, route } from "../http/route.ts";
 import { versionDownloadRoute } from "./version-download-route.ts";
 import { versionChangeRoute } from "./version-routes.ts";
 
@@ -57,12 +57,13 @@ const downloadRoute = (deps: ApiDeps): Route =>
     role: "viewer",
     summary: "Downloads all or part of the module's .safe file.",
     responseHeaders: { "content-disposition": "attachment" },
-    async handle({ params: { c, m }, query }) {
+    async handle({ params: { c, m }, query, caller }) {
       const found = await findModule(deps, c, m);
       if (!found.ok) return found;
       const bytes = await publicArchive(
         deps.cp,
         newestOf(found.value.cluster, found.value.module).sha256,
+        mayCall(caller, "admin", c),
       );
       if (bytes === null)
         return err(failure("internal", "the module archive is missing from the store"));

@@ -5,7 +5,7 @@ import { publicArchive } from "../../operations/configuration/secret-parameters.
 import { pieceFrom } from "../../state/uploads/archive-pieces.ts";
 import { historyOf } from "../../state/versions/version-history.ts";
 import { type ApiDeps, findModule } from "../http/api-deps.ts";
-import { type Route, route } from "../http/route.ts";
+import { mayCall, type Route, route } from "../http/route.ts";
 
 /**
  * A separate route, because an older control plane would ignore a version parameter of
@@ -16,7 +16,7 @@ export const versionDownloadRoute = (deps: ApiDeps): Route =>
     role: "viewer",
     summary: "Downloads all or part of one version's .safe file; by default the active version's.",
     responseHeaders: { "content-disposition": "attachment" },
-    async handle({ params: { c, m }, query }) {
+    async handle({ params: { c, m }, query, caller }) {
       const found = await findModule(deps, c, m);
       if (!found.ok) return found;
       const { cluster, module: active } = found.value;
@@ -27,7 +27,7 @@ export const versionDownloadRoute = (deps: ApiDeps): Route =>
         const numbers = stored.map(({ version }) => version).join(", ");
         return err(failure("notFound", `${m} has no version ${query.version}`, `use ${numbers}`));
       }
-      const bytes = await publicArchive(deps.cp, requested.sha256);
+      const bytes = await publicArchive(deps.cp, requested.sha256, mayCall(caller, "admin", c));
       if (bytes === null)
         return err(failure("internal", "the module archive is missing from the store"));
       return ok(pieceFrom(bytes, query.from));

@@ -1,4 +1,5 @@
 /** Secret parameters enter the store with an upload, and leave it only for the module's nodes. */
+
 import { createHmac } from "node:crypto";
 import * as z from "zod/mini";
 import { CONFIGURATION_PATH, type ModuleFiles } from "#model/archive/module-files.ts";
@@ -26,6 +27,7 @@ import { Collection } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { type ClusterRecord, EVERYWHERE } from "../../state/records.ts";
 import { newestOf } from "../../state/versions/version-history.ts";
+import { redactedModule } from "./redacted-module.ts";
 
 const hmac = (key: string, ...parts: string[]): string =>
   createHmac("sha256", key).update(JSON.stringify(parts)).digest("hex");
@@ -33,13 +35,21 @@ const hmac = (key: string, ...parts: string[]): string =>
 const invalid = (text: string): Result<never, ApiFailure> =>
   err(failure("badModule", text.slice(0, 900)));
 
-/** Returns a stored archive without its secrets. */
-export async function publicArchive(cp: ControlPlane, sha256: string): Promise<Uint8Array | null> {
+/** Returns a stored archive without its secret parameters. Only an admin gets its other secrets. */
+export async function publicArchive(
+  cp: ControlPlane,
+  sha256: string,
+  isAdmin: boolean,
+): Promise<Uint8Array | null> {
   const archive = await cp.blobs.get(sha256);
   // A zip archive has its file names in plain text.
-  if (archive === null || !Buffer.from(archive).includes(SECRETS_PATH)) return archive;
+  if (archive === null || (isAdmin && !Buffer.from(archive).includes(SECRETS_PATH))) return archive;
   const files = await readModuleArchive(archive);
-  return files.ok ? writeModuleArchive(withoutSecrets(files.value)) : null;
+  if (!files.ok) return null;
+  // Always repacked, because the reader skips entries such as `.git/config` and `tls.key~`.
+  return writeModuleArchive(
+    isAdmin ? withoutSecrets(files.value) : await redactedModule(files.value),
+  );
 }
 
 /**

@@ -3,10 +3,10 @@ import { statfs } from "node:fs/promises";
 import * as os from "node:os";
 import { join } from "node:path";
 import { setImmediate as yieldToEvents } from "node:timers/promises";
-import { textOf } from "#model/archive/module-parameters.ts";
 import { isArchivePath, type NodeSnapshot } from "#model/contract/support-archive.ts";
 import { whyWithheld } from "#model/diagnostics/module-secrets.ts";
 import { type Redact, redactedJson } from "#model/diagnostics/redact.ts";
+import { redactedFileText } from "#model/diagnostics/redact-file.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { logFileNames, moduleFolder, moduleIds } from "../../modules/installed/log-files.ts";
 import { installedFiles } from "../../modules/installed/module-files.ts";
@@ -70,7 +70,8 @@ export async function collectSnapshot(
         await add(`${prefix}/installed/${file.path}`, async () => {
           const reason = whyWithheld(file);
           if (reason !== null) throw new Error(reason);
-          return redactInSlices(textOf(files, file.path), redact);
+          await yieldToEvents();
+          return redactedFileText(file, redact);
         });
       }
       // The agent's logs get half of the byte limit, and the scripts' logs the other half.

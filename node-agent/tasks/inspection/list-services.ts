@@ -1,8 +1,10 @@
 /** The node's running services, as candidates for protection. */
+
 import { type NodeService, SERVICES_MAX } from "#model/contract/protect.ts";
 import { UnitName } from "#model/contract/protect-terms.ts";
 import { isRunning, readUnits } from "../../modules/processes/unit-facts.ts";
 import { describeRefusal, whyUnitIsRefused } from "../../modules/processes/unit-refusal.ts";
+import { redact } from "../../platform/redaction.ts";
 import { listSockets } from "./listeners.ts";
 import { listNodeProcesses, processesOf } from "./process-list.ts";
 import { linesOf, query } from "./tools.ts";
@@ -19,7 +21,8 @@ export async function listServices(): Promise<NodeService[]> {
   const descriptions = new Map(
     linesOf(listing).map((line) => {
       const [unit = "", , , , ...words] = line.trim().split(/\s+/u);
-      return [unit, words.join(" ").slice(0, 200)];
+      // The description of a transient unit is its command line.
+      return [unit, redact(words.join(" ")).slice(0, 200)];
     }),
   );
   const names = [...descriptions.keys()].filter((unit) => UnitName.safeParse(unit).success);

@@ -7,7 +7,7 @@ import { checkAddressSettings } from "../cloud-drivers.ts";
 import { scriptDriver } from "./script-driver.ts";
 
 const desired = { ...DESIRED, nodeAddress: "10.0.0.2" };
-const SETTINGS = { script: "mine", modules: { shop: { address: "10.0.0.50" } } };
+const SETTINGS = { script: "mine", modules: { shop: { address: "10.0.0.50", token: "hunter2" } } };
 
 let folder: string;
 beforeAll(() => {
@@ -44,6 +44,13 @@ describe("an address script", () => {
     [`echo '{"kind":"done","text":"moved"}'`, "done"],
   ])("whose step runs `%s` has the outcome %s", async (body, expected) => {
     expect((await driver(body).step(desired, CALL, OBSERVED)).kind).toBe(expected);
+  });
+
+  test.each([
+    "echo refused hunter2 >&2; exit 1",
+    `echo '{"kind":"auth","text":"refused hunter2"}'`,
+  ])("that runs `%s` does not reveal its token", async (body) => {
+    expect((await driver(body).step(desired, CALL, OBSERVED)).text).toContain("refused [redacted]");
   });
 
   test("is killed with its children on abort, and the outcome is unknown", async () => {

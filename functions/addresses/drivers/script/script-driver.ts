@@ -2,6 +2,9 @@
  * A user's own program moves the address: `SCRIPT observe` and `SCRIPT step`, each with one JSON object
  * on standard input and one on standard output. docs/reference/address-drivers.md has the whole contract with an example.
  */
+
+import { redactor } from "#model/diagnostics/redact.ts";
+import { settingsSecrets } from "#model/diagnostics/redact-settings.ts";
 import type { AddressDriver, Call, DesiredAddress } from "../../reconciler/address-driver.ts";
 import { CallFailed, problemOf } from "../call-failed.ts";
 import { runScript, scriptProblem } from "./run-script.ts";
@@ -13,6 +16,8 @@ export type Scripts = ReadonlyMap<string, string>;
 
 export function scriptDriver(settings: ScriptSettings, scripts: Scripts): AddressDriver {
   const { script: name, modules } = settings;
+  // The script's output appears in status, events and alerts.
+  const redact = redactor(settingsSecrets(settings));
 
   async function invoke(verb: "observe" | "step", desired: DesiredAddress, call: Call) {
     const path = scripts.get(name);
@@ -41,7 +46,7 @@ export function scriptDriver(settings: ScriptSettings, scripts: Scripts): Addres
         return { kind: "agrees", address: null, text };
       }
       try {
-        return parseResult(name, ObserveOutput, await invoke("observe", desired, call));
+        return parseResult(name, ObserveOutput, await invoke("observe", desired, call), redact);
       } catch (thrown) {
         const problem = problemOf(thrown);
         return { kind: "unknown", address: null, text: problem.text, problem };
@@ -53,6 +58,7 @@ export function scriptDriver(settings: ScriptSettings, scripts: Scripts): Addres
           name,
           StepOutput,
           await invoke("step", desired, call),
+          redact,
         );
         return retryAfterMs === undefined ? step : { ...step, retryAfterMs };
       } catch (thrown) {

@@ -1,4 +1,5 @@
 import * as z from "zod/mini";
+import { type Redact, redactedMessage } from "#model/diagnostics/redact.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import type { ProblemKind } from "../../reconciler/address-driver.ts";
 import { CallFailed } from "../call-failed.ts";
@@ -29,16 +30,21 @@ export interface ScriptResult {
 }
 
 /** Throws {@link CallFailed} if the script failed or its output is invalid. */
-export function parseResult<T>(name: string, schema: z.ZodMiniType<T>, result: ScriptResult): T {
+export function parseResult<T>(
+  name: string,
+  schema: z.ZodMiniType<T>,
+  result: ScriptResult,
+  redact: Redact,
+): T {
   const { code, stdout, stderr } = result;
-  const firstErrorLine = stderr.trim().split("\n")[0]?.slice(0, 400) ?? "";
+  const firstErrorLine = redact(stderr).trim().split("\n")[0]?.slice(0, 400) ?? "";
   if (code !== 0) {
     // The script may have made its change before it failed.
     const kind = EXIT_CODES[code ?? -1] ?? "unknown";
     const text = `the script ${name} exited with ${code ?? "a signal"}${firstErrorLine === "" ? "" : `: ${firstErrorLine}`}`;
     throw new CallFailed(String(code), { kind, text });
   }
-  const parsed = schema.safeParse(parseJson(stdout) ?? null);
+  const parsed = schema.safeParse(redactedMessage(parseJson(stdout) ?? null, redact));
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
   const where = issue === undefined ? "" : `${issue.path.join(".")}: ${issue.message}`;
