@@ -66,6 +66,8 @@ export const QuorumFacts = z.object({
   unclean: z.optional(z.boolean()),
   /** When the node recorded its copy as outdated, by its own clock. */
   outdatedSinceMs: z.optional(z.nullable(UnixMs)),
+  /** The tie-breaker has given this node's vote to the primary. Since 0.5.0. */
+  voteLent: z.optional(z.boolean()),
 });
 export type QuorumFacts = z.infer<typeof QuorumFacts>;
 

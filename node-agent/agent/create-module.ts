@@ -5,6 +5,8 @@ import {
 } from "#model/contract/configuration.ts";
 import { nodeAddressConflict } from "#model/module/fit.ts";
 import type { PortScope } from "#model/module/port-scope.ts";
+import { TIE_BREAKER_AFTER_MS } from "#model/quorum/timers.ts";
+import { hasTieBreaker } from "#model/states/tie-breaker.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ModuleEntry } from "../../model/contract/configuration.ts";
@@ -75,6 +77,11 @@ export function createModule(
         void host.announceReload(entry.id).finally(() => ports.restartAgent(reason)),
       isAddressRouted,
       isAddressUsableAsSource,
+      tieBreakerAfterMs: () => {
+        const { cluster } = host.configuration() ?? configuration;
+        const isOn = hasTieBreaker(cluster, entry.id, parts.announced?.machineId != null);
+        return isOn ? TIE_BREAKER_AFTER_MS : undefined;
+      },
       portScope,
     },
     peering,

@@ -92,6 +92,8 @@ function explainLeading(s: NodeState, role: LeadingRole, nowMs: BootMs): string 
   if (!role.hasServed) return "becoming primary: applying received writes";
   if (role.handover?.goal === "stop" && role.handover.to === null) return "stopping";
   if (role.handover !== null) return "switchover in progress";
+  if (s.blocker !== null)
+    return `blocked: ${s.blocker}; resyncing ${s.config.peers[0]} to hand over`;
   const { joining, inSync } = s.durable;
   const detached = requiredPeers(s, role).find((id) => !secondaryOf(role, id).isAttached);
   if (detached !== undefined) {

@@ -180,6 +180,7 @@ function leadingTarget(s: NodeState, role: LeadingRole, reason: string): Outputs
     const outputs = s.outputs?.target ?? null;
     return outputs === null && s.isServiceUp ? null : { state: "WAIT", isReady: false, reason };
   }
+  if (s.blocker !== null) return { state: "WAIT", isReady: false, reason };
   const isInSync = (id: NodeId) => isRequired(s, id) && secondaryOf(role, id).isAttached;
   const isPaired = s.config.peers.some(isInSync);
   const isReady = role.fencedSinceMs === null;

@@ -32,7 +32,7 @@ describe.runIf(IS_LONG)("the tie-breaker (optional: the long form)", { timeout: 
     await site.lab.network.heal();
     const view = await site.waitForView("shop", ({ health }) => health === "Down");
     expect(view.why).toContain("force-primary");
-    await site.cli("module force-primary shop --node node2 --reason lost --yes --confirm shop");
+    await site.cli("module force-primary shop --to node2 --reason lost --yes --confirm shop");
     await ledger.expectServing("node2", "ALONE");
     await site.boot("node1");
     await ledger.expectServing("node1", "PRIM");

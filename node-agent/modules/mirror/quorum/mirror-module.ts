@@ -115,6 +115,7 @@ export class MirrorModule {
       problems,
       isFirstStart: () => loop.durable.epoch === 0,
       isWaiting: () => {
+        if (this.control.sourceOnly.isRunning) return !loop.isStopped;
         const { state, target, runsScripts } = service.view;
         return state === "WAIT" && target === "WAIT" && !runsScripts;
       },
@@ -255,7 +256,9 @@ export class MirrorModule {
   }
 
   #applyTimers(): void {
-    const timers = this.#timers.current(this.data.isServing, this.#options.clock.bootMs());
+    const current = this.#timers.current(this.data.isServing, this.#options.clock.bootMs());
+    const tieBreakerAfterMs = this.#options.tieBreakerAfterMs?.();
+    const timers = tieBreakerAfterMs === undefined ? current : { ...current, tieBreakerAfterMs };
     if (areEqual(timers, this.#quorum.timers)) return;
     // Post first: the loop must take its heartbeat view under the old timers.
     this.post({ kind: "timersChanged", timers });
@@ -281,6 +284,7 @@ export class MirrorModule {
       this.#reason = reason;
       this.#options.onChanged();
     }
+    this.control.sourceOnly.poll();
     this.copy.poll();
   }
 

@@ -6,6 +6,7 @@ import type { ScriptAction } from "#model/states/lifecycle.ts";
 import type { Service } from "../../lifecycle/service.ts";
 import type { MirrorModuleOptions } from "./module-options.ts";
 import type { QuorumLoop } from "./quorum-loop.ts";
+import { SourceOnly } from "./source-only.ts";
 
 /** The requested start or stop was not saved, so a restarted agent would miss it. */
 export class DesiredStateNotSaved extends Error {}
@@ -27,6 +28,7 @@ const ACTION_OF: Readonly<
  * which the saved state still says that the module should run.
  */
 export class ModuleControl {
+  readonly sourceOnly: SourceOnly;
   readonly #options: ModuleControlOptions;
   #action: ScriptAction = "start";
   #isRestartPending = false;
@@ -38,6 +40,7 @@ export class ModuleControl {
 
   constructor(options: ModuleControlOptions) {
     this.#options = options;
+    this.sourceOnly = new SourceOnly(options.loop, options.service);
   }
 
   /** The action that the module's scripts are run for. */
@@ -47,6 +50,7 @@ export class ModuleControl {
 
   /** Whether the module should run on this node; also true during the stop of a `stopStart`. */
   get isStartWanted(): boolean {
+    if (this.sourceOnly.isActive) return false;
     return this.#options.loop.durable.isStartWanted || this.#isRestartPending;
   }
 
@@ -83,6 +87,12 @@ export class ModuleControl {
     const replies = this.#post(command);
     if (replies.some(isRefusal)) this.#action = action;
     else if (command.kind === "forcePrimary") this.#endTemporaryStop();
+    const isStart = command.kind === "start" || command.kind === "forcePrimary";
+    if (isStart && !replies.some(isRefusal) && this.sourceOnly.isActive) {
+      // The protocol has started already, so it may have persisted nothing.
+      this.#save(this.#options.loop.durable);
+      this.sourceOnly.release();
+    }
     return replies;
   }
 
@@ -114,6 +124,8 @@ export class ModuleControl {
 
   /** The record to save in place of the protocol's `durable`. */
   withDesiredState(durable: DurableState): DurableState {
+    if (this.sourceOnly.isActive && !this.#isStopTemporary)
+      return { ...durable, isStartWanted: false };
     return this.#isStopTemporary ? { ...durable, isStartWanted: true } : durable;
   }
 

@@ -1,5 +1,6 @@
 import type { Stranded } from "#model/contract/report.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
+import { isNeededAsSource } from "#model/quorum/node/resync-source.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
 import {
   NO_ROLE,
@@ -88,6 +89,14 @@ export class QuorumLoop {
 
   get isTooEarlyToForce(): boolean {
     return "durable" in this.#state && isTooEarlyToForce(this.#state);
+  }
+
+  get isStopped(): boolean {
+    return "durable" in this.#state && this.#state.role.kind === "stopped";
+  }
+
+  get isNeededAsSource(): boolean {
+    return "durable" in this.#state && isNeededAsSource(this.#state, this.#options.nowBootMs());
   }
 
   get rejoinStep(): RejoinStep | null {

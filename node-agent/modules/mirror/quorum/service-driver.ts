@@ -50,8 +50,9 @@ export class ServiceDriver {
     this.#options.service.adopt(state);
   }
 
-  setTarget(state: ModuleState, isReady: boolean, reason: string): void {
+  setTarget(wanted: ModuleState, isReady: boolean, reason: string): void {
     const { service, control, gate } = this.#options;
+    const state = control.sourceOnly.isActive ? "STOP" : wanted;
     const from = this.#target.state;
     this.#target = { state, isReady };
     if (from !== state) {
@@ -98,7 +99,7 @@ export class ServiceDriver {
         this.#options.emit(heldBack(event.action, event.reason));
         return;
       case "blocked":
-        loop.post({ kind: "blockingChanged", blocker: event.blocker });
+        this.#options.control.sourceOnly.onBlocked(event.blocker);
         return;
       case "changed":
         return;

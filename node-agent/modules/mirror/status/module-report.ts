@@ -76,6 +76,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
       copyHistoryId: durable.copyHistoryId,
       unclean: durable.isUnclean,
       outdatedSinceMs: durable.outdatedSinceMs,
+      ...(durable.lentVote === undefined ? {} : { voteLent: true }),
     },
     replication: replicationFacts(inputs),
     ...(inputs.aside ? { aside: inputs.aside } : {}),
