@@ -63,8 +63,12 @@ test("every list can be paged", () => {
     const isList = properties[Object.keys(properties)[0] ?? ""]?.type === "array";
     return isList && !get.parameters.some(({ name }: { name: string }) => name === "limit");
   });
-  // A version's files are one document too.
-  expect(unpaged).toEqual(["/v1/clusters/{c}/modules/{m}/source"]);
+  // A version's files are one document too, and so is the preview of a revocation.
+  expect(unpaged).toEqual([
+    "/v1/people/{id}/descendants",
+    "/v1/keys/{id}/descendants",
+    "/v1/clusters/{c}/modules/{m}/source",
+  ]);
 });
 
 test("an unknown field causes a warning, or an error with Prefer: handling=strict", async () => {
