@@ -1,6 +1,7 @@
 /** `mirrorfarm server`: the self-hosted control plane. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
 import { SERVER_CONTEXT_FILE } from "#model/contract/local-server.ts";
 import { backUp, isInUse, restore } from "./hosts/server/backup.ts";
 import { installService } from "./hosts/server/install-service.ts";
@@ -57,6 +58,8 @@ async function requireUnused(stateFolder: string): Promise<void> {
 async function runServer(flags: Flags): Promise<void> {
   const options = serveOptionsOf(flags);
   await requireUnused(options.stateFolder);
+  // By default V8 lets the heap grow to four times its live size, and long polls fill it steadily.
+  setFlagsFromString("--heap-growing-percent=30");
   const served = await serve(options);
   // Install the handler first, because a parent process may send a signal as soon as it reads the
   // banner.

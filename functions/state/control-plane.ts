@@ -5,6 +5,11 @@ import type { BlobStore, Clock, EventLog, Logger, Random, RecordStore, Timers } 
 import { type Collections, openCollections } from "./records.ts";
 import { Signals } from "./signals.ts";
 
+export interface CapacityWarning {
+  readonly text: string;
+  readonly remedy: string;
+}
+
 export interface Ports {
   readonly clock: Clock;
   readonly timers: Timers;
@@ -17,6 +22,12 @@ export interface Ports {
   readonly idleReportMs?: number;
   /** How often an idle node reads the witness record. Defaults to the node's `witnessCheckMs`. */
   readonly idleReadMs?: number;
+  /** The current load of a self-hosted server. Its pace replaces the two intervals above. */
+  readonly load?: {
+    readonly pace: { readonly idleReportMs: number; readonly idleReadMs: number | undefined };
+    readonly warning: CapacityWarning | null;
+  };
+  readonly longPollsMax?: number;
   /** The WebSocket that wakes agents where long polls are not held open. */
   readonly pushUrl?: string | undefined;
   /** Finds the endpoint that nodes use when this one fails. */
@@ -30,7 +41,7 @@ export interface ControlPlane extends Ports, Collections {
 
 /** Starts no timers and does no I/O. */
 export function openControlPlane(ports: Ports): ControlPlane {
-  const signals = new Signals(ports.timers);
+  const signals = new Signals(ports.timers, ports.longPollsMax);
   return {
     ...ports,
     ...openCollections(ports.records),

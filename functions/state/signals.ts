@@ -4,19 +4,20 @@
  */
 import type { Timers } from "./ports.ts";
 
-/** Beyond this many concurrent waiters, a wait returns immediately and the caller polls. */
-const WAITS_MAX = 10_000;
+const LONG_POLLS_MAX = 10_000;
 
 export class Signals {
   readonly #timers: Timers;
   readonly #generations = new Map<string, number>();
   readonly #waits = new Map<string, Set<() => void>>();
+  readonly #longPollsMax: number;
   #waitsCount = 0;
   #isClosed = false;
   /** Receives every signal, to forward it beyond this process. */
   onNotify: (topic: string) => void = () => {};
 
-  constructor(timers: Timers) {
+  constructor(timers: Timers, longPollsMax: number = LONG_POLLS_MAX) {
+    this.#longPollsMax = longPollsMax;
     this.#timers = timers;
   }
 
@@ -35,9 +36,8 @@ export class Signals {
 
   /** Resolves at the first signal after generation `sinceGeneration`, after `maxMs`, or on abort. */
   wait(topic: string, sinceGeneration: number, maxMs: number, signal: AbortSignal): Promise<void> {
-    const shouldNotWait =
-      this.generation(topic) !== sinceGeneration || this.#waitsCount >= WAITS_MAX;
-    if (shouldNotWait || signal.aborted || this.#isClosed) return Promise.resolve();
+    const hasChanged = this.generation(topic) !== sinceGeneration;
+    if (hasChanged || signal.aborted || this.#isClosed) return Promise.resolve();
     return new Promise((resolve) => {
       const waits = this.#waits.get(topic) ?? new Set();
       this.#waits.set(topic, waits);
@@ -61,6 +61,11 @@ export class Signals {
   /** True during shutdown, and always on Lambda. Streams end instead of waiting. */
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /** If false, a node's poll is answered at once, and the response to a report announces new work. */
+  get canHoldPoll(): boolean {
+    return !this.#isClosed && this.#waitsCount < this.#longPollsMax;
   }
 
   /** Ends all current and future waits. */

@@ -9,6 +9,7 @@ import { Users } from "../access/users/users.ts";
 import { openApi } from "../api/open-api-deps.ts";
 import { buildOperatorApp } from "../api/operators/operator-app.ts";
 import { routeTables } from "../api/routes.ts";
+import { Connections } from "../hosts/server/connections.ts";
 import { addressOf, type Listener, listenHttp } from "../hosts/server/listeners.ts";
 import { memoryNonces } from "../state/nonces.ts";
 import { memoryEventLog } from "../state/stores/memory/memory-store.ts";
@@ -43,6 +44,10 @@ export async function serveAgents(agents: TestAgents, consoleFolder: string): Pr
     consoleFolder,
     addressOf,
   });
-  const listener: Listener = await listenHttp(app, { host: "127.0.0.1", port: 0 });
+  const listener: Listener = await listenHttp(
+    app,
+    { host: "127.0.0.1", port: 0 },
+    new Connections(2_000),
+  );
   return listener;
 }

@@ -78,7 +78,7 @@ export async function processReport(
   };
   const previous = await cp.reports.read(clusterId, nodeId);
   const isIdle = report.modules.every((module) => module.readiness === "Ready");
-  const { idleReportMs = REPORT_IDLE_MS } = cp;
+  const { idleReportMs = REPORT_IDLE_MS } = cp.load?.pace ?? cp;
   const quietMs = isIdle ? REPORTS_MISSED * idleReportMs : REPORT_TIMEOUT_MS;
   const node = { cluster: clusterId, node: nodeId };
   const record: ReportRecord = {

@@ -23,8 +23,8 @@ const USAGE = `npm run bench -- failover [--rounds N] [--json]
 
 npm run bench -- control-plane [--workloads ${CONTROL_PLANE_WORKLOADS}] [--json]
 
-  vote throughput in one process; then, over the Lambda bundles: a cold grant, mass failover,
-  monthly cost and command latency (the last two need root; about ten minutes in all)
+  promotions on a self-hosted server; then, over the Lambda bundles: a cold grant, mass failover,
+  monthly cost and command latency (the last two need root; about 15 minutes in all)
 
 npm run bench -- startup [--json]
 

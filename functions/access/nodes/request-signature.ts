@@ -28,6 +28,9 @@ export interface SignedBy {
 /** Returns the enrolled key (SubjectPublicKeyInfo, DER in base64), or null for an unknown node. */
 export type FindNodeKey = (clusterId: string, nodeId: string) => Promise<string | null>;
 
+/** More than the nodes of one server, which would otherwise miss the cache with every request. */
+const CACHED_KEYS_MAX = 10_000;
+
 export class SignatureVerifier {
   readonly #findKey: FindNodeKey;
   readonly #nowMs: () => number;
@@ -81,7 +84,7 @@ export class SignatureVerifier {
     const known = this.#keys.get(text);
     if (known !== undefined) return known;
     const key = createPublicKey({ key: Buffer.from(text, "base64"), format: "der", type: "spki" });
-    if (this.#keys.size >= 1000) this.#keys.clear();
+    if (this.#keys.size >= CACHED_KEYS_MAX) this.#keys.clear();
     this.#keys.set(text, key);
     return key;
   }

@@ -32,6 +32,9 @@ const reportRoute = (deps: WorkDeps): Route =>
       const taken = await processReport(deps.cp, clusterId, nodeId, body);
       if (!taken.ok) return taken;
       const { answer, before, isRepeated } = taken.value;
+      // A self-hosted server has no push channel to wake a node whose poll it could not hold.
+      if (deps.cp.load !== undefined)
+        answer.commandsWaiting += (await pendingQueries(deps.cp, asNode(caller), true)).length;
       for (const module of body.modules) {
         const last = before?.report.modules.find(({ moduleId }) => moduleId === module.moduleId);
         // Treat a repeated report as changed: the Region that stored it first may be unable to act
@@ -68,7 +71,7 @@ const nodeCommandRoutes = (deps: WorkDeps): readonly Route[] => [
         );
         const queries = allQueries.filter(({ id }) => !known.has(id));
         const leftMs = endsAtMs - deps.cp.clock.nowMs();
-        const isPollEnded = leftMs <= 0 || signal.aborted || deps.cp.signals.isClosed;
+        const isPollEnded = leftMs <= 0 || signal.aborted || !deps.cp.signals.canHoldPoll;
         const commands = fresh.slice(0, COMMANDS_PER_POLL_MAX);
         if (queries.length > 0) return ok({ commands, queries });
         if (commands.length > 0 || isPollEnded) return ok({ commands });

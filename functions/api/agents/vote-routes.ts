@@ -28,7 +28,8 @@ export const voteRoutes = (deps: Pick<ApiDeps, "cp" | "arbiter">): readonly Rout
       const { record } = answer.value;
       // Only a healthy mirror's nodes are told to read the record less often.
       const isHealthy = record?.inSync.length === nodes.length && !record.isRecovering;
-      return isHealthy ? ok({ ...answer.value, idleReadMs: deps.cp.idleReadMs }) : answer;
+      const { idleReadMs } = deps.cp.load?.pace ?? deps.cp;
+      return isHealthy ? ok({ ...answer.value, idleReadMs }) : answer;
     },
   }),
 ];

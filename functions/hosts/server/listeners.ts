@@ -3,13 +3,13 @@ import { createServer as createHttp, type Server } from "node:http";
 import { createServer as createHttps, type Server as TlsServer } from "node:https";
 import { isIP } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
-import { createAdaptorServer } from "@hono/node-server";
 import { getConnInfo } from "@hono/node-server/conninfo";
 import type { Context, Hono } from "hono";
 import { CONTROL_PLANE_DNS_NAME } from "#model/contract/enrolment.ts";
-import { connectionLimit } from "#model/shared/connection-limit.ts";
 import type { Logger, Timer, Timers } from "../../state/ports.ts";
+import { admitRequests } from "./admission.ts";
 import type { CertificateSource } from "./certificates.ts";
+import type { Connections } from "./connections.ts";
 
 /** Protects both listeners against slow and oversized requests. */
 const LIMITS = {
@@ -18,7 +18,8 @@ const LIMITS = {
   keepAliveTimeout: 65_000,
   maxHeaderSize: 16_384,
 } as const;
-const CONNECTIONS_MAX = 2_000;
+/** Holds a mass failover. In a longer backlog, votes would time out before they are accepted. */
+const BACKLOG = 1_024;
 const CERTIFICATE_CHECK_MS = 5_000;
 
 /**
@@ -57,13 +58,14 @@ export function parseHostPort(text: string): HostPort {
 export const hostPortText = ({ host, port }: HostPort): string =>
   host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 
-export async function listenHttp(app: Pick<Hono, "fetch">, endpoint: HostPort): Promise<Listener> {
-  const server = createAdaptorServer({
-    fetch: app.fetch,
-    createServer: createHttp,
-    serverOptions: LIMITS,
-  });
-  return open(asServer(server), endpoint);
+export async function listenHttp(
+  app: Pick<Hono, "fetch">,
+  endpoint: HostPort,
+  connections: Connections,
+): Promise<Listener> {
+  const server = createHttp(LIMITS);
+  admitRequests(server, app, connections);
+  return open(server, endpoint);
 }
 
 /** Reloads the certificate without interrupting connections. */
@@ -75,6 +77,7 @@ export async function listenHttps(
     readonly issued: CertificateSource;
     /** For all other clients. */
     readonly presented: CertificateSource;
+    readonly connections: Connections;
     readonly timers: Timers;
     readonly logger: Logger;
   },
@@ -84,13 +87,13 @@ export async function listenHttps(
   const serverOptions = {
     ...LIMITS,
     ...presented,
+    handshakeTimeout: LIMITS.requestTimeout,
     minVersion: "TLSv1.3" as const,
     SNICallback: (name: string, done: (error: null, context?: SecureContext) => void) =>
       done(null, name === CONTROL_PLANE_DNS_NAME ? pinned : undefined),
   };
-  const server = asServer(
-    createAdaptorServer({ fetch: app.fetch, createServer: createHttps, serverOptions }),
-  );
+  const server = createHttps(serverOptions);
+  admitRequests(server, app, deps.connections);
   let timer: Timer | null = null;
   let loggedError = "";
   const logOnce = (error: unknown): void => {
@@ -104,7 +107,7 @@ export async function listenHttps(
     loggedError = "";
     if (current.cert === presented.cert) return;
     presented = current;
-    if ("setSecureContext" in server) server.setSecureContext({ ...serverOptions, ...current });
+    server.setSecureContext({ ...serverOptions, ...current });
     deps.logger.log("I", `loaded a new TLS certificate for ${hostPortText(listener)}`);
   };
   const renewLater = () => {
@@ -124,15 +127,9 @@ export async function listenHttps(
   };
 }
 
-/** Narrows the adapter's type, which also includes HTTP/2 servers. */
-function asServer(server: ReturnType<typeof createAdaptorServer>): Server | TlsServer {
-  if (!("closeAllConnections" in server)) throw new Error("not an HTTP/1.1 server");
-  return server;
-}
-
 async function open(server: Server | TlsServer, endpoint: HostPort): Promise<Listener> {
   try {
-    await once(server.listen(endpoint.port, endpoint.host), "listening");
+    await once(server.listen(endpoint.port, endpoint.host, BACKLOG), "listening");
   } catch (error) {
     const code = error instanceof Error && "code" in error ? error.code : error;
     if (code === "EADDRINUSE" && endpoint.mayUseOtherPort)
@@ -141,7 +138,6 @@ async function open(server: Server | TlsServer, endpoint: HostPort): Promise<Lis
       `cannot listen on ${hostPortText(endpoint)} (${code}): stop the program that uses it, or change --listen or --agent-listen`,
     );
   }
-  server.on("connection", connectionLimit(CONNECTIONS_MAX));
   const bound = server.address();
   const port = typeof bound === "object" && bound !== null ? bound.port : endpoint.port;
   return {

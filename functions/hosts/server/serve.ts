@@ -37,21 +37,19 @@ import {
 } from "../../state/stores/sqlite/sqlite-store.ts";
 import { stderrLogger, systemClock, systemRandom, systemTimers } from "../../state/system-ports.ts";
 import { openArbiter } from "../../witness/arbiter/step.ts";
+import { capacityOf, type HostLimits, readHostLimits } from "./capacity.ts";
 import { fileCertificate, issuedCertificate } from "./certificates.ts";
 import { advertisedHost, type Endpoints, isWildcard } from "./endpoints.ts";
 import { startFleetWork } from "./fleet-work.ts";
 import { healthRoutes } from "./health.ts";
 import { addressOf, hostPortText, listenHttp, listenHttps } from "./listeners.ts";
 import { hashPackages, packageRoutes } from "./packages.ts";
+import { ServerLoad } from "./server-load.ts";
 import { openStateFolder } from "./state-folder.ts";
 
-/** Bounds the delay in detecting silent nodes and expired steps. */
-const SWEEP_MS = 1_000;
-/** Once a minute. */
-const SWEEPS_PER_ADDRESS_CHECK = 60;
-/** Once an hour, starting two minutes after startup. */
-const SWEEPS_PER_PREFLIGHT = 3_600;
-const FIRST_PREFLIGHT = 120;
+const ADDRESS_CHECK_MS = 60_000;
+const PREFLIGHT_MS = 3_600_000;
+const FIRST_PREFLIGHT_MS = 120_000;
 
 export interface ServeOptions extends Endpoints {
   readonly stateFolder: string;
@@ -70,6 +68,8 @@ export interface ServeOptions extends Endpoints {
   readonly cluster: FirstCluster | null;
   /** Overrides the clouds' attestation services. */
   readonly issuers?: Issuers;
+  /** Overrides the limits of this process. */
+  readonly hostLimits?: HostLimits;
 }
 export interface FirstCluster {
   readonly id: string;
@@ -101,7 +101,11 @@ export interface Served {
 export async function serve(options: ServeOptions): Promise<Served> {
   const folder = await openStateFolder(options.stateFolder, systemClock.nowMs());
   const database = new Database(folder.databaseFile, systemRandom.id("store"));
+  const capacity = capacityOf(options.hostLimits ?? readHostLimits());
+  const load = new ServerLoad(capacity, stderrLogger);
   const cp = openControlPlane({
+    load,
+    longPollsMax: capacity.longPolls,
     clock: systemClock,
     timers: systemTimers,
     random: systemRandom,
@@ -127,13 +131,13 @@ export async function serve(options: ServeOptions): Promise<Served> {
   const alerts = { alertAllow: options.alertAllow, consoleUrl: (): string => apiUrl };
   const deps = { ...buildDeps(cp, options, identity), ...alerts, packages };
   await makeFirstCluster(cp, options.cluster);
-  const { operatorListener, agentListener } = await openListeners(deps, options, nonces);
+  const { operatorListener, agentListener } = await openListeners(deps, options, nonces, load);
   const agentHost = advertisedHost(options.agents, options.names);
   agentUrl =
     options.agentUrl ?? `https://${hostPortText({ host: agentHost, port: agentListener.port })}`;
-  const sweeping = sweep(deps);
+  const sweeping = sweep(deps, load);
   const alerting = new AlertWatch(deps);
-  startFleetWork(deps);
+  startFleetWork(deps, load);
   const scheme = options.tls === undefined ? "http" : "https";
   const apiUrl = options.consoleUrl ?? `${scheme}://${hostPortText(operatorListener)}`;
   const localHost = isWildcard(operatorListener.host) ? "127.0.0.1" : operatorListener.host;
@@ -203,7 +207,12 @@ async function makeFirstCluster(cp: ControlPlane, first: FirstCluster | null): P
   if (!created.ok) throw new Error(`cluster ${id}: ${created.error.message}`);
 }
 
-async function openListeners(deps: ApiDeps, options: ServeOptions, nonces: Nonces) {
+async function openListeners(
+  deps: ApiDeps,
+  options: ServeOptions,
+  nonces: Nonces,
+  load: ServerLoad,
+) {
   const { cp, ca } = deps;
   const tables = routeTables(deps);
   let hosts: ReadonlySet<string> = new Set();
@@ -222,15 +231,18 @@ async function openListeners(deps: ApiDeps, options: ServeOptions, nonces: Nonce
   const tls = { issued, presented: issued, timers: cp.timers, logger: cp.logger };
   const health = healthRoutes(cp.records);
   const downloads = packageRoutes(options.packageFolder ?? "", deps.packages ?? []);
-  const agentListener = await listenHttps(
-    withRoutes(agentApp, health, downloads),
-    options.agents,
-    tls,
-  );
+  const agentListener = await listenHttps(withRoutes(agentApp, health, downloads), options.agents, {
+    ...tls,
+    connections: load.agents,
+  });
   const consoleApp = withRoutes(operatorApp, health);
   const operatorListener = await (options.tls === undefined
-    ? listenHttp(consoleApp, options.operators)
-    : listenHttps(consoleApp, options.operators, { ...tls, presented }));
+    ? listenHttp(consoleApp, options.operators, load.operators)
+    : listenHttps(consoleApp, options.operators, {
+        ...tls,
+        presented,
+        connections: load.operators,
+      }));
   const authorities = names.map((host) => hostPortText({ host, port: operatorListener.port }));
   if (options.consoleUrl !== undefined) authorities.push(new URL(options.consoleUrl).host);
   // Clients omit a default port, here or at a proxy.
@@ -250,25 +262,30 @@ function withRoutes(api: Hono, ...publicRoutes: readonly Hono[]): Hono {
 }
 
 /** Periodically detects changes that raise no signal. */
-function sweep({ cp, addressChecks, preflights }: Deps): { close(): void } {
-  let sweepCount = 0;
+function sweep({ cp, addressChecks, preflights }: Deps, load: ServerLoad): { close(): void } {
+  let addressCheckAtMs = 0;
+  let preflightAtMs = performance.now() + FIRST_PREFLIGHT_MS;
   let isClosed = false;
   let timer = cp.timers.after(0, run);
   function run() {
     sweepOnce()
       .catch((error) => cp.logger.log("E", `sweep: ${String(error)}`))
       .finally(() => {
-        if (!isClosed) timer = cp.timers.after(SWEEP_MS, run);
+        if (!isClosed) timer = cp.timers.after(load.pace.sweepPauseMs, run);
       });
   }
   async function sweepOnce(): Promise<void> {
+    const nowMs = performance.now();
+    const checksAddresses = nowMs >= addressCheckAtMs;
+    const runsPreflight = nowMs >= preflightAtMs;
     for await (const id of clusterNames(cp)) {
       if (isClosed) return;
       await sweepCluster(cp, id);
-      if (sweepCount % SWEEPS_PER_ADDRESS_CHECK === 0) await addressChecks.sweep(id);
-      if (sweepCount % SWEEPS_PER_PREFLIGHT === FIRST_PREFLIGHT) startPreflight(id);
+      if (checksAddresses) await addressChecks.sweep(id);
+      if (runsPreflight) startPreflight(id);
     }
-    sweepCount += 1;
+    if (checksAddresses) addressCheckAtMs = nowMs + ADDRESS_CHECK_MS;
+    if (runsPreflight) preflightAtMs = nowMs + PREFLIGHT_MS;
   }
   /** Not awaited, so that a hanging cloud API cannot delay the detection of silent nodes. */
   function startPreflight(id: string): void {

@@ -8,6 +8,7 @@ import type { ModuleView } from "#model/contract/snapshot.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import { failoverTimelines } from "../../witness/failovers/failover-timeline.ts";
+import { capacityFindings } from "../preflight/capacity-finding.ts";
 import { evaluatePreflight } from "../preflight/evaluate-preflight.ts";
 import type { Preflights } from "../preflight/preflights.ts";
 import { readStatus } from "../status/read-status.ts";
@@ -102,7 +103,8 @@ export async function readObservations(
   const preflightFindingOf = async (module: ModuleView): Promise<Finding> => {
     if (module.health !== "Protected") return null;
     const nodes = status.nodes.filter(({ id }) => module.configuration.nodes.includes(id));
-    const local = redFinding(evaluatePreflight({ module, nodes, nowMs: cp.clock.nowMs() }), module);
+    const findings = evaluatePreflight({ module, nodes, nowMs: cp.clock.nowMs() });
+    const local = redFinding([...findings, ...capacityFindings(cp)], module);
     const wasRed = hourly.some(({ id, value }) => id === module.id && value.outcome === "red");
     if (local.isActive || !wasRed) return local;
     // Repeat the hourly cloud check, because its result may date from an outage that has ended.

@@ -6,21 +6,27 @@ import { coldGrant } from "./cold-grant.ts";
 import { coldStart, startText } from "./cold-start.ts";
 import { failoverStorms, stormText } from "./failover-storm.ts";
 import { commandMs, labTraffic } from "./lab-traffic.ts";
-import { localVotes, type VoteFigures, votesText } from "./local-votes.ts";
 import { costText, monthlyCost, sweepUsd } from "./monthly-cost.ts";
+import { serverVotes, type VoteFigures, type VoteLoad, votesText } from "./server-votes.ts";
 
 const CLUSTERS = 2_000;
 const FAILING = 200;
 const STARTS = 20;
 /** Long enough for each idle node to read the witness record once. */
 const IDLE_SECONDS = 185;
+const VOTE_LOADS: readonly VoteLoad[] = [
+  { mirrors: FAILING, promotions: FAILING, idleMs: 25_000 },
+  { mirrors: 500, promotions: FAILING, idleMs: 25_000, openFiles: 1_024 },
+  // Long enough to include the server's first readiness check of every cluster.
+  { mirrors: CLUSTERS, promotions: FAILING, idleMs: 130_000 },
+];
 
 type Workload = (bundles: string) => Promise<{ readonly figures: object; readonly text: string }>;
 
 const WORKLOADS: Readonly<Record<string, Workload>> = {
   async votes() {
     const votes: VoteFigures[] = [];
-    for (const clusters of [1, 100, 10_000]) votes.push(await localVotes(clusters, 3_000));
+    for (const load of VOTE_LOADS) votes.push(await serverVotes(load));
     return { figures: { votes }, text: votesText(votes) };
   },
   async start(bundles) {

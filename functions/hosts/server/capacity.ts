@@ -1,0 +1,92 @@
+/** How many connections this server can hold, and how it paces a large fleet. */
+import { readFileSync } from "node:fs";
+import { totalmem } from "node:os";
+import type { CapacityWarning } from "../../state/control-plane.ts";
+
+const MIB = 2 ** 20;
+/** One core can serve the routine requests of this many connections. */
+const CONNECTIONS_MAX = 20_000;
+const CONNECTIONS_MIN = 32;
+const OPERATOR_CONNECTIONS_MAX = 2_000;
+/** For the database, alert channels, address drivers and downloads. */
+const RESERVED_FILES = 128;
+const RESERVED_BYTES = 256 * MIB;
+/** Measured, including the connection's share of the fleet's records and of garbage. */
+const CONNECTION_BYTES = 64 * 1024;
+/** Two long polls, and one connection for reports and votes. */
+const CONNECTIONS_PER_NODE = 3;
+const WARNING_SHARE = 0.8;
+
+export interface HostLimits {
+  readonly openFiles: number;
+  readonly memoryBytes: number;
+}
+
+export interface Capacity {
+  readonly agentConnections: number;
+  readonly operatorConnections: number;
+  /** Further polls are answered at once, so that closing their connections costs no request. */
+  readonly longPolls: number;
+  /** How to raise the tightest limit. */
+  readonly remedy: string;
+}
+
+export function readHostLimits(): HostLimits {
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || totalmem());
+  try {
+    const limit = /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
+    return { memoryBytes, openFiles: Number(limit ?? Number.POSITIVE_INFINITY) };
+  } catch {
+    // Only Linux has this file. The value is macOS's OPEN_MAX.
+    return { memoryBytes, openFiles: 10_240 };
+  }
+}
+
+export function capacityOf({ openFiles, memoryBytes }: HostLimits): Capacity {
+  const operatorConnections = Math.min(OPERATOR_CONNECTIONS_MAX, Math.ceil(openFiles / 10));
+  const tightest = [
+    { count: CONNECTIONS_MAX, remedy: "run a second control plane for further clusters" },
+    {
+      count: openFiles - operatorConnections - RESERVED_FILES,
+      remedy: `raise the server's limit of ${openFiles} open files (LimitNOFILE or ulimit -n), and restart it`,
+    },
+    {
+      count: Math.floor((memoryBytes - RESERVED_BYTES) / CONNECTION_BYTES),
+      remedy: `give the server more than ${Math.round(memoryBytes / MIB)} MiB of memory, and restart it`,
+    },
+  ].reduce((a, b) => (b.count < a.count ? b : a));
+  const agentConnections = Math.max(CONNECTIONS_MIN, tightest.count);
+  const longPolls = Math.floor((agentConnections * 2) / CONNECTIONS_PER_NODE);
+  return { agentConnections, operatorConnections, longPolls, remedy: tightest.remedy };
+}
+
+/** Counts configured nodes too, so that the warning precedes their connections. */
+export function capacityWarning(
+  { agentConnections, remedy }: Capacity,
+  nodes: number,
+  openConnections: number,
+): CapacityWarning | null {
+  const needed = Math.max(nodes * CONNECTIONS_PER_NODE, openConnections);
+  if (needed < agentConnections * WARNING_SHARE) return null;
+  const text = `the control plane needs ${needed} of its ${agentConnections} agent connections; at the limit, votes are still answered, but status and commands are delayed`;
+  return { text, remedy };
+}
+
+export interface Pace {
+  readonly idleReportMs: number;
+  readonly idleReadMs: number | undefined;
+  readonly sweepPauseMs: number;
+  readonly indexPauseMs: number;
+}
+
+const clamp = (value: number, min: number, max: number): number =>
+  Math.round(Math.min(max, Math.max(min, value)));
+
+/** Slows routine work as the fleet grows. No failover waits for any of it. */
+export const paceOf = (nodes: number): Pace => ({
+  // Must stay below RUN_TIMEOUT_MS, after which another machine may claim a silent node.
+  idleReportMs: clamp(nodes * 5, 5_000, 10_000),
+  idleReadMs: nodes > 500 ? 60_000 : undefined,
+  sweepPauseMs: clamp(nodes * 2.5, 1_000, 10_000),
+  indexPauseMs: clamp(nodes * 5, 5_000, 30_000),
+});
