@@ -65,7 +65,7 @@ const configurationRoutes = (deps: ApiDeps): readonly Route[] => [
         const cluster = await findCluster(deps, clusterId);
         if (!cluster.ok) return cluster;
         const leftMs = endsAtMs - deps.cp.clock.nowMs();
-        const isPollEnded = leftMs <= 0 || signal.aborted || deps.cp.signals.isClosed;
+        const isPollEnded = leftMs <= 0 || signal.aborted || !deps.cp.signals.canHoldPoll;
         if (cluster.value.version !== query.known || isPollEnded) {
           const configuration = configurationOf(cluster.value, nodeId, [deps.ca.certificatePem]);
           if (configuration.version === query.known) return ok(configuration);

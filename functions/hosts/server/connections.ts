@@ -11,7 +11,12 @@ export interface Connection {
 export type RequestKind = "poll" | "other" | "vote";
 /** `new` has sent no request yet, and may be about to send a vote. */
 type Activity = RequestKind | "idle" | "new";
-type Entry = { readonly key: string; readonly socket: Connection; readonly acceptedAtMs: number; activity: Activity };
+type Entry = {
+  readonly key: string;
+  readonly socket: Connection;
+  readonly acceptedAtMs: number;
+  activity: Activity;
+};
 
 /** A vote on a connection that has been silent for this long has already timed out. */
 const SILENT_MS_MAX = 5_000;
@@ -32,11 +37,11 @@ export class Connections {
     new: new Set(),
     vote: new Set(),
   };
-readonly #nowMs: () => number;
+  readonly #nowMs: () => number;
   #evictionCount = 0;
 
   constructor(limit: number, nowMs: () => number = () => performance.now()) {
-this.#nowMs = nowMs;
+    this.#nowMs = nowMs;
     this.limit = limit;
   }
 
@@ -51,7 +56,12 @@ this.#nowMs = nowMs;
   }
 
   accept(socket: Connection): void {
-    const entry: Entry = { key: keyOf(socket), socket, activity: "new", acceptedAtMs: this.#nowMs() };
+    const entry: Entry = {
+      key: keyOf(socket),
+      socket,
+      activity: "new",
+      acceptedAtMs: this.#nowMs(),
+    };
     // A reused port shows that its earlier connection is dead.
     this.#close(this.#entries.get(entry.key));
     if (this.size >= this.limit) this.#evict();
@@ -74,8 +84,8 @@ this.#nowMs = nowMs;
   }
 
   #evict(): void {
-const [first] = this.#byActivity.new;
-const isSilent = first !== undefined && this.#nowMs() - first.acceptedAtMs > SILENT_MS_MAX;
+    const [first] = this.#byActivity.new;
+    const isSilent = first !== undefined && this.#nowMs() - first.acceptedAtMs > SILENT_MS_MAX;
     const order: readonly Activity[] = isSilent ? ["new"] : EVICTION_ORDER;
     const [oldest] = order.map((kind) => this.#byActivity[kind]).find(({ size }) => size > 0) ?? [];
     this.#close(oldest);

@@ -11,8 +11,10 @@ import type { DriverOf } from "../../addresses/reconciler/reconcile-target.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import type { LiveViews } from "../status/live-views.ts";
+import { readStatus } from "../status/read-status.ts";
 import { addressPreflight, checkTargets } from "./address-preflight.ts";
 import { withBackupFinding } from "./backup-finding.ts";
+import { withCapacityFinding } from "./capacity-finding.ts";
 import { evaluatePreflight, preflightSummary, standbysOf } from "./evaluate-preflight.ts";
 import { failoverTimeFindings } from "./failover-time.ts";
 
@@ -65,7 +67,17 @@ export class Preflights {
 
   /** Checks a cluster's modules sequentially and logs changed outcomes. */
   async sweep(clusterId: string): Promise<void> {
-    const changes = (await this.#deps.live.changes(clusterId, 0)) ?? [];
+    const { cp } = this.#deps;
+    const cluster = (await cp.clusters.read(EVERYWHERE, clusterId))?.value;
+    if (cluster === undefined) return;
+    // A live view would read the cluster's whole event log, and stay in memory.
+    const { modules, nodes } = await readStatus(cp, clusterId, cluster);
+    const { settings, version } = cluster;
+    const changes: Change[] = [
+      { part: "cluster", revision: 0, settings, version },
+      ...nodes,
+      ...modules,
+    ];
     for (const change of changes) {
       if (change.part !== "module" || change.health === "Stopped") continue;
       const preflight = await this.#check(clusterId, change.id, changes);
@@ -122,7 +134,8 @@ export class Preflights {
   /** For `doctor`. Backups do not affect a failover, so drills and the hourly check ignore them. */
   async checkWithBackups(clusterId: string, moduleId: string): Promise<Preflight | null> {
     const changes = (await this.#deps.live.changes(clusterId, 0)) ?? [];
-    const preflight = await this.#check(clusterId, moduleId, changes);
+    const checked = await this.#check(clusterId, moduleId, changes);
+    const preflight = checked && withCapacityFinding(checked, this.#deps.cp);
     const cluster = await this.#deps.cp.clusters.read(EVERYWHERE, clusterId);
     const module = changes.find((entry) => entry.part === "module" && entry.id === moduleId);
     const isRequired = cluster?.value.backupTarget?.isRequired === true;

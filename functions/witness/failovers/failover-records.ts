@@ -2,11 +2,12 @@
  * Caches the events behind failover timelines and reads the log incrementally, so that status
  * updates do not rescan it every second.
  */
+
+import { setImmediate } from "node:timers/promises";
 import type { EventRecord } from "#model/contract/events.ts";
 import type { FailoverPicture, FailoverSummary } from "#model/contract/failover.ts";
 import type { ClusterEvents } from "../../state/event-log.ts";
 import { failoverTimelines, summaryOf, TIMELINE_KINDS } from "./failover-timeline.ts";
-import { setImmediate } from "node:timers/promises";
 
 /** Per cluster. Failovers older than the cached events are no longer listed. */
 const CACHED_EVENTS_MAX = 5_000;
@@ -38,7 +39,7 @@ export class FailoverHistory {
       reading: null,
       timelines: new Map(),
     };
-this.#caches.delete(clusterId);
+    this.#caches.delete(clusterId);
     this.#caches.set(clusterId, cache);
     cache.reading ??= this.#read(clusterId, cache).finally(() => {
       cache.reading = null;
@@ -58,24 +59,24 @@ this.#caches.delete(clusterId);
       const page = await this.#log.after(clusterId, cache.lastSeq, PAGE);
       const last = page.at(-1);
       if (last === undefined) return;
-// SQLite is synchronous, so yield to let votes run.
-if (page.length === PAGE) await setImmediate();
+      // SQLite is synchronous, so yield to let votes run.
+      if (page.length === PAGE) await setImmediate();
       cache.lastSeq = last.seq;
       const relevant = page.filter((event) => TIMELINE_KINDS.has(event.kind));
       if (relevant.length === 0) continue;
       cache.events.push(...relevant);
       cache.events.splice(0, cache.events.length - CACHED_EVENTS_MAX);
-cache.timelines.clear();
-this.#trim();
-}
-}
+      cache.timelines.clear();
+      this.#trim();
+    }
+  }
 
-#trim(): void {
-let count = [...this.#caches.values()].reduce((sum, { events }) => sum + events.length, 0);
-for (const [clusterId, { events }] of this.#caches) {
-if (count <= ALL_EVENTS_MAX) return;
-this.#caches.delete(clusterId);
-count -= events.length;
-}
-}
+  #trim(): void {
+    let count = [...this.#caches.values()].reduce((sum, { events }) => sum + events.length, 0);
+    for (const [clusterId, { events }] of this.#caches) {
+      if (count <= ALL_EVENTS_MAX) return;
+      this.#caches.delete(clusterId);
+      count -= events.length;
+    }
+  }
 }

@@ -105,7 +105,15 @@ class Fleet {
   #open(clusterId: string, nodeId: string): { client: ControlPlaneClient; signal: AbortSignal } {
     const keyPem = this.#keys.get(`${clusterId}/${nodeId}`) ?? "";
     const client = new ControlPlaneClient(
-      { ...this.#endpoint, clusterId, nodeId, keyPem, certificatePem: "", notBeforeMs: 0, notAfterMs: 0 },
+      {
+        ...this.#endpoint,
+        clusterId,
+        nodeId,
+        keyPem,
+        certificatePem: "",
+        notBeforeMs: 0,
+        notAfterMs: 0,
+      },
       { nowMs: Date.now, bootMs: () => performance.now(), random: Math.random },
     );
     const run = { instanceId: "instance-1", bootId: "boot-1", startedBootMs: 0, machineId: null };
