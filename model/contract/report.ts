@@ -284,6 +284,8 @@ export const NodeReport = z.object({
   sequence: z.optional(Count),
   /** The cloud instance; absent outside a cloud, or until its metadata has been read. */
   machine: z.optional(z.object({ cloud: Word, id: Word })),
+  /** Known from the firmware, also while the cloud's metadata service does not answer. */
+  cloud: z.optional(Word),
   /** The node's wall clock when it sent this. */
   sentAtMs: UnixMs,
   /** The node's own measure of `serverClock - nodeClock`, once it has one. */

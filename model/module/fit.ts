@@ -81,5 +81,5 @@ export function conflictsWith(
 const directoriesOf = (config: ModuleConfig): readonly string[] =>
   config.mode === "mirror" ? (config.rfs?.replicated ?? []).map(({ dir }) => dir) : [];
 
-const addressesOf = ({ vip }: ModuleConfig): readonly string[] =>
+export const addressesOf = ({ vip }: ModuleConfig): readonly string[] =>
   (vip?.interfaces ?? []).flatMap(({ addresses }) => addresses.map(({ addr }) => addr));

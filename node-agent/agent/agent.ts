@@ -233,6 +233,7 @@ export class Agent {
       sentAtMs: nowUnixMs(),
       ...(host.name === "linux" ? {} : { system: host.name }),
       hostName: hostname(),
+      ...(cloud === "" ? {} : { cloud }),
       ...(machineId === null ? {} : { machine: { cloud, id: machineId } }),
       warnings: [...(this.#announcements?.warnings ?? [])],
       problems: reportedProblems([...this.problems.all, ...this.#reachability.problems]),

@@ -15,8 +15,13 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 
 /** Requests a plan while each node gives its answers in turn. Null: the agent lacks the question. */
-async function plan(request: object, answers: readonly (readonly unknown[])[]): Promise<unknown> {
-  for (const node of nodes) await node.call("POST", "/v1/nodes/self/report", report("STOP"));
+async function plan(
+  request: object,
+  answers: readonly (readonly unknown[])[],
+  extra: object = {},
+): Promise<unknown> {
+  for (const node of nodes)
+    await node.call("POST", "/v1/nodes/self/report", { ...report("STOP"), ...extra });
   const response = server.admin("POST", "/v1/clusters/prod/protection-plan", request);
   const serve = async (node: TestNode, index: number): Promise<void> => {
     for (const answer of answers[index] ?? []) {
@@ -49,6 +54,16 @@ test("the node that runs the units becomes the primary", async () => {
       [inspection, primary],
     ]),
   ).toMatchObject({ name: "mosquitto", primary: "node2", template: "mirror", blockers: [] });
+});
+
+test("on cloud VMs, only a plan with an ARP address is blocked", async () => {
+  const recorded = recording("mosquitto");
+  const request = { units: recorded.units, dataFrom: "node1" };
+  const onAws = { machine: { cloud: "aws", id: "i-1" } };
+  expect(await plan({ ...request, vip: "10.0.0.50" }, fromNode1(recorded), onAws)).toMatchObject({
+    blockers: [{ code: "arp-in-cloud" }],
+  });
+  expect(await plan(request, fromNode1(recorded), onAws)).toMatchObject({ blockers: [] });
 });
 
 test("units that run on both nodes block the plan", async () => {

@@ -6,9 +6,11 @@ import type {
   ModuleEntry,
   ModuleUploadAnswer,
 } from "#model/contract/configuration.ts";
+import { addressDriverOf } from "#model/contract/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import {
+  addressesOf,
   conflictsWith,
   type NamedModule,
   nodeAddressConflict,
@@ -25,6 +27,7 @@ import { storeArchive } from "../../state/uploads/admit-upload.ts";
 import { withinVersionQuota } from "../../state/uploads/quota.ts";
 import { historyOf, newestOf, withUpload } from "../../state/versions/version-history.ts";
 import { deleteOutages } from "../../witness/outages/outage-records.ts";
+import { cloudArpRefusal } from "./cloud-arp-refusal.ts";
 import { startedModules } from "./node-configuration.ts";
 import { releaseRefusal } from "./release-refusal.ts";
 import { completeSecrets } from "./secret-parameters.ts";
@@ -56,7 +59,11 @@ export async function putCluster(
   validate: ValidateModule | null = null,
   isGlobalAdmin = true,
 ): Promise<Result<ClusterRecord, ApiFailure>> {
-  const conflict = validate === null ? null : await timerConflict(cp, validate, clusterId, request);
+  const conflict =
+    validate === null
+      ? null
+      : ((await timerConflict(cp, validate, clusterId, request)) ??
+        (await driverConflict(cp, validate, clusterId, request)));
   if (conflict !== null) return err(conflict);
   const revoked = (await cp.deletedClusters.read(EVERYWHERE, clusterId))?.value.revoked;
   const changed = await changeCluster(cp, clusterId, (current) => {
@@ -153,6 +160,33 @@ async function timerConflict(
   return requireLiveTimers ? await olderAgentProblem(cp, current) : null;
 }
 
+/** Refuses a change to the `arp` driver that would cut off a virtual IP on cloud VMs. */
+async function driverConflict(
+  cp: ControlPlane,
+  validate: ValidateModule,
+  clusterId: string,
+  { addressDriver, addressSettings }: ClusterRequest,
+): Promise<ApiFailure | null> {
+  if (addressDriver === undefined && addressSettings === undefined) return null;
+  const current = (await cp.clusters.read(EVERYWHERE, clusterId))?.value;
+  if (current === undefined) return null;
+  const settings = {
+    ...current.settings,
+    ...(addressDriver && { addressDriver }),
+    ...(addressSettings && { addressSettings }),
+  };
+  for (const { id: moduleId, sha256, nodes } of current.modules) {
+    const usesArp = (cluster: ClusterSettings): boolean =>
+      addressDriverOf(cluster, moduleId).driver === "arp";
+    if (usesArp(current.settings) || !usesArp(settings)) continue;
+    const config = await storedConfig(cp, validate, sha256);
+    const [address] = config.ok ? addressesOf(config.value) : [];
+    const refusal = await cloudArpRefusal(cp, settings, { moduleId, address, nodes });
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
 function addressProblem({
   addressDriver,
   addressSettings,
@@ -212,6 +246,11 @@ export async function putModule(
     validated.value.hasSecrets,
   );
   if (refusal !== null) return err(refusal);
+  const [address] = addressesOf(validated.value.config);
+  const unreachable =
+    cluster &&
+    (await cloudArpRefusal(cp, cluster.settings, { moduleId, address, nodes: nodes ?? [] }));
+  if (unreachable) return err(unreachable);
   const tooOld = await releaseRefusal(cp, clusterId, nodes ?? [], validated.value.config);
   if (tooOld !== null) return err(tooOld);
   return storeVersion(cp, clusterId, { ...upload, bytes: bytes.value }, validated.value);

@@ -177,8 +177,11 @@ async function attempt(
   });
 }
 
-const problemsOf = ({ message, details = [message] }: ApiFailure): DraftProblem[] =>
-  parseProblems(details, "error").slice(0, 60);
+const problemsOf = ({ code, message, remedy, details }: ApiFailure): DraftProblem[] =>
+  parseProblems(
+    details ?? [code === "conflict" && remedy ? `${message} (${remedy})`.slice(0, 900) : message],
+    "error",
+  ).slice(0, 60);
 
 export async function validateDraft(
   target: DraftTarget,

@@ -14,6 +14,7 @@ import { moduleNameOf, planProtection } from "#model/protect/plan-protection.ts"
 import { primaryQuestion, standbyQuestion } from "#model/protect/survey-questions.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { routedAddressOf } from "#model/states/address-gap.ts";
+import { cloudArpRefusal } from "../configuration/cloud-arp-refusal.ts";
 import { templates, validateDraft } from "../drafts/drafts.ts";
 import { requireAnswer } from "./ask-node.ts";
 import { type InspectionTarget, installedModules, replicatedPathsOf } from "./installed-modules.ts";
@@ -79,6 +80,12 @@ export async function computePlan(
     modules,
     isCloudAddress,
   });
+  const planned = { moduleId: name, address: request.vip, nodes: [nodes.primary, nodes.standby] };
+  const refusal = await cloudArpRefusal(cp, cluster.settings, planned);
+  if (refusal !== null) {
+    const { message: text, remedy = "" } = refusal;
+    plan.blockers.unshift({ code: "arp-in-cloud", text, remedy });
+  }
   if (plan.blockers.length === 0) plan.blockers.push(...(await moduleErrors(target, plan)));
   if (isAmbiguous) {
     plan.blockers.unshift({

@@ -12,6 +12,7 @@ import type { AddressView, Change, ModuleOnNode, ModuleView } from "#model/contr
 import type { WitnessRow } from "#model/contract/votes.ts";
 import { withProbeProblems } from "#model/health/probe-results.ts";
 import { utcText } from "#model/shared/utc-text.ts";
+import { cloudArpProblem } from "#model/states/cloud-arp.ts";
 import { markSuperseded } from "#model/states/freshness.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { newerCopyText } from "#model/states/newer-copy.ts";
@@ -189,7 +190,10 @@ function moduleOnNode(source: ViewSource, entry: ModuleEntry, nodeId: string): M
   const record = source.reports.get(nodeId);
   const report = record?.report.modules.find((module) => module.moduleId === moduleId) ?? null;
   const current = currentReport(source.reports, nodeId, source.nowMs);
-  const problems = current === null ? [] : problemsIn(current, moduleId);
+  const problems = current === null ? [] : [...problemsIn(current, moduleId)];
+  const vip = { moduleId, address: report?.vips[0]?.address };
+  const arp = current && cloudArpProblem(source.cluster.settings, vip, nodeId, current);
+  if (arp) problems.push({ code: "arpInCloud", impact: "none", failsDoctor: true, ...arp });
   // The files stay on a node that has stopped reporting.
   problems.push(...lostWritesProblems(nodeId, report));
   return {

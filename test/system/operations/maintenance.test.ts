@@ -64,6 +64,9 @@ test("status reports how much an unreachable copy is missing", async () => {
 
 test("an announced reboot moves the role before the machine goes down", async () => {
   await site.boot("node1");
+  // The lab's ARP address is refused once a node reports a cloud.
+  const orders = new Ledger(site, "orders", LAB_VIP);
+  await orders.start("node1", "node2", { service: "" });
   const emulator = await copyProgram(site, "node1", METADATA);
   await site.on(
     "node1",
@@ -75,8 +78,11 @@ test("an announced reboot moves the role before the machine goes down", async ()
     `sed -i 's|none|azure=http://127.0.0.1:${METADATA_PORT}|' /etc/mirrorfarm/agent.conf
     systemctl restart mirrorfarm`,
   );
-  const orders = new Ledger(site, "orders", LAB_VIP);
-  await orders.start("node1", "node2", { service: "" });
+  await site.module("orders").waitForStates({ node1: "SECOND", node2: "PRIM" });
+  await site.waitForHealth("orders", "Protected");
+  await site.cli("module switch orders --to node1");
+  await orders.expectServing("node1", "PRIM");
+  expect((await site.tryCli("doctor orders")).stdout).toContain("node1 runs on Azure");
 
   await site.on("node1", "systemctl kill --signal=USR2 metadata");
   await eventually(() => site.journal("node1")).toMatch(/: begun$/m);

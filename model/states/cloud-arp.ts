@@ -1,0 +1,30 @@
+/** A cloud network ignores ARP announcements, so the `arp` driver's address reaches no client. */
+import { addressDriverOf, type ClusterSettings } from "../contract/configuration.ts";
+import type { NodeReport } from "../contract/report.ts";
+
+const CLOUDS: ReadonlyMap<string, { readonly name: string; readonly driver: string }> = new Map([
+  ["aws", { name: "AWS", driver: "aws-secondary-ip" }],
+  ["azure", { name: "Azure", driver: "azure-ip-config" }],
+  ["gcp", { name: "Google Cloud", driver: "gcp-alias-ip" }],
+]);
+
+export interface CloudArpProblem {
+  readonly text: string;
+  readonly remedy: string;
+}
+
+/** `address` is a virtual IP of the module, if it has any. */
+export function cloudArpProblem(
+  settings: ClusterSettings,
+  { moduleId, address }: { readonly moduleId: string; readonly address: string | undefined },
+  nodeId: string,
+  report: Pick<NodeReport, "machine" | "cloud"> | undefined,
+): CloudArpProblem | null {
+  const cloud = CLOUDS.get(report?.cloud ?? report?.machine?.cloud ?? "");
+  if (cloud === undefined || address === undefined) return null;
+  if (addressDriverOf(settings, moduleId).driver !== "arp") return null;
+  return {
+    text: `clients cannot reach the virtual IP ${address} with the address driver arp: ${nodeId} runs on ${cloud.name}, whose network ignores ARP announcements`,
+    remedy: `select a cloud driver with mirrorfarm address use ${cloud.driver} --settings FILE (see docs/reference/address-drivers.md), or use a load balancer instead of a virtual IP`,
+  };
+}
