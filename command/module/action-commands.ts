@@ -75,7 +75,7 @@ export function addActionCommands(module: Command, session: Session): void {
     .option("--to <node>", "node to promote")
     .option(
       "--confirm <name>",
-      "module name, to switch over despite differing copies or owners, or a failed start check",
+      "module name, to switch over despite differing or unverified copies, differing owners or a failed start check",
     );
   action(
     "force-primary",

@@ -6,6 +6,7 @@
 import type { CommandKind, CommandRequest, Operation } from "#model/contract/commands.ts";
 import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
+import { copyDoubt, DOUBT_TEXTS } from "#model/states/copy-doubt.ts";
 import { isRunning } from "#model/states/lifecycle.ts";
 import { newerCopyText, stillServingText } from "#model/states/newer-copy.ts";
 import { isFirstStart } from "../view/attention.ts";
@@ -254,6 +255,9 @@ function peerChecks(module: ModuleView, primary: ModuleOnNode): ActionPlan["chec
         : `${nodeId} is not in the in-sync set`,
       isMet: isInSync,
     },
+    ...(copyDoubt(module.nodes) === "unverified"
+      ? [{ text: `${DOUBT_TEXTS.unverified} (see Replication)`, isMet: false }]
+      : []),
     ...(hasDifferences
       ? [
           {

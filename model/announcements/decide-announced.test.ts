@@ -35,6 +35,12 @@ describe("a scheduled reboot", () => {
   const NOTHING = { switchOver: false, mayBegin: false, isGoing: true, patienceMs: 0 };
 
   test.each<[string, LocalModule, change: Partial<typeof NOTHING>, why: RegExp]>([
+    [
+      "causes no switchover to a copy in doubt",
+      { ...PRIMARY, doubt: "unverified" },
+      {},
+      /staying primary because the copies have not been verified/,
+    ],
     ["of a primary causes a switchover", PRIMARY, { switchOver: true }, /switching over to node2/],
     ["of a secondary is approved", SECONDARY, { mayBegin: true }, /can proceed/],
   ])("%s", (_, local, change, reason) => {

@@ -1,6 +1,7 @@
 import { PATIENCE_MS_MAX } from "../quorum/peer-state.ts";
 import type { NodeId, UnixMs } from "../shared/ids.ts";
 import { utcText } from "../shared/utc-text.ts";
+import { type CopyDoubt, DOUBT_TEXTS } from "../states/copy-doubt.ts";
 import type { AnnouncedEvent } from "./announced-event.ts";
 
 /** The local state of a module that affects the response to a scheduled event. */
@@ -20,6 +21,7 @@ export type LocalMirror = {
   readonly role: "primary" | "secondary" | "none";
   /** On a primary: a peer that is in sync, ready and without a scheduled outage, if any. */
   readonly successor: NodeId | null;
+  readonly doubt?: CopyDoubt | null;
   readonly isHandingOver: boolean;
   readonly isInMaintenance: boolean;
   /** A peer also has a scheduled outage. */
@@ -165,6 +167,9 @@ function decideEnd({ name }: AnnouncedEvent, local: LocalMirror): EventDecision 
       ? "the peer also has a scheduled outage"
       : "no other node is in sync and ready";
     return { ...goingDown, reason: `${name}: staying primary because ${cause}` };
+  }
+  if (local.doubt != null) {
+    return { ...goingDown, reason: `${name}: staying primary because ${DOUBT_TEXTS[local.doubt]}` };
   }
   const reason = `${name}: switching over to ${local.successor} before the event`;
   return { ...goingDown, switchOver: true, reason };

@@ -84,5 +84,7 @@ export const ComparisonFacts = z.object({
   dueAtMs: z.nullable(UnixMs),
   /** Absent before release 0.4.0, whose agents reject the command `repair`. */
   canRepair: z.optional(z.boolean()),
+  /** A copy may be damaged, and no verification has ruled that out. Absent before release 0.5.0. */
+  isUnverified: z.optional(z.boolean()),
 });
 export type ComparisonFacts = z.infer<typeof ComparisonFacts>;

@@ -75,6 +75,7 @@ const HANDLED_WHILE_BROKEN: ReadonlySet<NodeEvent["kind"]> = new Set([
   "copyChecked",
   "blockingChanged",
   "noticeChanged",
+  "doubtChanged",
   "timersChanged",
   "persistRecovered",
 ]);
@@ -221,6 +222,8 @@ function observe(s: NodeState, e: LaterEvent, nowMs: BootMs): NodeState {
       return changeTimers(s, e.timers);
     case "noticeChanged":
       return patch(s, { notice: e.notice });
+    case "doubtChanged":
+      return patch(s, { isPeerCopyInDoubt: e.isInDoubt });
     case "stallNoticed":
       return report(
         patch(s, { unconfirmedSinceMs: nowMs, timeoutsCountFromMs: nowMs }),

@@ -181,6 +181,8 @@ export type NodeEvent =
   | { readonly kind: "commanded"; readonly command: Command }
   /** The platform announced an event for this machine; null once the event is over. */
   | { readonly kind: "noticeChanged"; readonly notice: MachineNotice | null }
+  /** The peer's copy awaits a verification or a repair. */
+  | { readonly kind: "doubtChanged"; readonly isInDoubt: boolean }
   /** BOOTTIME may have missed a pause, so the leases counted on it are in doubt. */
   | {
       readonly kind: "stallNoticed";

@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import type { CommandRequest, NodeCommand } from "#model/contract/commands.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
+import { DOUBT_TEXTS, doubtRemedy } from "#model/states/copy-doubt.ts";
 import type { HostedModule } from "../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../modules/mirror/hosted-mirror.ts";
 import type { Outcome } from "../platform/reports/outcome.ts";
@@ -9,13 +10,25 @@ import type { Outcome } from "../platform/reports/outcome.ts";
 /** How long a local command may take; its caller waits for it. */
 const LOCAL_MS_MAX = 110_000;
 
+/** Why the secondary's copy rules out a requested switchover; null if it does not. */
+export function doubtRefusal(module: HostedModule): string | null {
+  if (!(module instanceof HostedMirror)) return null;
+  const { successor, doubt } = module.here;
+  if (successor === null || doubt == null) return null;
+  const { moduleId } = module.installed;
+  return `${DOUBT_TEXTS[doubt]}: run ${doubtRemedy(doubt, moduleId)}, or switch anyway with mirrorfarm --local module switch ${moduleId} --confirm ${moduleId}`;
+}
+
 export function localRefusal(
   module: HostedModule | undefined,
   { kind, confirm }: CommandRequest,
 ): Outcome | null {
   if (kind !== "switchover" || !(module instanceof HostedMirror)) return null;
   const { moduleId } = module.installed;
-  if (!module.module.peerApplication.ownersDiffer || confirm === moduleId) return null;
+  if (confirm === moduleId) return null;
+  const doubt = doubtRefusal(module);
+  if (doubt !== null) return { outcome: "refused", text: doubt };
+  if (!module.module.peerApplication.ownersDiffer) return null;
   const text = `owners of replicated files differ on the secondary: see its status, or switch anyway with mirrorfarm --local module switch ${moduleId} --confirm ${moduleId}`;
   return { outcome: "refused", text };
 }

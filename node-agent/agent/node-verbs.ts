@@ -15,6 +15,7 @@ import { HostedMirror } from "../modules/mirror/hosted-mirror.ts";
 import { runProgram } from "../platform/exec-file.ts";
 import { host } from "../platform/host.ts";
 import type { Agent } from "./agent.ts";
+import { doubtRefusal } from "./local-command.ts";
 
 /** SafeKit's control verbs are asynchronous: they wait only long enough to report a refusal. */
 const REFUSAL_MS_MAX = 1_000;
@@ -32,6 +33,8 @@ export async function runNodeVerb(agent: Agent, request: VerbRequest): Promise<V
     const text = `safekit ${[verb, ...words].join(" ")} called by ${request.identity ?? request.script ?? "an operator"}`;
     agent.log(moduleId, { kind: "scriptSaid", severity: "U", text });
   }
+  const doubt = verb === "swap" ? doubtRefusal(module) : null;
+  if (doubt !== null) return failure(doubt);
   switch (verb) {
     case "start":
     case "stop":

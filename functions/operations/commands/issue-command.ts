@@ -5,6 +5,7 @@ import type { ApiFailure } from "#model/contract/errors.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
+import { copyDoubt } from "#model/states/copy-doubt.ts";
 import { createOperation, requestHash } from "../../state/commands/operations.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
@@ -102,7 +103,14 @@ async function observeNodes(
     nodeId: id,
     report: value.report.modules.find((module) => module.moduleId === moduleId) ?? null,
   }));
+  const current = nodes.filter(({ nodeId }) => witness?.inSync.includes(nodeId));
   return {
+    doubt: copyDoubt(current),
+    isStandby: (nodeId) =>
+      current.some(
+        ({ nodeId: id, report }) =>
+          id === nodeId && report?.state === "SECOND" && report.maintenance == null,
+      ),
     difference: copiesDiffer(nodes)?.text ?? null,
     isUnreachable: (nodeId) => isReportStale(reports.get(nodeId) ?? NEVER_REPORTED, nowMs),
     reportsAside: (nodeId) =>

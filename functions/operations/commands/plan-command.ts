@@ -9,6 +9,7 @@ import type { NodeProblem } from "#model/contract/problems.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { type CopyDoubt, DOUBT_TEXTS, doubtRemedy } from "#model/states/copy-doubt.ts";
 
 export interface CommandPlan {
   /** Nodes per phase: a phase begins when the one before is done. */
@@ -33,6 +34,9 @@ export interface NodeObservations {
   lossOf(nodeId: string): PossibleLoss | null;
   /** An unresolved difference between the copies, if a comparison found one. */
   readonly difference: string | null;
+  readonly doubt?: CopyDoubt | null;
+  /** The node would take over if the primary stopped. */
+  isStandby?(nodeId: string): boolean;
 }
 const NO_OBSERVATIONS: NodeObservations = {
   isUnreachable: () => false,
@@ -61,7 +65,12 @@ export function planCommand(
   const discardProblem = invalidDiscardReason(module, primary, request);
   if (discardProblem !== null) return err(failure("badRequest", discardProblem));
   if (kind === "start") return ok({ phases: [node === undefined ? module.nodes : [node]] });
-  if (kind === "stop") return ok({ phases: stopPhases(module, record, node, observed) });
+  if (kind === "stop") {
+    const refusal = node === primary ? handoverRefusal(module, node, observed) : null;
+    return refusal === null
+      ? ok({ phases: stopPhases(module, record, node, observed) })
+      : err(refusal);
+  }
   if (kind.startsWith("checker-")) return planChecker(module, request, observed);
   if (module.mode !== "mirror") return planFarm(module, request, observed);
   if (kind === "restart") {
@@ -260,6 +269,24 @@ function planMaintenance(
   return ok({ phases: [reachable.length === 0 ? module.nodes : reachable] });
 }
 
+/** Stopping only the primary is a planned switchover too. */
+function handoverRefusal(
+  { id, nodes }: ModuleEntry,
+  primary: string,
+  { doubt, isStandby, isUnreachable }: NodeObservations,
+): ApiFailure | null {
+  const standby = nodes.find(
+    (node) => node !== primary && isStandby?.(node) && !isUnreachable(node),
+  );
+  if (doubt == null || standby === undefined) return null;
+  const text = `stopping ${primary} would switch over to ${standby}, but ${DOUBT_TEXTS[doubt]}`;
+  return failure(
+    "refused",
+    text,
+    `run ${doubtRemedy(doubt, id)}, or stop both nodes with mirrorfarm module stop ${id}`,
+  );
+}
+
 /** Stops secondaries first, so that the primary's stop cannot trigger a failover. */
 function stopPhases(
   module: ModuleEntry,
@@ -305,6 +332,10 @@ function planSwitchover(
   if (obstacle !== undefined && !isDown && confirm !== module.id) {
     const remedy = `${SWITCHOVER_OBSTACLES.get(obstacle.code)}, or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;
     return err(failure("refused", obstacle.text, remedy));
+  }
+  if (observed.doubt === "unverified" && !isDown && confirm !== module.id) {
+    const remedy = `run ${doubtRemedy("unverified", module.id)}, or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;
+    return err(failure("refused", DOUBT_TEXTS.unverified, remedy));
   }
   // The primary stops, flushes and releases its role. The secondary then requests promotion.
   return ok({ phases: [[primary]], node: target });

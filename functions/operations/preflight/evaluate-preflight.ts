@@ -6,7 +6,7 @@ import { ACCEPT_CONDITION } from "#model/contract/agent-run.ts";
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/snapshot.ts";
 import { utcText } from "#model/shared/utc-text.ts";
-import { copiesDiffer } from "#model/states/copies-differ.ts";
+import { copyDoubt, DOUBT_TEXTS, doubtRemedy } from "#model/states/copy-doubt.ts";
 import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { breaksPeerLink, problemsOf } from "#model/states/problems.ts";
 import { versionText } from "#model/states/reported-health.ts";
@@ -106,9 +106,11 @@ function copyFinding(
   if (report === null || silent) return unknown(subject, `${nodeId} is not reporting`);
   const isReady = report.state === "SECOND" && report.readiness === "Ready";
   if (isReady && report.replication?.attached === true) {
-    if (copiesDiffer(module.nodes) === null)
-      return green(subject, "in sync, and ready to take over");
-    const repair = `mirrorfarm replication repair ${module.id} PATH --from NODE`;
+    const doubt = copyDoubt(module.nodes);
+    if (doubt === "unverified")
+      return { ...unknown(subject, DOUBT_TEXTS[doubt]), remedy: doubtRemedy(doubt, module.id) };
+    if (doubt === null) return green(subject, "in sync, and ready to take over");
+    const repair = doubtRemedy(doubt, module.id);
     return red(
       subject,
       "a verification has found files that differ: mirrorfarm status names the first",

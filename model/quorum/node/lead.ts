@@ -262,6 +262,7 @@ function beginHandover(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeStat
   if (to === null || to !== preferred || secondaryOf(role, to).hasTriedReturn) return s;
   if (livePeer(s, to, nowMs)?.hasFailedStart === true) return s;
   if (livePeer(s, to, nowMs)?.ownersDiffer === true) return s;
+  if (s.isPeerCopyInDoubt === true) return s;
   // `defaultprim` is not urgent, so it waits until the witness has recorded the join.
   if (s.durable.joining === to) return s;
   const { step } = firstHandoverStep(s);

@@ -64,6 +64,8 @@ export type NodeState = {
   readonly heldBlocker: string | null;
   /** The event that the platform has announced for this machine. */
   readonly notice: MachineNotice | null;
+  /** Delays the return to the preferred primary, and never a failover. */
+  readonly isPeerCopyInDoubt?: boolean;
   /** The wall clock minus BOOTTIME; null until an event has carried the wall clock. */
   readonly unixAheadMs: number | null;
   /** The data disk's error; null if the disk works or is being retried. */

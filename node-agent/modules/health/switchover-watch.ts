@@ -15,7 +15,7 @@ import { PROBE_TEXT_CHARS_MAX } from "#model/quorum/peer-state.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import type { Result } from "#model/shared/result.ts";
-import { copiesDiffer } from "#model/states/copies-differ.ts";
+import { copyDoubt } from "#model/states/copy-doubt.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { actionTaken } from "../lifecycle/service-events.ts";
 import type { SwitchableMirror } from "../lifecycle/switchable-mirror.ts";
@@ -52,7 +52,7 @@ export class SwitchoverWatch implements ProbeContext {
   readonly #options: SwitchoverWatchOptions;
   readonly #clients: ClientWatch;
   #report: Pick<ModuleReport, "problems" | "preflight" | "checkers"> = {};
-  #areCopiesDifferent = false;
+  #isCopyInDoubt = false;
   #isClosed = false;
   #peerReachableSinceMs: number | null = null;
   /** A switchover that has not stopped the application yet, with the mark to restore on abort. */
@@ -93,7 +93,7 @@ export class SwitchoverWatch implements ProbeContext {
 
   onReport(report: ModuleReport): void {
     this.#report = report;
-    this.#areCopiesDifferent = copiesDiffer([{ nodeId: this.#options.nodeId, report }]) !== null;
+    this.#isCopyInDoubt = copyDoubt([{ nodeId: this.#options.nodeId, report }]) !== null;
   }
 
   /** Called at each change of the module: a restart or a drill can begin and end between polls. */
@@ -186,7 +186,7 @@ export class SwitchoverWatch implements ProbeContext {
       isInMaintenance: state.isInMaintenance,
       hasDisabledChecker: this.#report.checkers?.some(({ isEnabled }) => !isEnabled) ?? false,
       job: runningJob(),
-      isPeerInSync: state.hasSuccessor && !this.#areCopiesDifferent,
+      isPeerInSync: state.hasSuccessor && !this.#isCopyInDoubt,
       recentError: this.#error !== null && nowMs() < this.#error.untilMs ? this.#error.text : null,
     });
     const next = state.isHealthy ? decision : undefined;

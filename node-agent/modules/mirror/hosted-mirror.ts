@@ -164,6 +164,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
       this.#started.resolve(false);
       throw error;
     }
+    this.#updateDoubt();
     this.#started.resolve(true);
     this.#owners = watchOwners(installed.moduleId, this.#mirror, peering, this.#options.ports);
     const checkNetworks = networkChecks(this.#options, this.module, () => this.#isClosed);
@@ -192,6 +193,10 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     });
   }
 
+  #updateDoubt(): void {
+    this.module.setPeerCopyInDoubt(this.comparisons.doubt !== null);
+  }
+
   #announceVersion(): void {
     const { moduleId, version, sha256 } = this.installed;
     const files = this.#mirror.paths.fileIndexes;
@@ -213,7 +218,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
   }
 
   get here(): LocalMirror {
-    return this.module.here;
+    return { ...this.module.here, doubt: this.comparisons.doubt };
   }
 
   notice(notice: MachineNotice | null): void {
@@ -330,6 +335,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
 
   onEngineEvent(event: EngineEvent): void {
     this.comparisons.onEngineEvent(event);
+    if (event.kind === "comparisonEnded") this.#updateDoubt();
     if (event.kind === "gapNoticed") this.#timerWatch.onDiskPause(event.gapMs, event.endedAtBootMs);
     reportCopyNotices(event, this.installed.moduleId, this.module.problems, this.#options.emit);
     // The guard has removed the mounts, because this agent was unresponsive. The processes that
@@ -343,6 +349,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
 
   report(): Promise<ModuleReport> {
     void this.#owners?.poll(this.#options.ports.clock.bootMs());
+    this.#updateDoubt();
     return this.#reporter.report();
   }
 

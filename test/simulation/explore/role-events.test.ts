@@ -134,6 +134,8 @@ function eventOf(kind: (typeof ALL_EVENTS)[number], { state, w }: Sample): NodeE
       return { kind, command: { kind: "stop" } };
     case "noticeChanged":
       return { kind, notice: { isGoing: true, patienceMs: 10_000 } };
+    case "doubtChanged":
+      return { kind, isInDoubt: true };
     case "timersChanged":
       return { kind, timers: { ...state.config.timers, peerLeaseMs: 15_000 } };
     case "stallNoticed":

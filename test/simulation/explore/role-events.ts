@@ -41,6 +41,7 @@ const EVENTS: Readonly<Record<Exclude<EventKind, "started">, string | null>> = {
   filesChanged: "no disk is restored here",
   watermarksSaved: "no disk is restored here",
   splitbrainAnswered: "there are no checkers here",
+  doubtChanged: "it only delays the return to the preferred primary",
   noticeChanged: "it changes timeouts and preferences, never what a node may do",
   timersChanged: "timers are fixed here (see test/simulation/sim/timer-change.test.ts)",
   stallNoticed: "the run with free clocks covers paused clocks",

@@ -66,6 +66,14 @@ test("differing copies raise an alarm until a full resync", async () => {
   expect(alarmed.why).toContain("replication resync app --full --node node2");
   const refused = await site.tryCli("module switch app");
   expect(refused.stderr).toContain("the copies differ");
+  expect((await site.tryCli("module stop app --node node1")).stderr).toContain("found differences");
+  for (const command of [
+    "mirrorfarm --local module switch app",
+    "/opt/mirrorfarm/safekit swap -m app",
+    "/opt/mirrorfarm/safekit swap -m app -i script",
+  ]) {
+    expect(await site.on("node1", `! ${command} 2>&1`)).toContain("found differences");
+  }
   const resynced = await site.tryCli(
     "replication resync app --full --node node2 --yes --confirm app",
   );

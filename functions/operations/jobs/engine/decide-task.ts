@@ -50,6 +50,16 @@ export function decideTask(
       const claimed = { ...step, claimedUntilMs: nowMs + CLAIM_MS };
       return { task: withStep(task, claimed), action: verdict };
     }
+    case "prerequisite": {
+      // A command in flight has the id that the inserted step would use.
+      if (nowMs < (step.claimedUntilMs ?? 0)) return { task };
+      const { startedAtMs, claimedUntilMs, provisionalSinceMs, ...rest } = step;
+      const steps = task.steps.toSpliced(currentStep(task), 1, verdict.step, {
+        ...rest,
+        state: "waiting",
+      });
+      return { task: beginNextStep({ ...task, steps }, nowMs) };
+    }
     case "wait":
       return {
         task: withStep(task, { ...step, text: clip(verdict.text), provisionalSinceMs: undefined }),

@@ -49,7 +49,14 @@ export interface StepResult {
   readonly isProvisional?: boolean;
 }
 
-export type Verdict = StepResult | StepAction | { readonly kind: "wait"; readonly text: string };
+/** Runs `step` first, and then starts the current step again. That one must not have acted yet. */
+type Prerequisite = { readonly kind: "prerequisite"; readonly step: JobStep };
+
+export type Verdict =
+  | StepResult
+  | StepAction
+  | Prerequisite
+  | { readonly kind: "wait"; readonly text: string };
 
 /** A step that concerns one module. */
 export interface StepRule<Observed = object> {

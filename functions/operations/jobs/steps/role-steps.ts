@@ -1,7 +1,13 @@
 /** The steps that move roles and clients between nodes, and check the result. Pure. */
+
+import type { RunningComparison } from "#model/contract/comparison.ts";
 import type { ModuleView } from "#model/contract/snapshot.ts";
 import { probeResults } from "#model/health/probe-results.ts";
 import { secondsText } from "#model/jobs/drill-report.ts";
+import { copiesDiffer } from "#model/states/copies-differ.ts";
+import { copyDoubt, DOUBT_TEXTS, doubtRemedy } from "#model/states/copy-doubt.ts";
+import { currentStep } from "../engine/decide-task.ts";
+import { step as newStep } from "../engine/plan.ts";
 import {
   APPLICATION_MS_MAX,
   awaitCommand,
@@ -45,6 +51,19 @@ function afterFailedProbe({ address, witness }: ModuleView, text: string): Verdi
   return isMoving ? wait(text) : provisional(failed(text));
 }
 
+/** Inserts one comparison before a switchover. It has no stage, so a patch can still be cancelled. */
+function verifyFirst({ task, step: { node, module }, moduleId }: StepContext): Verdict {
+  if (task.steps[currentStep(task) - 1]?.kind !== "compare") {
+    return {
+      kind: "prerequisite",
+      step: { ...newStep("compare", node), ...(module && { module }) },
+    };
+  }
+  return provisional(
+    failed(`${DOUBT_TEXTS.unverified}: run ${doubtRemedy("unverified", moduleId)}`),
+  );
+}
+
 /** With `awaitsInterruption`, the step waits for the events that show how long no node served. */
 export function checkSwitch(context: StepContext, awaitsInterruption = false): Verdict {
   const { job, view, step, operation, startedAtMs } = context;
@@ -52,6 +71,7 @@ export function checkSwitch(context: StepContext, awaitsInterruption = false): V
   if (operation === null && job.stopReason !== undefined) {
     return { kind: "unknown", text: `Not attempted: ${job.stopReason}.` };
   }
+  if (operation === null && copyDoubt(view.nodes) === "unverified") return verifyFirst(context);
   const target = view.nodes.filter(({ nodeId }) => nodeId === node);
   const failure = operation === null ? null : serviceFailure(target, startedAtMs);
   const probe = probeResults(view.nodes).find((result) => result.target === node)?.outcome;
@@ -139,8 +159,28 @@ function checkCopies(context: StepContext): Verdict {
   if (running == null) {
     return provisional({ kind: "unknown", text: "No node is reporting the comparison." });
   }
-  const percent = 5 * Math.floor((20 * running.doneBytes) / Math.max(1, running.totalBytes));
-  return wait(`${percent} % compared.`);
+  return awaitComparison(running);
+}
+
+const awaitComparison = ({ doneBytes, totalBytes }: RunningComparison): Verdict =>
+  wait(`${5 * Math.floor((20 * doneBytes) / Math.max(1, totalBytes))} % compared.`);
+
+/** The comparison before a switchover names its target, and awaits one that is already running. */
+function checkComparison(context: StepContext): Verdict {
+  const { job, view, step, operation } = context;
+  if (step.node === undefined) return checkCopies(context);
+  if (job.stopReason !== undefined) return skipped(`Not awaited: ${job.stopReason}.`);
+  const difference = copiesDiffer(view.nodes);
+  if (difference !== null) return failed(difference.text);
+  if (operation !== null) return checkCopies(context);
+  const comparison = nodeOf(view, view.witness?.primary ?? undefined)?.report?.replication
+    ?.comparison;
+  if (comparison?.running != null) return awaitComparison(comparison.running);
+  const { last } = comparison ?? {};
+  if (last?.outcome !== "equal") return checkCopies(context);
+  // The secondary may report a new result later than the primary.
+  const isVerified = last.endedAtMs >= context.startedAtMs || copyDoubt(view.nodes) === null;
+  return isVerified ? done(last.text) : checkCopies(context);
 }
 
 const checkFarmTraffic =
@@ -165,7 +205,7 @@ export const ROLE_STEPS = {
   switch: { limitMs: APPLICATION_MS_MAX, check: checkSwitch },
   return: { limitMs: APPLICATION_MS_MAX, check: checkReturn },
   address: { limitMs: ADDRESS_MS_MAX, check: checkAddress },
-  compare: { limitMs: 86_400_000, check: checkCopies },
+  compare: { limitMs: 86_400_000, check: checkComparison },
   healthy: { limitMs: ADDRESS_MS_MAX, check: checkHealth },
   drain: { limitMs: ADDRESS_MS_MAX, check: checkFarmTraffic("drain") },
   start: { limitMs: APPLICATION_MS_MAX, check: checkFarmTraffic("start") },

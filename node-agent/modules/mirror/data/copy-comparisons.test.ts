@@ -158,3 +158,22 @@ test.each([
   });
   expect([saved?.outcome, comparisons.poll(null).running !== null]).toEqual([outcome, isRunning]);
 });
+
+test("a copy is in doubt until the upgrade check has a result, and while it differs", () => {
+  upgradeCheck.isDue = true;
+  expect(comparisons.poll(nowMs).isUnverified).toBe(true);
+  endComparison(null, "cancelled on request");
+  expect(comparisons.doubt).toBe("unverified");
+  endComparison({ ...DIFFERENT, unkept: 0 });
+  expect(comparisons.doubt).toBe("different");
+  comparisons.onFullResync();
+  expect(comparisons.doubt).toBe(null);
+});
+
+test("beside an older peer, a verification removes the doubt until the next resync", () => {
+  peerRelease = "0.3.0";
+  expect(comparisons.poll(nowMs).isUnverified).toBe(true);
+  endComparison(EQUAL);
+  expect(comparisons.doubt).toBe(null);
+  expect(comparisons.poll(nowMs + 1).isUnverified).toBe(true);
+});

@@ -15,6 +15,7 @@ import {
 } from "#model/replication/comparison-schedule.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import type { CopyDoubt } from "#model/states/copy-doubt.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import { type Outcome, refused } from "../../../platform/reports/outcome.ts";
 import type { EngineEvent, ResyncProgress } from "../../../storage/engine-port.ts";
@@ -70,6 +71,7 @@ export class CopyComparisons {
   #isRepairing = false;
   /** When the last verification of this agent ended, or failed to start. */
   #lastAttemptAtMs: UnixMs | null = null;
+  #attachedSinceMs: UnixMs | null = null;
 
   constructor(ports: ComparisonPorts) {
     this.#ports = ports;
@@ -178,6 +180,7 @@ export class CopyComparisons {
   /** Returns the facts for a report, and starts a scheduled comparison if one is due. */
   poll(attachedSinceMs: UnixMs | null): ComparisonFacts {
     const { nowUnixMs, hourOf, module, schedule } = this.#ports;
+    this.#attachedSinceMs = attachedSinceMs;
     // A closed engine reports no end.
     if (this.#running !== null && this.#running.engine !== module.data.engine)
       this.#end(null, "replication has stopped");
@@ -193,7 +196,28 @@ export class CopyComparisons {
       comparisonDueMs(schedule, history, nowMs, hourOf);
     const isIdle = this.#running === null && !this.#isRepairing;
     if (dueAtMs !== null && dueAtMs <= nowMs && isIdle) void this.#beginScheduled();
-    return { running: this.#runningFacts(), last, dueAtMs, canRepair: true };
+    return {
+      running: this.#runningFacts(),
+      last,
+      dueAtMs,
+      canRepair: true,
+      isUnverified: this.#isUnverified(last),
+    };
+  }
+
+  /** Why no planned switchover may go to the peer's copy; null if one may. */
+  get doubt(): CopyDoubt | null {
+    const last = this.#read();
+    if (isUnrepaired(last)) return "different";
+    return this.#isUnverified(last) ? "unverified" : null;
+  }
+
+  /** Beside an older peer the upgrade check stays due, and a result holds until the next resync. */
+  #isUnverified(last: LastComparison | null): boolean {
+    const sinceMs = this.#attachedSinceMs ?? Number.POSITIVE_INFINITY;
+    return (
+      this.#ports.upgradeCheck.isDue && !(last?.outcome === "equal" && last.endedAtMs >= sinceMs)
+    );
   }
 
   /** A data process loads its resync and verification threads from its agent's release. */

@@ -56,6 +56,7 @@ export class MirrorModule {
   readonly #fence: Fence;
   readonly #gate = new MountGate();
   readonly #log: EmitEvent = (kind, severity, text) => this.#options.emit({ kind, severity, text });
+  #isPeerCopyInDoubt = false;
   #reason = "begins";
   #notice: MachineNotice | null = null;
 
@@ -241,6 +242,12 @@ export class MirrorModule {
     if (areEqual(notice, this.#notice)) return;
     this.#notice = notice;
     this.post({ kind: "noticeChanged", notice });
+  }
+
+  setPeerCopyInDoubt(isInDoubt: boolean): void {
+    if (isInDoubt === this.#isPeerCopyInDoubt || !this.#loop.hasBegun) return;
+    this.#isPeerCopyInDoubt = isInDoubt;
+    this.post({ kind: "doubtChanged", isInDoubt });
   }
 
   onView(view: HeartbeatView): void {

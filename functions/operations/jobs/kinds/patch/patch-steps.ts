@@ -142,6 +142,7 @@ export const PATCH_STEPS = {
   plan: nodeStep("plan", 0),
   upgrade: orderStep("upgrade", 2 * HOUR_MS),
   reboot: orderStep("reboot", HOUR_MS / 3),
+  compare: ROLE_STEPS.compare,
   switch: patchRule(ROLE_STEPS.switch),
   address: patchRule(ROLE_STEPS.address),
   return: patchRule(ROLE_STEPS.return),

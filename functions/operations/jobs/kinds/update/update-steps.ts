@@ -100,6 +100,7 @@ const grow: ClusterStep = {
 const isSilent = ({ view, step }: StepContext): boolean => nodeOf(view, step.node)?.silent ?? true;
 
 export const UPDATE_STEPS = {
+  compare: PATCH_STEPS.compare,
   switch: PATCH_STEPS.switch,
   address: PATCH_STEPS.address,
   return: PATCH_STEPS.return,
