@@ -5,10 +5,10 @@ import { readModuleArchive } from "#model/archive/read-module-archive.ts";
 import { TEMPLATE_PATH } from "#model/archive/templates.ts";
 import { findUnsafeScript } from "#model/archive/unsafe-scripts.ts";
 import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
+import { outcomeOf } from "#model/states/findings.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { newestOf } from "../../state/versions/version-history.ts";
-import { outcomeOf } from "./evaluate-preflight.ts";
 
 function remedyFor(id: string, newest: ModuleFiles): string {
   const restart = `mirrorfarm module restart ${id}`;
