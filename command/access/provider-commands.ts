@@ -1,9 +1,9 @@
-import { readFile } from "node:fs/promises";
 import { type Command, InvalidArgumentError } from "commander";
 import type * as z from "zod/mini";
 import { type Grants, grantsText, parseGrants } from "#model/contract/grants.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import type { ProviderSettings, ProviderView } from "#model/contract/users.ts";
+import { readSafely } from "../../node-agent/platform/safe-path.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table } from "../shared/terminal.ts";
@@ -106,7 +106,7 @@ async function settingsOf(
 
 async function readSecret(session: Session, file: string): Promise<string> {
   try {
-    const text = file === "-" ? await session.readInput() : await readFile(file, "utf8");
+    const text = file === "-" ? await session.readInput() : String(await readSafely(file));
     if (text.trim() !== "") return text.trim();
   } catch (cause) {
     throw new CliError(EXIT.usage, `--client-secret ${file}: ${String(cause)}`);

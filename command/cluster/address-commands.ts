@@ -1,10 +1,10 @@
-import { readFile } from "node:fs/promises";
 import { type Command, Option } from "commander";
 import { parseJsonFile } from "#model/archive/decode-text.ts";
 import type { AddressProposal } from "#model/contract/address-drivers.ts";
 import { AddressSettings } from "#model/contract/configuration.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
+import { readSafely } from "../../node-agent/platform/safe-path.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -75,7 +75,7 @@ async function preflight(session: Session, proposal: AddressProposal): Promise<v
 
 async function readSettings(session: Session, file: string): Promise<AddressSettings> {
   try {
-    const bytes = file === "-" ? Buffer.from(await session.readInput()) : await readFile(file);
+    const bytes = file === "-" ? Buffer.from(await session.readInput()) : await readSafely(file);
     return AddressSettings.parse(parseJsonFile(bytes));
   } catch (cause) {
     const reason = cause instanceof SyntaxError ? `invalid JSON: ${cause.message}` : String(cause);

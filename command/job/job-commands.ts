@@ -1,4 +1,4 @@
-import { open } from "node:fs/promises";
+import { constants } from "node:fs";
 import type { Command } from "commander";
 import type { ReceivedJob, ReceivedJobSummary } from "#model/contract/received-jobs.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
@@ -6,6 +6,7 @@ import { jobApi, patchApi, protectApi, rolloutApi } from "#model/contract/routes
 import { drillReport } from "#model/jobs/drill-report.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { openSafely } from "../../node-agent/platform/safe-path.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import {
   followJob,
@@ -85,7 +86,8 @@ async function drill(session: Session, moduleId: string, options: DrillOptions):
 /** Without a job, only checks that the file can be written. */
 async function writeReport(path: string, job: ReceivedJob | null): Promise<void> {
   try {
-    await using file = await open(path, job === null ? "a" : "w");
+    const { O_CREAT, O_TRUNC, O_WRONLY } = constants;
+    await using file = await openSafely(path, O_WRONLY | O_CREAT | (job === null ? 0 : O_TRUNC));
     if (job === null) return;
     const isJson = path.toLowerCase().endsWith(".json");
     await file.writeFile(isJson ? `${JSON.stringify(job, null, 2)}\n` : drillReport(job));

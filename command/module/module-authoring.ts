@@ -1,4 +1,4 @@
-import { mkdir, writeFile } from "node:fs/promises";
+import { mkdirSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { formatModuleError, loadModule } from "#model/archive/load-module.ts";
 import type { ModuleFiles } from "#model/archive/module-files.ts";
@@ -8,6 +8,7 @@ import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
 import { formatProblem } from "#model/module/problem.ts";
 import { routedAddressOf } from "#model/states/address-gap.ts";
+import { inDirectory, NEW_FILE, writeSafely } from "../../node-agent/platform/safe-path.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { discoveredValues, isRejectedEverywhere } from "./discovered-values.ts";
@@ -95,7 +96,7 @@ export async function pack(
 ): Promise<void> {
   const files = await validated(session, await unpack(await readModule(folder)), options);
   const path = options.output ?? `${basename(resolve(folder))}.safe`;
-  await save(session, path, async () => writeFile(path, await writeModuleArchive(files)));
+  await save(session, path, async () => writeSafely(path, await writeModuleArchive(files)));
 }
 
 export async function exportModule(
@@ -130,11 +131,10 @@ export async function validated(
 export function saveNew(session: Session, target: string, files: ModuleFiles): Promise<void> {
   return save(session, target, async () => {
     if (/\.(safe|zip)$/iu.test(target))
-      return writeFile(target, await writeModuleArchive(files), { flag: "wx" });
-    await mkdir(target);
+      return writeSafely(target, await writeModuleArchive(files), { flags: NEW_FILE });
+    inDirectory(dirname(target), {}, (held) => mkdirSync(held + basename(target)));
     for (const { path, bytes, mode } of files) {
-      await mkdir(dirname(join(target, path)), { recursive: true });
-      await writeFile(join(target, path), bytes, { mode });
+      await writeSafely(join(target, path), bytes, { mode, mkdir: 0o777 });
     }
   });
 }

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { lstat, readdir, readFile, stat } from "node:fs/promises";
+import { lstat, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
   ARCHIVE_LIMITS,
@@ -9,12 +9,13 @@ import {
   whyNotPath,
 } from "#model/archive/module-files.ts";
 import { isJunkFile } from "#model/archive/normalize-files.ts";
+import { readSafely } from "../../node-agent/platform/safe-path.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 
 export async function readModule(path: string): Promise<Uint8Array> {
   try {
     if (!(await stat(path)).isDirectory()) {
-      if (!/\.xml$/iu.test(path)) return await readFile(path);
+      if (!/\.xml$/iu.test(path)) return await readSafely(path);
       const remedy = `give the folder that contains ${CONFIGURATION_PATH}, or a .safe file`;
       throw new CliError(EXIT.failed, `${path} is not a module`, remedy);
     }
@@ -56,7 +57,7 @@ async function readFolder(folder: string): Promise<ModuleFile[]> {
     files.push({
       path,
       mode: entry.mode & 0o100 ? 0o755 : 0o644,
-      bytes: await readFile(join(folder, name)),
+      bytes: await readSafely(join(folder, name)),
     });
   }
   return files;

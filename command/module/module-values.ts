@@ -1,9 +1,8 @@
-/** `--set` and `--values`, for commands that read a module. */
-import { readFile } from "node:fs/promises";
 import { type Command, InvalidArgumentError } from "commander";
 import type { ValueSources } from "#model/archive/module-parameters.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 import type { Result } from "#model/shared/result.ts";
+import { readSafely } from "../../node-agent/platform/safe-path.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 
@@ -36,7 +35,7 @@ export async function valuesFromOptions({
 }: ValueOptions): Promise<Values> {
   if (file === undefined) return set;
   const { readValues } = await import("#model/archive/module-parameters.ts");
-  const bytes = await readFile(file).catch((cause: Error) => {
+  const bytes = await readSafely(file).catch((cause: Error) => {
     throw new CliError(EXIT.notFound, `cannot read ${file}: ${cause.message}`);
   });
   return new Map([...orFail(readValues(bytes, file)), ...set]);

@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import * as z from "zod/mini";
 import {
   SERVER_CONTEXT_FILE,
@@ -8,6 +8,7 @@ import {
   USER_SERVER_STATE,
 } from "#model/contract/local-server.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
+import { inDirectory } from "../../node-agent/platform/safe-path.ts";
 import { CliError, EXIT } from "./exit.ts";
 
 export type Context = {
@@ -60,10 +61,14 @@ export function saveContext(
   { url, secret, ca, cluster }: Context,
 ): string {
   const path = contextPath(environment);
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const text = JSON.stringify({ url, secret, ca, ...(cluster === null ? {} : { cluster }) });
-  writeFileSync(`${path}.new`, text, { mode: 0o600 });
-  renameSync(`${path}.new`, path);
+  // Under `sudo -E`, the home directory is another account's.
+  inDirectory(dirname(path), { mkdir: 0o700 }, (held) => {
+    const file = held + basename(path);
+    rmSync(`${file}.new`, { force: true });
+    writeFileSync(`${file}.new`, text, { mode: 0o600, flag: "wx" });
+    renameSync(`${file}.new`, file);
+  });
   return path;
 }
 
@@ -71,7 +76,7 @@ export function saveContext(
 export function deleteContext(environment: Environment): boolean {
   const path = contextPath(environment);
   const existed = existsSync(path);
-  rmSync(path, { force: true });
+  if (existed) inDirectory(dirname(path), {}, (held) => rmSync(held + basename(path)));
   return existed;
 }
 

@@ -1,9 +1,9 @@
-import { readFile } from "node:fs/promises";
+import { readSafely } from "../../node-agent/platform/safe-path.ts";
 import { CliError, EXIT } from "./exit.ts";
 
 export async function readInputFile(file: string): Promise<Buffer> {
   try {
-    return await readFile(file);
+    return await readSafely(file);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new CliError(EXIT.notFound, `cannot read ${file}: ${reason}`);

@@ -1,10 +1,12 @@
-import { open, rm } from "node:fs/promises";
+import { rmSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import type { Command } from "commander";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import { MISSING_NODES_HEADER } from "#model/contract/support-archive.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { localNodeId } from "../../node-agent/cli/local-node.ts";
 import { localSupportArchive } from "../../node-agent/cli/local-support-archive.ts";
+import { inDirectory, NEW_FILE, openSafely } from "../../node-agent/platform/safe-path.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -23,10 +25,12 @@ async function snapshot(session: Session, path: string | undefined): Promise<voi
   const name = await (local ? localNodeId(session.stateDirectory) : session.api().cluster());
   const time = new Date(terminal.nowMs()).toISOString().replace(/[-:]|\.\d+/g, "");
   const file = path ?? `mirrorfarm-${name}-${time}.zip`;
-  const output = await open(file, "wx", 0o600).catch((error: NodeJS.ErrnoException) => {
-    const reason = error.code === "EEXIST" ? "the file exists" : describeError(error);
-    throw new CliError(EXIT.usage, plain(`cannot create ${file}: ${reason}`), "name a new file");
-  });
+  const output = await openSafely(file, NEW_FILE, { mode: 0o600 }).catch(
+    (error: NodeJS.ErrnoException) => {
+      const reason = error.code === "EEXIST" ? "the file exists" : describeError(error);
+      throw new CliError(EXIT.usage, plain(`cannot create ${file}: ${reason}`), "name a new file");
+    },
+  );
   let collected: Collected;
   try {
     collected = await (local ? fromThisNode : fromCluster)(session, name);
@@ -35,7 +39,7 @@ async function snapshot(session: Session, path: string | undefined): Promise<voi
     });
   } catch (error) {
     await output.close();
-    await rm(file, { force: true });
+    inDirectory(dirname(file), {}, (held) => rmSync(held + basename(file), { force: true }));
     throw error;
   }
   await output.close();

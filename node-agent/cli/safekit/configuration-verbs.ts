@@ -1,6 +1,7 @@
-import { copyFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { EXIT } from "../../../command/shared/exit.ts";
+import { writeSafely } from "../../platform/safe-path.ts";
 import type { Invocation } from "./invocation.ts";
 import { SOME_WORDS, type Verb } from "./verb.ts";
 
@@ -68,7 +69,7 @@ export const CONFIGURATION_VERBS: readonly Verb[] = [
         moduleId,
         `${configurationVersion}.safe`,
       );
-      copyFileSync(archive, call.words.join(" "));
+      await writeSafely(call.words.join(" "), readFileSync(archive), { mode: 0o600 });
       return EXIT.done;
     },
   },

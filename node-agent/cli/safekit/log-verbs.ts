@@ -1,8 +1,9 @@
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CliError, EXIT } from "../../../command/shared/exit.ts";
 import { moduleLogFiles } from "../../platform/module-log.ts";
+import { writeSafely } from "../../platform/safe-path.ts";
 import { type Invocation, usageError } from "./invocation.ts";
 import { ANY_WORDS, SOME_WORDS, type Verb } from "./verb.ts";
 
@@ -81,8 +82,8 @@ export const LOG_VERBS: readonly Verb[] = [
     usage: "[-A] FILE",
     words: SOME_WORDS,
     options: ["A", "l:"],
-    run(call) {
-      writeFileSync(call.words.join(" "), `${readLog(call).join("\n")}\n`);
+    async run(call) {
+      await writeSafely(call.words.join(" "), `${readLog(call).join("\n")}\n`);
       return EXIT.done;
     },
   },

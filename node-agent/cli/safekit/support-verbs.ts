@@ -1,7 +1,8 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { EXIT } from "../../../command/shared/exit.ts";
 import { logDirectory, logFileNames } from "../../modules/installed/log-files.ts";
+import { writeSafely } from "../../platform/safe-path.ts";
 import type { Invocation } from "./invocation.ts";
 import { SOME_WORDS, type Verb } from "./verb.ts";
 
@@ -30,7 +31,7 @@ async function snapshot(call: Invocation, file: string): Promise<number> {
     { path: `${moduleId}.safe`, content: readFileSync(archive) },
     ...logs.map(({ name, path }) => ({ path: `log/${name}`, content: readFileSync(path) })),
   ]);
-  writeFileSync(file, zip, { mode: 0o600 });
+  await writeSafely(file, zip, { mode: 0o600 });
   return call.print([file]);
 }
 

@@ -7,6 +7,7 @@ import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { type Accounts, systemAccounts } from "../../platform/accounts.ts";
 import { type Mount, readMounts } from "../../platform/linux/mount.ts";
+import { inDirectory } from "../../platform/safe-path.ts";
 import { AsideStore } from "../../storage/aside/aside-store.ts";
 import {
   discardMarker,
@@ -110,8 +111,8 @@ export const thisMachine: MirrorMachine = {
     try {
       let isEmpty = true;
       for (const tree of trees) {
-        mkdirSync(tree, { recursive: true });
-        if (readdirSync(tree).some((name) => !IGNORED.has(name))) isEmpty = false;
+        const names = inDirectory(tree, { mkdir: 0o777 }, (held) => readdirSync(held));
+        if (names.some((name) => !IGNORED.has(name))) isEmpty = false;
       }
       return isEmpty ? "empty" : "hasData";
     } catch {

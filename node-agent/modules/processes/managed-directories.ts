@@ -3,7 +3,8 @@
  * started the unit, and systemd cannot move a directory below `private` once it is a mount point.
  */
 import { lstatSync, mkdirSync, renameSync, symlinkSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
+import { inDirectory } from "../../platform/safe-path.ts";
 import type { UnitFacts } from "./unit-facts.ts";
 
 const BASES = [
@@ -12,13 +13,16 @@ const BASES = [
   ["LogsDirectory", "/var/log"],
 ] as const;
 
+/** The unit's user owns the parent of a nested directory. */
+const CREATING = { mkdir: 0o755 };
+
 /** systemd sets the owner and mode at each start. */
 export function createManagedDirectories(unit: UnitFacts): void {
   for (const [property, base] of BASES) {
     for (const name of unit[property].map((entry) => entry.replace(/:.*/, "")).sort()) {
       const path = join(base, name);
       if (unit.DynamicUser === "yes") createPrivate(path, join(base, "private"), name);
-      else if (entryAt(path) === undefined) mkdirSync(path, { recursive: true, mode: 0o755 });
+      else if (entryAt(path) === undefined) inDirectory(path, CREATING, () => undefined);
     }
   }
 }
@@ -28,12 +32,14 @@ const entryAt = (path: string) => lstatSync(path, { throwIfNoEntry: false });
 function createPrivate(link: string, privateBase: string, name: string): void {
   const path = join(privateBase, name);
   mkdirSync(privateBase, { recursive: true, mode: 0o700 });
-  mkdirSync(dirname(path), { recursive: true, mode: 0o755 });
-  if (entryAt(path) === undefined) {
-    if (entryAt(link)?.isDirectory()) renameSync(link, path);
-    else mkdirSync(path, { mode: 0o755 });
-  }
-  if (entryAt(link) !== undefined) return;
-  mkdirSync(dirname(link), { recursive: true, mode: 0o755 });
-  symlinkSync(relative(dirname(link), path), link);
+  inDirectory(dirname(path), CREATING, (privateParent) =>
+    inDirectory(dirname(link), CREATING, (parent) => {
+      const [heldPath, heldLink] = [privateParent + basename(path), parent + basename(link)];
+      if (entryAt(heldPath) === undefined) {
+        if (entryAt(heldLink)?.isDirectory()) renameSync(heldLink, heldPath);
+        else mkdirSync(heldPath, { mode: 0o755 });
+      }
+      if (entryAt(heldLink) === undefined) symlinkSync(relative(dirname(link), path), heldLink);
+    }),
+  );
 }

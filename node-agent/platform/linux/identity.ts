@@ -74,6 +74,19 @@ export const setUmask = (mask: number): number => umaskCall(mask);
 export const setFileSystemUid = (uid: number): number => setfsuidCall(uid);
 export const setFileSystemGid = (gid: number): number => setfsgidCall(gid);
 
+/** What `create` creates belongs to `uid` from the start. Null without that privilege. */
+export function createAs(uid: number, create: () => number): number | null {
+  const bits = prctlCall(PR_GET_SECUREBITS, 0, 0, 0, 0);
+  if (keepCapabilitiesAcrossUids() < 0) return null;
+  const previous = setFileSystemUid(uid);
+  try {
+    return create();
+  } finally {
+    setFileSystemUid(previous);
+    prctlCall(PR_SET_SECUREBITS, bits, 0, 0, 0);
+  }
+}
+
 /**
  * Raises this process's descriptor limit towards `wanted`, because a mounted tree can need one per
  * inode that the kernel caches. Only root may raise the hard limit (up to fs.nr_open, see proc(5));

@@ -1,12 +1,21 @@
 /** Copies set-aside files back. Runs on its own thread, as writes to a mount can block. */
-import { mkdirSync, openSync } from "node:fs";
+import { openSync } from "node:fs";
 import { parentPort, workerData } from "node:worker_threads";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
+import { DIRECTORY, openSafelySync } from "../../platform/safe-path.ts";
 import { removePartialCopy } from "../resync/aside.ts";
 import { copyEntry } from "../resync/local-copy.ts";
-import { check, FileFailure, OPEN_ENTRY, OPEN_TO_READ, showPath, Tree } from "../resync/tree.ts";
+import {
+  check,
+  FileFailure,
+  OPEN_DIRECTORY,
+  OPEN_ENTRY,
+  OPEN_TO_READ,
+  showPath,
+  Tree,
+} from "../resync/tree.ts";
 import { childrenOf, flushBelow } from "../resync/visit.ts";
 
 export type RestoreJob = {
@@ -21,8 +30,7 @@ const counts: RestoreCounts = { restored: 0, renamed: 0, skipped: 0 };
 const stat = new Stat();
 
 /** Node closes the descriptor when the thread exits. */
-const openTree = (path: string): Tree =>
-  new Tree(0, { rootFd: openSync(path, "r"), exclusions: [] });
+const treeAt = (rootFd: number): Tree => new Tree(0, { rootFd, exclusions: [] });
 
 function typeOf(tree: Tree, path: Uint8Array): number | null {
   return tree.with(path, OPEN_ENTRY, (fd) => {
@@ -66,8 +74,8 @@ function merge(from: Tree, to: Tree): void {
 
 for (const { from, to } of job.copies) {
   try {
-    mkdirSync(to, { recursive: true, mode: 0o700 });
-    merge(openTree(from), openTree(to));
+    const toFd = openSafelySync(to, DIRECTORY, { mkdir: 0o700 });
+    merge(treeAt(openSync(from, OPEN_DIRECTORY)), treeAt(toFd));
   } catch (error) {
     if (!(error instanceof FileFailure)) throw error;
     throw new Error(`${to}/${showPath(error.location.path)}: ${errnoName(error.errno)}`);

@@ -9,6 +9,8 @@ import {
   type Finding,
   fstabMountPoints,
 } from "#model/directories/identity.ts";
+import { UnsafePath } from "../../platform/path-walk.ts";
+import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
 import { recordWrittenMs } from "../change-log/change-store.ts";
 import { joinedMarker, restoreJournalPath } from "../change-log/incomplete-marker.ts";
 import type { OpenOptions, ReplicatedTree } from "../engine-port.ts";
@@ -16,6 +18,7 @@ import { clearStale } from "../fuse/mount-tree.ts";
 import { lacksSyncPointXattr } from "../root-xattrs.ts";
 import { hasLayoutChanged } from "./directory-layout.ts";
 import { diskMountPoints, mountPointOf, ownerOf, readFacts } from "./facts.ts";
+import { movedLinkProblem } from "./moved-link.ts";
 import { type DirectoryRecords, readDirectoryRecords, writeDirectoryRecords } from "./records.ts";
 
 /** A change through the mount happens at most this long after its entry in the change log. */
@@ -42,7 +45,7 @@ export async function checkDirectories(module: ModuleDirectories): Promise<Findi
   for (const tree of trees) {
     const { path } = tree;
     const record = records?.[path] ?? null;
-    const facts = await factsOf(tree);
+    const facts = await factsOf(stateDirectory, tree);
     const expected =
       record === null || record.isInherited ? await mountedAtBoot(path) : [record.mountPoint];
     const mounted = ["/", ...diskMountPoints()];
@@ -94,7 +97,7 @@ async function recordUpgraded(module: ModuleDirectories): Promise<DirectoryRecor
   if (!joinedMarker(stateDirectory).isSet()) return null;
   const records: Record<string, DirectoryRecord> = {};
   for (const tree of trees) {
-    const facts = await factsOf(tree);
+    const facts = await factsOf(stateDirectory, tree);
     if (facts === null || lacksSyncPointXattr(tree.path)) continue;
     const lastLoggedMs = recordWrittenMs(stateDirectory) ?? Number.POSITIVE_INFINITY;
     const isEdited = (await stat(tree.path)).mtimeMs > lastLoggedMs + LOG_LEAD_MS;
@@ -110,14 +113,20 @@ async function recordUpgraded(module: ModuleDirectories): Promise<DirectoryRecor
   return records;
 }
 
-async function factsOf(tree: ReplicatedTree): Promise<DirectoryFacts | null> {
+async function factsOf(
+  stateDirectory: string,
+  tree: ReplicatedTree,
+): Promise<DirectoryFacts | null> {
   const { path } = tree;
   const cleared = clearStale(path);
   if (!cleared.ok && cleared.error.kind === "alreadyServed") {
     throw new Error(`${path} is already mounted by another module or data process`);
   }
   try {
-    return await readFacts(path, tree);
+    await using directory = await openSafely(path, DIRECTORY);
+    const moved = movedLinkProblem(stateDirectory, path, directory.fd);
+    if (moved !== null) throw new UnsafePath(moved);
+    return await readFacts(`/proc/self/fd/${directory.fd}`, tree);
   } catch (error) {
     if (error instanceof Error && "code" in error && error.code === "ENOENT") return null;
     throw error;

@@ -21,6 +21,7 @@ import { listenOn, localPort, moveListener } from "../../platform/linux/socket.t
 import { incompleteMarker, joinedMarker } from "../change-log/incomplete-marker.ts";
 import { StreamEnd } from "../change-log/stream-end.ts";
 import { IdentityKeeper } from "../directories/identity-keeper.ts";
+import { movedLinkProblem } from "../directories/moved-link.ts";
 import type {
   ArchiveOptions,
   ArchiveState,
@@ -440,7 +441,11 @@ class MirrorEngine implements LocalEngine {
   }
 }
 
-function mountAll({ trees, listen }: OpenOptions): Result<readonly MountedTree[], EngineError> {
+function mountAll({
+  trees,
+  listen,
+  stateDirectory,
+}: OpenOptions): Result<readonly MountedTree[], EngineError> {
   const mounted: MountedTree[] = [];
   const ownsMachine = !listen.host.startsWith("127.");
   const fail = (path: string, detail: string): Result<never, EngineError> => {
@@ -451,6 +456,8 @@ function mountAll({ trees, listen }: OpenOptions): Result<readonly MountedTree[]
     const tree = mountExclusively(path, { earlier: mounted, ownsMachine });
     if (!tree.ok) return fail(path, tree.error);
     mounted.push(tree.value);
+    const moved = movedLinkProblem(stateDirectory, path, tree.value.rootFd);
+    if (moved !== null) return fail(path, moved);
     const missing = toCheck.find((relativePath) => !existsBeneath(tree.value.rootFd, relativePath));
     if (missing !== undefined) {
       return fail(path, `${missing} is missing: is the data disk mounted?`);

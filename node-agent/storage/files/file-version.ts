@@ -1,15 +1,16 @@
 /** Reads and atomically replaces a small file. Asynchronous, because the agent also uses it on mounts. */
 import { createHash } from "node:crypto";
 import { type BigIntStats, constants } from "node:fs";
-import { type FileHandle, lstat, mkdir, open, readlink, rename, rm } from "node:fs/promises";
+import { type FileHandle, lstat, mkdir, open, readdir, rename, rm } from "node:fs/promises";
+import { basename, dirname } from "node:path";
 import { type Digest, FILE_BYTES_MAX } from "#model/directories/single-file.ts";
 import { getxattr, setxattr } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
+import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
 
 const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants;
 const DIRECTORY_ITSELF = O_RDONLY | O_DIRECTORY | O_NOFOLLOW;
 const READ_ATTEMPTS = 5;
-const SYMLINKS_MAX = 40;
 const LABEL = "security.selinux";
 const LABEL_BYTES_MAX = 256;
 
@@ -42,48 +43,23 @@ export const signatureOf = (stats: BigIntStats | null | undefined): string =>
 type Permissions = { readonly uid: number; readonly gid: number; readonly mode: number };
 
 /**
- * Opens a directory without following another user's symlink, with which that user could redirect
- * the agent's writes. Null if the directory does not exist. With `permissions`, which are listed by
- * path, missing directories are created.
+ * Null if the directory does not exist. With `permissions`, which are listed by path, missing
+ * directories are created.
  */
 export async function openDirectory(
   path: string,
   permissions?: Readonly<Record<string, Permissions>>,
-  symlinks = 0,
 ): Promise<FileHandle | null> {
-  let directory = await open("/", O_RDONLY | O_DIRECTORY);
-  let reached = "";
-  for (const name of path.split("/").filter(Boolean)) {
-    await using parent = directory;
-    reached += `/${name}`;
-    const stats = await statOf(pathIn(parent, name));
-    if (stats === null && permissions === undefined) return null;
-    if (stats === null) await createDirectory(parent, name, permissions?.[reached]);
-    directory = stats?.isSymbolicLink()
-      ? await followSymlink(parent, name, stats, symlinks)
-      : await open(pathIn(parent, name), DIRECTORY_ITSELF);
-  }
-  return directory;
-}
-
-/** The kernel would also follow any other user's symlink in the target. */
-async function followSymlink(
-  parent: FileHandle,
-  name: string,
-  stats: BigIntStats,
-  symlinks: number,
-): Promise<FileHandle> {
-  const target = await readlink(pathIn(parent, name));
-  const isReplaced = signatureOf(await statOf(pathIn(parent, name))) !== signatureOf(stats);
-  if (isReplaced || ![0, process.getuid?.()].includes(Number(stats.uid)))
-    throw new UnsuitableFile(`is below the symlink ${name}, which root does not own`);
-  const base = target.startsWith("/") ? "" : await readlink(`/proc/self/fd/${parent.fd}`);
-  const found =
-    symlinks < SYMLINKS_MAX
-      ? await openDirectory(`${base}/${target}`, undefined, symlinks + 1)
-      : null;
-  if (found === null) throw new Error(`the symlink ${name} leads to no directory`);
-  return found;
+  const found = await openSafely(path, DIRECTORY).catch(nullIfMissing);
+  if (found !== null) return found;
+  await using parent = await openDirectory(dirname(path), permissions);
+  if (parent === null) return null;
+  const name = basename(path);
+  if ((await statOf(pathIn(parent, name)))?.isSymbolicLink() === true)
+    throw new Error(`the symlink ${name} leads to no directory`);
+  if (permissions === undefined) return null;
+  await createDirectory(parent, name, permissions[path]);
+  return await openSafely(path, DIRECTORY);
 }
 
 async function createDirectory(
@@ -94,6 +70,8 @@ async function createDirectory(
   await mkdir(pathIn(parent, name), permissions?.mode ?? 0o755);
   if (permissions !== undefined) {
     await using created = await open(pathIn(parent, name), DIRECTORY_ITSELF);
+    if ((await readdir(pathIn(created, "."))).length > 0)
+      throw new Error(`the new directory ${name} was replaced`);
     await created.chown(permissions.uid, permissions.gid);
     await created.chmod(permissions.mode);
     await created.sync();

@@ -1,6 +1,8 @@
 import { lstatSync, rmdirSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import { storeOf } from "../../platform/file-stores.ts";
 import { readMounts } from "../../platform/linux/mount.ts";
+import { inDirectory } from "../../platform/safe-path.ts";
 import { readDirectoryRecords } from "../directories/records.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { readFileRecord } from "./file-records.ts";
@@ -16,7 +18,8 @@ export function isSingleFile({ folder, path, isDeclared, isFileOnPeer }: FileCan
     const stats = lstatSync(path, { throwIfNoEntry: false });
     if (stats?.isFile() === true) return true;
     // This node has created the missing path as a directory before it heard from the peer.
-    if (isFileOnPeer && stats !== undefined) rmdirSync(path);
+    if (isFileOnPeer && stats !== undefined)
+      inDirectory(dirname(path), {}, (parent) => rmdirSync(parent + basename(path)));
     return isFileOnPeer;
   } catch {
     // The directory check or the version agreement reports the path.

@@ -165,7 +165,7 @@ test.runIf(process.getuid?.() === 0)(
   async () => {
     shell("mkdir home system; rm -r etc; ln -s home/app etc; ln -s ../system home/app");
     shell("chown -h 41001 home/app");
-    await expect(sync("standby")).rejects.toThrow("which root does not own");
+    await expect(sync("standby")).rejects.toThrow("belongs to uid 41001, but its target does not");
     expect(shell("ls system")).toBe("");
     shell("chown -h 0 home/app");
     await sync("standby");

@@ -9,6 +9,7 @@ import { getxattr, O_ACCMODE, O_RDONLY } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { readMounts } from "../../platform/linux/mount.ts";
 import { processIds } from "../../platform/process-table.ts";
+import { resolveSafely } from "../../platform/safe-path.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { TREES_MAX } from "../stream/operation-codec.ts";
 import {
@@ -81,7 +82,7 @@ export async function checkSingleFiles(config: ModuleConfig): Promise<string | n
       return `${path} is a file, so it cannot have <tocheck> or <notreplicated>`;
     try {
       if ((await statOf(path))?.isSymbolicLink() === true)
-        return `${path} is a symlink: replicate ${await realpath(path)} instead`;
+        return `${path} is a symlink: replicate ${await resolveSafely(path)} instead`;
       await using directory = await openDirectory(dirname(path));
       const file = await readVersion(directory, basename(path));
       if (directory === null || file === null) continue;

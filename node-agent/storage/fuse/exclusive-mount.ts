@@ -1,4 +1,6 @@
 /** Mounts a replicated directory so that every write to it goes through the mount, or refuses. */
+
+import { readlinkSync } from "node:fs";
 import { err, type Result } from "#model/shared/result.ts";
 import {
   AT_FDCWD,
@@ -11,15 +13,22 @@ import {
 } from "../../platform/linux/file.ts";
 import { effectiveUid } from "../../platform/linux/identity.ts";
 import { cString } from "../../platform/linux/library.ts";
-import { MS_BIND, mount, readMounts } from "../../platform/linux/mount.ts";
+import { type Mount, MS_BIND, mount, mountIdOf, readMounts } from "../../platform/linux/mount.ts";
 import { describeBypasses, findHolders, findUncoveredNamespaces } from "./bypass.ts";
-import { coveredLocation, type Location, uncoveredPaths, visibleMountAt } from "./mount-table.ts";
+import {
+  coveredLocation,
+  type Location,
+  type UncoveredPath,
+  uncoveredPaths,
+  visibleMountAt,
+} from "./mount-table.ts";
 import {
   clearStale,
   describeMountError,
   discardTree,
   type MountedTree,
   mountTree,
+  openResolved,
 } from "./mount-tree.ts";
 import { resolveDirectory } from "./resolve-directory.ts";
 
@@ -57,10 +66,10 @@ function checkBeforeMount(directory: string, earlier: readonly MountedTree[]): s
     return `${directory} and ${same.path} are the same directory: remove one from <rfs>`;
   const cleared = clearStale(path);
   if (!cleared.ok) return describeMountError(cleared.error);
-  const fd = openat(AT_FDCWD, cString(path), O_PATH | O_DIRECTORY | O_CLOEXEC, 0);
-  if (fd < 0) return null;
-  const holders = findHolders(fd);
-  close(fd);
+  const opened = openResolved(directory, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+  if (!opened.ok) return describeMountError(opened.error);
+  const holders = findHolders(opened.value);
+  close(opened.value);
   return describeBypasses(holders);
 }
 
@@ -82,6 +91,20 @@ function coverBindMounts(tree: MountedTree, location: Location): string | null {
       return `the bind mount ${alias.mount.path} would bypass replication: unmount it, and mount it in start_prim if needed`;
     }
     tried.add(alias.path);
-    mount(cString(tree.mount.path), cString(alias.path), EMPTY_PATH, MS_BIND, EMPTY_PATH);
+    bindOver(tree, alias);
   }
+}
+
+/** By descriptor, because the owner of a parent directory can redirect either path. */
+function bindOver(tree: MountedTree, alias: UncoveredPath): void {
+  using handles = new DisposableStack();
+  const hold = (path: string, { id }: Mount): string | null => {
+    const fd = openat(AT_FDCWD, cString(path), O_PATH | O_CLOEXEC, 0);
+    if (fd < 0) return null;
+    const held = `/proc/self/fd/${handles.adopt(fd, close)}`;
+    return mountIdOf(fd) === id && readlinkSync(held) === path ? held : null;
+  };
+  const [from, to] = [hold(tree.mount.path, tree.mount), hold(alias.path, alias.mount)];
+  if (from !== null && to !== null)
+    mount(cString(from), cString(to), EMPTY_PATH, MS_BIND, EMPTY_PATH);
 }

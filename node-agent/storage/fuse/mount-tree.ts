@@ -9,13 +9,14 @@
  * server. A server that is killed while it holds the last reference to its mount namespace then
  * waits for itself in fuse_conn_destroy() and cannot be killed (Linux 7.3).
  */
-import { writeFileSync } from "node:fs";
+import { readlinkSync, writeFileSync } from "node:fs";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { mountAsUser } from "../../platform/fusermount.ts";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import {
   AT_FDCWD,
   close,
+  descriptorPath,
   fstatfs,
   O_CLOEXEC,
   O_DIRECTORY,
@@ -40,6 +41,8 @@ import {
 import { setNonBlocking } from "../../platform/linux/poll.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { logLine } from "../../platform/log-line.ts";
+import { UnsafePath } from "../../platform/path-walk.ts";
+import { inDirectory } from "../../platform/safe-path.ts";
 import { MOUNT_SUBTYPE, MOUNT_TYPE, symlinkSource, visibleMountAt } from "./mount-table.ts";
 import { READ_AHEAD_BYTES, READ_BYTES_MAX } from "./protocol/opcodes.ts";
 import { resolveDirectory } from "./resolve-directory.ts";
@@ -81,11 +84,9 @@ export function mountTree(directory: string): Result<MountedTree, MountError> {
   const cleared = clearStale(path);
   if (!cleared.ok) return cleared;
   const flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
-  const rootFd = openat(AT_FDCWD, cString(path), flags, 0);
-  if (rootFd === -ERRNO.ENOTDIR || rootFd === -ERRNO.ENOENT) {
-    return err({ kind: "notADirectory", path, detail: errnoName(rootFd) });
-  }
-  if (rootFd < 0) return err({ kind: "unreadable", path, detail: errnoName(rootFd) });
+  const opened = openResolved(directory, path, flags);
+  if (!opened.ok) return opened;
+  const rootFd = opened.value;
   const source = path === directory ? MOUNT_SUBTYPE : symlinkSource(directory);
   const mounted =
     effectiveUid() === 0 ? mountAsRoot(path, source, rootFd) : mountWithHelper(path, source);
@@ -104,6 +105,28 @@ export function mountTree(directory: string): Result<MountedTree, MountError> {
   }
   raiseReadAhead(own.device);
   return ok({ path: directory, mount: own, rootFd, device: mounted.value });
+}
+
+/** Opens `directory`, which must still resolve to `path`. */
+export function openResolved(
+  directory: string,
+  path: string,
+  flags: number,
+): Result<number, MountError> {
+  try {
+    return inDirectory(directory, {}, (held) => {
+      if (readlinkSync(held.slice(0, -1)) !== path)
+        throw new UnsafePath("the path changed meanwhile");
+      const fd = openat(AT_FDCWD, cString(held), flags, 0);
+      return fd < 0 ? err({ kind: "unreadable", path, detail: errnoName(fd) }) : ok(fd);
+    });
+  } catch (error) {
+    if (error instanceof UnsafePath)
+      return err({ kind: "mountFailed", path: directory, detail: error.message });
+    const detail = String(error instanceof Error && "code" in error ? error.code : error);
+    const isAbsent = detail === "ENOTDIR" || detail === "ENOENT";
+    return err({ kind: isAbsent ? "notADirectory" : "unreadable", path, detail });
+  }
 }
 
 export function discardTree(tree: MountedTree): void {
@@ -151,7 +174,13 @@ function mountAsRoot(path: string, source: string, rootFd: number): Result<numbe
   const mounted = mountWithLabel(
     selinuxLabelOf(rootFd),
     (suffix) =>
-      mount(cString(source), cString(path), cString(MOUNT_TYPE), flags, cString(options + suffix)),
+      mount(
+        cString(source),
+        descriptorPath(rootFd),
+        cString(MOUNT_TYPE),
+        flags,
+        cString(options + suffix),
+      ),
     (text) => logLine(`E ${path}: ${text}`),
   );
   if (mounted === 0) return ok(device);

@@ -8,7 +8,8 @@ const SYMLINKS_MAX = 40;
 
 /**
  * Resolves the symlinks in an absolute path. Unlike realpath(3), it never enters one of our mounts,
- * which may be dead or not served yet, and it accepts missing components.
+ * which may be dead or not served yet, and it accepts missing components. It follows any account's
+ * links, so the result is only a name to compare: open the directory through safe-path.ts.
  */
 export function resolveDirectory(directory: string, table: readonly Mount[]): string {
   const own = table.filter((mount) => mount.type === MOUNT_TYPE && isVisible(table, mount));

@@ -3,6 +3,7 @@
  * the same path names the user's data disk.
  */
 import { writeFileSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import { areEqual } from "#model/shared/equal.ts";
 import { unmountAsUser } from "../../platform/fusermount.ts";
 import { errnoName } from "../../platform/linux/errno.ts";
@@ -24,6 +25,7 @@ import {
   UMOUNT_NOFOLLOW,
   umount2,
 } from "../../platform/linux/mount.ts";
+import { inDirectory } from "../../platform/safe-path.ts";
 import { coveredLocation, MOUNT_TYPE } from "./mount-table.ts";
 
 /** The kernel reuses mount ids, so the device and the path must match too. */
@@ -75,7 +77,14 @@ function unmount({ id, path }: Mount, mode: UnmountMode): string | null {
     close(fd);
   }
   if (!isRoot) return unmountAsUser(path, mode !== "ifIdle");
-  return failureOf(umount2(cString(path), UMOUNT_NOFOLLOW));
+  // A descriptor of the mount itself would keep it busy.
+  try {
+    return inDirectory(dirname(path), {}, (parent) =>
+      failureOf(umount2(cString(parent + basename(path)), UMOUNT_NOFOLLOW)),
+    );
+  } catch (error) {
+    return String(error);
+  }
 }
 
 const failureOf = (result: number): string | null => (result < 0 ? errnoName(result) : null);

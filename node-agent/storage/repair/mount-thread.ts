@@ -4,6 +4,7 @@
  */
 import { parentPort, workerData } from "node:worker_threads";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
+import { inDirectory } from "../../platform/safe-path.ts";
 import { withDirectory } from "../resync/aside-disk.ts";
 import { check, FileFailure, Tree } from "../resync/tree.ts";
 import type { RepairStep } from "../verify/repair-round.ts";
@@ -19,7 +20,9 @@ export type MountCall = "begin" | "end" | RepairStep;
 const { directories, stageFolder }: MountThreadStart = workerData;
 
 const withTree = (path: string, use: (tree: Tree) => void): void =>
-  withDirectory(`${path}/.`, (rootFd) => use(new Tree(0, { rootFd, exclusions: [] })));
+  inDirectory(path, {}, (held) =>
+    withDirectory(held, (rootFd) => use(new Tree(0, { rootFd, exclusions: [] }))),
+  );
 
 function perform(call: MountCall): void {
   if (typeof call === "string") {

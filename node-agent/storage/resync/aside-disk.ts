@@ -5,13 +5,15 @@
  * through a descriptor.
  */
 import * as fs from "node:fs";
-import { open, readdir, readlink, stat } from "node:fs/promises";
+import { open, readdir, readlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import * as file from "../../platform/linux/file.ts";
 import { effectiveGid, effectiveUid } from "../../platform/linux/identity.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { mountIdOf, readMounts } from "../../platform/linux/mount.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
+import { isShared } from "../../platform/path-walk.ts";
+import { inDirectory, openSafely } from "../../platform/safe-path.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { OPEN_DIRECTORY } from "./tree.ts";
 
@@ -22,7 +24,7 @@ export function withDiskRoot<T>(rootFd: number, use: (diskFd: number) => T): T {
   const id = mountIdOf(rootFd);
   const mountPoint = readMounts().find((mount) => mount.id === id)?.path ?? "";
   if (mountPoint === fs.readlinkSync(pathThrough(rootFd))) return use(rootFd);
-  return withDirectory(mountPoint, use);
+  return inDirectory(mountPoint, {}, (held) => withDirectory(held, use));
 }
 
 export function withDirectory<T>(path: string, use: (fd: number) => T): T {
@@ -34,13 +36,15 @@ export function withDirectory<T>(path: string, use: (fd: number) => T): T {
   }
 }
 
-/** Creates and opens the part `name`. Null if the disk is full or its mount point is not writable. */
+/** Creates and opens the part `name`. Null if the disk is not writable, or another account owns the part. */
 export function createPart(rootFd: number, name: string): number | null {
   try {
     const fd = withDiskRoot(rootFd, openAsideFolder);
     try {
       file.mkdirat(fd, cString(name), 0o700);
-      return fs.openSync(join(pathThrough(fd), name), OPEN_DIRECTORY);
+      return withDirectory(join(pathThrough(fd), name), (part) =>
+        isShared(fs.fstatSync(part)) ? null : fs.openSync(`${pathThrough(part)}/.`, OPEN_DIRECTORY),
+      );
     } finally {
       fs.closeSync(fd);
     }
@@ -82,7 +86,11 @@ export async function withPart<T>(
 ): Promise<T | null> {
   const target = await readlink(link);
   for await (const disk of pathsTo(dirname(dirname(target)))) {
-    const folder = await open(join(disk, ASIDE_FOLDER), OPEN_DIRECTORY).catch(() => null);
+    await using root = await openSafely(disk, file.O_PATH).catch(() => null);
+    if (root === null) continue;
+    const folder = await open(join(pathThrough(root.fd), ASIDE_FOLDER), OPEN_DIRECTORY).catch(
+      () => null,
+    );
     if (folder === null) continue;
     try {
       const entries = await readdir(pathThrough(folder.fd), { withFileTypes: true });
@@ -95,6 +103,16 @@ export async function withPart<T>(
   return null;
 }
 
+/** Any account can give its process our command line, or pass a descriptor to a setuid program. */
+export function isOwnProcess(id: number): boolean {
+  try {
+    const own = effectiveUid();
+    return fs.readFileSync(`/proc/${id}/status`, "latin1").includes(`\nUid:\t${own}\t${own}\t`);
+  } catch {
+    return false;
+  }
+}
+
 /**
  * Yields the mount point, then the /proc paths of our processes' descriptors of it. A data process
  * has a descriptor that reaches beneath its replication mount.
@@ -102,7 +120,7 @@ export async function withPart<T>(
 export async function* pathsTo(mountPoint: string): AsyncGenerator<string> {
   yield mountPoint;
   for (const pid of (await readdir("/proc")).filter((name) => /^\d+$/.test(name))) {
-    if ((await stat(`/proc/${pid}`).catch(() => null))?.uid !== effectiveUid()) continue;
+    if (!isOwnProcess(Number(pid))) continue;
     for (const fd of await readdir(`/proc/${pid}/fd`).catch(() => [])) {
       const path = `/proc/${pid}/fd/${fd}`;
       if ((await readlink(path).catch(() => null)) === mountPoint) yield path;

@@ -3,6 +3,7 @@ import * as file from "../../platform/linux/file.ts";
 import { systemCall, withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { extentsOf, readAt, writeAt } from "./content.ts";
+import { checkCreated, createOwned } from "./create-owned.ts";
 import { applyMeta, metaOf, symlinkTarget } from "./metadata.ts";
 import { forEachEntry } from "./read-directory.ts";
 import type { FileLocation } from "./resync.ts";
@@ -118,11 +119,13 @@ function makeSpecial(
   const type = meta.mode & file.S_IFMT;
   const created = to.with(directory, OPEN_DIRECTORY, (parent) => {
     const nameNul = withNul(name);
-    if (type === file.S_IFDIR) return file.mkdirat(parent, nameNul, 0o700);
-    if (type === file.S_IFLNK) {
-      return file.symlinkat(withNul(symlinkTarget(fd, location)), parent, nameNul);
-    }
-    return file.mknodat(parent, nameNul, type | 0o600, meta.rdev);
+    return createOwned(parent, nameNul, meta, () => {
+      if (type === file.S_IFDIR) return file.mkdirat(parent, nameNul, 0o700);
+      if (type === file.S_IFLNK) {
+        return file.symlinkat(withNul(symlinkTarget(fd, location)), parent, nameNul);
+      }
+      return file.mknodat(parent, nameNul, type | 0o600, meta.rdev);
+    });
   });
   if (created === 0 && type !== file.S_IFDIR) applyMetaAt(to, toPath, meta);
   return created ?? -1;
@@ -132,6 +135,7 @@ const copied = new Stat();
 function applyMetaAt(to: Tree, path: Uint8Array, meta: Meta): void {
   to.with(path, OPEN_ENTRY, (fd) => {
     check(copied.of(fd), "statx", to.location(path));
+    check(checkCreated(fd, meta), "chown", to.location(path));
     applyMeta(fd, copied, meta, to.location(path), noop);
   });
 }

@@ -2,22 +2,48 @@
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { type ReadRecord, readRecord } from "../../platform/atomic-file.ts";
+import { type ReadRecord, readRecord, recordText } from "../../platform/atomic-file.ts";
 import { readMounts } from "../../platform/linux/mount.ts";
+import { isShared } from "../../platform/path-walk.ts";
 import { commandLineOf, processIds } from "../../platform/process-table.ts";
+import { DIRECTORY, inDirectory, openSafelySync } from "../../platform/safe-path.ts";
 import { mountPointOf } from "../directories/facts.ts";
 import { readDirectoryRecords } from "../directories/records.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { type FlushSteps, flushed } from "../flush-steps.ts";
 import { MOUNT_TYPE } from "../fuse/mount-table.ts";
-import { openAsideFolder, pathThrough, withDirectory } from "../resync/aside-disk.ts";
+import { isOwnProcess, openAsideFolder, pathThrough, withDirectory } from "../resync/aside-disk.ts";
+import { OPEN_ENTRY } from "../resync/tree.ts";
+import { readRootXattr, writeRootXattr } from "../root-xattrs.ts";
 
 /** Modules can share a data disk. */
 const nameOf = (path: string): string =>
   `state-${createHash("sha256").update(resolve(path)).digest("hex").slice(0, 12)}-${basename(path)}`;
 
+/** Only root can set it, so it vouches for a copy even after a recursive chown of the disk. */
+const DIGEST_XATTR = Buffer.from("trusted.mirrorfarm.digest");
+const digestOf = (copy: string, text: string): string =>
+  createHash("sha256")
+    .update(`${basename(copy)}\n${text}`)
+    .digest("hex");
+
 export function readCopies(path: string): ReadRecord[] {
-  return withCopies(path, (copy) => (fs.lstatSync(copy).isFile() ? [readRecord(copy)] : [])).flat();
+  return withCopies(path, readCopy).flat();
+}
+
+/** The application may own the mount point, so a copy counts only if root wrote it. */
+function readCopy(copy: string): ReadRecord[] {
+  using handles = new DisposableStack();
+  const fd = handles.adopt(fs.openSync(copy, OPEN_ENTRY), fs.closeSync);
+  const stats = fs.fstatSync(fd);
+  if (!stats.isFile()) return [];
+  const isRoots = !isShared(stats) && !isShared(fs.statSync(dirname(copy)));
+  const digest = readRootXattr(fd, DIGEST_XATTR);
+  if (!isRoots && digest === null) return [];
+  const found = readRecord(pathThrough(fd));
+  if (isRoots || (found.kind === "read" && digest === digestOf(copy, recordText(found.value))))
+    return [found];
+  return [{ kind: "damaged", detail: `another account has changed ${basename(copy)}` }];
 }
 
 export function removeCopies(path: string): void {
@@ -38,12 +64,17 @@ export function* writeCopy(path: string, text: string): FlushSteps {
 }
 
 function* writeToDisk(root: string, name: string, text: string): FlushSteps {
-  const folderFd = withDirectory(root, openAsideFolder);
+  using handles = new DisposableStack();
+  const rootFd = handles.adopt(openSafelySync(root, DIRECTORY), fs.closeSync);
+  const folderFd = openAsideFolder(rootFd);
   try {
     const copy = join(pathThrough(folderFd), name);
     fs.rmSync(`${copy}.new`, { force: true });
-    yield* flushed(root, "r");
-    yield* flushed(`${copy}.new`, "wx", (fd) => fs.writeFileSync(fd, text));
+    yield rootFd;
+    yield* flushed(`${copy}.new`, "wx", (fd) => {
+      fs.writeFileSync(fd, text);
+      writeRootXattr(fd, digestOf(copy, text), DIGEST_XATTR);
+    });
     fs.renameSync(`${copy}.new`, copy);
     yield folderFd;
   } finally {
@@ -54,7 +85,9 @@ function* writeToDisk(root: string, name: string, text: string): FlushSteps {
 function withCopies<T>(path: string, use: (copy: string) => T): T[] {
   return diskRoots(dirname(path)).flatMap((root) =>
     unlessFailed(() => [
-      withDirectory(join(root, ASIDE_FOLDER), (fd) => use(join(pathThrough(fd), nameOf(path)))),
+      inDirectory(root, {}, (held) =>
+        withDirectory(held + ASIDE_FOLDER, (fd) => use(join(pathThrough(fd), nameOf(path)))),
+      ),
     ]),
   );
 }
@@ -73,7 +106,7 @@ function diskRoots(folder: string): string[] {
 /** The module's data process holds a descriptor of the directory that its mount covers. */
 function beneathMount(folder: string, mountPoint: string, mountId: number): string[] {
   const holders = processIds().filter((id) => commandLineOf(id).includes(`${folder}/`));
-  for (const id of [...holders, process.pid]) {
+  for (const id of [...holders.filter(isOwnProcess), process.pid]) {
     for (const fd of unlessFailed(() => fs.readdirSync(`/proc/${id}/fd`))) {
       const [isRoot] = unlessFailed(() => [
         fs.readlinkSync(`/proc/${id}/fd/${fd}`) === mountPoint &&

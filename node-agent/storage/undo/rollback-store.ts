@@ -4,12 +4,13 @@
  * the state directory if that is on this mount, and otherwise in the disk's `.mirrorfarm-aside`.
  */
 
-import { closeSync, fstatSync, mkdirSync } from "node:fs";
+import { closeSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { runStepsSync } from "../../platform/file-steps.ts";
 import * as file from "../../platform/linux/file.ts";
-import { effectiveUid } from "../../platform/linux/identity.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { mountIdOf } from "../../platform/linux/mount.ts";
+import { requirePrivate } from "../../platform/safe-path.ts";
 import { invalidateRollbackLog } from "../change-log/rollback-state.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { createPart, pathThrough, withDirectory, withDiskRoot } from "../resync/aside-disk.ts";
@@ -37,8 +38,7 @@ function withParent<T>(stateDirectory: string, rootFd: number, use: (fd: number)
 function withStore<T>(stateDirectory: string, rootFd: number, use: (fd: number) => T): T {
   return withParent(stateDirectory, rootFd, (parentFd) =>
     withDirectory(join(pathThrough(parentFd), folderName(rootFd)), (fd) => {
-      // The application's user may own the mount point, and a rollback obeys the log as root.
-      if (fstatSync(fd).uid !== effectiveUid()) throw new Error("another user owns its folder");
+      runStepsSync(requirePrivate(fd));
       return use(fd);
     }),
   );

@@ -6,6 +6,7 @@ import { appendFileSync, createReadStream, openSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { createGunzip, gzipSync } from "node:zlib";
 import { describeFailure } from "../../storage/undo/inodes.ts";
+import { copyDirectory } from "./copy-directory.ts";
 import { removeInherited } from "./file-attributes.ts";
 import { applySupplement, listSupplement } from "./supplement.ts";
 
@@ -15,6 +16,7 @@ export type AttributeTask = { readonly root: string } & (
   | { readonly kind: "list"; readonly directories: readonly string[]; readonly supplement: string }
   | { readonly kind: "apply"; readonly directory: string; readonly supplement: string }
   | { readonly kind: "removeInherited" }
+  | { readonly kind: "copy"; readonly from: string }
 );
 
 function writeSupplement(root: string, directories: readonly string[], path: string): void {
@@ -42,12 +44,16 @@ async function run(task: AttributeTask): Promise<void> {
       process.stdout.write(await applySupplement(openSync(task.root, "r"), task.directory, lines));
       return;
     }
+    case "copy":
+      return copyDirectory(task.from, task.root);
     case "removeInherited":
       return removeInherited(task.root);
   }
 }
 
-await run(JSON.parse(process.argv[2] ?? "")).catch((error: unknown) => {
-  process.stderr.write(`cannot copy the files' attributes: ${describeFailure(error)}\n`);
+const task: AttributeTask = JSON.parse(process.argv[2] ?? "");
+await run(task).catch((error: unknown) => {
+  const subject = task.kind === "copy" ? task.from : "the files' attributes";
+  process.stderr.write(`cannot copy ${subject}: ${describeFailure(error)}\n`);
   process.exitCode = 1;
 });

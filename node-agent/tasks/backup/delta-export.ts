@@ -1,8 +1,10 @@
 /** Writes out a listed tree: the one from before a restore, or part of a replayed one. Never overwrites. */
-import { closeSync, mkdirSync, openSync } from "node:fs";
+import { closeSync } from "node:fs";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
+import { DIRECTORY, openSafelySync } from "../../platform/safe-path.ts";
 import type { RestoreCounts } from "../../storage/aside/restore-thread.ts";
+import { checkCreated, createOwned } from "../../storage/resync/create-owned.ts";
 import { CREATE } from "../../storage/resync/local-copy.ts";
 import {
   OPEN_DIRECTORY,
@@ -59,13 +61,13 @@ export async function exportTree(source: SourceReader, options: Export): Promise
     onUnsupported,
     beforeWrite = () => undefined,
   } = options;
-  mkdirSync(destination, { recursive: true, mode: 0o700 });
-  const tree = treeAt(openSync(destination, "r"));
+  const tree = treeAt(openSafelySync(destination, DIRECTORY, { mkdir: 0o700 }));
   const counts = { restored: 0, renamed: 0, skipped: 0 };
   const open: OpenFolder[] = [];
   const firstNames = new Map<string, string>();
   const unfilled = new Map<string, Unfilled>();
   const setAttributes = (fd: number, entry: Entry): void => {
+    if (entry.path !== "") checkCall(checkCreated(fd, entry.meta), "chown");
     if (!setMeta(fd, entry.meta)) onUnsupported?.(entry.path);
   };
   const closeUpTo = (path: string | null): void => {
@@ -146,8 +148,7 @@ function openUnfilled(
       checkCall(tree.open(bytesOf(entry.path), OPEN_TO_CHANGE), "open"),
       file.close,
     );
-    const { type, sizeBytes } = statusOf(fd);
-    if (type !== file.S_IFREG || sizeBytes > 0) {
+    if (checkCreated(fd, entry.meta) < 0 || statusOf(fd).sizeBytes > 0) {
       unfilled.delete(entry.path);
       throw new Error(`${showPath(bytesOf(entry.path))} was changed by another process`);
     }
@@ -171,12 +172,19 @@ function create(
   const { meta, content } = entry;
   const created = tree.with(bytesOf(parentOf(to)), OPEN_DIRECTORY, (parentFd) => {
     if (linkTo !== undefined)
-      return tree.with(bytesOf(linkTo), OPEN_ENTRY, (fd) => linkFile(fd, parentFd, cName(to)));
-    if (content === undefined) return createEntry(parentFd, cName(to), meta);
-    if (content.spans !== undefined)
-      return withOpened(file.openat(parentFd, cName(to), CREATE, 0o600), () => 0);
+      return tree.with(
+        bytesOf(linkTo),
+        OPEN_ENTRY,
+        (fd) => checkCreated(fd, meta) || linkFile(fd, parentFd, cName(to)),
+      );
+    const name = cName(to);
+    if (content === undefined)
+      return createOwned(parentFd, name, meta, () => createEntry(parentFd, name, meta));
+    const createFile = (): number =>
+      createOwned(parentFd, name, meta, () => file.openat(parentFd, name, CREATE, 0o600));
+    if (content.spans !== undefined) return withOpened(createFile(), () => 0);
     using reader = source.open(content);
-    return withOpened(file.openat(parentFd, cName(to), CREATE, 0o600), (fd) => {
+    return withOpened(createFile(), (fd) => {
       try {
         copyContent(entry, reader, fd, beforeWrite);
         return checkCall(file.fsync(fd), "fsync");

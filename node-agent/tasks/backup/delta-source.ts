@@ -3,6 +3,7 @@ import { existsSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "#model/shared/assert.ts";
 import { close } from "../../platform/linux/file.ts";
+import { DIRECTORY, openSafelySync } from "../../platform/safe-path.ts";
 import { hasData, readAt } from "../../storage/resync/content.ts";
 import { OPEN_ENTRY, OPEN_TO_READ, showPath, Tree } from "../../storage/resync/tree.ts";
 import { bytesOf, checkCall, type InodeId, NO_PATH } from "../../storage/undo/inodes.ts";
@@ -119,7 +120,8 @@ export class SourceReader implements Disposable {
   }
 
   tree(base: string): Tree {
-    const tree = this.#trees.get(base) ?? treeAt(this.#own(openSync(this.#folder(base), "r")));
+    const tree =
+      this.#trees.get(base) ?? treeAt(this.#own(openSafelySync(this.#folder(base), DIRECTORY)));
     this.#trees.set(base, tree);
     return tree;
   }

@@ -1,15 +1,15 @@
 /** Restores a backup to a directory, without changing the application's data. */
-import { lstat, mkdir, open, readdir, rename, rm, rmdir } from "node:fs/promises";
+import { lstat, mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { readMounts } from "../../platform/linux/mount.ts";
 import { isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
-import { OPEN_DIRECTORY } from "../../storage/resync/tree.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { runInChild } from "./delta-process.ts";
 import { extractPath } from "./replay-step.ts";
 import {
   exists,
   makeRestoreFolder,
+  openDestination,
   PARTIAL,
   pathOf,
   removeTree,
@@ -82,10 +82,9 @@ export async function restoreToDirectory(
   if (bytes === undefined || (only && changes?.paths.every((one) => !areNested(one, only))))
     throw new Error(`${only} ${NOT_FOUND}`);
   const path = resolved(destination);
-  await mkdir(path, { recursive: true });
   await using handles = new AsyncDisposableStack();
   // The application's user may own the destination, so it is used only through a descriptor.
-  const to = pathOf(handles.use(await open(path, OPEN_DIRECTORY)));
+  const to = pathOf(handles.use(await openDestination(destination)));
   if ((await readdir(to)).some((name) => name !== PARTIAL && name !== "lost+found")) {
     throw new Error(`${path} is not empty: use a new directory`);
   }

@@ -7,7 +7,11 @@ export const DAMAGED = "the repository is damaged";
 
 /** The first match applies. */
 const CAUSES = [
-  ["program", /failed to execute restic/, "restic is not installed: install the package restic"],
+  [
+    "program",
+    /failed to execute restic|env: .restic.: No such/,
+    "restic is not installed: install the package restic",
+  ],
   [
     "program",
     /"rclone": executable file not found/,

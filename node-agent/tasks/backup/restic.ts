@@ -8,6 +8,7 @@ import { createInterface } from "node:readline";
 import * as z from "zod/mini";
 import type { Repository } from "#model/contract/backups.ts";
 import { addSecrets } from "../../platform/redaction.ts";
+import { repositoryPrefix } from "./local-repository.ts";
 import { resticAccess } from "./restic-access.ts";
 import { hasSpareMemory, ResticCache, SHARED_MEMORY } from "./restic-cache.ts";
 import { hasCause, ResticError } from "./restic-error.ts";
@@ -150,7 +151,12 @@ export class Restic {
       TMPDIR: args[0] === "backup" && (await hasSpareMemory()) ? SHARED_MEMORY : temporary.path,
       TZ: "UTC",
     };
-    const program = [...(options.wrapper ?? []), "restic", ...access.options];
+    const program = [
+      ...(options.wrapper ?? []),
+      ...repositoryPrefix(this.#repository.url),
+      "restic",
+      ...access.options,
+    ];
     const run = (flags: readonly string[], cancel?: AbortSignal): Promise<Buffer> =>
       execute(
         [...program, ...args.toSpliced(1, 0, ...flags)],

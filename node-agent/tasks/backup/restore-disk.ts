@@ -6,8 +6,10 @@ import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { runProgram } from "../../platform/exec-file.ts";
+import { runSteps } from "../../platform/file-steps.ts";
 import { RESERVE_TEXT, spareOf } from "../../platform/linux/disk-space.ts";
 import { readMounts } from "../../platform/linux/mount.ts";
+import { DIRECTORY, openSafely, requirePrivate } from "../../platform/safe-path.ts";
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
 import { findOwnMount } from "../../storage/fuse/mount-table.ts";
 import { resolveDirectory } from "../../storage/fuse/resolve-directory.ts";
@@ -112,12 +114,22 @@ export async function keepingMtime(directory: Buffer, change: () => Promise<void
 export const removeTree = (path: string): Promise<string> =>
   runTool("rm", "-rf", "--one-file-system", path);
 
+export const openDestination = (path: string): Promise<FileHandle> =>
+  openSafely(path, DIRECTORY, { mkdir: 0o777, createsLinkTarget: true });
+
+/** Opens a folder that `makeRestoreFolder` has created, and returns a path that keeps leading to it. */
+export async function openRestoreFolder(
+  path: string,
+  handles: AsyncDisposableStack,
+): Promise<string> {
+  const folder = handles.use(await open(path, OPEN_DIRECTORY));
+  await runSteps(requirePrivate(folder.fd));
+  return pathOf(folder);
+}
+
 async function openRoot(path: string): Promise<FileHandle> {
   const mount = findOwnMount(readMounts(), path);
-  if (mount === null) {
-    await mkdir(resolved(path), { recursive: true });
-    return await open(resolved(path), OPEN_DIRECTORY);
-  }
+  if (mount === null) return await openDestination(path);
   for await (const link of pathsTo(mount.path)) {
     if (link === mount.path) continue;
     const info = await readFile(link.replace("/fd/", "/fdinfo/"), "utf8").catch(() => "");

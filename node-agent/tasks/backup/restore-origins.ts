@@ -2,11 +2,19 @@
 import { mkdir, readdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describeError } from "#model/shared/describe-error.ts";
+import { resolveSafely } from "../../platform/safe-path.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import type { Bases, TreeSource } from "./delta-source.ts";
 import { lostLog, withMountedBackup } from "./mounted-backup.ts";
-import { exists, type OpenDirectory, PARTIAL, resolved, runTool } from "./restore-disk.ts";
+import {
+  exists,
+  type OpenDirectory,
+  PARTIAL,
+  resolved,
+  runAttributeTask,
+  runTool,
+} from "./restore-disk.ts";
 import {
   backupIdsOf,
   logIdsOf,
@@ -132,7 +140,8 @@ export async function directoryOrigin(source: string, paths: readonly string[]):
   for (const path of paths) {
     if (isWithin(resolved(path), resolved(source)))
       throw new Error(`${source} contains the replicated directory ${path}: use another path`);
-    if (await exists(join(source, path))) sources.set(path, resolved(join(source, path)));
+    if (await exists(join(source, path)))
+      sources.set(path, await resolveSafely(join(source, path)));
   }
   const names = await readdir(source).catch(() =>
     Promise.reject(new Error(`${source} is not a readable directory on this node`)),
@@ -140,7 +149,7 @@ export async function directoryOrigin(source: string, paths: readonly string[]):
   if (names.includes(PARTIAL))
     throw new Error(`${source} holds an interrupted restore: repeat it first`);
   if (names.every((name) => name === "lost+found")) throw new Error(`${source} is empty`);
-  if (sources.size === 0) sources.set(paths[0] ?? "", resolved(source));
+  if (sources.size === 0) sources.set(paths[0] ?? "", await resolveSafely(source));
   const sizes = new Map<string, number>();
   for (const [path, from] of sources)
     sizes.set(path, Number.parseInt(await runTool("du", "-sB1", `${from}/`), 10));
@@ -164,7 +173,7 @@ export async function directoryOrigin(source: string, paths: readonly string[]):
     async copy(directory) {
       const to = join(directory.folder, "base");
       await mkdir(to, { recursive: true });
-      await runTool("cp", "-a", "--reflink=auto", `${sources.get(directory.path)}/.`, to);
+      await runAttributeTask({ kind: "copy", root: to, from: sources.get(directory.path) ?? "" });
       const owner = await ownerOf(directory);
       return {
         source: { kind: "directory", base: directory.base, path: "base", isPrivate: true, owner },

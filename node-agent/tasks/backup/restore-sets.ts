@@ -7,7 +7,7 @@
  * - `set:ID-N`: a part of this set, or of the set that an undo has restored.
  * - `directory:PATH`: the source of `--from-directory`, if the disk had no room for a copy of it.
  */
-import { mkdir, open, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
@@ -18,9 +18,8 @@ import {
   RESTORE_SET,
   storedSets,
 } from "../../storage/resync/aside-sets.ts";
-import { OPEN_DIRECTORY } from "../../storage/resync/tree.ts";
 import type { Bases } from "./delta-source.ts";
-import { exists, openDirectories, pathOf, resolved, runTool } from "./restore-disk.ts";
+import { exists, openDirectories, openRestoreFolder, resolved, runTool } from "./restore-disk.ts";
 
 const SetRecord = z.object({
   jobId: z.string(),
@@ -96,7 +95,7 @@ export async function openBases(
       part = join((await openDirectories([path], handles))[0]?.hidden ?? "", partName(id, index));
     if (!(await exists(part)))
       throw new Error(`set ${id.slice(0, 8)} is not in ${path}: mount its disk`);
-    bases[base] = pathOf(handles.use(await open(part, OPEN_DIRECTORY)));
+    bases[base] = await openRestoreFolder(part, handles);
   }
   return bases;
 }

@@ -1,11 +1,10 @@
 /** Prepares a restore in place while the application runs: finds what differs, and stages it. */
 import { randomBytes } from "node:crypto";
-import { mkdir, open, readdir } from "node:fs/promises";
+import { mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import type { ReplicatedTree, ReplicationEngine } from "../../storage/engine-port.ts";
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
-import { OPEN_DIRECTORY } from "../../storage/resync/tree.ts";
 import { RESTORE_FOLDER } from "../../storage/undo-port.ts";
 import type { DeltaDirectory } from "./delta-folder.ts";
 import type { RunTask } from "./delta-process.ts";
@@ -16,7 +15,7 @@ import {
   makeRestoreFolder,
   type OpenDirectory,
   openDirectories,
-  pathOf,
+  openRestoreFolder,
   progressText,
   removeTree,
   requireSpace,
@@ -60,7 +59,7 @@ export async function openWorking(
 ): Promise<WorkingDirectory[]> {
   const working: WorkingDirectory[] = [];
   for (const [index, one] of (await openDirectories(paths, handles)).entries()) {
-    const folder = pathOf(handles.use(await open(workingFolder(one), OPEN_DIRECTORY)));
+    const folder = await openRestoreFolder(workingFolder(one), handles);
     working.push({ ...one, folder, base: partBase(setId, index) });
   }
   return working;

@@ -19,6 +19,7 @@ import { type Bases, REPLAYED } from "./delta-source.ts";
 import {
   exists,
   openDirectories,
+  openRestoreFolder,
   progressText,
   removeTree,
   requireUnused,
@@ -223,7 +224,7 @@ async function finish(
     if (!(await exists(part))) await rename(workingFolder(directory), part);
     await flushDirectory(directory.hidden);
     await preferStore(folder, directory.path);
-    parts.push(part);
+    parts.push(await openRestoreFolder(part, handles));
   }
   await runTool("rm", "-rf", ...parts.flatMap((part) => TEMPORARY.map((name) => join(part, name))));
   await registerSet(folder, { id: setId, jobId, paths, bases });

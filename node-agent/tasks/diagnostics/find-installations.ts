@@ -1,6 +1,6 @@
 /** Finds a ready module's application on this node, as values for the template. Changes nothing. */
 import { existsSync } from "node:fs";
-import { glob, readFile } from "node:fs/promises";
+import { glob } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import {
   type DiscoverableTemplate,
@@ -8,6 +8,7 @@ import {
   type Installation,
 } from "#model/contract/installations.ts";
 import { programOutput } from "../../platform/exec-file.ts";
+import { readRegularFile } from "../../platform/safe-path.ts";
 
 export type InspectedMachine = {
   readonly root: string;
@@ -29,6 +30,7 @@ type Application = {
   inspect(machine: InspectedMachine, unit: Unit): Promise<Installation["values"] | null>;
 };
 
+const CONFIG_BYTES_MAX = 16 * 1024 * 1024;
 const COMMAND_MS_MAX = 5_000;
 const AS_POSTGRES = ["--reuid=postgres", "--regid=postgres", "--init-groups"];
 
@@ -157,7 +159,7 @@ async function inspectRedis(
   { argv: [program = "", config = "", ...options] }: Unit,
 ): Promise<Installation["values"] | null> {
   if (!program.endsWith("-server") || options.includes("--sentinel")) return null;
-  const text = await readFile(join(root, config), "utf8").catch(() => null);
+  const text = await readRegularFile(join(root, config), CONFIG_BYTES_MAX).then(String, () => null);
   if (text === null) return null;
   const setting = (name: string): string | undefined =>
     lastMatch(text.replace(/["']/gu, ""), new RegExp(`^[ \\t]*${name}[ \\t]+(.*\\S)`, "gimu"));

@@ -1,10 +1,11 @@
 /** Reads an application's configuration files, and adds the paths that they name. */
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { SightingSource } from "#model/contract/inspection.ts";
 import { classifyPath, isSystemDirectory, parentOf } from "#model/protect/classify-path.ts";
 import { absolutePathsIn, withoutComments, wordsIn } from "#model/protect/named-paths.ts";
 import type { SelectedPath } from "#model/protect/select-paths.ts";
+import { readRegularFile } from "../../platform/safe-path.ts";
 import type { Sightings } from "./sightings.ts";
 
 const FILES_MAX = 600;
@@ -74,9 +75,7 @@ export class ConfigurationScan {
 
   async #readFile(path: string, hasRelativePaths: boolean): Promise<void> {
     if (!this.#visit(path)) return;
-    const stats = await stat(path).catch(() => null);
-    if (!stats?.isFile() || stats.size > FILE_BYTES_MAX) return;
-    const raw = await readFile(path, "utf8").catch(() => "\0");
+    const raw = await readRegularFile(path, FILE_BYTES_MAX).then(String, () => "\0");
     // Scripts name the paths of every case that they handle.
     if (raw.includes("\0") || raw.startsWith("#!") || raw.startsWith("-----BEGIN")) return;
     const text = withoutComments(raw);

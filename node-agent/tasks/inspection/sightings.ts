@@ -9,6 +9,7 @@ import {
   parentOf,
 } from "#model/protect/classify-path.ts";
 import type { Mount } from "../../platform/linux/mount.ts";
+import { resolveSafely } from "../../platform/safe-path.ts";
 import { mountOf } from "./host-paths.ts";
 
 /** More open files of one private directory add no evidence. */
@@ -65,6 +66,12 @@ export class Sightings {
       const path = await realpath(given);
       const stats = await stat(path);
       if (!stats.isDirectory() && !stats.isFile()) return null;
+      // A link is no evidence if its owner cannot use the target. A group may give that access.
+      if (
+        (stats.mode & 0o020) === 0 &&
+        (await resolveSafely(given, { allowsPublic: true })) !== path
+      )
+        return null;
       const fileSystem = mountOf(this.mounts, path)?.type ?? "unknown";
       return { path, type: stats.isFile() ? "file" : "directory", fileSystem };
     } catch {

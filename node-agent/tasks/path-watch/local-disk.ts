@@ -1,6 +1,7 @@
 /** Measures and hashes the files of the path watch. A file is read again only after it has changed. */
 import { createHash } from "node:crypto";
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
+import { readRegularFile } from "../../platform/safe-path.ts";
 
 const FILE_BYTES_MAX = 1024 * 1024;
 /** 132 bits. */
@@ -42,7 +43,7 @@ export class LocalDisk {
     const stamp = [stats.ino, stats.size, stats.ctimeMs, ...nodeAddresses].join();
     const known = this.#known.get(path);
     if (known?.stamp === stamp) return known.digest;
-    const raw = await readFile(path, "latin1");
+    const raw = (await readRegularFile(path, FILE_BYTES_MAX)).toString("latin1");
     const text = nodeAddresses.some((address) => raw.includes(address))
       ? raw.replace(ADDRESS, (found) => (nodeAddresses.includes(found) ? "NODE" : found))
       : raw;

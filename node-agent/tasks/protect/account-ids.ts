@@ -1,12 +1,14 @@
 /** Changes the uid of a local user or the gid of a local group, and the owner of its files. */
-import { constants, globSync, readFileSync, rmSync } from "node:fs";
-import { lstat, open, readFile } from "node:fs/promises";
+import { globSync, readFileSync, rmSync } from "node:fs";
+import { chmod, lstat, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import type { Account } from "../../platform/account.ts";
 import type { Accounts } from "../../platform/accounts.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
 import type { Mount } from "../../platform/linux/mount.ts";
+import { O_PATH, through, UnsafePath } from "../../platform/path-walk.ts";
+import { openSafely } from "../../platform/safe-path.ts";
 import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 
 export type AccountPorts = {
@@ -243,11 +245,11 @@ async function findSpecialFiles(
 
 /** Skips a file that was removed or replaced meanwhile, which must not gain these bits. */
 async function restoreMode({ path, inode, mode }: SpecialFile): Promise<void> {
-  const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-  await using file = await open(path, flags).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT" || error.code === "ELOOP") return null;
+  await using file = await openSafely(path, O_PATH).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT" || error.code === "ELOOP" || error instanceof UnsafePath)
+      return null;
     throw error;
   });
   if (file !== null && String((await file.stat({ bigint: true })).ino) === inode)
-    await file.chmod(mode);
+    await chmod(through(file.fd), mode);
 }

@@ -1,5 +1,8 @@
 import { constants } from "node:fs";
 import { open } from "node:fs/promises";
+import { basename, dirname } from "node:path";
+import { O_PATH, through } from "../../../platform/path-walk.ts";
+import { openSafely } from "../../../platform/safe-path.ts";
 
 const WRITE_BACK_MS_MAX = 10_000;
 const FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
@@ -19,11 +22,16 @@ export async function writeBack(paths: readonly string[]): Promise<void> {
 
 /** One at a time, so that a mount that does not answer occupies only one thread. */
 async function closeEach(paths: readonly string[]): Promise<void> {
-  for (const path of paths) {
-    try {
-      await (await open(Buffer.from(path, "latin1"), FLAGS)).close();
-    } catch {
-      // The file is gone, or its writer gets the same error from fsync and close.
+  // After a failure the file is gone, or its writer gets the same error from fsync and close.
+  for (const [parent, files] of Map.groupBy(paths, (path) => dirname(path))) {
+    await using directory = await openSafely(Buffer.from(parent, "latin1"), O_PATH).catch(
+      () => null,
+    );
+    if (directory === null) continue;
+    for (const path of files) {
+      await open(through(directory.fd, basename(path)), FLAGS)
+        .then((file) => file.close())
+        .catch(() => undefined);
     }
   }
 }
