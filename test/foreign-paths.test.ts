@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { readModule } from "../command/module/module-source.ts";
 import { saveContext } from "../command/shared/context.ts";
 import { thisMachine } from "../node-agent/modules/mirror/machine-ports.ts";
-import { writeRecord } from "../node-agent/platform/atomic-file.ts";
+import { recordText, writeRecord } from "../node-agent/platform/atomic-file.ts";
 import {
   readRegularFile,
   readSafely,
@@ -16,11 +16,11 @@ import { AsideStore } from "../node-agent/storage/aside/aside-store.ts";
 import { checkDirectories } from "../node-agent/storage/directories/check.ts";
 import { openDirectory } from "../node-agent/storage/files/file-version.ts";
 import { isSingleFile } from "../node-agent/storage/files/is-single-file.ts";
-import { discardTree, mountTree } from "../node-agent/storage/fuse/mount-tree.ts";
 import { runSync } from "../node-agent/storage/flush-steps.ts";
-import { recordText } from "../node-agent/platform/atomic-file.ts";
+import { discardTree, mountTree } from "../node-agent/storage/fuse/mount-tree.ts";
 import { createPart, withDirectory } from "../node-agent/storage/resync/aside-disk.ts";
 import { readCopies, writeCopy } from "../node-agent/storage/state/data-disk-copy.ts";
+import { RESTORE_FOLDER } from "../node-agent/storage/undo-port.ts";
 import { copyDirectory } from "../node-agent/tasks/backup/copy-directory.ts";
 import { exportTree } from "../node-agent/tasks/backup/delta-export.ts";
 import { SourceReader } from "../node-agent/tasks/backup/delta-source.ts";
@@ -28,7 +28,6 @@ import { Restic } from "../node-agent/tasks/backup/restic.ts";
 import { openDirectories } from "../node-agent/tasks/backup/restore-disk.ts";
 import { directoryOrigin } from "../node-agent/tasks/backup/restore-origins.ts";
 import { openWorking } from "../node-agent/tasks/backup/stage-restore.ts";
-import { RESTORE_FOLDER } from "../node-agent/storage/undo-port.ts";
 import { Sightings } from "../node-agent/tasks/inspection/sightings.ts";
 import { LocalDisk } from "../node-agent/tasks/path-watch/local-disk.ts";
 import { folderForTest } from "./setup/temporary-folder.ts";

@@ -1,7 +1,7 @@
 /** Lists, restores and purges the files that resyncs have set aside for one module. */
 
 import { once } from "node:events";
-import { readlink, rm } from "node:fs/promises";
+import { readlink } from "node:fs/promises";
 import { basename, isAbsolute, join, resolve } from "node:path";
 import { Worker } from "node:worker_threads";
 import {
@@ -14,6 +14,7 @@ import {
 import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { programOutput } from "../../platform/exec-file.ts";
 import { done, failed, type Outcome, refused } from "../../platform/reports/outcome.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 import { discardMarker } from "../change-log/incomplete-marker.ts";
@@ -35,6 +36,7 @@ import type { RestoreCounts, RestoreJob } from "./restore-thread.ts";
 
 /** Keeps a report small whatever the file names are. */
 const PATH_LENGTH_MAX = 160;
+const PURGE_MS_MAX = 24 * 3_600_000;
 
 /** The set of a restore holds differences from a backup, which only the backup task can read. */
 export interface RestoreSets {
@@ -175,7 +177,11 @@ export class AsideStore {
   }
 }
 
-const removeAll = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
+/** Unlike Node's `rm`, rm(1) is not diverted if an owner swaps a directory for a symlink meanwhile. */
+async function removeAll(path: string): Promise<void> {
+  const inChild = path.replace(/^\/proc\/self\//, `/proc/${process.pid}/`);
+  await programOutput("rm", ["-rf", "--", inChild], { timeout: PURGE_MS_MAX });
+}
 
 /** Opens each part that is on a data disk, then copies all parts. */
 async function runRestore(job: RestoreJob): Promise<RestoreCounts> {
