@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import type { Move } from "#model/contract/configuration.ts";
 import { jobApi } from "#model/contract/routes/job.ts";
+import { retiredNote } from "../module/remove-module.ts";
 import { followJob, type JobOptions, showJob, withJobOptions } from "../shared/follow-job.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -20,6 +21,8 @@ export function addMoveCommand(program: Command, session: Session): void {
     const input = { m: moduleId, body: { from, to, dryRun } };
     const started = await session.api().call(jobApi.move, input, PREFLIGHT_MS_MAX);
     for (const note of started.move?.notes ?? []) session.terminal.err(`note: ${plain(note)}`);
-    showJob(session, await followJob(session, started, options));
+    const job = await followJob(session, started, options);
+    showJob(session, job);
+    if (job.state === "done" && !dryRun) session.terminal.err(retiredNote(moduleId, from));
   });
 }

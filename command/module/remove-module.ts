@@ -4,6 +4,7 @@ import { sessionApi } from "#model/contract/routes/session.ts";
 import type { ModuleView } from "#model/contract/snapshot.ts";
 import { hostNameLoss } from "#model/module/host-name-loss.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { retiredPath } from "#model/states/retirement.ts";
 import type { Api } from "../shared/api.ts";
 import { followOperation } from "../shared/follow-operation.ts";
 import { pause } from "../shared/pause.ts";
@@ -27,9 +28,15 @@ export async function removeModule(session: Session, view: ModuleView): Promise<
   await stopSecondary(session, view).catch(warn);
   await session.api().call(moduleApi.remove, { m: view.id });
   await waitForNodes(session, view.id).catch(warn);
-  if (view.witness?.primary != null)
-    terminal.err(`${view.witness.primary} was the last primary: use its copy of the data`);
+  const primary = view.witness?.primary;
+  if (primary == null) return;
+  terminal.err(`${primary} was the last primary: use its copy of the data`);
+  for (const { nodeId } of view.nodes)
+    if (nodeId !== primary) terminal.err(retiredNote(view.id, nodeId));
 }
+
+export const retiredNote = (moduleId: string, nodeId: string): string =>
+  `The copy on ${nodeId} is retired, so its units will not start. To use it anyway, run there: rm -f ${retiredPath(moduleId)}`;
 
 export async function warnOfHostName(session: Session, view: ModuleView): Promise<void> {
   if (view.witness?.primary == null) return;

@@ -19,7 +19,7 @@ import {
   Sha256Hex,
   UnixMs,
 } from "#model/contract/common.ts";
-import { ClusterSettings, ModuleEntry } from "#model/contract/configuration.ts";
+import { ClusterSettings, LastPrimaries, ModuleEntry } from "#model/contract/configuration.ts";
 import { PreflightOutcome } from "#model/contract/preflight.ts";
 import { NodeReport } from "#model/contract/report.ts";
 import { AddressView } from "#model/contract/snapshot.ts";
@@ -49,6 +49,7 @@ export const ClusterRecord = z.object({
   backupTarget: z.optional(BackupTarget),
   /** Removed modules, newest last. A node uninstalls only modules that are explicitly listed. */
   removed: z.optional(z.array(ModuleName).check(z.maxLength(REMOVED_MAX))),
+  lastPrimaries: z.optional(LastPrimaries),
   /** The SHA-256 of each revoked public key, and the expiry of its last certificate. */
   revoked: z.optional(
     z.array(z.object({ sha256: Sha256Hex, endsAtMs: UnixMs })).check(z.maxLength(REVOKED_MAX)),

@@ -175,6 +175,11 @@ export const ConfigurationQuery = z.object({
   waitMs: z.optional(z.coerce.number().check(z.minimum(0), z.maximum(30_000))),
 });
 
+/** The witness's record of each uninstalled mirror, for a node that missed the last failover. */
+export const LastPrimaries = z
+  .array(z.object({ moduleId: ModuleName, epoch: Count, primary: NodeName }))
+  .check(z.maxLength(REMOVED_MAX));
+
 /** Includes only the modules assigned to the node. */
 export const NodeConfiguration = z.object({
   version: Count,
@@ -182,6 +187,9 @@ export const NodeConfiguration = z.object({
   modules: z.array(ModuleEntry).check(z.maxLength(MODULES_MAX)),
   /** Modules to uninstall. If absent, all modules missing from `modules` are uninstalled. */
   removed: z.optional(z.array(ModuleName).check(z.maxLength(REMOVED_MAX + MODULES_MAX))),
+  /** Those of `removed` that run on other nodes. */
+  elsewhere: z.optional(z.array(ModuleName).check(z.maxLength(MODULES_MAX))),
+  lastPrimaries: z.optional(LastPrimaries),
   /** Modules that are started: `boot="on"` starts them on a new node too. */
   started: z.optional(z.array(ModuleName).check(z.maxLength(MODULES_MAX))),
   /** Holds secrets. */

@@ -12,6 +12,7 @@ import type { FarmHeartbeats } from "../modules/farm/farm-heartbeats.ts";
 import type { ConfigurationScripts } from "../modules/lifecycle/configuration-scripts.ts";
 import type { ModulePorts } from "../modules/lifecycle/module-ports.ts";
 import type { MirrorPorts } from "../modules/mirror/open-mirror.ts";
+import type { retireCopy } from "../modules/retirement/retire-copy.ts";
 import type { ModuleLog } from "../platform/module-log.ts";
 import type { ModuleEvent } from "../platform/reports/module-event.ts";
 import type { ProblemList } from "../platform/reports/problem-list.ts";
@@ -60,6 +61,8 @@ export type AgentParts = {
   survivingSlot?(folder: string): number | null;
   /** Replaces this agent while the applications keep running. Absent without a guard. */
   readonly reload?: (() => void) | undefined;
+  /** Absent without systemd. */
+  readonly retireCopy?: typeof retireCopy | undefined;
   nowUnixMs(): number;
   /** From 0 to 1. */
   random(): number;

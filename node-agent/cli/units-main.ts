@@ -47,6 +47,11 @@ async function run(action: string): Promise<string> {
     const claimed = readUnitList(moduleId).map(({ unit }) => unit);
     return scopesOf(claimed).filter(containerOf).join("\n");
   }
+  // Only the package's removal script uses this action.
+  if (action === "retire" && process.argv[3] !== undefined) {
+    const { retireAllCopies } = await import("../modules/retirement/retire-copy.ts");
+    return (await retireAllCopies(process.argv[3])).join("\n");
+  }
   if (action === "check") return check().then(() => "");
   if (action !== "prepare" && action !== "list")
     throw new Error("usage: mirrorfarm-units check|prepare|list|containers");

@@ -26,6 +26,7 @@ import { type ClusterRecord, EVERYWHERE } from "../../state/records.ts";
 import { storeArchive } from "../../state/uploads/admit-upload.ts";
 import { withinVersionQuota } from "../../state/uploads/quota.ts";
 import { historyOf, newestOf, withUpload } from "../../state/versions/version-history.ts";
+import { witnessRows } from "../../witness/arbiter/outbox.ts";
 import { deleteOutages } from "../../witness/outages/outage-records.ts";
 import { cloudArpRefusal } from "./cloud-arp-refusal.ts";
 import { startedModules } from "./node-configuration.ts";
@@ -442,6 +443,8 @@ export async function removeModule(
   moduleId: string,
   actor: string,
 ): Promise<Result<ClusterRecord, ApiFailure>> {
+  const { epoch = 0, primary = null } =
+    (await witnessRows(cp.records).read(clusterId, moduleId))?.value ?? {};
   const changed = await changeCluster(cp, clusterId, (current) => {
     const isInstalled = current?.modules.some((module) => module.id === moduleId) ?? false;
     if (current === null || !isInstalled) {
@@ -451,7 +454,11 @@ export async function removeModule(
     const removed = [...without(current.removed, moduleId), moduleId].slice(-REMOVED_MAX);
     const versions = current.versions?.filter((history) => history.moduleId !== moduleId);
     const backups = current.backups?.filter((settings) => settings.moduleId !== moduleId);
-    return ok({ ...current, modules, versions, backups, removed });
+    const lastPrimaries = [
+      ...(current.lastPrimaries ?? []).filter((last) => last.moduleId !== moduleId),
+      ...(primary === null ? [] : [{ moduleId, epoch, primary }]),
+    ].slice(-REMOVED_MAX);
+    return ok({ ...current, modules, versions, backups, removed, lastPrimaries });
   });
   if (!changed.ok) return changed;
   await deleteOutages(cp, clusterId, moduleId);

@@ -7,7 +7,15 @@ import type { ClusterRecord } from "../../state/records.ts";
  * neither list is unknown to the control plane, for example after a restore, and keeps running.
  */
 export function configurationOf(
-  { version, settings, modules, removed = [], revoked = [], backups = [] }: ClusterRecord,
+  {
+    version,
+    settings,
+    modules,
+    removed = [],
+    revoked = [],
+    backups = [],
+    lastPrimaries = [],
+  }: ClusterRecord,
   nodeId: string,
   caCertificates: readonly string[],
 ): NodeConfiguration {
@@ -18,6 +26,8 @@ export function configurationOf(
     cluster: settings,
     modules: modules.filter((module) => module.nodes.includes(nodeId)),
     removed: [...removed, ...elsewhere.map(({ id }) => id)],
+    ...(elsewhere.length === 0 ? {} : { elsewhere: elsewhere.map(({ id }) => id) }),
+    ...(lastPrimaries.length === 0 ? {} : { lastPrimaries }),
     ...(own.length === 0 ? {} : { backups: own }),
     caCertificates: [...caCertificates],
     ...(revoked.length === 0 ? {} : { revokedKeys: revoked.map(({ sha256 }) => sha256) }),

@@ -23,6 +23,7 @@ import { isPattern, unitName } from "../processes/unit-facts.ts";
 import { holdUnits, releaseUnits } from "../processes/unit-holds.ts";
 import { unitProcessIds } from "../processes/unit-processes.ts";
 import { expandUnits } from "../processes/unit-scopes.ts";
+import { reinstateUnits } from "../retirement/application-units.ts";
 import { SCRIPT_VARIABLE } from "../scripts/script-runner.ts";
 import { readUnitStatus, unitsInScripts } from "../scripts/script-units.ts";
 import type { ApplicationStore } from "./application-store.ts";
@@ -107,6 +108,10 @@ export class LinuxApplicationProcesses implements ApplicationProcesses {
     const scripts = rolesOf(to)
       .filter((role) => !rolesOf(from).includes(role))
       .map((role) => `start_${role}`);
+    if (scripts.length > 0) {
+      // If this fails, so does the start, and `systemctl status` names the unit's condition.
+      await reinstateUnits(this.#options.moduleId, config, binDirectory).catch(() => undefined);
+    }
     const units = new Set(store.record.units);
     for (const unit of unitsInScripts(binDirectory, scripts, environment)) {
       // A unit that is already active is shared with the rest of the machine.

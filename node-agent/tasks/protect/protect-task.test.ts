@@ -41,6 +41,7 @@ const newTask = (): ProtectTask =>
       dependents: async () => ["client.service"].filter((unit) => active.has(unit)),
       start: async (units) => void units.map((unit) => active.add(unit)),
       stop: async (units) => void units.map((unit) => active.delete(unit)),
+      reinstate: async () => undefined,
       disable: async (units) => [...units],
     },
     accounts: ({ pause }) => ({

@@ -6,6 +6,7 @@ import type { NodeOrder } from "#model/contract/node-queries.ts";
 import type { ProtectOrder, ProtectProgress } from "#model/contract/protect-job.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
+import { retiredPath } from "#model/states/retirement.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
@@ -95,7 +96,7 @@ export class ProtectTask implements NodeTask {
     const { modules, configuredModules } = this.#host();
     if (!configuredModules.includes(handback.moduleId)) {
       if (modules.has(handback.moduleId)) return true;
-      await this.#once(`${jobId}/restore`, () => this.#restore(jobId));
+      await this.#once(`${jobId}/restore`, () => this.#restore(jobId, handback.moduleId));
     } else if (nowMs < handback.untilMs) return true;
     await this.#amend(jobId, { handback: undefined });
     return false;
@@ -111,7 +112,7 @@ export class ProtectTask implements NodeTask {
     const actions = {
       record: () => this.#record(order),
       prepare: () => this.#prepare(order),
-      restore: () => this.#restore(jobId),
+      restore: () => this.#restore(jobId, moduleId),
       disable: () => this.#disable(order),
     };
     const result = this.#once(`${jobId}/${action}`, actions[action]);
@@ -221,7 +222,7 @@ export class ProtectTask implements NodeTask {
     return summary === "" ? "Nothing had to change." : summary.replace(/^./u, capital);
   }
 
-  async #restore(jobId: string): Promise<string> {
+  async #restore(jobId: string, moduleId: ModuleId): Promise<string> {
     const leaving = this.#leaving;
     this.#leaving = null;
     if (leaving !== null && this.#system.pairOf(leaving)?.isPeerCurrent === true)
@@ -237,6 +238,8 @@ export class ProtectTask implements NodeTask {
         "The standby may have taken over during the removal. Start the units here only if they have not run there.",
       );
     }
+    // The quorum state may name the primary of an earlier module with this name.
+    if (active.length > 0) await this.#system.units.reinstate(moduleId);
     try {
       await this.#accounts(async () => undefined).settle();
     } finally {
@@ -245,11 +248,11 @@ export class ProtectTask implements NodeTask {
     return active.length === 0 ? "No unit was active." : `Running as before: ${active.join(", ")}.`;
   }
 
-  async #disable({ units }: ProtectOrder): Promise<string> {
+  async #disable({ units, moduleId }: ProtectOrder): Promise<string> {
     await this.#system.units.stop(units);
     const disabled = await this.#system.units.disable(units);
     const state = disabled.length > 0 ? "are now stopped and disabled" : "stay stopped";
-    return `The units ${state}, because their files are a copy of the primary's.`;
+    return `The units ${state}, because their files are a copy of the primary's. To use them anyway, first run rm -f ${retiredPath(moduleId)} on that node.`;
   }
 }
 

@@ -5,6 +5,8 @@ import {
   readUnits,
   type UnitFacts,
 } from "../../modules/processes/unit-facts.ts";
+import { reloadUnits } from "../../modules/retirement/application-units.ts";
+import { RetiredUnits } from "../../modules/retirement/retired-units.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 
 const JOB_MS_MAX = 10 * 60_000;
@@ -17,6 +19,8 @@ export type Units = {
   dependents(units: readonly string[]): Promise<string[]>;
   start(units: readonly string[]): Promise<void>;
   stop(units: readonly string[]): Promise<void>;
+  /** Lets the units start again, if the removal of the module has retired them. */
+  reinstate(moduleId: string): Promise<void>;
   /** Returns the units that were enabled. */
   disable(units: readonly string[]): Promise<string[]>;
 };
@@ -78,6 +82,9 @@ export const systemdUnits: Units = {
     const loaded = (await readUnits(units)).filter(({ ActiveState }) => ActiveState !== "inactive");
     const error = await systemctl("stop", triggersFirst(loaded.map(({ Id }) => Id)));
     if (error !== null) throw new Error(error);
+  },
+  async reinstate(moduleId) {
+    if (new RetiredUnits().reinstateModule(moduleId)) await reloadUnits();
   },
   async disable(units) {
     const found = (await readUnits(units)).filter((unit) => unit.UnitFileState === "enabled");

@@ -88,11 +88,17 @@ test("an application's related units run only on the primary, are watched and fe
   await site.waitForHealth("post", "Protected");
 
   await site.cli("module stop post");
-  await site.cli("module uninstall post --yes --confirm post");
-  const restored = `find /etc/systemd/system -name 'post*.d'; systemctl is-enabled post-purge.timer
-    systemctl start ${members}; systemctl is-active ${members}; systemctl stop ${members}`;
-  for (const { name } of site.nodes)
-    await eventually(() => site.on(name, restored)).toBe("enabled\nactive\nactive\nactive");
+  const output = await site.cli("module uninstall post --yes --confirm post 2>&1");
+  const [, retired = "", remedy = ""] = /on (\w+) is retired.*: (.*)/.exec(output) ?? [];
+  const current = retired === "node1" ? "node2" : "node1";
+  const start = `systemctl is-enabled post-purge.timer
+    systemctl start ${members}; systemctl is-active ${members} || true; systemctl stop ${members}`;
+  const running = "enabled\nactive\nactive\nactive";
+  await eventually(() =>
+    site.on(current, `find /etc/systemd/system -name 'post*.d'; ${start}`),
+  ).toBe(running);
+  expect(await site.on(retired, start)).not.toMatch(/^active/m);
+  expect(await site.on(retired, `${remedy}; ${start}`)).toBe(running);
 });
 
 test("a primary that loses quorum freezes the module's processes and its units", async () => {

@@ -140,7 +140,10 @@ test.runIf(IS_LONG)(
   `the running service's data wins over an earlier module's last primary${LONG_ONLY}`,
   async () => {
     await site.cli("module uninstall notes --yes --confirm notes");
-    await site.on("node1", `systemctl start notes; echo newest >${NOTE}`);
+    await site.on(
+      "node1",
+      `rm /etc/mirrorfarm/notes.retired; systemctl start notes; echo newest >${NOTE}`,
+    );
     await eventually(() => get("10.77.0.11")).toBe("newest");
     await site.cli(PROTECT);
     await expectOnBothNodes("newest");

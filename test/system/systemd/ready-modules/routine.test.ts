@@ -210,6 +210,8 @@ async function purge(fixture: Fixture): Promise<void> {
   expect(
     await site.on(serving, "nft list tables; ls /etc/systemd/system/*.d/ || true"),
   ).not.toContain("mirrorfarm");
+  const start = `systemctl start ${fixture.unit}; systemctl is-active ${fixture.unit} || true`;
+  if (fixture.isMirror) expect(await site.on(other, start)).not.toBe("active");
 }
 
 describe.each(TEMPLATES)("the %s module", (template) => {

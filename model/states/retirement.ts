@@ -1,0 +1,36 @@
+/** Decides whether a node that gives up a module may still run its application as a plain service. */
+import type { DurableState } from "../quorum/durable-state.ts";
+import type { Epoch, ModuleId, NodeId } from "../shared/ids.ts";
+
+export type RemovalFacts = {
+  /** The module continues on other nodes. */
+  readonly isMoved: boolean;
+  readonly isMirror: boolean;
+  /** Null if the mirror's quorum state is missing or damaged. */
+  readonly durable: DurableState | null;
+  /** The witness's record at the uninstall. Absent if the control plane has not reported one. */
+  readonly recorded?: { readonly epoch: Epoch; readonly primary: NodeId } | undefined;
+  readonly bootId: string;
+};
+
+/** The application's units do not start on a node while this file exists there. */
+export const retiredPath = (moduleId: ModuleId): string => `/etc/mirrorfarm/${moduleId}.retired`;
+
+/** Null if this node keeps the service. A copy that may be outdated is retired. */
+export function whyRetired(facts: RemovalFacts): string | null {
+  const { durable, recorded } = facts;
+  if (facts.isMoved) return "the module has moved to other nodes";
+  if (!facts.isMirror) return null;
+  if (durable === null) return "this copy may be outdated";
+  const { nodeId, inSync, joining } = durable;
+  const { primary } =
+    recorded !== undefined && recorded.epoch >= durable.epoch ? recorded : durable;
+  if (primary !== null && primary !== nodeId) return `${primary} was the last primary`;
+  if (durable.outdated) return "this copy is outdated";
+  if (recorded !== undefined || primary === null) return null;
+  const successor = [...inSync, joining].find((id) => id !== null && id !== nodeId);
+  if (successor !== undefined) return `${successor} may have taken over`;
+  // A replaced or cloned machine gets no vote, and so never serves again.
+  const hasNotResumed = durable.mayBeOld || durable.bootId !== facts.bootId;
+  return durable.isStartWanted && hasNotResumed ? "another machine may have taken over" : null;
+}

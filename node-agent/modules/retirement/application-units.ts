@@ -1,0 +1,80 @@
+/** Finds the units and containers that run a module's application, to retire or reinstate them. */
+import { existsSync, realpathSync } from "node:fs";
+import type { ModuleConfig } from "#model/module/config.ts";
+import type { ModuleId } from "#model/shared/ids.ts";
+import { runProgram } from "../../platform/exec-file.ts";
+import { unitsOf } from "../processes/fence.ts";
+import { nodeNeed } from "../processes/node-units.ts";
+import { findRelatedUnits } from "../processes/related-units.ts";
+import { isRunning } from "../processes/unit-facts.ts";
+import { unitsInScripts } from "../scripts/script-units.ts";
+import { RetiredUnits } from "./retired-units.ts";
+
+const CALL = { timeout: 30_000 };
+
+/** The units that the module's checkers and start scripts name. */
+export function namedUnits(config: ModuleConfig, binDirectory: string): readonly string[] {
+  const variables = Object.fromEntries(
+    (config.user?.vars ?? []).map(({ name, value }) => [name, value]),
+  );
+  const started = unitsInScripts(binDirectory, ["start_prim", "start_both"], variables);
+  return [...unitsOf(config), ...started].filter((unit) => !unit.includes("@."));
+}
+
+/** For a stopped module that claims no units. A unit that still runs is shared with the machine. */
+export async function stoppedUnits(named: readonly string[]): Promise<readonly string[]> {
+  if (!existsSync("/run/systemd/system")) return named;
+  const all = await findRelatedUnits(named);
+  const shared = all
+    .filter(({ relation, facts }) => relation === "listed" && isRunning(facts))
+    .map(({ root }) => root);
+  return all
+    .filter(
+      ({ root, facts }) =>
+        !shared.includes(root) && facts.LoadState === "loaded" && nodeNeed(facts) === null,
+    )
+    .map(({ unit }) => dropInName(unit));
+}
+
+const dropInName = (unit: string): string => unit.replace("@*.", "@.");
+
+/** The stopped containers that Podman would start at boot on the module's directories. */
+export async function bootContainers(config: ModuleConfig): Promise<readonly string[]> {
+  if (config.mode !== "mirror" || !existsSync("/var/lib/containers/storage")) return [];
+  const resolved = (path: string): string => `${existsSync(path) ? realpathSync(path) : path}/`;
+  const directories = (config.rfs?.replicated ?? []).map(({ dir }) => resolved(dir));
+  const podman = async (...args: string[]): Promise<string[]> =>
+    (await runProgram("podman", args, CALL)).stdout.split("\n").filter(Boolean);
+  const ids = await podman("ps", "--all", "--quiet", "--filter", "restart-policy=always");
+  if (ids.length === 0) return [];
+  const format = "{{.Id}}|{{.State.Running}}{{range .Mounts}}|{{.Source}}{{end}}";
+  return (await podman("container", "inspect", "--format", format, ...ids)).flatMap((line) => {
+    const [id = "", running, ...sources] = line.split("|");
+    const usesCopy = sources
+      .map(resolved)
+      .some((source) =>
+        directories.some((path) => source.startsWith(path) || path.startsWith(source)),
+      );
+    return running === "false" && usesCopy ? [id] : [];
+  });
+}
+
+/** Fails without a running systemd, which then reads the drop-ins at boot. */
+export async function reloadUnits(): Promise<void> {
+  await runProgram("systemctl", ["daemon-reload"], CALL);
+}
+
+/** Call it after `prestart`, whose claims then hold the units back on a node that does not serve. */
+export async function reinstateUnits(
+  moduleId: ModuleId,
+  config: ModuleConfig,
+  binDirectory: string,
+): Promise<void> {
+  const retired = new RetiredUnits();
+  if (retired.isEmpty) return;
+  const claimed = retired.claims("serving", moduleId).map(({ unit }) => unit);
+  const related =
+    claimed.length > 0 ? [] : await findRelatedUnits(namedUnits(config, binDirectory));
+  if (retired.reinstate([...claimed, ...related.map(({ unit }) => dropInName(unit))]))
+    await reloadUnits();
+}
