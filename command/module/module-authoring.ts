@@ -4,6 +4,7 @@ import { formatModuleError, loadModule } from "#model/archive/load-module.ts";
 import type { ModuleFiles } from "#model/archive/module-files.ts";
 import { parametersOf, sourceOf, textOf, withValues } from "#model/archive/module-parameters.ts";
 import { readModuleArchive } from "#model/archive/read-module-archive.ts";
+import { redactedPaths } from "#model/archive/redacted-paths.ts";
 import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
 import { formatProblem } from "#model/module/problem.ts";
@@ -99,12 +100,19 @@ export async function pack(
   await save(session, path, async () => writeSafely(path, await writeModuleArchive(files)));
 }
 
+export function warnIfRedacted(session: Session, files: ModuleFiles, consequence: string): void {
+  const paths = redactedPaths(files).join(", ");
+  if (paths !== "")
+    session.terminal.err(`warning: only an admin gets all of ${paths}, so ${consequence}`);
+}
+
 export async function exportModule(
   session: Session,
   moduleId: string,
   { from, output = `${moduleId}.safe` }: OutputOption & { readonly from?: number },
 ): Promise<void> {
   const files = sourceOf(await unpack(await session.api().download(moduleId, from)));
+  warnIfRedacted(session, files, "this export is redacted and cannot be installed");
   // An export may be edited, and `module create` must not replace those edits with the template.
   await saveNew(
     session,

@@ -13,7 +13,7 @@ import type { Parameter } from "#model/module/parameters/declarations.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table } from "../shared/terminal.ts";
-import { unpack, validated } from "./module-authoring.ts";
+import { unpack, validated, warnIfRedacted } from "./module-authoring.ts";
 import { readModule } from "./module-source.ts";
 import { findTemplate, listTemplates, TEMPLATE_PATH, templateFiles } from "./module-templates.ts";
 import { orFail, type ValueOptions, withClusterValues } from "./module-values.ts";
@@ -104,6 +104,7 @@ export async function diff(
   const after = sourceOf(
     await unpack(await withClusterValues(session, moduleId, archive, options)),
   );
+  warnIfRedacted(session, before, "the comparison uses redacted files");
   const changes = compare(before, after);
   const text = changes
     .map(({ patch }) => patch)

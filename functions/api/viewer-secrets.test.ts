@@ -51,7 +51,8 @@ async function answerQueries(node: TestNode): Promise<void> {
     await node.report({ ...report("STOP"), backupRuns: [] });
     const polled = await node.call("GET", "/v1/nodes/self/commands?waitMs=1000&queries=1");
     for (const { id, question } of NodeCommands.parse(polled.json).queries ?? []) {
-      const content = gzipSync(JSON.stringify(ANSWERS[question.kind] ?? {})).toString("base64");
+      const { kind } = z.object({ kind: z.string() }).parse(question);
+      const content = gzipSync(JSON.stringify(ANSWERS[kind] ?? {})).toString("base64");
       await node.call("POST", "/v1/nodes/self/answers", { id, outcome: "answered", content });
     }
   }
