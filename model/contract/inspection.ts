@@ -204,6 +204,10 @@ export const Survey = z.object({
   packages: z.record(Word, Word),
   missingPrograms: items(AbsolutePath),
   missingImages: items(Text),
+  /** The listeners of units other than those of the question. */
+  listeners: z.optional(
+    items(z.pick(Listener, { protocol: true, address: true, port: true, by: true })),
+  ),
   /** Why the node cannot take the question's virtual IP. */
   vipError: z.optional(Sentence),
   /** Only for an application with images. `containers` have the restart policy `always`. */

@@ -1,5 +1,5 @@
 /** Decides which of an application's ports clients can reach, and which get a checker. */
-import type { Inspection, Listener } from "../contract/inspection.ts";
+import type { Inspection, Listener, Survey } from "../contract/inspection.ts";
 import type { PlannedPort } from "../contract/protect.ts";
 import { blocker, type Finding, listText, type NodePair, warning } from "./findings.ts";
 
@@ -17,7 +17,7 @@ const WILDCARDS = ["*", "0.0.0.0", "::"];
 const CHECKABLE = ["*", "0.0.0.0", "127.0.0.1"];
 
 const isLoopback = (address: string): boolean => address.startsWith("127.") || address === "::1";
-const endpointOf = ({ address, port }: Listener): string =>
+const endpointOf = ({ address, port }: Pick<Listener, "address" | "port">): string =>
   address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 
 export function planPorts(
@@ -100,4 +100,33 @@ export function planPorts(
     );
   }
   return plan;
+}
+
+const covers = (address: string, other: string): boolean =>
+  ["*", other, other.includes(":") ? "::" : "0.0.0.0"].includes(address);
+
+/** Only a warning, because the other listener may be a container of the same application. */
+export function checkStandbyPorts(
+  { listeners }: Pick<Inspection, "listeners">,
+  { listeners: others = [] }: Pick<Survey, "listeners">,
+  standby: string,
+): Finding[] {
+  const conflicts = others
+    .filter((other) =>
+      listeners.some(
+        ({ protocol, address, port }) =>
+          protocol === other.protocol &&
+          port === other.port &&
+          (covers(address, other.address) || covers(other.address, address)),
+      ),
+    )
+    .map((other) => `${other.protocol} ${endpointOf(other)} (${other.by})`);
+  if (conflicts.length === 0) return [];
+  return [
+    warning(
+      "port-in-use",
+      `${standby} already listens on ${listText([...new Set(conflicts)])}, so the application may not start there`,
+      "make each application listen only on its own address, or use different ports",
+    ),
+  ];
 }

@@ -7,7 +7,7 @@ import { type Choice, GENERIC_TEMPLATE, overlap } from "./choose-template.ts";
 import { blocker, type Finding, listText, type NodePair, warning } from "./findings.ts";
 import { mentions } from "./named-paths.ts";
 import { planAccounts } from "./plan-accounts.ts";
-import { type PortPlan, planPorts } from "./plan-ports.ts";
+import { checkStandbyPorts, type PortPlan, planPorts } from "./plan-ports.ts";
 
 export type InstalledModule = {
   readonly id: string;
@@ -81,6 +81,7 @@ export function planProtection(given: PlanInput): ProtectionPlan {
     ...checkSelection(choice, inspection, request, nodes),
     ...checkDisks(surveys, nodes),
     ...ports.findings.filter(({ code }) => code !== "loopback-only" || !choice.setsListenAddress),
+    ...checkStandbyPorts(inspection, surveys.standby, nodes.standby),
     ...accounts.findings,
     ...(hostname.value === null ? [] : checkSandboxes(input)),
     ...(sourceAddress.isVirtual && input.isCloudAddress ? [SOURCE_NEEDS_NAT] : []),

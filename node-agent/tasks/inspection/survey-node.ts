@@ -8,6 +8,7 @@ import { needByName } from "../../modules/processes/node-units.ts";
 import { isRunning, readUnits, type UnitFacts } from "../../modules/processes/unit-facts.ts";
 import { checkNewAddress } from "../../modules/vip/check-new-address.ts";
 import { missingImages, podmanRestart } from "./container-images.ts";
+import { listSockets } from "./listeners.ts";
 import { findGroups, findUsers, localGroups, usersWithPassword } from "./node-accounts.ts";
 import { readPackages } from "./package-index.ts";
 import { listNodeProcesses, type NodeProcess, processesOf } from "./process-list.ts";
@@ -38,6 +39,7 @@ export async function surveyNode(question: SurveyQuestion): Promise<Survey> {
     packages: Object.fromEntries(installed.map(({ name, version }) => [name, version])),
     missingPrograms,
     missingImages: images,
+    listeners: await listenersOf(others),
     ...(vipError ? { vipError } : {}),
     ...(restart && { podmanRestart: restart }),
     ...(await surveyAccounts(
@@ -46,6 +48,18 @@ export async function surveyNode(question: SurveyQuestion): Promise<Survey> {
       others.filter(({ isContained }) => !isContained),
     )),
   };
+}
+
+/** Omits systemd's own sockets, which may be those of the application's socket units. */
+async function listenersOf(processes: readonly NodeProcess[]): Promise<Survey["listeners"]> {
+  const units = new Map(processes.filter(({ id }) => id !== 1).map(({ id, unit }) => [id, unit]));
+  const sockets = await listSockets().catch(() => undefined);
+  return sockets
+    ?.flatMap(({ processIds, ...socket }) => {
+      const by = processIds.map((id) => units.get(id)).find(Boolean);
+      return by === undefined ? [] : [{ ...socket, by }];
+    })
+    .slice(0, SURVEY_ITEMS_MAX);
 }
 
 async function describeUnit(facts: UnitFacts): Promise<Survey["units"][number]> {
