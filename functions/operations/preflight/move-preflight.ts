@@ -1,10 +1,12 @@
 /** Checks whether a node can become a mirror's new secondary. Changes nothing. */
+
 import { addressDriverOf, type ModuleEntry, type Move } from "#model/contract/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { CopyFacts, TargetFacts } from "#model/contract/moves.ts";
 import type { ModuleView } from "#model/contract/snapshot.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { conflictsWith } from "#model/module/fit.ts";
+import { isReachedOnlyAtVips } from "#model/module/port-scope.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
@@ -90,7 +92,12 @@ async function moduleConflicts(
     const other = await storedConfig(cp, validateModule, sha256);
     if (!other.ok) continue;
     conflicts.push(...conflictsWith({ id: module.id, config }, [{ id, config: other.value }]));
-    // A secondary refuses connections to its module's ports on every address.
+    const both = [
+      { id: module.id, config },
+      { id, config: other.value },
+    ];
+    if (both.every((one) => isReachedOnlyAtVips(one, cluster.settings))) continue;
+    // Without addresses of their own, the modules would listen on and block the same port.
     const port = config.service.ports.find((candidate) =>
       other.value.service.ports.includes(candidate),
     );

@@ -1,6 +1,7 @@
 /** Tests move failures with fake agents. test/system/operations/n-1.test.ts uses real ones. */
 import { expect, test } from "vitest";
 import { applyValues } from "#model/archive/module-parameters.ts";
+import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import type { Job } from "#model/contract/jobs.ts";
 import { decideVote } from "#model/quorum/decide-vote.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
@@ -141,8 +142,13 @@ test("the witness rejects the old node's votes once a move begins, until it is r
   expect(await read()).toMatchObject({ ok: true });
 });
 
-async function usePortOnTarget({ cp, deps }: TestMove): Promise<unknown> {
-  const bytes = await applyValues(await shopArchive("true", "vip=10.0.0.51"), { moduleId: "bank" });
+async function usePortOnTarget({ cp, deps }: TestMove, hasVip = false): Promise<unknown> {
+  const xml =
+    '<safe><service mode="mirror" ports="80"><heart><heartbeat name="default"/></heart></service></safe>';
+  const archive = hasVip
+    ? shopArchive("true", "vip=10.0.0.51")
+    : writeModuleArchive([{ path: "conf/userconfig.xml", mode: 0o644, bytes: Buffer.from(xml) }]);
+  const bytes = await applyValues(await archive, { moduleId: "bank" });
   if (!bytes.ok) throw new Error(bytes.error);
   const upload = { moduleId: "bank", nodes: ["node2", "node3"], seenVersion: null, dryRun: false };
   return putModule(cp, deps.validateModule, "prod", {
@@ -182,4 +188,10 @@ test.each<[string, string, string, (site: TestMove) => unknown]>([
   await expect(site.start(from, to)).rejects.toThrow(message);
   expect(await site.entry()).toEqual(before);
   expect(await listMarkers(site.cp)).toEqual([]);
+});
+
+test("a mirror may move beside one that uses the same port on another virtual IP", async () => {
+  const site = await TestMove.open();
+  expect(await usePortOnTarget(site, true)).toMatchObject({ ok: true });
+  await expect(site.start("node2", "node3")).resolves.toMatchObject({ kind: "move" });
 });
