@@ -54,6 +54,8 @@ export const EVENT_KINDS = {
   probeFailed: "probeFailed",
   /** The probe succeeds again, or its target no longer serves [target]. */
   probeCleared: "probeCleared",
+  /** Clients began or ceased to disprove a failing probe of this node [hasClients, agoMs]. */
+  clientsChanged: "clientsChanged",
   /** A resource changed [resource, from, to, rule]. */
   resourceChanged: "resourceChanged",
   /** A checker or rule triggered an action [action, resource, rule, agoMs: of a failed probe]. */

@@ -240,6 +240,8 @@ export const ModuleReport = z.object({
   probes: z.optional(z.array(ProbeFacts).check(z.maxLength(NODES_MAX))),
   /** From a healthy primary, and from every node while it is off. Since 0.4.0. */
   probeSwitchover: z.optional(ProbeSwitchoverFacts),
+  /** Clients reach the service on this node. Checked only while a probe fails. */
+  hasClients: z.optional(z.boolean()),
   /** As printed by the module's `startcheck`. */
   applicationVersion: z.optional(Word),
   /** The longest crash recovery, as estimated by the module's `startcheck`. Since 0.4.0. */

@@ -25,7 +25,10 @@ function spansOf({ periods, archivedUntilMs }: ServiceHistory, untilMs: number):
     const active = periods.filter((one) => one.fromMs <= fromMs && fromMs < (one.toMs ?? untilMs));
     const failedProbes = active
       .filter(({ prober }) => prober === undefined)
-      .map(({ nodeId }) => active.find((one) => one.nodeId === nodeId && one.prober !== undefined));
+      .map(({ nodeId }) =>
+        active.filter((one) => one.nodeId === nodeId && one.prober !== undefined),
+      )
+      .map((probes) => (probes.some((one) => one.prober === one.nodeId) ? undefined : probes[0]));
     const last = spans.at(-1);
     const reason = failedProbes.includes(undefined)
       ? null

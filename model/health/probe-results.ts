@@ -6,6 +6,8 @@ import { isServing } from "../states/lifecycle.ts";
 export type ProbeResult = Omit<ProbeFacts, "outcome"> & {
   /** `pending`: a node that probes this target has no result yet. */
   readonly outcome: ProbeFacts["outcome"] | "pending";
+  /** The probe fails beside working clients, so its outcome is `inconclusive`. */
+  readonly isBlocked?: boolean;
   readonly switchover?: ProbeSwitchoverFacts | undefined;
 };
 
@@ -17,6 +19,14 @@ export function probeResults(nodes: readonly ModuleOnNode[]): readonly ProbeResu
     .map((node): ProbeResult => {
       const { nodeId: target, report } = node;
       const result = resultFor(target, current);
+      if (result.outcome === "failed" && report?.hasClients === true) {
+        return {
+          ...result,
+          outcome: "inconclusive",
+          isBlocked: true,
+          switchover: report.probeSwitchover,
+        };
+      }
       // Each node is probed by the one before it, and by itself.
       const probers = [nodes.at(nodes.indexOf(node) - 1), node];
       const awaited = probers.find((prober) => prober && awaitsResult(prober, target));
@@ -62,22 +72,35 @@ export const describeProbe = ({ outcome, text }: ProbeResult): string =>
 
 /** A failed probe is a problem of the node that should have answered. */
 export function withProbeProblems(nodes: readonly ModuleOnNode[]): ModuleOnNode[] {
-  const failed = probeResults(nodes).filter(({ outcome }) => outcome === "failed");
+  const failed = probeResults(nodes).filter(
+    ({ outcome, isBlocked }) => outcome === "failed" || isBlocked,
+  );
   return nodes.map((node) => {
     const probe = failed.find(({ target }) => target === node.nodeId);
     if (probe === undefined) return node;
-    const { text, switchover } = probe;
-    const hasClients = switchover?.state === "clientsArrive";
-    const problem: NodeProblem = {
-      code: "serviceUnreachable",
-      impact: hasClients ? "failover" : "service",
-      text: switchover === undefined ? text : `${text}; ${switchover.text}`.slice(0, 900),
-      remedy: hasClients
-        ? "allow the service ports between the nodes, in both nodes' firewalls"
-        : "make the application listen on that address, and check the firewall",
-    };
-    return { ...node, problems: [...(node.problems ?? []), problem] };
+    return { ...node, problems: [...(node.problems ?? []), problemOf(probe)] };
   });
+}
+
+function problemOf({ text, switchover, isBlocked }: ProbeResult): NodeProblem {
+  const remedy = "allow the service ports between the nodes, in both nodes' firewalls";
+  if (isBlocked) {
+    return {
+      code: "probeBlocked",
+      impact: "none",
+      text: `${text}, but clients reach the service`.slice(0, 900),
+      remedy,
+    };
+  }
+  const hasClients = switchover?.state === "clientsArrive";
+  return {
+    code: "serviceUnreachable",
+    impact: hasClients ? "failover" : "service",
+    text: switchover === undefined ? text : `${text}; ${switchover.text}`.slice(0, 900),
+    remedy: hasClients
+      ? remedy
+      : "make the application listen on that address, and check the firewall",
+  };
 }
 
 /** The reporting primary knows that the probe of its service fails. */

@@ -26,7 +26,7 @@ test.each<[Partial<SwitchoverEvidence>, string, string]>([
   [{ mark: "expired" }, "switching", "to node2"],
   [{ clients: ok({ quietForMs: 27_000, hasSeenClient: true }) }, "switching", "to node2"],
   [{ clients: ok({ quietForMs: 26_999, hasSeenClient: false }) }, "waiting", "after 30 s"],
-  [{ clients: ok({ quietForMs: 26_999, hasSeenClient: true }) }, "clientsArrive", "new clients"],
+  [{ clients: ok({ quietForMs: 26_999, hasSeenClient: true }) }, "clientsArrive", "still reach"],
   [{ clients: err("nft timed out") }, "blocked", "nft timed out"],
   [{ hasFailover: false }, "blocked", 'failover="off"'],
   [{ isInMaintenance: true }, "blocked", "maintenance"],

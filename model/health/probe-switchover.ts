@@ -6,8 +6,13 @@ import type { Result } from "../shared/result.ts";
 import { FAILED_AFTER_MS } from "./probe-plan.ts";
 
 const SWITCH_AFTER_MS = 30_000;
-/** The primary learns of a failure, and begins to count clients, only once it is confirmed. */
-const QUIET_MS_MIN = SWITCH_AFTER_MS - FAILED_AFTER_MS;
+/** Counted from the confirmation of the failure. */
+export const QUIET_MS_MIN = SWITCH_AFTER_MS - FAILED_AFTER_MS;
+/**
+ * The secondary's reason against a switchover while its probe fails, but too briefly, without an
+ * earlier success, or with the switchover off. The primary already watches for clients then.
+ */
+export const PROBE_UNCONFIRMED = "probeUnconfirmed";
 const REARM_AFTER_MS = 3_600_000;
 
 /**
@@ -17,7 +22,7 @@ const REARM_AFTER_MS = 3_600_000;
 export type UnreachableMark = "recent" | "expired";
 
 export type ClientActivity = {
-  /** Since the last new client, or else since counting began. */
+  /** Since the last sign of a client, or else since counting began. */
   readonly quietForMs: number;
   readonly hasSeenClient: boolean;
 };
@@ -56,13 +61,13 @@ export function decideSwitchover(evidence: SwitchoverEvidence): SwitchoverDecisi
   }
   const isQuiet = clients.ok && clients.value.quietForMs >= QUIET_MS_MIN;
   if (clients.ok && clients.value.hasSeenClient && !isQuiet) {
-    return { state: "clientsArrive", text: "no switchover: new clients still connect" };
+    return { state: "clientsArrive", text: "no switchover: clients still reach the service" };
   }
-  const reason = obstacle ?? (clients.ok ? null : `cannot count new clients: ${clients.error}`);
+  const reason = obstacle ?? (clients.ok ? null : `cannot count clients: ${clients.error}`);
   if (reason !== null) return { state: "blocked", text: `no switchover: ${reason}` };
   return isQuiet
     ? { state: "switching", text: `switching over to ${peer}` }
-    : { state: "waiting", text: `switching over to ${peer} after 30 s without a new client` };
+    : { state: "waiting", text: `switching over to ${peer} after 30 s without a client` };
 }
 
 function whyNoSwitchover(evidence: SwitchoverEvidence): string | null {
@@ -75,7 +80,8 @@ function whyNoSwitchover(evidence: SwitchoverEvidence): string | null {
   if (evidence.hasDisabledChecker) return "a checker is disabled";
   if (job !== null) return `a ${job} job is running`;
   if (!evidence.isPeerInSync) return `${peer} is not in sync and ready`;
-  if (probe?.unfit !== undefined) return `${peer} is not fit to take over (${probe.unfit})`;
+  if (probe?.unfit !== undefined && probe.unfit !== PROBE_UNCONFIRMED)
+    return `${peer} is not fit to take over (${probe.unfit})`;
   return evidence.recentError;
 }
 

@@ -16,7 +16,10 @@ const Period = z.object({
   /** The id of the event that began the period. */
   id: z.string(),
   nodeId: z.string(),
-  /** If set, this is a period in which that node's probe of `nodeId` failed, not one of service. */
+  /**
+   * If set, this is a period in which that node's probe of `nodeId` failed, not one of service.
+   * If it is `nodeId` itself, the node saw working clients, which overrules such a probe.
+   */
   prober: z.optional(z.string()),
   fromMs: z.number(),
   toMs: z.nullable(z.number()),

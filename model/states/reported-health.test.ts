@@ -243,6 +243,12 @@ describe("probes", () => {
     expect(statusOf(pair(primary, secondary))).toContain(status);
   });
 
+  test("a failed probe beside working clients is only a warning", () => {
+    const nodes = withProbeProblems(pair({ hasClients: true }, probed("failed")));
+    expect(statusOf(nodes)).toMatch(/^Protected/);
+    expect(nodes[0]?.problems).toMatchObject([{ code: "probeBlocked", impact: "none" }]);
+  });
+
   test.each([
     ["blocked", /^Down: .*the result; the reason/],
     ["clientsArrive", /^Unprotected: Running on node1.*the result; the reason/],

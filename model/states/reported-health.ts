@@ -207,5 +207,5 @@ export function localHealth(node: NodeReport, report: ModuleReport): Health {
 
 const passesProbes = (report: ModuleReport): boolean =>
   !awaitsResult({ report, silent: false }, report.quorum?.primary ?? "") &&
-  !report.probes?.some(({ outcome }) => outcome === "failed") &&
-  !isSwitchoverDue(report);
+  (report.hasClients === true ||
+    (!report.probes?.some(({ outcome }) => outcome === "failed") && !isSwitchoverDue(report)));

@@ -212,6 +212,7 @@ export class HostedModules {
         const nodes = modules.find(({ id }) => id === moduleId)?.nodes ?? [];
         return { moduleId, config, cluster, nodes };
       },
+      portScope: () => this.#portScope(hosted.installed, configuration),
       runningJob: () =>
         this.#context.parts.tasks?.map((task) => task.runningJob?.()).find(Boolean) ??
         this.#jobNotice.kindAt(performance.now()),

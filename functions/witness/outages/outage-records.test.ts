@@ -108,6 +108,15 @@ test("a failed probe from outside is an outage, unless another node serves", asy
   expect(await outages()).toEqual([[5_000, "probeFailed"]]);
 });
 
+test("a failed probe is no outage while the node sees working clients", async () => {
+  await send(10, "node2", [[8, "probeFailed", { target: "node1", agoMs: 3_000 }]]);
+  await send(59, "node1", [[11, "clientsChanged", { hasClients: true, agoMs: 7_000 }]]);
+  await send(60, "node2", [[50, "probeCleared", { target: "node1" }]]);
+  expect(await outages()).toEqual([]);
+  await send(61, "node1", [[48, "clientsChanged", { hasClients: false, agoMs: 27_000 }]]);
+  expect(await outages()).toEqual([[29_000, "probeFailed"]]);
+});
+
 test("an operator's stop is listed but does not count as downtime", async () => {
   await cp.wanted.change("prod", "shop", () => ok({ isWanted: false, sinceMs: T0 + 9_000 }));
   await send(50, "node1", [[10, "serviceDown"]]);

@@ -73,6 +73,10 @@ function changesOf(nodeId: string, event: NewEvent): ServiceChange[] {
       return [{ kind: "began", nodeId: String(target), prober: nodeId, atMs, id, cause }];
     case "probeCleared":
       return [{ kind: "ended", nodeId: String(target), prober: nodeId, atMs }];
+    case "clientsChanged":
+      return event.data?.["hasClients"] === true
+        ? [{ kind: "began", nodeId, prober: nodeId, atMs, id }]
+        : [{ kind: "ended", nodeId, prober: nodeId, atMs }];
     case "peerLost":
       return [
         {

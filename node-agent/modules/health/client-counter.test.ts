@@ -3,13 +3,19 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 test.runIf(process.getuid?.() === 0)(
-  "only remote connections that carry data are counted (needs root)",
+  "new and established connections count, unless they are local, blocked or bare checks (needs root)",
   () => {
     const scenario = fileURLToPath(new URL("testing/counter-scenario.ts", import.meta.url));
     const args = ["--net", "--mount", process.execPath, scenario];
     expect(
       JSON.parse(execFileSync("unshare", args, { encoding: "utf8", timeout: 50_000 })),
     ).toEqual({
+      container: ["accepting, idle: 10.9.0.2", "accepting, busy: 10.9.0.2"],
+      idlePool: "accepting, idle: 10.9.0.2",
+      otherPool: "accepting, idle: ",
+      busyPool: "accepting, busy: fd00::2",
+      lockedOutPool: "fd00::2 is unanswered",
+      rejectedPool: "10.9.0.2 is unanswered",
       ipv4: 1,
       ipv6: 1,
       onlyReading: 1,
@@ -24,4 +30,5 @@ test.runIf(process.getuid?.() === 0)(
       left: "",
     });
   },
+  60_000,
 );

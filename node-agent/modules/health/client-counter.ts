@@ -1,17 +1,21 @@
 /**
- * Counts a service's new clients in an nftables table, which sees even the shortest connection and
- * changes no verdict. A client is a connection from another machine that was answered after
+ * Counts a service's clients in an nftables table, which sees even the shortest connection and
+ * changes no verdict. A new client is a connection from another machine that was answered after
  * counting began, and then carried data. That excludes blocked attempts, probes and bare TCP health
- * checks.
+ * checks. An older connection counts when a reply and then a packet of the client pass the firewall.
  */
 import { isIP } from "node:net";
+import type { ClientTraffic, ServiceSockets } from "#model/health/client-evidence.ts";
+import { ALL_ADDRESSES, type PortScope } from "#model/module/port-scope.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { runTool } from "../vip/network-tool.ts";
+import { nftMatch } from "../vip/port-filters.ts";
+import { canonicalAddress, readServiceSockets } from "./service-sockets.ts";
 
 export interface ClientCounter {
-  /** Counts from zero, on these local addresses or else on all. Returns null or the error. */
-  start(addresses: readonly string[]): Promise<string | null>;
-  read(): Promise<Result<number, string>>;
+  /** Counts from zero. Returns null or the error. */
+  start(scope: PortScope): Promise<string | null>;
+  read(isOpenLocally: boolean): Promise<Result<ClientTraffic & ServiceSockets, string>>;
   stop(): Promise<void>;
 }
 
@@ -22,48 +26,90 @@ const FAMILIES = [
 ] as const;
 /** After every usual filter and after source NAT, which restores a container's published port. */
 const PRIORITY = 1000;
+/** Before every usual filter. */
+const ARRIVAL_PRIORITY = -350;
+/** After a farm has dropped the clients of its other nodes, and before destination NAT. */
+const FARM_ARRIVAL_PRIORITY = -140;
+/** Keeps the table's listing below the output limit of `runTool`. */
+const SET_SIZE = 2_048;
 
-function rulesOf(ports: readonly number[], addresses: readonly string[]): string {
+function rulesOf(ports: readonly number[], scope: PortScope, isFarm: boolean): string {
   const service = `{ ${[...new Set(ports)].join(", ")} }`;
-  const isAnyAddress = addresses.length === 0 || addresses.some((one) => isIP(one) === 0);
   return FAMILIES.map(({ version, ip, checkers }) => {
-    const own = addresses.filter((address) => isIP(address) === version);
-    if (!isAnyAddress && own.length === 0) return "";
-    const source = isAnyAddress ? "" : `${ip} saddr { ${own.join(", ")} }`;
-    const set = `answered${version}`;
+    const source = nftMatch(scope, version, "saddr");
+    if (source === null) return "";
+    const [opened, replied, unanswered] = ["opened", "replied", "unanswered"].map(
+      (name) => name + version,
+    );
     const [receiver, sender] = [`${ip} daddr . tcp dport`, `${ip} saddr . tcp sport`];
+    const reply = `oif != "lo" ${source} tcp sport ${service} ${ip} daddr != { ${checkers} }`;
+    const request = `iif != "lo" ${nftMatch(scope, version, "daddr")} tcp dport ${service} ${ip} saddr != { ${checkers} }`;
+    const dynamic = `flags dynamic, timeout; size ${SET_SIZE}`;
     const countOnce = (client: string): string =>
-      `tcp flags & psh == psh ${client} @${set} counter delete @${set} { ${client} }`;
+      `tcp flags & psh == psh ${client} @${opened} counter delete @${opened} { ${client} }`;
+    const admitted = (hook: string, match: string): string => `
+  chain ${hook}${version} {
+    type filter hook ${hook} priority ${PRIORITY}; policy accept;
+    ${match} ${countOnce(sender)}
+    ${match} tcp flags & (syn | rst) == 0 ${sender} @${replied} counter delete @${unanswered} { ${ip} saddr }
+  }`;
     return `
-  set ${set} { type ipv${version}_addr . inet_service; flags dynamic, timeout; timeout 30s; size 65535; }
+  set ${opened} { type ipv${version}_addr . inet_service; ${dynamic}; timeout 30s; }
+  set ${replied} { type ipv${version}_addr . inet_service; ${dynamic}; timeout 3s; }
+  set ${unanswered} { type ipv${version}_addr; ${dynamic}; timeout 5m; }
+  chain arrivals${version} {
+    type filter hook prerouting priority ${isFarm ? FARM_ARRIVAL_PRIORITY : ARRIVAL_PRIORITY}; policy accept;
+    ${request} tcp flags & (syn | psh) != 0 limit rate 200/second update @${unanswered} { ${ip} saddr }
+  }
   chain replies${version} {
     type filter hook postrouting priority ${PRIORITY}; policy accept;
-    oif != "lo" ${source} tcp sport ${service} tcp flags & (syn | ack) == syn | ack ${ip} daddr != { ${checkers} } add @${set} { ${receiver} }
+    ${reply} tcp flags & (syn | ack) == syn | ack add @${opened} { ${receiver} }
+    ${reply} tcp flags & psh == psh update @${replied} { ${receiver} }
+    ${reply} tcp flags & (psh | fin | rst) == 0 delete @${unanswered} { ${ip} daddr }
     tcp sport ${service} ${countOnce(receiver)}
-  }
-  chain requests${version} {
-    type filter hook input priority ${PRIORITY}; policy accept;
-    tcp dport ${service} ${countOnce(sender)}
-  }`;
+  }${admitted("input", `tcp dport ${service}`)}${admitted("forward", "")}`;
   }).join("");
 }
 
-export function nftClientCounter(moduleId: string, ports: readonly number[]): ClientCounter {
+function trafficIn(listing: string): ClientTraffic {
+  const countOf = (set: string): number =>
+    [...listing.matchAll(new RegExp(`@${set}\\d counter packets (\\d+)`, "g"))].reduce(
+      (sum, [, packets]) => sum + Number(packets),
+      0,
+    );
+  const words = [...listing.matchAll(/set unanswered\d \{[^}]*/g)].join(" ").split(/[\s,]+/);
+  return {
+    newClients: countOf("opened"),
+    exchanges: countOf("replied"),
+    unanswered: words.filter((word) => isIP(word) !== 0).map(canonicalAddress),
+  };
+}
+
+export function nftClientCounter(
+  moduleId: string,
+  ports: readonly number[],
+  isFarm = false,
+): ClientCounter {
   const table = `table inet mirrorfarm_clients-${moduleId}`;
   // Deleting a missing table is an error.
   const deletion = `add ${table}\ndelete ${table}`;
+  let countedScope = ALL_ADDRESSES;
   return {
-    async start(addresses) {
-      const script = `${deletion}\n${table} {${rulesOf(ports, addresses)}\n}`;
+    async start(scope) {
+      countedScope = scope;
+      const script = `${deletion}\n${table} {${rulesOf(ports, scope, isFarm)}\n}`;
       const loaded = await runTool("nft", [script]);
       return loaded.ok ? null : loaded.error;
     },
-    async read() {
-      const listing = await runTool("nft", ["--terse", `list ${table}`]);
+    async read(isOpenLocally) {
+      const [listing, sockets] = await Promise.all([
+        runTool("nft", [`list ${table}`]),
+        readServiceSockets(ports, countedScope, isOpenLocally),
+      ]);
       if (!listing.ok) return listing;
-      const counters = [...listing.value.matchAll(/counter packets (\d+)/g)];
-      if (counters.length === 0) return err(`another program flushed the nftables ${table}`);
-      return ok(counters.reduce((sum, [, packets]) => sum + Number(packets), 0));
+      if (!listing.value.includes("counter packets"))
+        return err(`another program flushed the nftables ${table}`);
+      return sockets.ok ? ok({ ...trafficIn(listing.value), ...sockets.value }) : sockets;
     },
     async stop() {
       await runTool("nft", [deletion]);

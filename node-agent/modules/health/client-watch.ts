@@ -1,37 +1,158 @@
-import type { ClientActivity } from "#model/health/probe-switchover.ts";
+import {
+  activityOf,
+  areClientsServed,
+  type ClientEvidence,
+  noEvidence,
+  withSample,
+} from "#model/health/client-evidence.ts";
+import { type ClientActivity, QUIET_MS_MIN } from "#model/health/probe-switchover.ts";
+import type { PortScope } from "#model/module/port-scope.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import type { ClientCounter } from "./client-counter.ts";
+import { canonicalAddress } from "./service-sockets.ts";
 
-/** Measures the time without a new client. A gap in the counting restarts the measurement. */
+/** A firewall may block the probe for good, so a lasting failure is sampled less often. */
+const SLOW_AFTER_MS = 10_000;
+const SLOW_SAMPLE_MS = 3_000;
+/** Outlasts the prober's report of its recovery. */
+const LINGER_MS = 3_000;
+/** At the end of a real outage, clients return just before the probe does. */
+const CONFIRM_MS = 2_000;
+/** A probe fails before this node learns of it, or before its reloaded agent does. */
+const LEAD_MS = 10_000;
+
+export type ProbeSituation = {
+  readonly isServing: boolean;
+  readonly failsFromOutside: boolean;
+  readonly failsLocally: boolean;
+};
+
+export type ClientWatchOptions = {
+  readonly counter: ClientCounter;
+  portScope(): PortScope;
+  nodeAddresses(): readonly string[];
+  nowMs(): number;
+  emit(event: ModuleEvent): void;
+  onChanged(): void;
+};
+
+/** Watches for clients while a probe of this node fails. A gap in the counting restarts the watch. */
 export class ClientWatch {
-  readonly #counter: ClientCounter;
-  readonly #nowMs: () => number;
-  #last: { readonly count: number; readonly sinceMs: number } | null = null;
+  /** Null while no probe fails. */
+  activity: Result<ClientActivity, string> | null = null;
+  readonly #options: ClientWatchOptions;
+  #evidence: ClientEvidence | null = null;
   /** True at first, because an earlier agent may have left its counter. */
   #needsStop = true;
+  #startedAtMs = 0;
+  #failingAtMs = Number.NEGATIVE_INFINITY;
+  #sampled = { atMs: 0, failsLocally: false };
+  /** Until this time, the failure was a real outage. */
+  #lockedOutAtMs = Number.NEGATIVE_INFINITY;
+  #servedSinceMs: number | null = null;
+  /** The start of the period that the event log excludes from the downtime. */
+  #loggedSinceMs: number | null = null;
 
-  constructor(counter: ClientCounter, nowMs: () => number) {
-    this.#counter = counter;
-    this.#nowMs = nowMs;
+  constructor(options: ClientWatchOptions) {
+    this.#options = options;
   }
 
-  async sample(addresses: readonly string[]): Promise<Result<ClientActivity, string>> {
-    const error = this.#last === null ? await this.#counter.start(addresses) : null;
-    const count = error === null ? await this.#counter.read() : err(error);
-    this.#needsStop = true;
-    if (!count.ok) {
-      this.#last = null;
-      return count;
-    }
-    const nowMs = this.#nowMs();
-    if (this.#last?.count !== count.value) this.#last = { count: count.value, sinceMs: nowMs };
-    return ok({ quietForMs: nowMs - this.#last.sinceMs, hasSeenClient: count.value > 0 });
+  get hasClients(): boolean {
+    return this.#servedSinceMs !== null;
+  }
+
+  /** A sample from before the local probe failed would hide a crash. */
+  get overrulesLocalProbe(): boolean {
+    return this.hasClients && this.#sampled.failsLocally;
+  }
+
+  async poll({ isServing, failsFromOutside, failsLocally }: ProbeSituation): Promise<void> {
+    const nowMs = this.#options.nowMs();
+    const isFailing = failsFromOutside || failsLocally;
+    if (isServing && isFailing) this.#failingAtMs = nowMs;
+    if (!isServing || nowMs - this.#failingAtMs >= LINGER_MS) return await this.stop();
+    if (!isFailing) return;
+    if (this.activity === null) this.#startedAtMs = nowMs;
+    const isSteady =
+      nowMs - this.#startedAtMs >= SLOW_AFTER_MS && failsLocally === this.#sampled.failsLocally;
+    if (isSteady && nowMs - this.#sampled.atMs < SLOW_SAMPLE_MS) return;
+    // A reload of the firewall may have removed the table.
+    const wasCounting = this.#evidence !== null;
+    this.activity = await this.#sample(failsLocally);
+    if (!this.activity.ok && wasCounting) this.activity = await this.#sample(failsLocally);
+    this.#sampled = { atMs: nowMs, failsLocally };
+    if (this.#evidence !== null && areClientsServed(this.#evidence)) this.#onServed(nowMs);
+    // An idle connection looks usable for a while after its client was locked out.
+    else this.#onUnserved(Math.max(this.#quietForMs, QUIET_MS_MIN));
   }
 
   async stop(): Promise<void> {
     if (!this.#needsStop) return;
     this.#needsStop = false;
-    this.#last = null;
-    await this.#counter.stop();
+    this.#onUnserved(this.#quietForMs >= QUIET_MS_MIN ? this.#quietForMs : 0);
+    this.#evidence = null;
+    this.activity = null;
+    await this.#options.counter.stop();
+  }
+
+  get #quietForMs(): number {
+    return this.activity?.ok ? this.activity.value.quietForMs : 0;
+  }
+
+  async #sample(failsLocally: boolean): Promise<Result<ClientActivity, string>> {
+    const { counter, portScope, nodeAddresses, nowMs } = this.#options;
+    const error = this.#evidence === null ? await counter.start(portScope()) : null;
+    const read = error === null ? await counter.read(!failsLocally) : err(error);
+    this.#needsStop = true;
+    if (!read.ok) {
+      this.#evidence = null;
+      return read;
+    }
+    const nodes = nodeAddresses().map(canonicalAddress);
+    const isClient = (address: string): boolean => !nodes.includes(address);
+    const unanswered = read.value.unanswered.filter(isClient);
+    const sample = { ...read.value, unanswered, connected: read.value.connected.filter(isClient) };
+    this.#evidence = withSample(this.#evidence ?? noEvidence(nowMs()), sample, nowMs());
+    const isRefusing = unanswered.length > 0 || sample.listener !== "accepting";
+    if (
+      isRefusing &&
+      nowMs() - this.#startedAtMs >= CONFIRM_MS &&
+      !areClientsServed(this.#evidence)
+    )
+      this.#lockedOutAtMs = nowMs();
+    return ok(activityOf(this.#evidence, nowMs()));
+  }
+
+  #onServed(nowMs: number): void {
+    if (this.#servedSinceMs === null) this.#options.onChanged();
+    this.#servedSinceMs ??= nowMs;
+    if (this.#loggedSinceMs !== null || nowMs - this.#servedSinceMs < CONFIRM_MS) return;
+    const sinceMs = Math.max(this.#startedAtMs, this.#servedSinceMs - QUIET_MS_MIN) - LEAD_MS;
+    this.#loggedSinceMs = Math.max(sinceMs, this.#lockedOutAtMs);
+    this.#log(true, this.#loggedSinceMs);
+  }
+
+  #onUnserved(agoMs: number): void {
+    if (this.#servedSinceMs === null) return;
+    this.#servedSinceMs = null;
+    this.#options.onChanged();
+    if (this.#loggedSinceMs === null) return;
+    // The control plane ignores an end that its clock estimate puts before the start.
+    this.#log(false, Math.max(this.#options.nowMs() - agoMs, this.#loggedSinceMs + CONFIRM_MS));
+    this.#loggedSinceMs = null;
+  }
+
+  #log(hasClients: boolean, atMs: number): void {
+    const { emit, nowMs } = this.#options;
+    const text = hasClients
+      ? "clients reach the service on this node, so a failed probe of it is only a warning"
+      : "a failed probe of this node counts as an outage again";
+    emit({
+      kind: "clientsChanged",
+      severity: "I",
+      text,
+      data: { hasClients, agoMs: Math.round(nowMs() - atMs) },
+    });
   }
 }

@@ -8,7 +8,9 @@ import { TEMPLATE_PATH } from "#model/archive/templates.ts";
 import type { ModuleReport, ProbeSwitchoverFacts } from "#model/contract/report.ts";
 import { portsVariableOf, servicePortsOf } from "#model/health/probe-plan.ts";
 import { missingProbeSetting } from "#model/health/probe-setting.ts";
+import { PROBE_UNCONFIRMED } from "#model/health/probe-switchover.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
+import type { PortScope } from "#model/module/port-scope.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { err } from "#model/shared/result.ts";
 import { host } from "../../platform/host.ts";
@@ -20,6 +22,7 @@ import { type CommandContext, commandChecker } from "../checkers/command-checker
 import { httpChecker } from "../checkers/http-checker.ts";
 import type { HostedModule } from "../lifecycle/hosted-module.ts";
 import { nftClientCounter } from "./client-counter.ts";
+import { ClientWatch } from "./client-watch.ts";
 import type { ProbeState } from "./node-probe.ts";
 import { probePort } from "./probe-port.ts";
 import { ServiceWatch, type ServiceWatchOptions } from "./service-watch.ts";
@@ -29,7 +32,7 @@ import { SwitchoverWatch } from "./switchover-watch.ts";
 /** The precision with which the start and the end of an outage are measured. */
 const OWN_POLL_MS = 250;
 const PEER_POLL_MS = 500;
-const SWITCHOVER_POLL_MS = 500;
+const CLIENTS_POLL_MS = 500;
 const START_CHECK_POLL_MS = 1_000;
 const START_CHECK_MS_MAX = 30_000;
 const AFTER_ERROR_MS = 10_000;
@@ -37,6 +40,7 @@ const AFTER_ERROR_MS = 10_000;
 type HealthWatchOptions = Pick<ServiceWatchOptions, "nodeId" | "module" | "emit" | "onChanged"> & {
   readonly hosted: HostedModule;
   readonly environment: NodeJS.ProcessEnv;
+  portScope(): PortScope;
   runningJob(): string | null;
   log(text: string): void;
 };
@@ -46,6 +50,7 @@ export class HealthWatch {
   readonly #closing = new AbortController();
   readonly #service: ServiceWatch;
   readonly #startCheck: StartCheck;
+  readonly #clients: ClientWatch | undefined;
   readonly #switchover: SwitchoverWatch | undefined;
   readonly #missingSetting: ProbeSwitchoverFacts | null;
   /** Aborted to end the pause between two polls. */
@@ -68,17 +73,29 @@ export class HealthWatch {
       canProbe && config.mode !== "light"
         ? missingProbeSetting(moduleId, config, templateOf(folder))
         : null;
+    if (ports.ok) {
+      this.#clients = new ClientWatch({
+        ...common,
+        counter: nftClientCounter(moduleId, ports.value, config.mode === "farm"),
+        nodeAddresses: () => {
+          const { cluster, nodes } = options.module();
+          return cluster.nodes.flatMap(({ id, addresses }) =>
+            nodes.includes(id) ? Object.values(addresses) : [],
+          );
+        },
+      });
+    }
     const mirror = options.hosted.switchable;
     if (mirror !== undefined && ports.ok && this.#missingSetting === null) {
-      const counter = nftClientCounter(moduleId, ports.value);
       const peerProbe = (): ProbeState | null => this.#service.peerProbe;
-      this.#switchover = new SwitchoverWatch({ ...common, version, mirror, counter, peerProbe });
+      this.#switchover = new SwitchoverWatch({ ...common, version, mirror, peerProbe });
     } else if (mirror?.store.record.unreachable !== undefined) {
       mirror.store.update({ unreachable: undefined });
     }
     this.#service = new ServiceWatch({
       ...common,
       ports,
+      isLocalProbeBlocked: () => this.#clients?.overrulesLocalProbe === true,
       peerContext: this.#switchover,
       onChanged: () => {
         this.onModuleChanged();
@@ -106,8 +123,8 @@ export class HealthWatch {
     });
     void this.#repeat(OWN_POLL_MS, () => this.#service.pollOwn());
     void this.#repeat(PEER_POLL_MS, () => this.#service.pollPeer());
-    const switchover = this.#switchover;
-    if (switchover !== undefined) void this.#repeat(SWITCHOVER_POLL_MS, () => switchover.poll());
+    const clients = this.#clients;
+    if (clients !== undefined) void this.#repeat(CLIENTS_POLL_MS, () => this.#pollClients(clients));
     if (config.user !== null && script.kind === "found") {
       void this.#repeat(START_CHECK_POLL_MS, () => this.#startCheck.poll());
     }
@@ -131,6 +148,7 @@ export class HealthWatch {
     const complete = {
       ...report,
       probeSwitchover: switchover && { ...switchover, text: sentence(switchover.text) },
+      hasClients: this.#clients?.hasClients || undefined,
       probes: this.#service.facts,
       applicationVersion: version,
       recoveryMs,
@@ -147,9 +165,26 @@ export class HealthWatch {
   close(): void {
     this.#closing.abort();
     this.#pause.abort();
-    void this.#switchover?.close();
+    void this.#clients?.stop();
     this.#runningCheck?.abort();
     this.#service.close();
+  }
+
+  async #pollClients(clients: ClientWatch): Promise<void> {
+    const { switchable: mirror, observed } = this.#options.hosted;
+    const isPeerFailing = this.#service.peerProbe?.isFailing === true;
+    if (this.#switchover === undefined)
+      mirror?.publish(isPeerFailing ? { unfit: PROBE_UNCONFIRMED } : {});
+    const { failure, unfit } = mirror?.state().probe ?? {};
+    await clients.poll({
+      isServing: observed.service.application.isServing && !observed.isFenced,
+      // A farm's nodes exchange no results. But a farm is Down only if every node's probe fails.
+      failsFromOutside:
+        mirror === undefined ? isPeerFailing : failure !== undefined || unfit === PROBE_UNCONFIRMED,
+      failsLocally: this.#service.failsLocally,
+    });
+    if (this.#closing.signal.aborted) await clients.stop();
+    else this.#switchover?.poll(clients.activity);
   }
 
   async #repeat(intervalMs: number, poll: () => Promise<void>): Promise<void> {

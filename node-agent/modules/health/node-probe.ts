@@ -15,7 +15,7 @@ export interface ProbeContext {
   readonly hasTargetHeartbeats: boolean;
 }
 
-export type ProbeState = Pick<NodeProbe, "facts" | "failure">;
+export type ProbeState = Pick<NodeProbe, "facts" | "failure" | "isFailing">;
 
 export type ProbePorts = {
   readonly nodeId: NodeId;
@@ -43,6 +43,11 @@ export class NodeProbe {
 
   get failingForMs(): number {
     return this.#failingSinceMs === null ? 0 : this.#ports.nowMs() - this.#failingSinceMs;
+  }
+
+  /** The outcome is `failed`, or may be about to. */
+  get isFailing(): boolean {
+    return this.#failingSinceMs !== null && this.facts?.outcome !== "inconclusive";
   }
 
   /** The target is not expected to answer now. */

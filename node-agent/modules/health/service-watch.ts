@@ -1,6 +1,7 @@
 import { addressMoverOf } from "#model/contract/configuration.ts";
 import type { ProbeFacts } from "#model/contract/report.ts";
 import { type ProbedModule, probeAddressOf } from "#model/health/probe-plan.ts";
+import { QUIET_MS_MIN } from "#model/health/probe-switchover.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import type { Result } from "#model/shared/result.ts";
 import { isServing } from "#model/states/lifecycle.ts";
@@ -12,6 +13,8 @@ export type ServiceWatchOptions = ProbePorts & {
   /** The error says why nothing can be probed. */
   readonly ports: Result<readonly number[], string>;
   readonly peerContext?: ProbeContext | undefined;
+  /** Clients reach the service although this node's probe of itself fails. */
+  isLocalProbeBlocked?(): boolean;
   module(): ProbedModule & { readonly nodes: readonly NodeId[] };
   observe(): Observed;
   /** Whether the application answers a request now, while its regular checkers are not running. */
@@ -19,6 +22,9 @@ export type ServiceWatchOptions = ProbePorts & {
   emit(event: ModuleEvent): void;
   onChanged(): void;
 };
+
+/** The control plane dates each report with a new clock estimate. */
+const CLOCK_MARGIN_MS = 500;
 
 type Interruption = { readonly text: string; readonly isFailure: boolean; readonly agoMs?: number };
 
@@ -43,6 +49,10 @@ export class ServiceWatch {
     const { ports, nodeId } = this.#options;
     if (!ports.ok) return [{ target: nodeId, outcome: "off", text: ports.error }];
     return [this.#localProbe.facts, this.#peer?.probe.facts].flatMap((facts) => facts ?? []);
+  }
+
+  get failsLocally(): boolean {
+    return this.#localProbe.isFailing;
   }
 
   get peerProbe(): ProbeState | null {
@@ -133,7 +143,7 @@ export class ServiceWatch {
       return { text: status.problem.text, isFailure: true, agoMs: application.failingForMs };
     }
     if (application.isServing) {
-      if (probed?.state !== "closed") return null;
+      if (probed?.state !== "closed" || this.#options.isLocalProbeBlocked?.()) return null;
       return { text: probed.text, isFailure: true, agoMs: this.#localProbe.failingForMs };
     }
     const responds = this.#mayBeServing && probed?.state === "open" && (await respondsToRequest());
@@ -166,11 +176,17 @@ export class ServiceWatch {
     const { nodeId, nowMs, emit, module } = this.#options;
     const { cluster, moduleId } = module();
     this.#upSinceMs = nowMs();
+    // The probe was blocked from its first failure, which is then no outage.
+    const blockedForMs = this.#options.isLocalProbeBlocked?.() ? this.#localProbe.failingForMs : 0;
+    const isRetraction = blockedForMs > 0 && blockedForMs < QUIET_MS_MIN;
     emit({
       kind: "serviceUp",
       severity: "S",
       text: `the service is up on ${nodeId}`,
-      data: { awaitsAddress: addressMoverOf(cluster, moduleId) === "cloud" },
+      data: {
+        awaitsAddress: addressMoverOf(cluster, moduleId) === "cloud",
+        ...(isRetraction ? { agoMs: Math.ceil(blockedForMs) + CLOCK_MARGIN_MS } : {}),
+      },
     });
   }
 

@@ -1,13 +1,28 @@
 import { expect, test } from "vitest";
+import type { ClientTraffic, ServiceSockets } from "#model/health/client-evidence.ts";
+import { ALL_ADDRESSES } from "#model/module/port-scope.ts";
 import type { PublishedProbe } from "#model/quorum/peer-state.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { type ApplicationRecord, NEW_APPLICATION_RECORD } from "../lifecycle/application-store.ts";
 import { moduleConfig } from "../lifecycle/testing/test-config.ts";
+import { ClientWatch } from "./client-watch.ts";
 import { JobNotice } from "./job-notice.ts";
 import { NodeProbe } from "./node-probe.ts";
 import { SwitchoverWatch } from "./switchover-watch.ts";
 
-type Agent = { readonly watch: SwitchoverWatch; readonly probe: NodeProbe };
+type Agent = {
+  readonly watch: SwitchoverWatch;
+  readonly probe: NodeProbe;
+  readonly clients: ClientWatch;
+};
+type Sample = ClientTraffic & ServiceSockets;
+const NO_CLIENT: Sample = {
+  newClients: 0,
+  exchanges: 0,
+  unanswered: ["prober"],
+  listener: "accepting",
+  connected: [],
+};
 const NODES = ["node1", "node2"];
 const peerOf = (nodeId: string): string => (nodeId === "node1" ? "node2" : "node1");
 
@@ -17,7 +32,9 @@ class Pair {
   epoch = 1;
   blocked: readonly string[] = [];
   error = "ETIMEDOUT";
-  clients: Result<number, string> = ok(0);
+  clients: Result<Sample, string> = ok(NO_CLIENT);
+  /** The seconds at which clients began and ceased to overrule the probe, by the event log. */
+  readonly overruled: number[] = [];
   abortsWith: string | null = null;
   attempts = 0;
   nowMs = 0;
@@ -44,9 +61,15 @@ class Pair {
   async run(seconds: number): Promise<string> {
     const address = { address: "vip", nodeAddress: "node", isClientAddress: true };
     for (const endMs = this.nowMs + seconds * 1_000; this.nowMs < endMs; this.nowMs += 1_000) {
-      for (const [nodeId, { probe, watch }] of this.#agents) {
+      for (const [nodeId, { probe, watch, clients }] of this.#agents) {
         if (nodeId !== this.primary) await probe.run(address, [80], watch);
-        await watch.poll();
+        const failsFromOutside = this.blocked.includes(nodeId);
+        await clients.poll({
+          isServing: nodeId === this.primary,
+          failsFromOutside,
+          failsLocally: false,
+        });
+        watch.poll(clients.activity);
       }
     }
     return `${this.primary} ${this.#agents.get(this.primary)?.watch.decision?.state}`;
@@ -69,11 +92,6 @@ class Pair {
       nodeId,
       nowMs,
       version: 1,
-      counter: {
-        start: async () => null,
-        read: async () => this.clients,
-        stop: async () => undefined,
-      },
       module: () => ({
         moduleId: "db",
         config: moduleConfig({}),
@@ -112,7 +130,19 @@ class Pair {
         },
       },
     });
-    return { watch, probe };
+    const clients = new ClientWatch({
+      nowMs,
+      counter: {
+        start: async () => null,
+        read: async () => this.clients,
+        stop: async () => undefined,
+      },
+      portScope: () => ALL_ADDRESSES,
+      nodeAddresses: () => ["prober"],
+      emit: ({ data }) => this.overruled.push((this.nowMs - Number(data?.["agoMs"])) / 1_000),
+      onChanged: () => undefined,
+    });
+    return { watch, probe, clients };
   }
 }
 
@@ -154,11 +184,11 @@ test("a probe that fails with EMFILE causes no switchover", async () => {
 test("a new client or a counter error restarts the wait for a switchover", async () => {
   const pair = await armedPair("node1");
   await pair.run(25);
-  pair.clients = ok(1);
+  pair.clients = ok({ ...NO_CLIENT, newClients: 1, unanswered: ["app"] });
   expect(await pair.run(25)).toBe("node1 clientsArrive");
   pair.clients = err("no such table");
   expect(await pair.run(99)).toBe("node1 blocked");
-  pair.clients = ok(0);
+  pair.clients = ok(NO_CLIENT);
   expect(await pair.run(25)).toBe("node1 waiting");
   expect(await pair.run(9)).toBe("node2 disarmed");
 });
@@ -204,4 +234,29 @@ test("a job delays the switchover until the control plane stops confirming it", 
   pair.job.receive("drill", pair.nowMs);
   expect(await pair.run(59)).toBe("node1 blocked");
   expect(await pair.run(9)).toBe("node2 disarmed");
+});
+
+test.each<[string, string, (second: number) => Partial<Sample>]>([
+  ["a busy connection", "node1", (second) => ({ exchanges: second })],
+  ["an idle pool", "node1", () => ({ connected: ["app"], unanswered: ["stranger"] })],
+  ["a client that rarely connects", "node1", () => ({ newClients: 1 })],
+  ["an overloaded application", "node1", (second) => ({ exchanges: second, listener: "full" })],
+  ["a pool that is locked out", "node2", () => ({ connected: ["app"], unanswered: ["app"] })],
+  ["the pool of a hung application", "node2", () => ({ connected: ["app"], listener: "full" })],
+  ["sessions without a listener", "node2", (second) => ({ exchanges: second, listener: "closed" })],
+])("a failed probe beside %s leaves the service on %s", async (_, primary, sampleAt) => {
+  const pair = await armedPair("node1");
+  for (let second = 0; second < 99; second += 1) {
+    pair.clients = ok({ ...NO_CLIENT, ...sampleAt(second) });
+    await pair.run(1);
+  }
+  expect([pair.primary, pair.overruled]).toEqual([primary, primary === "node1" ? [-7] : []]);
+});
+
+test("the whole outage counts if an idle pool turns out to be locked out", async () => {
+  const pair = await armedPair("node1");
+  pair.clients = ok({ ...NO_CLIENT, connected: ["app"] });
+  expect(await pair.run(9)).toBe("node1 clientsArrive");
+  pair.clients = ok({ ...NO_CLIENT, connected: ["app"], unanswered: ["app"] });
+  expect([await pair.run(35), pair.overruled]).toEqual(["node2 disarmed", [-7, -5]]);
 });

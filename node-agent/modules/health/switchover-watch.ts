@@ -6,21 +6,19 @@ import {
   type ClientActivity,
   decideSwitchover,
   nextMark,
+  PROBE_UNCONFIRMED,
   type SwitchoverDecision,
   type UnreachableMark,
   unfitnessOf,
 } from "#model/health/probe-switchover.ts";
-import { virtualAddressesOf } from "#model/module/vips.ts";
 import { PROBE_TEXT_CHARS_MAX } from "#model/quorum/peer-state.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import type { NodeId } from "#model/shared/ids.ts";
-import type { Result } from "#model/shared/result.ts";
+import { ok, type Result } from "#model/shared/result.ts";
 import { copyDoubt } from "#model/states/copy-doubt.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { actionTaken } from "../lifecycle/service-events.ts";
 import type { SwitchableMirror } from "../lifecycle/switchable-mirror.ts";
-import type { ClientCounter } from "./client-counter.ts";
-import { ClientWatch } from "./client-watch.ts";
 import type { ProbeContext, ProbeState } from "./node-probe.ts";
 
 const RETRY_AFTER_MS = 60_000;
@@ -32,7 +30,6 @@ export type SwitchoverWatchOptions = {
   /** The module's version: a new one may listen elsewhere, so its probes start afresh. */
   readonly version: number;
   readonly mirror: SwitchableMirror;
-  readonly counter: ClientCounter;
   module(): ProbedModule;
   /** This node's probe of the other node. */
   peerProbe(): ProbeState | null;
@@ -50,10 +47,9 @@ export class SwitchoverWatch implements ProbeContext {
   /** Undefined unless this node is a healthy primary. */
   decision: SwitchoverDecision | undefined;
   readonly #options: SwitchoverWatchOptions;
-  readonly #clients: ClientWatch;
+  #failingSinceMs: number | null = null;
   #report: Pick<ModuleReport, "problems" | "preflight" | "checkers"> = {};
   #isCopyInDoubt = false;
-  #isClosed = false;
   #peerReachableSinceMs: number | null = null;
   /** A switchover that has not stopped the application yet, with the mark to restore on abort. */
   #attempt: { readonly mark: UnreachableMark | undefined } | null = null;
@@ -61,7 +57,6 @@ export class SwitchoverWatch implements ProbeContext {
 
   constructor(options: SwitchoverWatchOptions) {
     this.#options = options;
-    this.#clients = new ClientWatch(options.counter, options.nowMs);
   }
 
   get problems(): readonly NodeProblem[] {
@@ -102,20 +97,19 @@ export class SwitchoverWatch implements ProbeContext {
     this.#publish();
   }
 
-  async poll(): Promise<void> {
-    const { mirror } = this.#options;
+  poll(clients: Result<ClientActivity, string> | null): void {
+    const { mirror, nowMs } = this.#options;
     this.onModuleChanged();
     const { isHealthy, probe } = mirror.state();
     const isFailing = isHealthy && probe?.failure !== undefined;
-    if (!isFailing) await this.#clients.stop();
-    const clients = isFailing ? await this.#clients.sample(this.#clientAddresses()) : null;
-    if (this.#isClosed) await this.#clients.stop();
-    else this.#decide(clients);
-  }
-
-  close(): Promise<void> {
-    this.#isClosed = true;
-    return this.#clients.stop();
+    this.#failingSinceMs = isFailing ? (this.#failingSinceMs ?? nowMs()) : null;
+    if (this.#failingSinceMs === null) this.#decide(null);
+    else if (!clients?.ok) this.#decide(clients);
+    else {
+      // The counting begins before the failure is confirmed.
+      const quietForMs = Math.min(clients.value.quietForMs, nowMs() - this.#failingSinceMs);
+      this.#decide(ok({ ...clients.value, quietForMs }));
+    }
   }
 
   get #unreachableMark(): UnreachableMark | undefined {
@@ -134,13 +128,6 @@ export class SwitchoverWatch implements ProbeContext {
     const { cluster, moduleId } = this.#options.module();
     if (addressMoverOf(cluster, moduleId) !== "cloud") return false;
     return this.#lastReachableEpoch !== this.#options.mirror.state().epoch;
-  }
-
-  /** Another module may use the same port on its own virtual IP. */
-  #clientAddresses(): readonly string[] {
-    const { cluster, moduleId, config } = this.#options.module();
-    if (addressMoverOf(cluster, moduleId) === "probe") return [];
-    return virtualAddressesOf(config).map(({ addr }) => addr);
   }
 
   #publish(): void {
@@ -162,7 +149,8 @@ export class SwitchoverWatch implements ProbeContext {
       peerProbeState?.facts?.outcome === "failed" &&
       this.isResponseExpected &&
       !this.#mayAddressBeMoving;
-    const obstacle = unfitnessOf(this.#report) ?? runningJob();
+    const isUnconfirmed = peerProbeState?.isFailing === true && !hasFailed;
+    const obstacle = isUnconfirmed ? PROBE_UNCONFIRMED : (unfitnessOf(this.#report) ?? runningJob());
     mirror.publish({
       ...(isAnswered ? { isAnswered } : {}),
       ...(hasFailed ? { failure: peerProbeState.failure.slice(0, PROBE_TEXT_CHARS_MAX) } : {}),
@@ -205,7 +193,7 @@ export class SwitchoverWatch implements ProbeContext {
     const { mirror, nodeId, emit } = this.#options;
     this.#attempt = { mark: this.#unreachableMark };
     this.#setUnreachableMark("recent");
-    const event = actionTaken("swap", `${cause}, and no new client reaches ${nodeId}`);
+    const event = actionTaken("swap", `${cause}, and no client reaches ${nodeId}`);
     const agoMs = Math.round(quietForMs + (hasSeenClient ? 0 : FAILED_AFTER_MS));
     emit({ ...event, data: { ...event.data, agoMs } });
     const refusal = mirror.switchOver();

@@ -69,7 +69,7 @@ test("a rollout rolls a broken version back; a drill returns from a broken node"
 });
 
 test("a drill and the list of outages include the application's warm-up", async () => {
-  const listen = `setTimeout(() => net.createServer((socket) => socket.end()).listen(8090), 3000)`;
+  const listen = `setTimeout(() => net.createServer((socket) => socket.on("error", () => {}).resume()).listen(8090), 3000)`;
   await site.protect("warm", {
     elements: `<user starttimeout="2m"><var name="SERVICE_PORTS" value="8090"/><var name="PROBE_SWITCHOVER" value="on"/></user>
       <check><tcp ident="web" when="prim"><to addr="127.0.0.1" port="8090"/></tcp></check>`,
@@ -84,6 +84,24 @@ test("a drill and the list of outages include the application's warm-up", async 
   // Load can only lengthen an outage. The margin is for the nodes' clocks and the probe interval.
   for (const [, seconds] of [...drilled, ...listed]) expect(Number(seconds)).toBeGreaterThan(2);
   await eventually(() => run("status")).toMatch(/warm@node1: node2 connects to \S+ port 8090/);
+});
+
+test("a blocked probe beside an established connection is a warning, and no outage", async () => {
+  const client = await site.on(
+    "control",
+    "bash -c 'exec 3<>/dev/tcp/10.77.0.11/8090; sleep 300 >/dev/null 2>&1 & echo $!'",
+  );
+  const chain = "type filter hook input priority 0; ip saddr 10.77.0.12 tcp dport 8090 drop;";
+  await site.on("node1", `nft 'table inet harden { chain input { ${chain} }; }'`);
+  try {
+    await eventually(() => run("status")).toMatch(/ETIMEDOUT.*but clients reach the service/);
+    await site.waitForHealth("warm", "Protected");
+    await eventually(() => run("availability warm")).not.toContain("node2 cannot connect");
+  } finally {
+    await site.on("node1", "nft delete table inet harden");
+    await site.on("control", `kill ${client}`);
+  }
+  await eventually(() => run("status")).toContain("warm@node1: switches over if the probe fails");
 });
 
 test("a primary that clients cannot reach switches over once", async () => {

@@ -1,5 +1,5 @@
 /** Needs new network and mount namespaces. Prints the client count for each kind of traffic. */
-import { exec } from "node:child_process";
+import { exec, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { promisify } from "node:util";
@@ -12,7 +12,12 @@ await shell(`set -e; mount -t tmpfs none /run; ip netns add client; ip link set 
   ip address add fd00::50/64 dev near nodad; ip link set near up
   ip -n client address add 10.9.0.2/24 dev far
   ip -n client address add fd00::2/64 dev far nodad; ip -n client link set far up`);
-const echo = createServer((socket) => socket.pipe(socket)).listen(80);
+const echo = createServer((socket) =>
+  socket
+    .on("error", () => undefined)
+    .pipe(socket)
+    .unref(),
+).listen(80);
 const greeter = createServer((socket) => socket.end("hello\n")).listen(81);
 await Promise.all([once(echo, "listening"), once(greeter, "listening")]);
 
@@ -27,14 +32,62 @@ const filtered = (hook: string, rule: string): string =>
   ! timeout 0.3 ${remote("10.9.0.50/80")} && nft delete table inet typo`;
 
 async function count(command: string, addresses: readonly string[] = []): Promise<number | string> {
-  const error = await counter.start(addresses);
+  const error = await counter.start({ kind: addresses.length > 0 ? "only" : "except", addresses });
   if (error !== null) return error;
   await shell(command);
-  const result = await counter.read();
-  return result.ok ? result.value : "unknown";
+  const result = await counter.read(true);
+  return result.ok ? result.value.newClients : "unknown";
+}
+
+/** Describes a connection that is older than the counting, after a request if `rule` is given. */
+async function pooled(
+  address: string,
+  port: number,
+  rule?: string,
+  counted = address,
+): Promise<string> {
+  const script = `exec 3<>/dev/tcp/${address}/${port}; echo; while read wait; do echo request >&3; read -t $wait -u 3; sleep 0.3; echo; done`;
+  const client = spawn("ip", ["netns", "exec", "client", "bash", "-c", script]);
+  await once(client.stdout, "data");
+  await counter.start({ kind: "only", addresses: [counted] });
+  if (rule !== undefined) {
+    await shell(
+      `nft 'table inet typo { chain one { type filter hook input priority 0; tcp dport 80 ${rule}; }; }'`,
+    );
+    client.stdin.write(rule === "accept" ? "20\n" : "0.1\n");
+    await once(client.stdout, "data");
+  }
+  const result = await counter.read(port === 81);
+  if (rule !== undefined) await shell("nft delete table inet typo");
+  client.stdin.end();
+  await once(client, "exit");
+  if (!result.ok) return result.error;
+  const { listener, connected, exchanges, unanswered } = result.value;
+  if (unanswered.length > 0) return `${unanswered} is unanswered`;
+  return `${listener}, ${exchanges > 0 ? "busy" : "idle"}: ${[...new Set(connected)]}`;
+}
+
+/** Publishes a port of another namespace as port 81. */
+async function inContainer(): Promise<string[]> {
+  await shell(`set -e; ip netns add box; ip link add host type veth peer name inner netns box
+    ip address add 10.8.0.1/24 dev host; ip link set host up; echo 1 >/proc/sys/net/ipv4/ip_forward
+    ip -n box address add 10.8.0.2/24 dev inner; ip -n box link set inner up; ip -n box route add default via 10.8.0.1
+    nft 'table ip box { chain one { type nat hook prerouting priority -100; tcp dport 81 dnat to 10.8.0.2:9000; }; }'`);
+  const script =
+    "net.createServer((s) => s.pipe(s)).listen(9000, console.log); process.stdin.on('end', process.exit).resume()";
+  const server = spawn("ip", ["netns", "exec", "box", process.execPath, "-e", script]);
+  await once(server.stdout, "data");
+  const results = [await pooled("10.9.0.50", 81), await pooled("10.9.0.50", 81, "accept")];
+  server.stdin.end();
+  await shell("nft delete table ip box");
+  return results;
 }
 
 const counts = {
+  container: await inContainer(),
+  idlePool: await pooled("10.9.0.50", 80),
+  otherPool: await pooled("10.9.0.1", 80, "accept", "10.9.0.50"),
+  busyPool: await pooled("fd00::50", 80, "accept"),
   ipv4: await count(remote("10.9.0.50/80"), ["10.9.0.50"]),
   ipv6: await count(remote("fd00::50/80"), ["fd00::50"]),
   onlyReading: await count(remote("10.9.0.1/81", "read -u 3")),
@@ -44,6 +97,8 @@ const counts = {
   dropped: await count(filtered("input", "tcp dport 80 drop")),
   rejected: await count(filtered("input", "tcp dport 80 reject with tcp reset")),
   replyDropped: await count(filtered("output", "tcp sport 80 drop")),
+  lockedOutPool: await pooled("fd00::50", 80, "drop"),
+  rejectedPool: await pooled("10.9.0.50", 80, "reject with tcp reset"),
   flushed: await count("nft flush ruleset"),
   emptied: await count("nft flush table inet mirrorfarm_clients-my-db"),
 };

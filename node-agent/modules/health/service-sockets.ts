@@ -1,0 +1,76 @@
+/** Reads a service's listeners and established connections, which show clients that send nothing. */
+import { isIPv6, SocketAddress } from "node:net";
+import type { ServiceSockets } from "#model/health/client-evidence.ts";
+import { ALL_ADDRESSES, type PortScope } from "#model/module/port-scope.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
+import { runProgram } from "../../platform/exec-file.ts";
+import { socketFilter } from "../vip/port-filters.ts";
+
+const LIMITS = { timeout: 5_000, maxBuffer: 2 ** 20 };
+/** State, Recv-Q, Send-Q, local address and port, peer address, timer. */
+const SOCKET = /^(\S+) +(\d+) +(\d+) +(\S+):(\d+) +(\S+):\S+(.*)\n/gm;
+const RETRANSMITTING = /timer:\(on,[^,]*,[1-9]/;
+/** The client, its destination and port, and the source of the replies. */
+const TRACKED = /ESTABLISHED src=(\S+) dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+) .*ASSURED/g;
+const WILDCARDS = ["*", "0.0.0.0", "::"];
+
+/** Each tool prints IPv6 and IPv4-mapped addresses in its own way. */
+export function canonicalAddress(text: string): string {
+  const address = text.replace(/[[\]]|%.*/g, "").replace(/^::ffff:(?=\d+\.)/, "");
+  return isIPv6(address) ? new SocketAddress({ address, family: "ipv6" }).address : address;
+}
+
+const isInScope = ({ kind, addresses }: PortScope, address: string): boolean =>
+  !/^(127\.|::1$)/.test(address) &&
+  addresses.map(canonicalAddress).includes(address) === (kind === "only");
+
+/** `isOpenLocally` is the only evidence of a listener behind NAT, such as a container's. */
+export async function readServiceSockets(
+  ports: readonly number[],
+  scope: PortScope,
+  isOpenLocally: boolean,
+): Promise<Result<ServiceSockets, string>> {
+  const filter = socketFilter(ports, ALL_ADDRESSES);
+  const { error, stdout } = await runProgram(
+    "ss",
+    ["-Htno", "state", "listening", "state", "established", filter],
+    LIMITS,
+  );
+  // A truncated list is enough, because the listeners come first.
+  if (error !== null && stdout === "") return err(`ss failed (${error.code ?? error.signal})`);
+  const isFull = new Map<number, boolean>();
+  const connected: string[] = [];
+  for (const [, state, unread, backlog, from = "", port, to = "", timer = ""] of stdout.matchAll(
+    SOCKET,
+  )) {
+    const local = canonicalAddress(from);
+    if (!WILDCARDS.includes(local) && !isInScope(scope, local)) continue;
+    if (state === "LISTEN") {
+      isFull.set(Number(port), isFull.get(Number(port)) || Number(unread) > Number(backlog));
+    } else if (unread === "0" && from !== to && !RETRANSMITTING.test(timer)) {
+      connected.push(canonicalAddress(to));
+    }
+  }
+  if (isOpenLocally && connected.length === 0)
+    connected.push(...(await forwardedClients(ports, scope)));
+  if (!isOpenLocally && ports.some((port) => !isFull.has(port)))
+    return ok({ listener: "closed", connected });
+  return ok({ listener: [...isFull.values()].includes(true) ? "full" : "accepting", connected });
+}
+
+/** A container's sockets are in another namespace, but the node tracks the connections for NAT. */
+async function forwardedClients(ports: readonly number[], scope: PortScope): Promise<string[]> {
+  const pattern = `ESTABLISHED .* dport=(${ports.join("|")}) .*src=`;
+  let listing = await runProgram("grep", ["-E", pattern, "/proc/net/nf_conntrack"], LIMITS);
+  // The kernel was built without CONFIG_NF_CONNTRACK_PROCFS.
+  if (listing.error?.code === 2)
+    listing = await runProgram(
+      "conntrack",
+      ["-L", "-p", "tcp", "--state", "ESTABLISHED", "--dst-nat"],
+      LIMITS,
+    );
+  return [...listing.stdout.matchAll(TRACKED)].flatMap(([, client = "", to = "", port, server]) => {
+    const isOwn = ports.includes(Number(port)) && isInScope(scope, canonicalAddress(to));
+    return isOwn && server !== to && client !== to ? [canonicalAddress(client)] : [];
+  });
+}
