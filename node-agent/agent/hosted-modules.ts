@@ -133,7 +133,8 @@ export class HostedModules {
   async #remove(id: ModuleId, module: HostedModule): Promise<void> {
     await module.leave("uninstalled");
     this.#endHealthWatch(id);
-    const text = await this.#context.scripts.run(module.installed, "deconfig");
+    const text =
+      (await this.#retire(id)) ?? (await this.#context.scripts.run(module.installed, "deconfig"));
     if (text !== null)
       this.#context.emit(id, { kind: "configurationRemoved", severity: "E", text });
     this.#modules.delete(id);
@@ -144,6 +145,19 @@ export class HostedModules {
       severity: "S",
       text: `${id} is uninstalled`,
     });
+  }
+
+  /** Resolves with an error if `deconfig` must not release the units. */
+  async #retire(id: ModuleId): Promise<string | null> {
+    const { retireCopy, modules, nodeId } = this.#context.parts;
+    try {
+      const text = await retireCopy?.(modules, nodeId, id, this.#configuration ?? {});
+      if (text) this.#context.emit(id, { kind: "configurationRemoved", severity: "S", text });
+      return null;
+    } catch (error) {
+      const remedy = `to release its units, remove /etc/systemd/system/*.d/mirrorfarm-${id}.conf and run systemctl daemon-reload`;
+      return `deconfig was skipped, because this copy cannot be retired: ${describeError(error)}; ${remedy}`;
+    }
   }
 
   #keepSlots(configuration: NodeConfiguration): void {
