@@ -87,7 +87,7 @@ describe("without the peer and the control plane", () => {
     const { stdout } = await site.tryCli("doctor --quiet");
     const [restore, purge] = stdout.match(/mirrorfarm replication aside [^`]*/g) ?? [];
     await site.on("control", `${restore}; ${purge} --yes --confirm orders`);
-    expect(await site.on("node2", "cat /root/orders-*/srv/orders/note")).toBe("old");
+    expect(await site.on("node2", "cat /root/orders-*/note")).toBe("old");
     await eventually(() => site.cli("status")).not.toContain(SET_ASIDE);
   });
 
