@@ -1,10 +1,12 @@
 /** Reads what the identity of a module's units depends on from this node. */
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { closeSync, existsSync, readFileSync, statSync } from "node:fs";
 import { hostname, networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
 import { programOutput } from "../../platform/exec-file.ts";
 import { compileFilter } from "../../platform/linux/seccomp.ts";
+import { O_PATH, through } from "../../platform/path-walk.ts";
+import { openSafelySync } from "../../platform/safe-path.ts";
 import { getsHostName, type HostNameContext, TOOLS } from "./host-name-settings.ts";
 import type { NodeNames } from "./hosts-file.ts";
 import { denialsOf, parseCallGroups, relaxedOptions } from "./relaxed-sandbox.ts";
@@ -21,8 +23,12 @@ const PROGRAM_DIRECTORIES = ["/usr/local", "/usr", "/"].flatMap((prefix) => [
 
 export function readText(path: string, bytesMax = Number.POSITIVE_INFINITY): string {
   try {
-    const status = statSync(path);
-    return status.isFile() && status.size <= bytesMax ? readFileSync(path, "utf8") : "";
+    using handles = new DisposableStack();
+    const held = through(
+      handles.adopt(openSafelySync(path, O_PATH, { allowsPublic: true }), closeSync),
+    );
+    const status = statSync(held);
+    return status.isFile() && status.size <= bytesMax ? readFileSync(held, "utf8") : "";
   } catch {
     return "";
   }

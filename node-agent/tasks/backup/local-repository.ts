@@ -4,6 +4,7 @@ import { isDirectoryUrl } from "#model/backup/repository-url.ts";
 
 /** Saves starting Node if the whole path is root's own. */
 const SCRIPT = `is_shared() {
+  command -v find >/dev/null || return 0
   while [ "\${1%/*}" ]; do set -- "\${1%/*}" "$@"; done
   [ "$(find "$@" -maxdepth 0 ! -uid 0 -o -perm /022 ! -perm -1000 2>/dev/null)" ]
 }
@@ -14,5 +15,5 @@ exec env "$@"`;
 export function repositoryPrefix(url: string): string[] {
   if (!isDirectoryUrl(url) || process.geteuid?.() !== 0) return [];
   const program = fileURLToPath(new URL("./local-repository-main.ts", import.meta.url));
-  return ["sh", "-c", SCRIPT, "sh", process.execPath, program];
+  return ["/bin/sh", "-c", SCRIPT, "sh", process.execPath, program];
 }

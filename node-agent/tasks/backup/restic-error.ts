@@ -78,6 +78,7 @@ export class ResticError extends Error {
       CAUSES.find(([, cause]) => lines.some((line) => cause.test(withoutFileName(line)))) ?? [];
     const detail = (lines.find((line) => pattern.test(line)) ?? lines.at(-1) ?? "no output")
       .replace(/^\{.*"message":"(.*?)(\\n|"[,}]).*/, "$1")
+      .replace("/proc/self/missing/", "/")
       .replace(/ returned error, retrying after \S+/, ":")
       .replace(/\b([0-9a-f]{8})[0-9a-f]{56}/g, "$1")
       .slice(0, DETAIL_LENGTH_MAX);
