@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { AnnouncedEvent } from "#model/announcements/announced-event.ts";
 import { AnnouncementWatch } from "../../../node-agent/cluster/cloud-events/announcement-watch.ts";
 import type { SimNode } from "../sim/sim-node.ts";
@@ -64,4 +64,17 @@ test("an announced reboot is approved only after the peer has become primary", a
   expect(await world.runWhile(() => world.leader()?.id !== "b", 10_000)).toBe(true);
   world.a.boot();
   expect(await world.runWhile(() => !world.isInSync(), 60_000)).toBe(true);
+});
+
+test("an announced reboot waits while the peer's copy is in doubt", async () => {
+  const world = await pairInSync();
+  const { hosted } = world.a.shop;
+  if (hosted === null) throw new Error("no agent runs");
+  const doubt = vi.spyOn(hosted.comparisons, "doubt", "get").mockReturnValue("unverified");
+  const platform = watch(world.a);
+  platform.events.push(REBOOT);
+  await world.runFor(20_000);
+  expect([world.committed?.primary, platform.approved]).toEqual(["a", []]);
+  doubt.mockReturnValue(null);
+  expect(await world.runWhile(() => world.committed?.primary !== "b", 30_000)).toBe(true);
 });

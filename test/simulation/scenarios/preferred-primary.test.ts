@@ -57,6 +57,23 @@ describe("with a node as defaultprim", () => {
     await w.runUntil("a serves", () => w.a.isServing(), 60_000);
   });
 
+  test("that node does not regain the role while its copy is in doubt", async () => {
+    const w = await Scenario.inSync({ defaultPrimary: "a" });
+    w.a.losePower();
+    await w.runUntil("b serves", () => w.leader() !== null);
+    const { hosted } = w.b.replica;
+    if (hosted === null) throw new Error("no agent runs");
+    const doubt = vi.spyOn(hosted.comparisons, "doubt", "get").mockReturnValue("different");
+    void hosted.report();
+    await w.a.boot();
+    await w.runUntilInSync();
+    await w.runFor(60_000);
+    expect(w.record?.primary).toBe("b");
+    doubt.mockReturnValue(null);
+    void hosted.report();
+    await w.runUntil("a serves", () => w.a.isServing(), 60_000);
+  });
+
   test("that node is the first primary of a fresh pair", async () => {
     const w = await Scenario.inSync({ defaultPrimary: "b" });
     expect(w.record).toMatchObject({ epoch: 1, primary: "b" });
