@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type Connection, Connections } from "./connections.ts";
-import { RoutineQueue } from "./routine-queue.ts";
+import { Scheduler } from "./scheduler.ts";
 
 function setUp(limit: number) {
   const clock = { nowMs: 0 };
@@ -35,13 +35,21 @@ test("a connection that stays silent is closed before a node's idle one", () => 
   expect(closed).toEqual(["silent"]);
 });
 
-test("routine requests give way to a vote, and are refused once their queue is full", async () => {
-  const queue = new RoutineQueue(40);
+test("routine requests start a few per turn, and are refused once their queue is full", async () => {
+  const queue = new Scheduler(40);
   let started = 0;
-  const all = Array.from({ length: 40 }, () => queue.admit().then(() => started++));
-  expect(await queue.admit()).toBe(false);
-  queue.giveWay();
+  const all = Array.from({ length: 40 }, () => queue.admitRequest().then(() => started++));
+  expect(await queue.admitRequest()).toBe(false);
   await new Promise(setImmediate);
-  expect(started).toBe(2);
+  expect(started).toBe(16);
   await Promise.all(all);
+});
+
+test("the newest handshakes start first, and a full queue drops the oldest", async () => {
+  const scheduler = new Scheduler(20);
+  const started: number[] = [];
+  const admit = async (n: number) => (await scheduler.admitHandshake()) && started.push(n);
+  await Promise.all(Array.from({ length: 21 }, (_, n) => admit(n)));
+  expect(started).toHaveLength(20);
+  expect(started.slice(-4)).toEqual([1, 2, 3, 4]);
 });

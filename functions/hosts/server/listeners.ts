@@ -18,8 +18,8 @@ const LIMITS = {
   keepAliveTimeout: 65_000,
   maxHeaderSize: 16_384,
 } as const;
-/** Holds a mass failover. In a longer backlog, votes would time out before they are accepted. */
-const BACKLOG = 1_024;
+/** Holds a mass failover. Linux caps it at `net.core.somaxconn`. */
+const BACKLOG = 4_096;
 const CERTIFICATE_CHECK_MS = 5_000;
 
 /**

@@ -7,7 +7,7 @@ import { VoteAnswerSchema } from "#model/contract/votes.ts";
 import { outcomeOf } from "#model/states/findings.ts";
 import type { AddressDriver } from "../../addresses/reconciler/address-driver.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
-import { memoryControlPlane } from "../../testing/memory-control-plane.ts";
+import { TestAgents } from "../../testing/test-agents.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
 import { TestServer } from "../../testing/test-server.ts";
@@ -174,9 +174,10 @@ describe("the preflight reports obstacles", () => {
 });
 
 test("the hourly check logs one event when it turns red and one when it recovers", async () => {
-  const { cluster, modules, nodes: all } = await snapshot();
-  let nowMs = Date.now();
-  const cp = memoryControlPlane({ nowMs: () => nowMs }, { after: () => ({ cancel() {} }) });
+  const agents = new TestAgents();
+  await agents.addSite("prod", "vip=10.0.0.50");
+  const { cp, live } = agents.deps;
+  const { lastSeq } = await cp.events.range("prod");
   let outcome: PreflightFinding["outcome"] = "green";
   const checkedNodes: string[] = [];
   const driver: AddressDriver = {
@@ -188,16 +189,15 @@ test("the hourly check logs one event when it turns red and one when it recovers
       return [{ subject: "the route", outcome, text: "as it is" }];
     },
   };
-  const changes = async () => [cluster, ...all, ...modules];
   for (const next of ["green", "red", "red", "green"] as const) {
     outcome = next;
-    nowMs += 20_000;
+    await agents.tick();
     // A new instance each time, as on Lambda.
-    await new Preflights({ cp, live: { changes }, driverOf: () => driver }).sweep("prod");
+    await new Preflights({ cp, live, driverOf: () => driver }).sweep("prod");
   }
   // Only the secondary is checked as a target.
   expect(new Set(checkedNodes)).toEqual(new Set(["node2"]));
-  const result = await cp.events.after("prod", 0, 10);
+  const result = await cp.events.after("prod", lastSeq, 10);
   expect(result.map(({ severity }) => severity)).toEqual(["E", "S"]);
   expect(result[0]?.text).toContain("(the route)");
 });
