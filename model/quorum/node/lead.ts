@@ -22,6 +22,7 @@ import {
 } from "./facts.ts";
 import { canSucceedFailedDisk, stepHandover } from "./handover.ts";
 import { isInMaintenance } from "./maintenance.ts";
+import { isKeptFromLeading } from "./resync-source.ts";
 import { skipLostEpochs } from "./promote.ts";
 import {
   type LeadingRole,
@@ -251,7 +252,7 @@ function beginHandover(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeStat
     const successor = s.config.hasFailover && !isInMaintenance(s) ? to : null;
     return withRole(s, { ...role, handover: { ...stopping, to: successor, goal: "stop" } });
   }
-  if (s.blocker !== null || s.copy !== null) {
+  if (isKeptFromLeading(s, nowMs) || (s.blocker !== null && to !== null) || s.copy !== null) {
     return withRole(s, { ...role, handover: { ...stopping, to, goal: "wait" } });
   }
   if (isInMaintenance(s)) return s;
@@ -272,7 +273,7 @@ function beginHandover(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeStat
 }
 
 function leaveBeforeServing(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeState {
-  const mustLeave = !s.durable.isStartWanted || s.blocker !== null || s.copy !== null;
+  const mustLeave = !s.durable.isStartWanted || isKeptFromLeading(s, nowMs) || s.copy !== null;
   if (role.hasServed || !mustLeave) return s;
   const goal = s.durable.isStartWanted ? "wait" : "stop";
   return withRole(s, { kind: "stopping", step: "stoppingService", goal, sinceMs: nowMs });

@@ -17,6 +17,7 @@ import {
   viewOf,
 } from "./facts.ts";
 import { isInMaintenance } from "./maintenance.ts";
+import { isKeptFromLeading } from "./resync-source.ts";
 import type { NodeState, Purpose } from "./state.ts";
 import { mayReturnVote } from "./tie-breaker.ts";
 import { isRestored, RESTORED } from "./watermark-facts.ts";
@@ -52,7 +53,7 @@ function restrictInMaintenance(s: NodeState, intent: PromotionIntent): Promotion
 
 function unrestrictedIntent(s: NodeState, nowMs: BootMs): PromotionIntent {
   if (!s.durable.isStartWanted) return wait("stopped by an operator");
-  if (s.blocker !== null) return wait(`blocked: ${s.blocker}`);
+  if (isKeptFromLeading(s, nowMs)) return wait(`blocked: ${s.blocker}`);
   if (s.fault !== null) return wait(diskFailedText(s.fault));
   const obstacle = copyObstacle(s, nowMs);
   if (obstacle !== null) return wait(obstacle);

@@ -14,6 +14,7 @@ import { acceptInheritedCopy } from "./inherited-copy.ts";
 import { isInMaintenance } from "./maintenance.ts";
 import { becomeCandidate, becomePrimary } from "./promote.ts";
 import { promotionIntent } from "./promotion-intent.ts";
+import { isKeptFromLeading } from "./resync-source.ts";
 import { type NodeState, patch, patchDurable, report, toWaiting, withRole } from "./state.ts";
 import { awaitsWatermarks, mayHaveStrayRequest } from "./watermark-facts.ts";
 import { raiseForStandingVote } from "./watermark-steps.ts";
@@ -29,7 +30,7 @@ export function stepWaiting(s: NodeState, nowMs: BootMs): NodeState {
   if (!s.durable.isStartWanted) {
     return withRole(s, { kind: "stopping", step: "leaving", goal: "stop", sinceMs: nowMs });
   }
-  if (s.blocker !== null || !mayReceive(s)) return s;
+  if (isKeptFromLeading(s, nowMs) || !mayReceive(s)) return s;
   if (primaryToFollow(s, nowMs) !== null) {
     // `bootWait` must not delay a failover once a primary has been found.
     const bootWaitUntilMs = Math.min(s.bootWaitUntilMs, nowMs);

@@ -359,6 +359,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
 
   async leave(cause: "agentEnds" | "uninstalled"): Promise<void> {
     this.#isAgentStopping = cause === "agentEnds";
+    this.module.control.sourceOnly.close();
     if (cause === "uninstalled") this.module.control.command({ kind: "stop" });
     else if (this.module.control.isStartWanted) this.module.control.stopTemporarily();
     await awaitGracefulStop(this, this.installed.config);

@@ -82,16 +82,16 @@ export class ModuleControl {
       if (command.kind === "stop" && this.#isStopTemporary) this.#save(this.#options.loop.durable);
       this.#endTemporaryStop();
     }
-    if (command.kind === "start") this.#startCount += 1;
+    if (command.kind === "start") {
+      this.#startCount += 1;
+      this.#endSourceOnly();
+    }
     const action = this.#action;
     const replies = this.#post(command);
     if (replies.some(isRefusal)) this.#action = action;
-    else if (command.kind === "forcePrimary") this.#endTemporaryStop();
-    const isStart = command.kind === "start" || command.kind === "forcePrimary";
-    if (isStart && !replies.some(isRefusal) && this.sourceOnly.isActive) {
-      // The protocol has started already, so it may have persisted nothing.
-      this.#save(this.#options.loop.durable);
-      this.sourceOnly.release();
+    else if (command.kind === "forcePrimary") {
+      this.#endTemporaryStop();
+      this.#endSourceOnly();
     }
     return replies;
   }
@@ -137,6 +137,13 @@ export class ModuleControl {
 
   get #isStopTemporary(): boolean {
     return this.#isStoppedForNow || this.#isRestartPending;
+  }
+
+  #endSourceOnly(): void {
+    if (!this.sourceOnly.isActive) return;
+    // The protocol has started already, so it would persist nothing.
+    this.#save(this.#options.loop.durable);
+    this.sourceOnly.release();
   }
 
   #endTemporaryStop(): void {
