@@ -15,6 +15,7 @@ import { isReportStale } from "../../witness/reports.ts";
 import { storedConfig, type ValidateModule } from "../configuration/configure.ts";
 import { askNode } from "../diagnostics/ask-nodes.ts";
 import type { Preflights } from "./preflights.ts";
+import { cloudArpRefusal } from "../configuration/cloud-arp-refusal.ts";
 
 /** Includes `confcheck`. The queries to both nodes must fit in the console's 25 s timeout. */
 const TARGET_MS_MAX = 15_000;
@@ -112,6 +113,10 @@ async function queryBothNodes(
   { cluster: { settings }, module, remaining, to, signal }: MoveCandidate,
 ): Promise<Result<string[], string[]>> {
   const { id: clusterId, timers } = settings;
+  const { modules = [] } = (await cp.reports.read(clusterId, remaining))?.value.report ?? {};
+  const address = modules.find(({ moduleId }) => moduleId === module.id)?.vips[0]?.address;
+  const arp = await cloudArpRefusal(cp, settings, { moduleId: module.id, address, nodes: [to] });
+  if (arp !== null) return err([`${arp.message} (${arp.remedy})`]);
   const measure = () => ({ kind: "moveSource", moduleId: module.id }) as const;
   const measured = await askNode(
     cp,
