@@ -28,6 +28,8 @@ const STORE_ID = "store-1";
 const NODES = ["node1", "node2"];
 const POLL_MS = 20_000;
 const RETRY_MS = 5_000;
+/** Longer than an agent's timeout, because this one process makes the handshakes of all nodes. */
+const VOTE_MS_MAX = 15_000;
 const PROMOTION_MS_MAX = 60_000;
 const Banner = z.object({ agentUrl: z.string(), caFile: z.string() });
 
@@ -144,7 +146,7 @@ class Fleet {
       return answer.ok ? answer.value.nextReportMs : null;
     });
     void repeat(async () => {
-      const read = await client.ask({ ...voteHead(nodeId), kind: "read" });
+      const read = await client.ask({ ...voteHead(nodeId), kind: "read" }, VOTE_MS_MAX);
       if (read.kind !== "answered" || read.answer.kind !== "record") return null;
       return read.answer.idleReadMs ?? POLL_MS;
     });
@@ -156,7 +158,7 @@ class Fleet {
     const terms = { fromEpoch: 1, toEpoch: 2, release: null, isLastResort: false };
     const vote = { ...voteHead("node2"), kind: "promote", ...terms } as const;
     while (performance.now() - startedMs < PROMOTION_MS_MAX) {
-      const outcome = await client.ask(vote);
+      const outcome = await client.ask(vote, VOTE_MS_MAX);
       if (outcome.kind === "answered")
         return outcome.answer.kind === "granted" ? performance.now() - startedMs : null;
       await sleep(250);
