@@ -3,7 +3,7 @@ import type * as z from "zod/mini";
 import { type Grants, grantsText, parseGrants } from "#model/contract/grants.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import type { ProviderSettings, ProviderView } from "#model/contract/users.ts";
-import { readSafely } from "../../node-agent/platform/safe-path.ts";
+import { readSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table } from "../shared/terminal.ts";

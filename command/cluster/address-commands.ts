@@ -4,7 +4,7 @@ import type { AddressProposal } from "#model/contract/address-drivers.ts";
 import { AddressSettings } from "#model/contract/configuration.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
-import { readSafely } from "../../node-agent/platform/safe-path.ts";
+import { readSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";

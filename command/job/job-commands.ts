@@ -6,7 +6,7 @@ import { jobApi, patchApi, protectApi, rolloutApi } from "#model/contract/routes
 import { drillReport } from "#model/jobs/drill-report.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { openSafely } from "../../node-agent/platform/safe-path.ts";
+import { openSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import {
   followJob,

@@ -9,7 +9,7 @@ import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
 import { formatProblem } from "#model/module/problem.ts";
 import { routedAddressOf } from "#model/states/address-gap.ts";
-import { inDirectory, NEW_FILE, writeSafely } from "../../node-agent/platform/safe-path.ts";
+import { inDirectory, NEW_FILE, writeSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { discoveredValues, isRejectedEverywhere } from "./discovered-values.ts";

@@ -9,7 +9,7 @@ import {
   whyNotPath,
 } from "#model/archive/module-files.ts";
 import { isJunkFile } from "#model/archive/normalize-files.ts";
-import { readSafely } from "../../node-agent/platform/safe-path.ts";
+import { readSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 
 export async function readModule(path: string): Promise<Uint8Array> {

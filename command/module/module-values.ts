@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError } from "commander";
 import type { ValueSources } from "#model/archive/module-parameters.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 import type { Result } from "#model/shared/result.ts";
-import { readSafely } from "../../node-agent/platform/safe-path.ts";
+import { readSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 

@@ -8,7 +8,7 @@ import {
   USER_SERVER_STATE,
 } from "#model/contract/local-server.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
-import { inDirectory } from "../../node-agent/platform/safe-path.ts";
+import { inDirectory } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "./exit.ts";
 
 export type Context = {

@@ -1,4 +1,4 @@
-import { readSafely } from "../../node-agent/platform/safe-path.ts";
+import { readSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "./exit.ts";
 
 export async function readInputFile(file: string): Promise<Buffer> {

@@ -6,7 +6,7 @@ import { MISSING_NODES_HEADER } from "#model/contract/support-archive.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { localNodeId } from "../../node-agent/cli/local-node.ts";
 import { localSupportArchive } from "../../node-agent/cli/local-support-archive.ts";
-import { inDirectory, NEW_FILE, openSafely } from "../../node-agent/platform/safe-path.ts";
+import { inDirectory, NEW_FILE, openSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
