@@ -24,7 +24,11 @@ export interface Ports {
   readonly idleReadMs?: number;
   /** The current load of a self-hosted server. Its pace replaces the two intervals above. */
   readonly load?: {
-    readonly pace: { readonly idleReportMs: number; readonly idleReadMs: number | undefined };
+    readonly pace: {
+      readonly idleReportMs: number;
+      readonly idleReadMs: number | undefined;
+      readonly skipsConfigurationPolls: boolean;
+    };
     readonly warning: CapacityWarning | null;
   };
   readonly longPollsMax?: number;

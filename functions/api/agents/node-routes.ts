@@ -59,7 +59,8 @@ const configurationRoutes = (deps: ApiDeps): readonly Route[] => [
     async handle({ query, caller, signal }) {
       const { clusterId, nodeId } = asNode(caller);
       const topic = nodeTopic(clusterId, nodeId);
-      const endsAtMs = deps.cp.clock.nowMs() + (query.waitMs ?? POLL_MS);
+      const waitMs = deps.cp.load?.pace.skipsConfigurationPolls ? 0 : (query.waitMs ?? POLL_MS);
+      const endsAtMs = deps.cp.clock.nowMs() + waitMs;
       for (;;) {
         const generation = deps.cp.signals.generation(topic);
         const cluster = await findCluster(deps, clusterId);

@@ -14,9 +14,9 @@ const GIB = 2 ** 30;
 
 test.each([
   [65_536, 2, 4_000, /^$/],
-  [65_536, 2, 5_400, /second control plane/],
+  [65_536, 4, 5_400, /second control plane/],
   [1_024, 2, 220, /1024 open files/],
-  [65_536, 0.5, 1_200, /512 MiB/],
+  [65_536, 0.5, 800, /512 MiB/],
 ])(
   "with %i open files and %d GiB, %i nodes fit, and the advice is %s",
   (openFiles, gib, nodes, advice) => {

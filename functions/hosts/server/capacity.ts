@@ -4,15 +4,15 @@ import { totalmem } from "node:os";
 import type { CapacityWarning } from "../../state/control-plane.ts";
 
 const MIB = 2 ** 20;
-/** One core can serve the routine requests of this many connections. */
+/** One thread serves the routine requests of all connections. */
 const CONNECTIONS_MAX = 20_000;
 const CONNECTIONS_MIN = 32;
 const OPERATOR_CONNECTIONS_MAX = 2_000;
 /** For the database, alert channels, address drivers and downloads. */
 const RESERVED_FILES = 128;
 const RESERVED_BYTES = 256 * MIB;
-/** Measured, including the connection's share of the fleet's records and of garbage. */
-const CONNECTION_BYTES = 64 * 1024;
+/** An estimate that includes the connection's share of the fleet's records and of garbage. */
+const CONNECTION_BYTES = 96 * 1024;
 /** Two long polls, and one connection for reports and votes. */
 const CONNECTIONS_PER_NODE = 3;
 const WARNING_SHARE = 0.8;
@@ -75,6 +75,8 @@ export function capacityWarning(
 export interface Pace {
   readonly idleReportMs: number;
   readonly idleReadMs: number | undefined;
+  /** Saves a connection per node. The response to a report announces a new configuration. */
+  readonly skipsConfigurationPolls: boolean;
   readonly sweepPauseMs: number;
   readonly indexPauseMs: number;
 }
@@ -87,6 +89,7 @@ export const paceOf = (nodes: number): Pace => ({
   // Must stay below RUN_TIMEOUT_MS, after which another machine may claim a silent node.
   idleReportMs: clamp(nodes * 5, 5_000, 10_000),
   idleReadMs: nodes > 500 ? 60_000 : undefined,
+  skipsConfigurationPolls: nodes >= 2_000,
   sweepPauseMs: clamp(nodes * 2.5, 1_000, 10_000),
   indexPauseMs: clamp(nodes * 5, 5_000, 30_000),
 });
