@@ -127,10 +127,10 @@ test("a first start is reported as starting, and not as a failover", async () =>
 
 test("a blocked replication port is reported without any write", async () => {
   await site.waitForHealth("app", "Protected");
-  const chain = "type filter hook input priority 0; tcp dport 7410 drop;";
+  const chain = "type filter hook input priority 0; tcp dport 7410-7411 drop;";
   await site.on("node2", `nft 'table inet test { chain input { ${chain} }; }'`);
   try {
-    const view = await expectReported("app", /resync to node2 \(10\.[\d.]+ TCP port 7410\)/);
+    const view = await expectReported("app", /resync to node2 \(10\.[\d.]+ TCP port 741[01]\)/);
     expect(view.health).toBe("Unprotected");
   } finally {
     await site.on("node2", "nft delete table inet test");
