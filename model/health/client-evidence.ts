@@ -47,7 +47,8 @@ export function withSample(
     newClients !== before.newClients || (exchanges !== before.exchanges && listener !== "closed");
   const trafficAtMs = hasTraffic ? nowMs : before.trafficAtMs;
   // A firewall that locks a client out leaves its sockets established.
-  const hasPool = new Set(connected).difference(new Set(unanswered)).size > 0;
+  const lockedOut = new Set(unanswered);
+  const hasPool = connected.some((address) => !lockedOut.has(address));
   const admitsClients = newClients > 0 && unanswered.length === 0;
   const isAccepting = listener === "accepting";
   const isSeen = hasTraffic || (isAccepting && (hasPool || admitsClients));
