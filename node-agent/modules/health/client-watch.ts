@@ -84,7 +84,8 @@ export class ClientWatch {
     this.#sampled = { atMs: nowMs, failsLocally };
     if (this.#evidence !== null && areClientsServed(this.#evidence)) this.#onServed(nowMs);
     // An idle connection looks usable for a while after its client was locked out.
-    else this.#onUnserved(Math.max(this.#quietForMs, QUIET_MS_MIN));
+    else if (nowMs - this.#startedAtMs <= QUIET_MS_MIN) this.#onUnserved(QUIET_MS_MIN);
+    else this.#onUnserved(this.#quietForMs);
   }
 
   async stop(): Promise<void> {

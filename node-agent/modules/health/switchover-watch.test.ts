@@ -260,3 +260,11 @@ test("the whole outage counts if an idle pool turns out to be locked out", async
   pair.clients = ok({ ...NO_CLIENT, connected: ["app"], unanswered: ["app"] });
   expect([await pair.run(35), pair.overruled]).toEqual(["node2 disarmed", [-7, -5]]);
 });
+
+test("a hang behind a long-blocked probe counts from the last sign of a client", async () => {
+  const pair = await armedPair("node1");
+  pair.clients = ok({ ...NO_CLIENT, connected: ["app"] });
+  await pair.run(97);
+  pair.clients = ok({ ...NO_CLIENT, connected: ["app"], listener: "full" });
+  expect([await pair.run(35), pair.overruled]).toEqual(["node2 disarmed", [-7, 99]]);
+});
