@@ -150,7 +150,9 @@ export class SwitchoverWatch implements ProbeContext {
       this.isResponseExpected &&
       !this.#mayAddressBeMoving;
     const isUnconfirmed = peerProbeState?.isFailing === true && !hasFailed;
-    const obstacle = isUnconfirmed ? PROBE_UNCONFIRMED : (unfitnessOf(this.#report) ?? runningJob());
+    const obstacle = isUnconfirmed
+      ? PROBE_UNCONFIRMED
+      : (unfitnessOf(this.#report) ?? runningJob());
     mirror.publish({
       ...(isAnswered ? { isAnswered } : {}),
       ...(hasFailed ? { failure: peerProbeState.failure.slice(0, PROBE_TEXT_CHARS_MAX) } : {}),
