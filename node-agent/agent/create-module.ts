@@ -6,9 +6,9 @@ import {
 import { nodeAddressConflict } from "#model/module/fit.ts";
 import type { PortScope } from "#model/module/port-scope.ts";
 import { TIE_BREAKER_AFTER_MS } from "#model/quorum/timers.ts";
-import { hasTieBreaker } from "#model/states/tie-breaker.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { hasTieBreaker } from "#model/states/tie-breaker.ts";
 import type { ModuleEntry } from "../../model/contract/configuration.ts";
 import type { InstalledModule } from "../cluster/configuration/module-store.ts";
 import type { ReplicationSlots } from "../cluster/configuration/replication-slots.ts";

@@ -12,10 +12,10 @@ import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import { isReportStale } from "../../witness/reports.ts";
+import { cloudArpRefusal } from "../configuration/cloud-arp-refusal.ts";
 import { storedConfig, type ValidateModule } from "../configuration/configure.ts";
 import { askNode } from "../diagnostics/ask-nodes.ts";
 import type { Preflights } from "./preflights.ts";
-import { cloudArpRefusal } from "../configuration/cloud-arp-refusal.ts";
 
 /** Includes `confcheck`. The queries to both nodes must fit in the console's 25 s timeout. */
 const TARGET_MS_MAX = 15_000;

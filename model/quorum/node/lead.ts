@@ -22,8 +22,8 @@ import {
 } from "./facts.ts";
 import { canSucceedFailedDisk, stepHandover } from "./handover.ts";
 import { isInMaintenance } from "./maintenance.ts";
-import { isKeptFromLeading } from "./resync-source.ts";
 import { skipLostEpochs } from "./promote.ts";
+import { isKeptFromLeading } from "./resync-source.ts";
 import {
   type LeadingRole,
   type NodeState,

@@ -1,7 +1,7 @@
 import type { Stranded } from "#model/contract/report.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
-import { isNeededAsSource } from "#model/quorum/node/resync-source.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
+import { isNeededAsSource } from "#model/quorum/node/resync-source.ts";
 import {
   NO_ROLE,
   type RejoinStep,
