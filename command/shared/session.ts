@@ -1,5 +1,4 @@
 import { Command } from "commander";
-import { host } from "../../node-agent/platform/host.ts";
 import { Api } from "./api.ts";
 import { type Environment, readContext } from "./context.ts";
 import { escapedTerminal } from "./escaped-terminal.ts";
@@ -54,7 +53,7 @@ export class Session {
   /** The start of a printed command that addresses the same agent as this one. */
   get localCli(): string {
     const { state } = this.#options;
-    if (state === host.stateDirectory) return "mirrorfarm --local";
+    if (this.#root.getOptionValueSource("state") === "default") return "mirrorfarm --local";
     return `mirrorfarm --local --state '${state.replaceAll("'", "'\\''")}'`;
   }
 

@@ -30,8 +30,8 @@ describe.runIf(IS_LONG)("the tie-breaker (optional: the long form)", { timeout: 
     await loseLink();
     await site.powerOff("node1");
     await site.lab.network.heal();
-    const view = await site.waitForView("shop", ({ health }) => health === "Down");
-    expect(view.why).toContain("force-primary");
+    const view = await site.waitForView("shop", ({ why }) => why.includes("force-primary"));
+    expect(view.health).toBe("Down");
     await site.cli("module force-primary shop --to node2 --reason lost --yes --confirm shop");
     await ledger.expectServing("node2", "ALONE");
     await site.boot("node1");
