@@ -111,7 +111,30 @@ test.each(["apache2", "httpd"])("Apache is found as %s", async (service) => {
 
 test("MariaDB's last --datadir option is used", async () => {
   const units = { mariadb: unit("mariadb", "/usr/libexec/mariadbd") };
-  const outputs = { "--mysqld": "--datadir=/var/lib/mysql\n--datadir=/srv/db/\n--port=1" };
+  const outputs = {
+    "-g -- mysql": "27",
+    "--mysqld": "--datadir=/var/lib/mysql\n--datadir=/srv/db/\n--port=1",
+  };
   const [found] = await findInstallations("mariadb", machine(units, {}, outputs));
   expect(found?.values).toEqual({ service: "mariadb", data: "/srv/db", port: "1" });
+});
+
+test.each([
+  ["", "mysql"],
+  ["shop", "shop"],
+])("with User=%s, MariaDB's option files are read as %s", async (user, account) => {
+  const units = { mariadb: `User=${user}\n${unit("mariadb", "/usr/sbin/mariadbd")}` };
+  const outputs = {
+    [`-g -- ${account}`]: "27",
+    [`--reuid=${account} --regid=27 --init-groups my_print_defaults --mysqld`]: "--port=1",
+  };
+  const [found] = await findInstallations("mariadb", machine(units, {}, outputs));
+  expect(found?.values).toMatchObject({ port: "1" });
+});
+
+test("a PGDATA with spaces and quotes is found", async () => {
+  const environment = String.raw`"NOTE=was PGDATA=/old" "PGDATA=/srv/my \"new\" data" PGPORT=5433`;
+  const units = { postgresql: unit("postgresql", "/usr/bin/postgres", environment) };
+  const [found] = await findInstallations("postgresql", machine(units, {}, { "--version": "16" }));
+  expect(found?.values).toMatchObject({ data: '/srv/my "new" data', port: "5433" });
 });

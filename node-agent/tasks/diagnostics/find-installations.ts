@@ -21,6 +21,7 @@ type Unit = {
   readonly isRunning: boolean;
   readonly argv: readonly string[];
   readonly environment: string;
+  readonly user: string | undefined;
 };
 
 type Application = {
@@ -77,7 +78,7 @@ export async function findInstallations(
 async function showUnits(machine: InspectedMachine, names: readonly string[]): Promise<Unit[]> {
   const output = await machine.run("systemctl", [
     "show",
-    "--property=Id,LoadState,ActiveState,ExecStart,Environment",
+    "--property=Id,LoadState,ActiveState,ExecStart,Environment,User",
     ...names.map((name) => `${name}.service`),
   ]);
   const units = new Map<string, Unit>();
@@ -89,6 +90,7 @@ async function showUnits(machine: InspectedMachine, names: readonly string[]): P
       isRunning: /^ActiveState=(active|activating|reloading)$/mu.test(block),
       argv: /^ExecStart=.*?argv\[\]=(.*?) ;/mu.exec(block)?.[1]?.split(" ") ?? [],
       environment: /^Environment=(.*)$/mu.exec(block)?.[1] ?? "",
+      user: /^User=(.+)$/mu.exec(block)?.[1],
     });
   }
   return [...units.values()].slice(0, INSTALLATIONS_MAX);
@@ -96,6 +98,13 @@ async function showUnits(machine: InspectedMachine, names: readonly string[]): P
 
 const lastMatch = (text: string, pattern: RegExp): string | undefined =>
   [...text.matchAll(pattern)].at(-1)?.[1];
+
+/** systemd quotes an assignment that has special characters. */
+const variableOf = (environment: string, name: string): string | undefined =>
+  [...environment.matchAll(/"((?:[^"\\]|\\.)*)"|\S+/gu)]
+    .map(([plain, quoted]) => quoted?.replace(/\\(.)/gu, "$1") ?? plain)
+    .find((assignment) => assignment.startsWith(`${name}=`))
+    ?.slice(name.length + 1) || undefined;
 
 async function postgresqlUnits({ root }: InspectedMachine): Promise<string[]> {
   const list = async (folder: string, pattern: string): Promise<string[]> => {
@@ -118,7 +127,7 @@ async function inspectPostgresql(
   machine: InspectedMachine,
   { name, argv: [program = ""], environment }: Unit,
 ): Promise<Installation["values"] | null> {
-  const pgdata = /\bPGDATA=(\S+)/u.exec(environment)?.[1];
+  const pgdata = variableOf(environment, "PGDATA");
   const [, major, instance = ""] = /^postgresql@(\d+)-(.+)$/u.exec(name) ?? [];
   const isDebian = pgdata === undefined;
   if (isDebian && major === undefined) return null;
@@ -144,8 +153,14 @@ async function inspectPostgresql(
   };
 }
 
-async function inspectMariadb(machine: InspectedMachine): Promise<Installation["values"]> {
-  const options = await machine.run("my_print_defaults", ["--mysqld"]);
+/** An option file can include any file, so root does not read it. */
+async function inspectMariadb(
+  machine: InspectedMachine,
+  { user = "mysql" }: Unit,
+): Promise<Installation["values"]> {
+  const group = (await machine.run("id", ["-g", "--", user])).trim();
+  const asUser = [`--reuid=${user}`, `--regid=${group}`, "--init-groups"];
+  const options = await machine.run("setpriv", [...asUser, "my_print_defaults", "--mysqld"]);
   const data = resolve("/", lastMatch(options, /^--datadir=(.+)$/gmu) ?? "/var/lib/mysql");
   // The RPM packages have no /etc/mysql.
   const isRpm = existsSync(join(machine.root, "etc/my.cnf.d"));
