@@ -64,14 +64,17 @@ as_account() (
     case $target_account in *[!0-9]*) target_account=$(cat /proc/sys/kernel/overflowuid) ;; esac
   fi
   [ -z "$added_groups" ] || group_ids="$group_ids $(getent group $added_groups | cut -d : -f 3)"
-  cd / && exec setpriv --reuid="$target_account" --regid="${group_ids%% *}" --groups="$(echo $group_ids | tr ' ' ,)" -- "$@"
+  cd / && exec setpriv --reuid="$target_account" --regid="${group_ids%% *}" --groups="$(echo $group_ids | tr ' ' ,)" \
+    ${unit_capability:+--inh-caps=+$unit_capability --ambient-caps=+$unit_capability} -- "$@"
 )
 
 # Runs a program as the first unit's user. Use it for every file, setting and program that the application can change.
 as_application() (
-  identity=$(timeout 5 systemctl show --property=User,Group,SupplementaryGroups "${SERVICES%%,*}" 2> /dev/null) ||
+  identity=$(timeout 5 systemctl show --property=User,Group,SupplementaryGroups,AmbientCapabilities "${SERVICES%%,*}" 2> /dev/null) ||
     [ -n "$default_account" ] || fail "systemd does not report the user of $SERVICES"
   unit_account=$(print_line "$identity" | sed -n 's/^User=//p')
+  # `nginx -t` binds its ports.
+  case $identity in *cap_net_bind_service*) unit_capability=net_bind_service ;; esac
   as_account "${unit_account:-$default_account}" "$(print_line "$identity" | sed -n 's/^[A-Za-z]*Groups\?=//p')" "$@"
 )
 

@@ -161,6 +161,17 @@ describe.runIf(CAN_BECOME_POSTGRES)("shipped scripts (needs root and PostgreSQL)
     const { status, stderr } = installation("").run(script);
     expect(status, stderr).toBe(0);
   });
+
+  test.for([
+    ["", "0000"],
+    ["cap_chown cap_net_bind_service", "0400"],
+  ])("with AmbientCapabilities=%s, a check has the capabilities %s", ([granted, mask]) => {
+    const { stdout } = installation("").run(
+      `program systemctl 'echo User=postgres; echo AmbientCapabilities=${granted}'
+      hook nginx 'as_application grep CapEff /proc/self/status'`,
+    );
+    expect(stdout).toBe(`CapEff:\t000000000000${mask}\n`);
+  });
 });
 
 test("the templates' scripts open a module's files to no unrelated account", () => {
