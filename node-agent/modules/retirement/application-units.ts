@@ -38,11 +38,14 @@ export async function stoppedUnits(named: readonly string[]): Promise<readonly s
 
 const dropInName = (unit: string): string => unit.replace("@*.", "@.");
 
+export const replicatedPaths = (config: ModuleConfig): readonly string[] =>
+  config.mode === "mirror" ? (config.rfs?.replicated ?? []).map(({ dir }) => dir) : [];
+
 /** The stopped containers that Podman would start at boot on the module's directories. */
 export async function bootContainers(config: ModuleConfig): Promise<readonly string[]> {
   if (config.mode !== "mirror" || !existsSync("/var/lib/containers/storage")) return [];
   const resolved = (path: string): string => `${existsSync(path) ? realpathSync(path) : path}/`;
-  const directories = (config.rfs?.replicated ?? []).map(({ dir }) => resolved(dir));
+  const directories = replicatedPaths(config).map(resolved);
   const podman = async (...args: string[]): Promise<string[]> =>
     (await runProgram("podman", args, CALL)).stdout.split("\n").filter(Boolean);
   const ids = await podman("ps", "--all", "--quiet", "--filter", "restart-policy=always");
@@ -75,6 +78,8 @@ export async function reinstateUnits(
   const claimed = retired.claims("serving", moduleId).map(({ unit }) => unit);
   const related =
     claimed.length > 0 ? [] : await findRelatedUnits(namedUnits(config, binDirectory));
-  if (retired.reinstate([...claimed, ...related.map(({ unit }) => dropInName(unit))]))
-    await reloadUnits();
+  const hasUnits = retired.reinstate([...claimed, ...related.map(({ unit }) => dropInName(unit))]);
+  // A script may start units through a program such as pg_ctlcluster, which systemd would skip silently.
+  const hasCopy = claimed.length === 0 && retired.reinstateCopy(replicatedPaths(config));
+  if (hasUnits || hasCopy) await reloadUnits();
 }

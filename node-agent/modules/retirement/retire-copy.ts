@@ -10,7 +10,13 @@ import { ModuleStore } from "../../cluster/configuration/module-store.ts";
 import { loadIdentity } from "../../cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { host } from "../../platform/host.ts";
-import { bootContainers, namedUnits, reloadUnits, stoppedUnits } from "./application-units.ts";
+import {
+  bootContainers,
+  namedUnits,
+  reloadUnits,
+  replicatedPaths,
+  stoppedUnits,
+} from "./application-units.ts";
 import { RetiredUnits } from "./retired-units.ts";
 
 const NAMED_UNITS_MAX = 5;
@@ -27,8 +33,9 @@ export async function retireCopy(
   if (installed?.recordFirstStart !== undefined) return null;
   const isMirror = installed === null || installed.config.mode === "mirror";
   const path = join(store.folder(moduleId), "quorum.json");
+  const isMoved = elsewhere.includes(moduleId);
   const reason = whyRetired({
-    isMoved: elsewhere.includes(moduleId),
+    isMoved,
     isMirror,
     durable: isMirror ? new QuorumStore(path, moduleId, nodeId).read().durable : null,
     recorded: lastPrimaries.find((last) => last.moduleId === moduleId),
@@ -36,7 +43,8 @@ export async function retireCopy(
   });
   const retired = new RetiredUnits();
   const claims = reason === null ? [] : retired.claims("serving", moduleId);
-  const units = [...claims, ...retired.claims("superseded", moduleId)].map(({ unit }) => unit);
+  const superseded = retired.claims("superseded", moduleId);
+  const units = [...claims, ...superseded].map(({ unit }) => unit);
   const containers: string[] = [];
   if (reason !== null && installed !== null) {
     const { config, folder } = installed;
@@ -51,7 +59,10 @@ export async function retireCopy(
     `${names.slice(0, NAMED_UNITS_MAX).join(", ")}${more} of ${moduleId} will not start on this node, ` +
     `because ${reason ?? "a later version has the current data"}. ` +
     `To use this copy anyway, run: rm ${retiredPath(moduleId)}`;
-  retired.retire(moduleId, units, containers, notice);
+  // A moved or superseded application continues elsewhere, whatever uses its directories next.
+  const mayReturn = installed !== null && !isMoved && superseded.length === 0;
+  const directories = mayReturn ? replicatedPaths(installed.config) : [];
+  retired.retire(moduleId, units, containers, notice, directories);
   await reloadUnits();
   return notice;
 }

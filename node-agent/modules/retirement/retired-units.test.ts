@@ -44,3 +44,12 @@ test("the claim on a superseded unit is told from the claim on a current one", (
     expect(retired.claims(kind)).toMatchObject([{ unit: `${kind}.service`, moduleId: "db" }]);
   }
 });
+
+test("a copy that is replicated again is reinstated, and no other", () => {
+  const { retired, entries } = scratchNode();
+  retired.retire("shop", ["a.service"], [], "", ["/srv/café/data", "/etc/shop"]);
+  retired.retire("moved", ["b.service"], [], "");
+  expect(retired.reinstateCopy(["/etc/shop2"])).toBe(false);
+  expect(retired.reinstateCopy(["/srv/café"])).toBe(true);
+  expect(entries()).toEqual(["b.service.d", "moved.retired"]);
+});

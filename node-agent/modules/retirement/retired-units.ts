@@ -4,6 +4,7 @@
  */
 import { existsSync, globSync, mkdirSync, readdirSync, rmdirSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { isInside } from "#model/module/directory.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { syncDirectory, writeFileDurably } from "../../platform/atomic-file.ts";
@@ -40,16 +41,17 @@ export class RetiredUnits {
     );
   }
 
-  /** Durable when it returns. Adds to a retirement that is still in force. */
+  /** Durable when it returns. Adds to a retirement that is still in force. `directories` are for `reinstateCopy`. */
   retire(
     moduleId: ModuleId,
     units: readonly string[],
     containers: readonly string[],
     notice: string,
+    directories: readonly string[] = [],
   ): void {
     const marker = join(this.#root, retiredPath(moduleId));
     if (!existsSync(marker)) this.reinstateModule(moduleId);
-    write(marker, `${[notice, ...containers].join("\n")}\n`);
+    write(marker, `${[notice, ...containers, ...directories].join("\n")}\n`);
     const pathOf = (unit: string): string =>
       join(this.#folder, `${unit}.d`, `${PREFIX}${moduleId}.conf`);
     for (const unit of units)
@@ -67,6 +69,20 @@ export class RetiredUnits {
       if (this.#dropIns(PREFIX, moduleId).every(({ unit }) => unit === PODMAN_BOOT))
         this.reinstateModule(moduleId);
     }
+    return found.length > 0;
+  }
+
+  /** Lifts the retirements of files that a module replicates again. Returns false if there are none. */
+  reinstateCopy(directories: readonly string[]): boolean {
+    const isReplicated = (line: string): boolean =>
+      line.startsWith("/") &&
+      directories.some((path) => isInside(line, path) || isInside(path, line));
+    const found = this.#dropIns(PREFIX, "*").filter(({ moduleId }) =>
+      readProcFile(join(this.#root, retiredPath(moduleId)))
+        .split("\n")
+        .some(isReplicated),
+    );
+    for (const { moduleId } of found) this.reinstateModule(moduleId);
     return found.length > 0;
   }
 
