@@ -26,6 +26,7 @@ export class TestMove extends TestAgents {
   /** Nodes whose agents do not support moves. */
   readonly older = new Set<string>();
   readonly problems = new Map<string, NodeProblem[]>();
+  readonly withLostWrites = new Set<string>();
   readonly obstacles: string[] = [];
   /** False: the remaining node keeps its old peer. */
   followsMove = true;
@@ -143,6 +144,9 @@ export class TestMove extends TestAgents {
       ...entry,
       quorum: entry.quorum && { ...entry.quorum, epoch, primary, inSync: [...inSync] },
       problems: this.problems.get(nodeId),
+      ...(this.withLostWrites.has(nodeId) && {
+        aside: { count: 1, newest: [], mayHoldLostWrites: true },
+      }),
       peer: target ?? module.nodes.find((id) => id !== nodeId),
     }));
     await processReport(this.cp, "prod", nodeId, {

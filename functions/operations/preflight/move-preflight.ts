@@ -9,6 +9,7 @@ import { conflictsWith } from "#model/module/fit.ts";
 import { isReachedOnlyAtVips } from "#model/module/port-scope.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import { isReportStale } from "../../witness/reports.ts";
@@ -49,6 +50,11 @@ export async function movePreflight(
   };
   const config = await storedConfig(deps.cp, deps.validateModule, module.sha256);
   if (!config.ok) return refuse([config.error]);
+  const leaving = move.view.nodes.find(({ nodeId }) => nodeId === move.from);
+  const [lost] = lostWritesProblems(move.from, leaving?.report ?? null);
+  if (lost !== undefined && leaving?.silent === false) {
+    return err(failure("refused", `cannot move ${module.id}: ${lost.text}`, lost.remedy));
+  }
   const known = [
     ...(await nodeObstacles(deps.cp, move)),
     ...(await moduleConflicts(deps, move, config.value)),
@@ -61,6 +67,11 @@ export async function movePreflight(
   const red = findings.filter(({ outcome }) => outcome === "red").map(({ text }) => text);
   if (!checked.ok || red.length > 0) return refuse([...(checked.ok ? [] : checked.error), ...red]);
   const notes = [...checked.value, ...preferenceNotes(config.value, move)];
+  if (lost !== undefined) {
+    notes.push(
+      `${lost.text}. They stay in .mirrorfarm-aside there, but status will not show them.`,
+    );
+  }
   return ok(notes.map((note) => note.slice(0, 900)));
 }
 

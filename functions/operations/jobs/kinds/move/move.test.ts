@@ -190,6 +190,15 @@ test.each<[string, string, string, (site: TestMove) => unknown]>([
   expect(await listMarkers(site.cp)).toEqual([]);
 });
 
+test("set-aside writes prevent a move from a reachable node, and are noted for a lost one", async () => {
+  const site = await TestMove.open();
+  site.withLostWrites.add("node2");
+  await site.act();
+  await expect(site.start()).rejects.toThrow("node2 has set aside files");
+  await site.lose("node2");
+  expect(JSON.stringify(await site.start())).toContain("node2 has set aside files");
+});
+
 test("a mirror may move beside one that uses the same port on another virtual IP", async () => {
   const site = await TestMove.open();
   expect(await usePortOnTarget(site, true)).toMatchObject({ ok: true });
