@@ -18,7 +18,15 @@ export type ServiceSockets = {
   readonly listener: "accepting" | "full" | "closed";
   /** The addresses with an established connection on which no data is stuck. */
   readonly connected: readonly string[];
+  /** The addresses with a connection that has carried many requests, the last one just now. */
+  readonly busy?: readonly string[] | undefined;
 };
+
+type Sample = ClientTraffic &
+  ServiceSockets & {
+    /** The probe is dropped before it reaches this node, so dropped requests would be invisible too. */
+    readonly isBlockedUpstream?: boolean;
+  };
 
 export type ClientEvidence = {
   readonly newClients: number;
@@ -27,6 +35,8 @@ export type ClientEvidence = {
   readonly seenAtMs: number;
   readonly trafficAtMs: number;
   readonly misses: number;
+  /** Clients were busy until the probe failed, and all have been silent since. Null before a sample. */
+  readonly hasFallenSilent: boolean | null;
 };
 
 export const noEvidence = (nowMs: number): ClientEvidence => ({
@@ -35,12 +45,13 @@ export const noEvidence = (nowMs: number): ClientEvidence => ({
   seenAtMs: nowMs,
   trafficAtMs: Number.NEGATIVE_INFINITY,
   misses: MISSES_MAX,
+  hasFallenSilent: null,
 });
 
 /** The sample must not list the probing nodes. */
 export function withSample(
   before: ClientEvidence,
-  { newClients, exchanges, unanswered, listener, connected }: ClientTraffic & ServiceSockets,
+  { newClients, exchanges, unanswered, listener, connected, busy = [], isBlockedUpstream }: Sample,
   nowMs: number,
 ): ClientEvidence {
   const hasTraffic =
@@ -51,13 +62,17 @@ export function withSample(
   const hasPool = connected.some((address) => !lockedOut.has(address));
   const admitsClients = newClients > 0 && unanswered.length === 0;
   const isAccepting = listener === "accepting";
-  const isSeen = hasTraffic || (isAccepting && (hasPool || admitsClients));
-  const isServed = isSeen || (isAccepting && nowMs - trafficAtMs < QUIET_MS_MIN);
+  const hasFallenSilent = !hasTraffic && (before.hasFallenSilent ?? busy.length > 0);
+  const isPoolInDoubt = hasFallenSilent && isBlockedUpstream === true;
+  const isSeen = hasTraffic || (isAccepting && ((hasPool && !isPoolInDoubt) || admitsClients));
+  const lastSignAtMs = hasPool ? before.seenAtMs : trafficAtMs;
+  const isServed = isSeen || (isAccepting && nowMs - lastSignAtMs < QUIET_MS_MIN);
   const misses = isServed ? 0 : before.misses + 1;
   return {
     newClients,
     exchanges,
     trafficAtMs,
+    hasFallenSilent,
     seenAtMs: isSeen ? nowMs : before.seenAtMs,
     misses: listener === "closed" ? MISSES_MAX : misses,
   };

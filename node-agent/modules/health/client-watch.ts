@@ -113,7 +113,13 @@ export class ClientWatch {
     const nodes = nodeAddresses().map(canonicalAddress);
     const isClient = (address: string): boolean => !nodes.includes(address);
     const unanswered = read.value.unanswered.filter(isClient);
-    const sample = { ...read.value, unanswered, connected: read.value.connected.filter(isClient) };
+    const sample = {
+      ...read.value,
+      unanswered,
+      connected: read.value.connected.filter(isClient),
+      busy: read.value.busy?.filter(isClient),
+      isBlockedUpstream: !failsLocally && read.value.unanswered.every(isClient),
+    };
     this.#evidence = withSample(this.#evidence ?? noEvidence(nowMs()), sample, nowMs());
     const isRefusing = unanswered.length > 0 || sample.listener !== "accepting";
     if (

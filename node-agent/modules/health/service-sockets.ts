@@ -7,8 +7,12 @@ import { runProgram } from "../../platform/exec-file.ts";
 import { socketFilter } from "../vip/port-filters.ts";
 
 const LIMITS = { timeout: 5_000, maxBuffer: 2 ** 20 };
-/** State, Recv-Q, Send-Q, local address and port, peer address, timer. */
-const SOCKET = /^(\S+) +(\d+) +(\d+) +(\S+):(\d+) +(\S+):\S+(.*)\n/gm;
+/** State, Recv-Q, Send-Q, local address and port, peer address, timer, and a line of TCP details. */
+const SOCKET = /^(\S+) +(\d+) +(\d+) +(\S+):(\d+) +(\S+):\S+(.*)\n(\t.*)?/gm;
+/** More than a login and a first query. */
+const BUSY_SEGMENTS_MIN = 16;
+/** Covers the time from a block to the first failed probe. */
+const BUSY_IDLE_MS_MAX = 6_000;
 const RETRANSMITTING = /timer:\(on,[^,]*,[1-9]/;
 /** The client, its destination and port, and the source of the replies. */
 const TRACKED = /ESTABLISHED src=(\S+) dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+) .*ASSURED/g;
@@ -24,6 +28,11 @@ const isInScope = ({ kind, addresses }: PortScope, address: string): boolean =>
   !/^(127\.|::1$)/.test(address) &&
   addresses.map(canonicalAddress).includes(address) === (kind === "only");
 
+/** ss omits a value of zero. */
+const isBusy = (details: string): boolean =>
+  Number(/data_segs_in:(\d+)/.exec(details)?.[1] ?? 0) >= BUSY_SEGMENTS_MIN &&
+  Number(/lastrcv:(\d+)/.exec(details)?.[1] ?? 0) <= BUSY_IDLE_MS_MAX;
+
 /** `isOpenLocally` is the only evidence of a listener behind NAT, such as a container's. */
 export async function readServiceSockets(
   ports: readonly number[],
@@ -33,18 +42,28 @@ export async function readServiceSockets(
   const filter = socketFilter(ports, ALL_ADDRESSES);
   const { error, stdout } = await runProgram(
     "ss",
-    ["-Htno", "state", "listening", "state", "established", filter],
+    ["-Htnoi", "state", "listening", "state", "established", filter],
     LIMITS,
   );
   // A truncated list is enough, because the listeners come first.
   if (error !== null && stdout === "") return err(`ss failed (${error.code ?? error.signal})`);
   const isFull = new Map<number, boolean>();
   const connected: string[] = [];
-  for (const [, state, unread, backlog, from = "", port, to = "", timer = ""] of stdout.matchAll(
-    SOCKET,
-  )) {
+  const busy: string[] = [];
+  for (const [
+    ,
+    state,
+    unread,
+    backlog,
+    from = "",
+    port,
+    to = "",
+    timer = "",
+    details = "",
+  ] of stdout.matchAll(SOCKET)) {
     const local = canonicalAddress(from);
     if (!WILDCARDS.includes(local) && !isInScope(scope, local)) continue;
+    if (from !== to && isBusy(details)) busy.push(canonicalAddress(to));
     if (state === "LISTEN") {
       isFull.set(Number(port), isFull.get(Number(port)) || Number(unread) > Number(backlog));
     } else if (unread === "0" && from !== to && !RETRANSMITTING.test(timer)) {
@@ -55,7 +74,11 @@ export async function readServiceSockets(
     connected.push(...(await forwardedClients(ports, scope)));
   if (!isOpenLocally && ports.some((port) => !isFull.has(port)))
     return ok({ listener: "closed", connected });
-  return ok({ listener: [...isFull.values()].includes(true) ? "full" : "accepting", connected });
+  return ok({
+    listener: [...isFull.values()].includes(true) ? "full" : "accepting",
+    connected,
+    busy,
+  });
 }
 
 /** A container's sockets are in another namespace, but the node tracks the connections for NAT. */
