@@ -12,6 +12,7 @@ import { readProcFile } from "../../platform/process-files.ts";
 
 /** Differs from `mirrorfarm-`, which marks the units of an installed module. */
 const PREFIX = "mirrorfarm.retired-";
+const DIRECTORY_LABEL = "# replicated: ";
 const PODMAN_BOOT = "podman-restart.service";
 /** That unit starts other containers too, so it skips only the ids that a marker lists. */
 const SKIP_CONTAINERS = `[Service]
@@ -51,7 +52,8 @@ export class RetiredUnits {
   ): void {
     const marker = join(this.#root, retiredPath(moduleId));
     if (!existsSync(marker)) this.reinstateModule(moduleId);
-    write(marker, `${[notice, ...containers, ...directories].join("\n")}\n`);
+    const labelled = directories.map((path) => DIRECTORY_LABEL + path);
+    write(marker, `${[notice, ...containers, ...labelled].join("\n")}\n`);
     const pathOf = (unit: string): string =>
       join(this.#folder, `${unit}.d`, `${PREFIX}${moduleId}.conf`);
     for (const unit of units)
@@ -74,9 +76,10 @@ export class RetiredUnits {
 
   /** Lifts the retirements of files that a module replicates again. Returns false if there are none. */
   reinstateCopy(directories: readonly string[]): boolean {
+    const overlaps = (old: string): boolean =>
+      directories.some((path) => isInside(old, path) || isInside(path, old));
     const isReplicated = (line: string): boolean =>
-      line.startsWith("/") &&
-      directories.some((path) => isInside(line, path) || isInside(path, line));
+      line.startsWith(DIRECTORY_LABEL) && overlaps(line.slice(DIRECTORY_LABEL.length));
     const found = this.#dropIns(PREFIX, "*").filter(({ moduleId }) =>
       readProcFile(join(this.#root, retiredPath(moduleId)))
         .split("\n")
