@@ -16,10 +16,21 @@ export type RemovalFacts = {
 /** The application's units do not start on a node while this file exists there. */
 export const retiredPath = (moduleId: ModuleId): string => `/etc/mirrorfarm/${moduleId}.retired`;
 
+const MOVED = "the module has moved to other nodes";
+
+/** A copy that a move has left behind lacks all later writes. `marker` is the text of `retiredPath`. */
+export function retiredCopyRefusal(moduleId: ModuleId, marker: string): string | null {
+  if (!marker.includes(MOVED)) return null;
+  return (
+    `this node has the old copy from before ${moduleId} was moved. Name the last primary with ` +
+    `\`module start ${moduleId} --data-from NODE\`. To use the old copy anyway, first run on this node: rm ${retiredPath(moduleId)}`
+  );
+}
+
 /** Null if this node keeps the service. A copy that may be outdated is retired. */
 export function whyRetired(facts: RemovalFacts): string | null {
   const { durable, recorded } = facts;
-  if (facts.isMoved) return "the module has moved to other nodes";
+  if (facts.isMoved) return MOVED;
   if (!facts.isMirror) return null;
   if (durable === null) return "this copy may be outdated";
   const { nodeId, inSync, joining } = durable;

@@ -73,7 +73,11 @@ export const keyRoutes = ({ users }: ApiDeps): readonly Route[] => [
   }),
 ];
 
-const KEY_NOT_FOUND = failure("notFound", "API key not found, or owned by another user");
+const KEY_NOT_FOUND = failure(
+  "notFound",
+  "API key not found, or owned by another user",
+  "use an id from mirrorfarm key ls",
+);
 
 /** Succeeds if the caller manages the key, or if the key is gone and has left descendants. */
 async function findDescendants(

@@ -88,9 +88,21 @@ function serviceFinding(module: ModuleView, hasCause: boolean): PreflightFinding
   }
   if (health === "Unknown") return red(subject, why, "run mirrorfarm --local status on each node");
   if (health === "Stopped" || health === "Down") {
-    return red(subject, why, hasProblems(module) ? FIX_PROBLEMS : `mirrorfarm module start ${id}`);
+    const remedy = hasProblems(module) ? FIX_PROBLEMS : `mirrorfarm module start ${id}`;
+    return red(subject, why, forceRemedy(module) ?? remedy);
   }
   return hasCause ? green(subject, why) : { subject, outcome: "red", text: why };
+}
+
+/** For a node that waits for an unreachable peer, which a start cannot change. */
+function forceRemedy({ id, nodes }: ModuleView): string | null {
+  const lost = nodes.find(({ silent }) => silent);
+  const waiting = nodes.find(
+    ({ silent, report }) =>
+      !silent && (report?.quorum?.voteLent || report?.quorum?.stranded?.lacksWitness === false),
+  );
+  if (lost === undefined || waiting?.report?.state !== "WAIT") return null;
+  return `start ${lost.nodeId}; if you cannot, power it off and run: mirrorfarm module force-primary ${id} --to ${waiting.nodeId}`;
 }
 
 const FIX_PROBLEMS = "fix the reported problems first";
@@ -106,6 +118,10 @@ function copyFinding(
   if (report === null || silent) return unknown(subject, `${nodeId} is not reporting`);
   const isReady = report.state === "SECOND" && report.readiness === "Ready";
   if (isReady && report.replication?.attached === true) {
+    if (report.quorum?.voteLent) {
+      const text = "in sync, but the tie-breaker has lent its vote to the primary";
+      return red(subject, text, "restore the primary's connection to the control plane");
+    }
     const doubt = copyDoubt(module.nodes);
     if (doubt === "unverified")
       return { ...unknown(subject, DOUBT_TEXTS[doubt]), remedy: doubtRemedy(doubt, module.id) };
@@ -122,7 +138,7 @@ function copyFinding(
   const remedy = isResyncing
     ? "wait for the resync to finish"
     : `check the reason, or run: mirrorfarm module start ${module.id} --node ${nodeId}`;
-  return red(subject, `${report.state}: ${report.why}`, remedy);
+  return red(subject, `${report.state}: ${report.why}`, forceRemedy(module) ?? remedy);
 }
 
 function versionFinding(node: ModuleOnNode, { id, nodes }: ModuleView): PreflightFinding {

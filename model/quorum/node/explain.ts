@@ -30,7 +30,7 @@ function explainRole(s: NodeState, nowMs: BootMs): string {
     case "waiting":
       return explainWaiting(s, nowMs);
     case "following":
-      return explainFollowing(s);
+      return explainFollowing(s, nowMs);
     case "candidate":
       if (role.step === "closing")
         return "taking over: waiting for the previous primary's lease to expire";
@@ -68,16 +68,22 @@ function explainWaiting(s: NodeState, nowMs: BootMs): string {
   return `${verb}: ${intent.reason}; ${waiting}`;
 }
 
-function explainFollowing(s: NodeState): string {
+function explainFollowing(s: NodeState, nowMs: BootMs): string {
   const peer = lastPrimary(s);
   if (s.fault !== null) return diskFailedText(s.fault);
   if (s.durable.hasForgotten) {
     return `quorum state lost: not voting for ${peer} until the control plane responds`;
   }
+  if (connectedPeer(s, peer, nowMs)?.isForcedUnheard) {
+    return `out of sync: the resync waits until the control plane has recorded the force of ${peer}`;
+  }
   if (s.durable.outdated) return `out of sync: resyncing from ${peer}`;
   if (s.attachedEpoch !== s.durable.epoch) return `waiting for the replication stream from ${peer}`;
   if (s.durable.lentVote !== undefined) {
     return `in sync with ${peer}, which holds this node's vote (tie-breaker): no automatic failover`;
+  }
+  if (isWitnessUnreachable(s, nowMs)) {
+    return `in sync with ${peer}, but a failover needs the control plane`;
   }
   return `in sync with ${peer}, ready to take over`;
 }

@@ -8,12 +8,13 @@ import type { TimerProfile } from "#model/quorum/timers.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import { isServing } from "#model/states/lifecycle.ts";
+import { retiredCopyRefusal } from "#model/states/retirement.ts";
 import type { CloudEventTarget } from "../../cluster/cloud-events/announcement-watch.ts";
 import type { InstalledModule } from "../../cluster/configuration/module-store.ts";
 import { VersionAgreement } from "../../cluster/configuration/version-agreement.ts";
 import { ConditionWaiter } from "../../platform/condition-waiter.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
-import type { Outcome } from "../../platform/reports/outcome.ts";
+import { type Outcome, refused } from "../../platform/reports/outcome.ts";
 import type { AsideStore } from "../../storage/aside/aside-store.ts";
 import type { EngineEvent, ReplicatedTree } from "../../storage/engine-port.ts";
 import { awaitGracefulStop } from "../lifecycle/await-graceful-stop.ts";
@@ -319,7 +320,11 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
   }
 
   command(command: NodeCommand): Promise<Outcome> {
-    return runCommand(command, this);
+    const { machine, nodeId } = this.#options.ports;
+    const { moduleId } = this.installed;
+    const marker = command.dataFrom === nodeId ? machine.readRetiredMarker?.(moduleId) : undefined;
+    const refusal = retiredCopyRefusal(moduleId, marker ?? "");
+    return refusal === null ? runCommand(command, this) : Promise.resolve(refused(refusal));
   }
 
   onChanged(): void {

@@ -4,9 +4,11 @@ import type { PreflightFinding } from "#model/contract/preflight.ts";
 import type { NodeProblem } from "#model/contract/problems.ts";
 import type { Finding } from "#model/directories/identity.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
+import { retiredPath } from "#model/states/retirement.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { type Accounts, systemAccounts } from "../../platform/accounts.ts";
 import { type Mount, readMounts } from "../../platform/linux/mount.ts";
+import { readProcFile } from "../../platform/process-files.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
 import { AsideStore } from "../../storage/aside/aside-store.ts";
 import {
@@ -71,6 +73,8 @@ export interface MirrorMachine extends ModuleMachine {
   readonly writeBack?: typeof writeBack;
   /** A resync into this node's copy is unfinished. */
   isHalfWritten(folder: string): boolean;
+  /** Empty unless this node's copy is retired. */
+  readRetiredMarker?(moduleId: ModuleId): string;
   isDiscarding?(folder: string): boolean;
   /** Absent on a simulated machine, which keeps no rollback log. */
   readonly readRollbackState?: typeof readRollbackState;
@@ -140,6 +144,7 @@ export const thisMachine: MirrorMachine = {
   syncData: syncTrees,
   writeBack,
   isHalfWritten: (folder) => incompleteMarker(folder).isSet(),
+  readRetiredMarker: (moduleId) => readProcFile(retiredPath(moduleId)),
   isDiscarding: (folder) => discardMarker(folder).isSet(),
   readRollbackState,
   requireFullResync: (folder) => fullWantedMarker(folder).set(),

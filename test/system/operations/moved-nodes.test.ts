@@ -79,4 +79,13 @@ describe.runIf(IS_LONG)("moved nodes (optional: the long form)", { timeout: 600_
     expect([await starts("node1"), await starts("node2")]).toEqual([false, true]);
     await expectServing("node2");
   });
+
+  test("the copy that a move left behind is refused as the source of a new installation", async () => {
+    await site.on("node2", "systemctl stop app");
+    await site.on("node3", "echo old >/srv/app/index.html");
+    const { stdout, stderr } = await site.tryCli(`${CREATE} --nodes node2,node3 --data-from node3`);
+    expect(stdout + stderr).toContain("`module start app --data-from NODE`");
+    await site.cli("module start app --data-from node2");
+    await expectServing("node2");
+  });
 });

@@ -32,7 +32,9 @@ describe.runIf(IS_LONG)("the tie-breaker (optional: the long form)", { timeout: 
     await site.lab.network.heal();
     const view = await site.waitForView("shop", ({ why }) => why.includes("force-primary"));
     expect(view.health).toBe("Down");
-    await site.cli("module force-primary shop --to node2 --reason lost --yes --confirm shop");
+    const remedy = "module force-primary shop --to node2";
+    expect((await site.tryCli("doctor")).stdout).toContain(remedy);
+    await site.cli(`${remedy} --yes --confirm shop`);
     await ledger.expectServing("node2", "ALONE");
     await site.boot("node1");
     await ledger.expectServing("node1", "PRIM");
