@@ -6,7 +6,7 @@ import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ModuleView } from "#model/contract/snapshot.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { putModule, removeModule } from "../../operations/configuration/configure.ts";
-import { publicArchive } from "../../operations/configuration/secret-parameters.ts";
+import { publicArchive } from "../../operations/configuration/redacted-module.ts";
 import { newestFirst, pageOf } from "../../state/paging.ts";
 import { joinPieces, pieceFrom, uploadPiece } from "../../state/uploads/archive-pieces.ts";
 import { newestOf } from "../../state/versions/version-history.ts";

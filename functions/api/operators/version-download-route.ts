@@ -1,7 +1,7 @@
 import { failure } from "#model/contract/errors.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { err, ok } from "#model/shared/result.ts";
-import { publicArchive } from "../../operations/configuration/secret-parameters.ts";
+import { publicArchive } from "../../operations/configuration/redacted-module.ts";
 import { pieceFrom } from "../../state/uploads/archive-pieces.ts";
 import { historyOf } from "../../state/versions/version-history.ts";
 import { type ApiDeps, findModule } from "../http/api-deps.ts";

@@ -7,6 +7,9 @@ import { TEMPLATE_PATH } from "#model/archive/templates.ts";
 import { moduleSecrets, plainText, whyWithheld } from "#model/diagnostics/module-secrets.ts";
 import { PLACEHOLDER, REDACTED, redactor } from "#model/diagnostics/redact.ts";
 import { isConfiguration, isStandIn, redactedFileText } from "#model/diagnostics/redact-file.ts";
+import { readModuleArchive } from "#model/archive/read-module-archive.ts";
+import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
+import type { ControlPlane } from "../../state/control-plane.ts";
 
 /** The search shares its thread with votes. Beyond this total, the largest files are withheld. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
@@ -59,4 +62,21 @@ export async function redactedModule(stored: ModuleFiles): Promise<ModuleFiles> 
       : texts.get(file);
     return text === undefined ? file : { ...file, bytes: Buffer.from(text) };
   });
+}
+
+/** Returns a stored archive without its secret parameters. Only an admin gets its other secrets. */
+export async function publicArchive(
+  cp: ControlPlane,
+  sha256: string,
+  isAdmin: boolean,
+): Promise<Uint8Array | null> {
+  const archive = await cp.blobs.get(sha256);
+  // A zip archive has its file names in plain text.
+  if (archive === null || (isAdmin && !Buffer.from(archive).includes(SECRETS_PATH))) return archive;
+  const files = await readModuleArchive(archive);
+  if (!files.ok) return null;
+  // Always repacked, because the reader skips entries such as `.git/config` and `tls.key~`.
+  return writeModuleArchive(
+    isAdmin ? withoutSecrets(files.value) : await redactedModule(files.value),
+  );
 }

@@ -12,12 +12,7 @@ import {
   withText,
 } from "#model/archive/module-parameters.ts";
 import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import {
-  SECRETS_PATH,
-  secretsOf,
-  withoutSecrets,
-  withSecrets,
-} from "#model/archive/secrets-file.ts";
+import { secretsOf, withSecrets } from "#model/archive/secrets-file.ts";
 import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { secretMask, secretNames } from "#model/module/parameters/secrets.ts";
@@ -27,30 +22,12 @@ import { Collection } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { type ClusterRecord, EVERYWHERE } from "../../state/records.ts";
 import { newestOf } from "../../state/versions/version-history.ts";
-import { redactedModule } from "./redacted-module.ts";
 
 const hmac = (key: string, ...parts: string[]): string =>
   createHmac("sha256", key).update(JSON.stringify(parts)).digest("hex");
 
 const invalid = (text: string): Result<never, ApiFailure> =>
   err(failure("badModule", text.slice(0, 900)));
-
-/** Returns a stored archive without its secret parameters. Only an admin gets its other secrets. */
-export async function publicArchive(
-  cp: ControlPlane,
-  sha256: string,
-  isAdmin: boolean,
-): Promise<Uint8Array | null> {
-  const archive = await cp.blobs.get(sha256);
-  // A zip archive has its file names in plain text.
-  if (archive === null || (isAdmin && !Buffer.from(archive).includes(SECRETS_PATH))) return archive;
-  const files = await readModuleArchive(archive);
-  if (!files.ok) return null;
-  // Always repacked, because the reader skips entries such as `.git/config` and `tls.key~`.
-  return writeModuleArchive(
-    isAdmin ? withoutSecrets(files.value) : await redactedModule(files.value),
-  );
-}
 
 /**
  * Returns the archive to store. Missing secrets are copied from the newest version, and each masked
