@@ -68,7 +68,7 @@ export function capacityWarning(
 ): CapacityWarning | null {
   const needed = Math.max(nodes * CONNECTIONS_PER_NODE, openConnections);
   if (needed < agentConnections * WARNING_SHARE) return null;
-  const text = `the control plane needs ${needed} of its ${agentConnections} agent connections; at the limit, votes are still answered, but status and commands are delayed`;
+  const text = `the control plane needs ${needed} of its ${agentConnections} agent connections; beyond the limit, status, commands and failovers can be delayed`;
   return { text, remedy };
 }
 
