@@ -2,13 +2,13 @@
 import { setImmediate } from "node:timers/promises";
 import type { ModuleFile, ModuleFiles } from "#model/archive/module-files.ts";
 import { VALUES_PATH } from "#model/archive/module-parameters.ts";
+import { readModuleArchive } from "#model/archive/read-module-archive.ts";
 import { SECRETS_PATH, secretsOf, withoutSecrets } from "#model/archive/secrets-file.ts";
 import { TEMPLATE_PATH } from "#model/archive/templates.ts";
+import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { moduleSecrets, plainText, whyWithheld } from "#model/diagnostics/module-secrets.ts";
 import { PLACEHOLDER, REDACTED, redactor } from "#model/diagnostics/redact.ts";
 import { isConfiguration, isStandIn, redactedFileText } from "#model/diagnostics/redact-file.ts";
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 
 /** The search shares its thread with votes. Beyond this total, the largest files are withheld. */
