@@ -96,9 +96,10 @@ const counts = {
   healthCheck: await count(remote("10.9.0.50/80", "true")),
   dropped: await count(filtered("input", "tcp dport 80 drop")),
   rejected: await count(filtered("input", "tcp dport 80 reject with tcp reset")),
-  replyDropped: await count(filtered("output", "tcp sport 80 drop")),
   lockedOutPool: await pooled("fd00::50", 80, "drop"),
   rejectedPool: await pooled("10.9.0.50", 80, "reject with tcp reset"),
+  // After the pools, because its retransmitted SYN-ACK would count as an answer to their client.
+  replyDropped: await count(filtered("output", "tcp sport 80 drop")),
   flushed: await count("nft flush ruleset"),
   emptied: await count("nft flush table inet mirrorfarm_clients-my-db"),
 };
