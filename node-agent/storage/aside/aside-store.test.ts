@@ -124,6 +124,12 @@ describe.skipIf(process.getuid?.() !== 0)("with a data disk (needs root)", () =>
     expect(sh("find data state -name note")).toBe("state/aside/abc/1/note");
   });
 
+  test("leaves the last fifth of the data disk to the application", () => {
+    sh("yes | head -c 256K >data/note; yes | head -c 6400K >data/db/large");
+    keepCopy("abc", "note");
+    expect(sh("find data/.mirrorfarm-aside state -name note")).toBe("state/aside/abc/1/note");
+  });
+
   test("copies to the data disk, then to the state disk, and fills neither", () => {
     sh("yes | head -c 3M >data/db/large");
     keepCopy("a", "db/large");

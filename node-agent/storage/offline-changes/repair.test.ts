@@ -96,6 +96,25 @@ describe.skipIf(!canMount)(
       expect(await resync("full", "echo newer > app")).toEqual([]);
     });
 
+    /** The secondary cannot tell whether `script` ran before or after its mount ended. */
+    async function runAroundUnmount(script: string): Promise<void> {
+      const state = join(pair.b.folder, "state");
+      const lastSeenMs = Date.now();
+      await shell(pair.b.tree(), `sleep 0.05; ${script}`);
+      const record = { ...readMountRecord(state), lastSeenMs, closedMs: Date.now() + 1 };
+      writeFileSync(join(state, "coverage"), JSON.stringify(record));
+    }
+
+    test("a file that only gained a hard link just before a crash is not set aside", async () => {
+      await runAroundUnmount("ln linked logs/new");
+      expect(await resync("delta", "ln linked logs/new")).toEqual([]);
+    });
+
+    test("a hard-linked file that was edited just after a crash is set aside", async () => {
+      await runAroundUnmount("echo mine > linked");
+      expect(await resync("delta", "rm logs/old")).toEqual(["linked:mine", "one/link:mine"]);
+    });
+
     test("an edit survives when the application renames or deletes its directory", async () => {
       await shell(pair.b.tree(), "echo mine > two/file; echo mine > logs/old");
       expect(await resync("delta", "mv two three; rm -r logs")).toEqual([

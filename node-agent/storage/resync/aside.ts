@@ -22,6 +22,7 @@ import {
   openSync,
   readlinkSync,
   rmSync,
+  statfsSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
@@ -58,6 +59,8 @@ const STAT_BLOCK_BYTES = 512;
 const STEM_BYTES_MAX = 240;
 /** For a larger entry, a verification saves only the byte ranges that differ. */
 const EVIDENCE_BYTES_MAX = 4 * 1024 ** 3;
+/** The share of a data disk that a set leaves free if the state disk has room. */
+const APPLICATION_SHARE = 0.2;
 const OPERATION = "set aside";
 
 /** Stores an entry as `destination` in `part`. Returns 0 or -errno. */
@@ -256,8 +259,11 @@ export class Aside {
   /** Whether to prefer the state disk, to leave room on the data disk for the primary's files. */
   #isDataDiskShort([data, state]: readonly Tree[]): boolean {
     if (data === undefined || state === undefined) return false;
+    const { blocks, bsize } = statfsSync(pathThrough(data.rootFd));
+    const stateBytesMax = spareBytes(state.rootFd) / 2;
+    const marginBytes = Math.min(APPLICATION_SHARE * blocks * bsize, stateBytesMax);
     return (
-      spareBytes(data.rootFd) < this.#keptBytes && this.#keptBytes < spareBytes(state.rootFd) / 2
+      spareBytes(data.rootFd) < this.#keptBytes + marginBytes && this.#keptBytes < stateBytesMax
     );
   }
 

@@ -45,6 +45,7 @@ import { AsidePolicy } from "./aside-policy.ts";
 import { TargetBackfill } from "./backfill.ts";
 import { applySpace } from "./free-space.ts";
 import { prepareMessage } from "./journal-ahead.ts";
+import { withoutRecordedLinks } from "./linked-names.ts";
 import { TargetRun } from "./run-state.ts";
 import { malformed, SourceConnection } from "./serve-source.ts";
 
@@ -69,6 +70,7 @@ export class ResyncTarget {
   #offlineChangeParts: RecordPart[] | null = null;
   #remainingParts: RecordPart[] | null = null;
   #droppedParts: RecordPart[] = [];
+  readonly #untrackedParts: DirtySnapshot[] = [];
   readonly #backfill: TargetBackfill;
   #activityParts: RecordPart[] | null = null;
 
@@ -139,12 +141,14 @@ export class ResyncTarget {
         this.#sendNext(this.#activityParts);
         return;
       case "unaccounted":
-        run.policy.protect(pathsOf(message));
+        this.#untrackedParts.push(pathsOf(message));
         return;
       case "superseded":
+        this.#protectUntracked();
         run.policy.supersede(pathsOf(message));
         return;
       case "begin":
+        this.#protectUntracked();
         run.isDelta = message.isDelta;
         run.isFullPass = !message.isDelta;
         if (message.isDelta) return;
@@ -227,6 +231,17 @@ export class ResyncTarget {
     // An older source rejects this version, so both nodes report the mismatch.
     this.#source.send({ kind: "welcome", version, trees: this.#run.trees.length });
     if (offered < version) throw new Stop({ kind: "incompatible", detail: tooOldText("primary") });
+  }
+
+  /** Call once all parts of the source's list have arrived. */
+  #protectUntracked(): void {
+    const { possible } = this.#options.offlineChanges ?? NO_OFFLINE_CHANGES;
+    const parts = this.#untrackedParts.splice(0);
+    const untracked = pathsOf({
+      everything: parts.some(({ everything }) => everything),
+      changes: parts.flatMap(({ entries }) => entries),
+    });
+    this.#run.policy.protect(withoutRecordedLinks(this.#run.trees, untracked, possible));
   }
 
   #offlineChanges(): DirtySnapshot[] {
