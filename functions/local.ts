@@ -1,4 +1,6 @@
 /** `mirrorfarm server`: the self-hosted control plane. */
+// First, because it compiles only the schemas that are created later.
+import "zod/compile";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
@@ -60,6 +62,8 @@ async function runServer(flags: Flags): Promise<void> {
   await requireUnused(options.stateFolder);
   // By default V8 lets the heap grow to four times its live size, and long polls fill it steadily.
   setFlagsFromString("--heap-growing-percent=30");
+  // The young generation would grow to 128 MiB.
+  setFlagsFromString("--semi-space-growth-factor=1");
   const served = await serve(options);
   // Install the handler first, because a parent process may send a signal as soon as it reads the
   // banner.

@@ -31,7 +31,7 @@ export interface Ports {
     };
     readonly warning: CapacityWarning | null;
   };
-  readonly longPollsMax?: number;
+  readonly longPollsMax?: () => number;
   /** The WebSocket that wakes agents where long polls are not held open. */
   readonly pushUrl?: string | undefined;
   /** Finds the endpoint that nodes use when this one fails. */

@@ -10,13 +10,13 @@ export class Signals {
   readonly #timers: Timers;
   readonly #generations = new Map<string, number>();
   readonly #waits = new Map<string, Set<() => void>>();
-  readonly #longPollsMax: number;
+  readonly #longPollsMax: () => number;
   #waitsCount = 0;
   #isClosed = false;
   /** Receives every signal, to forward it beyond this process. */
   onNotify: (topic: string) => void = () => {};
 
-  constructor(timers: Timers, longPollsMax: number = LONG_POLLS_MAX) {
+  constructor(timers: Timers, longPollsMax: () => number = () => LONG_POLLS_MAX) {
     this.#longPollsMax = longPollsMax;
     this.#timers = timers;
   }
@@ -65,7 +65,7 @@ export class Signals {
 
   /** If false, a node's poll is answered at once, and the response to a report announces new work. */
   get canHoldPoll(): boolean {
-    return !this.#isClosed && this.#waitsCount < this.#longPollsMax;
+    return !this.#isClosed && this.#waitsCount < this.#longPollsMax();
   }
 
   /** Ends all current and future waits. */

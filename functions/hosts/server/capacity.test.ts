@@ -8,7 +8,7 @@ import { installMirror } from "../../testing/install-mirror.ts";
 import { TestAgents } from "../../testing/test-agents.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { TestServer } from "../../testing/test-server.ts";
-import { capacityOf, capacityWarning, paceOf } from "./capacity.ts";
+import { capacityOf, capacityWarning, longPollsMax, paceOf } from "./capacity.ts";
 
 const GIB = 2 ** 30;
 
@@ -26,6 +26,14 @@ test.each([
     expect(capacityWarning(capacity, nodes, 0)?.remedy ?? "").toMatch(advice);
   },
 );
+
+test.each([
+  [2, 528],
+  [600, 193],
+  [1_000, 0],
+])("of 793 connections, %i nodes may use %i for long polls", (nodes, polls) => {
+  expect(longPollsMax(capacityOf({ openFiles: 1_024, memoryBytes: GIB }), nodes)).toBe(polls);
+});
 
 test("the nodes of any fleet report before another machine could claim them", () => {
   expect(paceOf(1e6).idleReportMs).toBeLessThan(RUN_TIMEOUT_MS);

@@ -25,8 +25,6 @@ export interface HostLimits {
 export interface Capacity {
   readonly agentConnections: number;
   readonly operatorConnections: number;
-  /** Further polls are answered at once, so that closing their connections costs no request. */
-  readonly longPolls: number;
   /** How to raise the tightest limit. */
   readonly remedy: string;
 }
@@ -56,9 +54,18 @@ export function capacityOf({ openFiles, memoryBytes }: HostLimits): Capacity {
     },
   ].reduce((a, b) => (b.count < a.count ? b : a));
   const agentConnections = Math.max(CONNECTIONS_MIN, tightest.count);
-  const longPolls = Math.floor((agentConnections * 2) / CONNECTIONS_PER_NODE);
-  return { agentConnections, operatorConnections, longPolls, remedy: tightest.remedy };
+  return { agentConnections, operatorConnections, remedy: tightest.remedy };
 }
+
+/**
+ * Further polls are answered at once. Each node's connection for reports and votes comes first,
+ * because a node without one needs a handshake for every report.
+ */
+export const longPollsMax = ({ agentConnections }: Capacity, nodes: number): number =>
+  Math.max(
+    0,
+    agentConnections - Math.max(nodes, Math.ceil(agentConnections / CONNECTIONS_PER_NODE)),
+  );
 
 /** Counts configured nodes too, so that the warning precedes their connections. */
 export function capacityWarning(

@@ -35,6 +35,37 @@ test("a connection that stays silent is closed before a node's idle one", () => 
   expect(closed).toEqual(["silent"]);
 });
 
+test("if more nodes report in turn than there are connections, most keep theirs", () => {
+  const { clock, connections, closed, accept } = setUp(80);
+  const sockets = new Map<number, Connection>();
+  for (let report = 0; report < 1_000; report += 1) {
+    const kept = sockets.get(report % 100);
+    const socket = kept && !closed.includes(kept.remoteAddress ?? "") ? kept : accept(`${report}`);
+    sockets.set(report % 100, socket);
+    connections.beginRequest(socket, "other")();
+    clock.nowMs += 50;
+  }
+  expect(closed.length).toBeLessThan(250);
+});
+
+test("an unused idle connection is closed before one that carries reports", () => {
+  const { clock, connections, closed, accept } = setUp(2);
+  connections.beginRequest(accept("unused"), "other")();
+  clock.nowMs += 20_000;
+  connections.beginRequest(accept("used"), "other")();
+  accept("new");
+  expect(closed).toEqual(["unused"]);
+});
+
+test("among many connections, a new one replaces an unused one before the limit", () => {
+  const { clock, connections, closed, accept } = setUp(20_000);
+  connections.beginRequest(accept("unused"), "poll")();
+  clock.nowMs += 20_000;
+  for (let count = 0; count < 2_100; count += 1)
+    connections.beginRequest(accept(`${count}`), "other")();
+  expect([closed, connections.takeEvictionCount()]).toEqual([["unused"], 0]);
+});
+
 test("routine requests start a few per turn, and are refused once their queue is full", async () => {
   const queue = new Scheduler(40);
   let started = 0;

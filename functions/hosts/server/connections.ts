@@ -14,13 +14,17 @@ type Activity = RequestKind | "idle" | "new";
 type Entry = {
   readonly key: string;
   readonly socket: Connection;
-  readonly acceptedAtMs: number;
   activity: Activity;
+  sinceMs: number;
 };
 
 /** A vote on a connection that has been silent for this long has already timed out. */
 const SILENT_MS_MAX = 5_000;
-const EVICTION_ORDER: readonly Activity[] = ["idle", "poll", "other", "new", "vote"];
+/** A connection that has been idle for this long does not carry a node's reports. */
+const IDLE_MS_MAX = 12_000;
+/** From this many on, a new connection replaces an unused one, to save its 60 KiB. */
+const MANY_CONNECTIONS = 2_000;
+const EVICTION_ORDER: readonly Activity[] = ["poll", "other", "new", "vote"];
 
 /** A request sees only the TLS socket, which has the addresses of the accepted one. */
 const keyOf = ({ localAddress, remoteAddress, remotePort }: Connection): string =>
@@ -60,11 +64,12 @@ export class Connections {
       key: keyOf(socket),
       socket,
       activity: "new",
-      acceptedAtMs: this.#nowMs(),
+      sinceMs: this.#nowMs(),
     };
     // A reused port shows that its earlier connection is dead.
     this.#close(this.#entries.get(entry.key));
     if (this.size >= this.limit) this.#evict();
+    else if (this.size >= MANY_CONNECTIONS) this.#close(this.#oldest("idle", IDLE_MS_MAX));
     this.#entries.set(entry.key, entry);
     this.#byActivity.new.add(entry);
     socket.once("close", () => this.#forget(entry));
@@ -80,16 +85,24 @@ export class Connections {
   #move(entry: Entry | undefined, activity: Activity): void {
     if (entry === undefined || !this.#byActivity[entry.activity].delete(entry)) return;
     entry.activity = activity;
+    entry.sinceMs = this.#nowMs();
     this.#byActivity[activity].add(entry);
   }
 
   #evict(): void {
-    const [first] = this.#byActivity.new;
-    const isSilent = first !== undefined && this.#nowMs() - first.acceptedAtMs > SILENT_MS_MAX;
-    const order: readonly Activity[] = isSilent ? ["new"] : EVICTION_ORDER;
-    const [oldest] = order.map((kind) => this.#byActivity[kind]).find(({ size }) => size > 0) ?? [];
-    this.#close(oldest);
+    this.#close(
+      this.#oldest("new", SILENT_MS_MAX) ??
+        this.#oldest("idle", IDLE_MS_MAX) ??
+        // Nodes report in turn, so the oldest idle connection is the one that is needed next.
+        [...this.#byActivity.idle].at(-1) ??
+        EVICTION_ORDER.map((activity) => this.#oldest(activity, 0)).find(Boolean),
+    );
     this.#evictionCount += 1;
+  }
+
+  #oldest(activity: Activity, ageMsMin: number): Entry | undefined {
+    const [entry] = this.#byActivity[activity];
+    return entry !== undefined && this.#nowMs() - entry.sinceMs >= ageMsMin ? entry : undefined;
   }
 
   #close(entry: Entry | undefined): void {

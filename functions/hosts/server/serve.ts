@@ -105,7 +105,7 @@ export async function serve(options: ServeOptions): Promise<Served> {
   const load = new ServerLoad(capacity, stderrLogger);
   const cp = openControlPlane({
     load,
-    longPollsMax: capacity.longPolls,
+    longPollsMax: () => load.longPollsMax,
     clock: systemClock,
     timers: systemTimers,
     random: systemRandom,

@@ -1,6 +1,6 @@
 import type { CapacityWarning } from "../../state/control-plane.ts";
 import type { Logger } from "../../state/ports.ts";
-import { type Capacity, capacityWarning, type Pace, paceOf } from "./capacity.ts";
+import { type Capacity, capacityWarning, longPollsMax, type Pace, paceOf } from "./capacity.ts";
 import { Connections } from "./connections.ts";
 
 /** The server's current load, and the pace and the warning that follow from it. */
@@ -8,6 +8,7 @@ export class ServerLoad {
   readonly agents: Connections;
   readonly operators: Connections;
   pace: Pace = paceOf(0);
+  longPollsMax: number;
   warning: CapacityWarning | null = null;
   readonly #capacity: Capacity;
   readonly #logger: Logger;
@@ -15,6 +16,7 @@ export class ServerLoad {
   constructor(capacity: Capacity, logger: Logger) {
     this.#capacity = capacity;
     this.#logger = logger;
+    this.longPollsMax = longPollsMax(capacity, 0);
     this.agents = new Connections(capacity.agentConnections);
     this.operators = new Connections(capacity.operatorConnections);
   }
@@ -22,6 +24,7 @@ export class ServerLoad {
   /** Call periodically, with the number of configured nodes. */
   update(nodes: number): void {
     this.pace = paceOf(nodes);
+    this.longPollsMax = longPollsMax(this.#capacity, nodes);
     const warning = capacityWarning(this.#capacity, nodes, this.agents.size);
     if (warning !== null && this.warning === null)
       this.#logger.log("E", `${warning.text} (${warning.remedy})`);

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { type Agent, request } from "node:https";
+import { createSecureContext } from "node:tls";
 import { CONTROL_PLANE_DNS_NAME } from "#model/contract/enrolment.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { hostNames } from "../../platform/host-names.ts";
@@ -139,12 +140,15 @@ export const pinnedTlsOptions = (caPem: string) => ({
 });
 
 function createAgent(caPem: string | null): Agent {
+  const minVersion = "TLSv1.2";
   return new VerifyingAgent(caPem, {
     ...(caPem === null ? {} : pinnedTlsOptions(caPem)),
+    // Without it, every connection would parse the CA again.
+    ...(caPem === null ? {} : { secureContext: createSecureContext({ ca: caPem, minVersion }) }),
     keepAlive: true,
     keepAliveMsecs: KEEP_ALIVE_MS,
     maxSockets: SOCKETS_MAX,
-    minVersion: "TLSv1.2",
+    minVersion,
     lookup: hostNames.lookup,
   });
 }

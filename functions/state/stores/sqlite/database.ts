@@ -12,6 +12,9 @@ import { checkSchema, migrate } from "./migrations.ts";
 /** Statements queued for one commit; beyond this, callers are refused at once. */
 const QUEUED_WRITES_MAX = 20_000;
 
+/** Holds the reports of a few thousand nodes. The default is 2 MiB. */
+const CACHE_KIB = 24_576;
+
 const SQLITE_FULL = 13;
 
 function errorOf(thrown: unknown): Error {
@@ -44,6 +47,7 @@ export class Database {
     }
     this.connection = new DatabaseSync(path, { timeout: 5000 });
     this.connection.exec("PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL;");
+    this.connection.exec(`PRAGMA cache_size=-${CACHE_KIB}`);
     migrate(this.connection);
     this.connection
       .prepare("INSERT OR IGNORE INTO meta (key, value) VALUES ('storeId', ?)")
