@@ -7,6 +7,7 @@ import type { MachineNotice, PeerState } from "#model/quorum/peer-state.ts";
 import type { TimerProfile } from "#model/quorum/timers.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { ok, type Result } from "#model/shared/result.ts";
+import { DOUBT_TEXTS } from "#model/states/copy-doubt.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { retiredCopyRefusal } from "#model/states/retirement.ts";
 import type { CloudEventTarget } from "../../cluster/cloud-events/announcement-watch.ts";
@@ -33,6 +34,7 @@ import { MirrorReporter } from "./mirror-reporter.ts";
 import { networkChecks } from "./network-checks.ts";
 import { type HostedOptions, type OpenMirror, openComparisons, openMirror } from "./open-mirror.ts";
 import type { MirrorModule } from "./quorum/mirror-module.ts";
+import { beginShutdownMaintenance, isShutdownOver } from "./quorum/shutdown-maintenance.ts";
 import { reportCopyNotices } from "./status/copy-notices.ts";
 import { ReplicationStatus } from "./status/replication-status.ts";
 import { TimerWatch } from "./status/timer-watch.ts";
@@ -334,8 +336,15 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     const { peering, ports } = this.#options;
     peering.heartbeats.guard(this.installed.moduleId, guardTargets(this.#mirror, ports.machine));
     if (hasCurrentCopy(this.module)) this.aside?.stopDiscarding();
+    // Deferred, because the protocol may be in the middle of a decision.
+    if (isShutdownOver(this.module)) ports.timers.after(0, () => this.#endShutdownMaintenance());
     this.#conditions.check();
     this.#options.onChanged();
+  }
+
+  #endShutdownMaintenance(): void {
+    if (this.#isAgentStopping || this.#isClosed || !isShutdownOver(this.module)) return;
+    this.module.control.command({ kind: "maintenanceOff", by: this.#options.ports.nodeId });
   }
 
   onEngineEvent(event: EngineEvent): void {
@@ -365,8 +374,12 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
   async leave(cause: "agentEnds" | "uninstalled"): Promise<void> {
     this.#isAgentStopping = cause === "agentEnds";
     this.module.control.sourceOnly.close();
+    const doubt = this.#isAgentStopping ? this.comparisons.doubt : null;
+    const keepsRole = doubt !== null && beginShutdownMaintenance(this.module, DOUBT_TEXTS[doubt]);
     if (cause === "uninstalled") this.module.control.command({ kind: "stop" });
     else if (this.module.control.isStartWanted) this.module.control.stopTemporarily();
+    // The peer must learn of the maintenance, even if the stop is quick and a heartbeat is lost.
+    if (keepsRole) await this.until(() => this.#isClosed, 3 * this.module.timers.heartbeatMs);
     await awaitGracefulStop(this, this.installed.config);
     await this.#mirror.files?.flush();
     await this.close();
