@@ -43,7 +43,7 @@ import type { Witness } from "../modules/mirror/quorum/witness.ts";
 import { startProbe } from "../modules/probe/probe-server.ts";
 import { openSystemd } from "../modules/processes/systemd-units.ts";
 import { releaseUnitsOnRequest } from "../modules/processes/unit-holds.ts";
-import { retireCopy } from "../modules/retirement/retire-copy.ts";
+import { retireCopy, retireDropped } from "../modules/retirement/retire-copy.ts";
 import { windowsMachine } from "../modules/windows/windows-machine.ts";
 import { agentHost, bootMs } from "../platform/agent-host.ts";
 import type { NodeClock } from "../platform/clock.ts";
@@ -475,7 +475,7 @@ async function main(): Promise<void> {
     reload: reloadOf(runtime),
     announced: openAnnouncedEvents(settings.value.platform),
     modulePorts: modulePorts(runtime),
-    retireCopy: IS_SYSTEMD_SERVICE ? retireCopy : undefined,
+    ...(IS_SYSTEMD_SERVICE && { retireCopy, retireDropped }),
     portCheck,
     farmHeartbeats: farmHeartbeats(runtime),
     resolveNodes: (configuration) =>

@@ -56,6 +56,7 @@ export class HostedModules {
       nodeId: parts.nodeId,
       store: parts.modules,
       client: parts.client,
+      retireDropped: parts.retireDropped,
       hosted: this.#modules,
       scripts,
       problems,
@@ -151,8 +152,9 @@ export class HostedModules {
   async #retire(id: ModuleId): Promise<string | null> {
     const { retireCopy, modules, nodeId } = this.#context.parts;
     try {
-      const text = await retireCopy?.(modules, nodeId, id, this.#configuration ?? {});
-      if (text) this.#context.emit(id, { kind: "configurationRemoved", severity: "S", text });
+      const notices = await retireCopy?.(modules, nodeId, id, this.#configuration ?? {});
+      for (const text of notices ?? [])
+        this.#context.emit(id, { kind: "configurationRemoved", severity: "S", text });
       return null;
     } catch (error) {
       const remedy = `to release its units, remove /etc/systemd/system/*.d/mirrorfarm-${id}.conf and run systemctl daemon-reload`;

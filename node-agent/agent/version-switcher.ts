@@ -1,6 +1,7 @@
 import type { NodeCommand } from "#model/contract/commands.ts";
 import type { ModuleEntry, NodeConfiguration } from "#model/contract/configuration.ts";
 import { whyNotOn } from "#model/module/systems.ts";
+import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { InstalledModule, ModuleStore } from "../cluster/configuration/module-store.ts";
@@ -9,6 +10,7 @@ import { type ControlPlaneClient, describeFailure } from "../cluster/control-pla
 import { joinRunningFarm } from "../modules/farm/farm-store.ts";
 import type { ConfigurationScripts } from "../modules/lifecycle/configuration-scripts.ts";
 import type { HostedModule } from "../modules/lifecycle/hosted-module.ts";
+import type { retireDropped } from "../modules/retirement/retire-copy.ts";
 import { host } from "../platform/host.ts";
 import type { ModuleEvent } from "../platform/reports/module-event.ts";
 import { failed, type Outcome } from "../platform/reports/outcome.ts";
@@ -23,6 +25,7 @@ export type SwitcherOptions = {
   readonly hosted: Map<ModuleId, HostedModule>;
   readonly problems: ProblemList;
   readonly signal: AbortSignal;
+  readonly retireDropped?: typeof retireDropped | undefined;
   configuration(): NodeConfiguration | null;
   /** Adds the module to `hosted`. False: retry later. */
   open(
@@ -236,10 +239,25 @@ export class VersionSwitcher {
     if (!configuration.started?.includes(entry.id)) store.markIfNew(entry.id);
     else if (entry.mode === "farm" && !store.isInstalled(entry.id))
       joinRunningFarm(store.folder(entry.id));
+    const previous = await store.read(entry.id);
     const installed = await store.install(entry, archive, configuration.cluster.timers);
     this.#staged.delete(entry.id);
     if (!installed.ok) return this.#fail(entry, installed.error);
+    if (previous !== null) await this.#retireDropped(previous, installed.value);
     return await this.#open(configuration, entry, installed.value);
+  }
+
+  /** A failure must not keep the new version from starting. */
+  async #retireDropped({ config }: InstalledModule, next: InstalledModule): Promise<void> {
+    const { store, nodeId, emit } = this.#options;
+    const kind = "configurationChanged";
+    try {
+      for (const text of (await this.#options.retireDropped?.(store, nodeId, config, next)) ?? [])
+        emit(next.moduleId, { kind, severity: "S", text });
+    } catch (error) {
+      const text = `cannot block the units that this version drops: ${describeError(error)}; disable them on this node`;
+      emit(next.moduleId, { kind, severity: "E", text });
+    }
   }
 
   #fail({ id: moduleId, version, uploadedAtMs }: ModuleEntry, cause: string): false {

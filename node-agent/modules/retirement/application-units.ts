@@ -6,7 +6,7 @@ import { runProgram } from "../../platform/exec-file.ts";
 import { unitsOf } from "../processes/fence.ts";
 import { nodeNeed } from "../processes/node-units.ts";
 import { findRelatedUnits } from "../processes/related-units.ts";
-import { isRunning } from "../processes/unit-facts.ts";
+import { dependenciesOf, isRunning } from "../processes/unit-facts.ts";
 import { unitsInScripts } from "../scripts/script-units.ts";
 import { RetiredUnits } from "./retired-units.ts";
 
@@ -41,25 +41,66 @@ const dropInName = (unit: string): string => unit.replace("@*.", "@.");
 export const replicatedPaths = (config: ModuleConfig): readonly string[] =>
   config.mode === "mirror" ? (config.rfs?.replicated ?? []).map(({ dir }) => dir) : [];
 
-/** The stopped containers that Podman would start at boot on the module's directories. */
-export async function bootContainers(config: ModuleConfig): Promise<readonly string[]> {
-  if (config.mode !== "mirror" || !existsSync("/var/lib/containers/storage")) return [];
-  const resolved = (path: string): string => `${existsSync(path) ? realpathSync(path) : path}/`;
+/** The claimed units that `services` neither include nor depend on. */
+export async function unneededUnits(
+  claimed: readonly string[],
+  services: readonly string[],
+): Promise<readonly string[]> {
+  const needed = (await findRelatedUnits(services)).flatMap(({ unit, facts }) => [
+    dropInName(unit),
+    ...dependenciesOf(facts),
+  ]);
+  return claimed.filter((unit) => !needed.includes(unit));
+}
+
+const resolved = (path: string): string => `${existsSync(path) ? realpathSync(path) : path}/`;
+
+/** The stopped containers with a mount whose source matches one of the module's directories. */
+async function stoppedContainers(
+  engine: "podman" | "docker",
+  config: ModuleConfig,
+  matches: (source: string, directory: string) => boolean,
+): Promise<readonly { id: string; policy: string }[]> {
   const directories = replicatedPaths(config).map(resolved);
-  const podman = async (...args: string[]): Promise<string[]> =>
-    (await runProgram("podman", args, CALL)).stdout.split("\n").filter(Boolean);
-  const ids = await podman("ps", "--all", "--quiet", "--filter", "restart-policy=always");
+  const run = async (...args: string[]): Promise<string[]> =>
+    (await runProgram(engine, args, CALL)).stdout.split("\n").filter(Boolean);
+  const ids = directories.length === 0 ? [] : await run("ps", "--all", "--quiet");
   if (ids.length === 0) return [];
-  const format = "{{.Id}}|{{.State.Running}}{{range .Mounts}}|{{.Source}}{{end}}";
-  return (await podman("container", "inspect", "--format", format, ...ids)).flatMap((line) => {
-    const [id = "", running, ...sources] = line.split("|");
+  const format =
+    "{{.Id}}|{{.HostConfig.RestartPolicy.Name}}|{{.State.Running}}{{range .Mounts}}|{{.Source}}{{end}}";
+  return (await run("container", "inspect", "--format", format, ...ids)).flatMap((line) => {
+    const [id = "", policy = "", running, ...sources] = line.split("|");
     const usesCopy = sources
       .map(resolved)
-      .some((source) =>
-        directories.some((path) => source.startsWith(path) || path.startsWith(source)),
-      );
-    return running === "false" && usesCopy ? [id] : [];
+      .some((source) => directories.some((path) => matches(source, path)));
+    return running === "false" && usesCopy ? [{ id, policy }] : [];
   });
+}
+
+/** The stopped containers that Podman would start at boot on the module's directories. */
+export async function bootContainers(config: ModuleConfig): Promise<readonly string[]> {
+  if (!existsSync("/var/lib/containers/storage")) return [];
+  const overlaps = (a: string, b: string): boolean => a.startsWith(b) || b.startsWith(a);
+  const all = await stoppedContainers("podman", config, overlaps);
+  return all.filter(({ policy }) => policy === "always").map(({ id }) => id);
+}
+
+/** Docker itself starts its containers, so no unit's condition can hold one back. Returns notices. */
+export async function clearDockerPolicies(config: ModuleConfig): Promise<readonly string[]> {
+  // A request would start a daemon that is stopped.
+  if (!existsSync("/run/docker.pid")) return [];
+  const all = await stoppedContainers("docker", config, (source, path) => source.startsWith(path));
+  const notices: string[] = [];
+  for (const { id, policy } of all.filter((one) => !["", "no"].includes(one.policy))) {
+    const name = id.slice(0, 12);
+    const { error } = await runProgram("docker", ["update", "--restart=no", id], CALL);
+    notices.push(
+      error === null
+        ? `Docker no longer starts a container of this old copy. To undo this, run: docker update --restart=${policy} ${name}`
+        : `Docker may start a container on this old copy. Run: docker update --restart=no ${name}`,
+    );
+  }
+  return notices;
 }
 
 /** Fails without a running systemd, which then reads the drop-ins at boot. */

@@ -4,67 +4,123 @@
  */
 import { join } from "node:path";
 import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { ModuleConfig } from "#model/module/config.ts";
+import { isInside } from "#model/module/directory.ts";
+import { splitList } from "#model/module/parameters/declarations.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { retiredPath, whyRetired } from "#model/states/retirement.ts";
-import { ModuleStore } from "../../cluster/configuration/module-store.ts";
+import { type InstalledModule, ModuleStore } from "../../cluster/configuration/module-store.ts";
 import { loadIdentity } from "../../cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { host } from "../../platform/host.ts";
 import {
   bootContainers,
+  clearDockerPolicies,
   namedUnits,
   reloadUnits,
   replicatedPaths,
   stoppedUnits,
+  unneededUnits,
 } from "./application-units.ts";
 import { RetiredUnits } from "./retired-units.ts";
 
 const NAMED_UNITS_MAX = 5;
 
-/** Call it after the stop, and before the claims end. Returns a notice if anything was retired. */
-export async function retireCopy(
+type Removals = Pick<NodeConfiguration, "elsewhere" | "lastPrimaries">;
+
+function reasonFor(
   store: ModuleStore,
   nodeId: NodeId,
   moduleId: ModuleId,
-  { elsewhere = [], lastPrimaries = [] }: Pick<NodeConfiguration, "elsewhere" | "lastPrimaries">,
-): Promise<string | null> {
-  const installed = await store.read(moduleId);
-  // A module that was never started has not touched the application.
-  if (installed?.recordFirstStart !== undefined) return null;
-  const isMirror = installed === null || installed.config.mode === "mirror";
+  isMirror: boolean,
+  { elsewhere = [], lastPrimaries = [] }: Removals,
+): string | null {
   const path = join(store.folder(moduleId), "quorum.json");
-  const isMoved = elsewhere.includes(moduleId);
-  const reason = whyRetired({
-    isMoved,
+  return whyRetired({
+    isMoved: elsewhere.includes(moduleId),
     isMirror,
     durable: isMirror ? new QuorumStore(path, moduleId, nodeId).read().durable : null,
     recorded: lastPrimaries.find((last) => last.moduleId === moduleId),
     bootId: host.bootId(),
   });
+}
+
+function noticeOf(
+  names: readonly string[],
+  moduleId: ModuleId,
+  reason: string,
+  marker = moduleId,
+): string {
+  const more = names.length > NAMED_UNITS_MAX ? ` and ${names.length - NAMED_UNITS_MAX} more` : "";
+  return (
+    `${names.slice(0, NAMED_UNITS_MAX).join(", ")}${more} of ${moduleId} will not start on this node, ` +
+    `because ${reason}. To use this copy anyway, run: rm ${retiredPath(marker)}`
+  );
+}
+
+/** Call it after the stop, and before the claims end. Returns notices of what was retired. */
+export async function retireCopy(
+  store: ModuleStore,
+  nodeId: NodeId,
+  moduleId: ModuleId,
+  removals: Removals,
+): Promise<readonly string[]> {
+  const installed = await store.read(moduleId);
+  // A module that was never started has not touched the application.
+  if (installed?.recordFirstStart !== undefined) return [];
+  const isMirror = installed === null || installed.config.mode === "mirror";
+  const reason = reasonFor(store, nodeId, moduleId, isMirror, removals);
   const retired = new RetiredUnits();
   const claims = reason === null ? [] : retired.claims("serving", moduleId);
   const superseded = retired.claims("superseded", moduleId);
   const units = [...claims, ...superseded].map(({ unit }) => unit);
   const containers: string[] = [];
+  const notices: string[] = [];
   if (reason !== null && installed !== null) {
     const { config, folder } = installed;
     if (claims.length === 0)
       units.push(...(await stoppedUnits(namedUnits(config, join(folder, "bin")))));
     containers.push(...(await bootContainers(config)));
+    notices.push(...(await clearDockerPolicies(config)));
   }
   const names = [...units.toSorted(), ...containers.map((id) => `container ${id.slice(0, 12)}`)];
-  if (names.length === 0) return null;
-  const more = names.length > NAMED_UNITS_MAX ? ` and ${names.length - NAMED_UNITS_MAX} more` : "";
-  const notice =
-    `${names.slice(0, NAMED_UNITS_MAX).join(", ")}${more} of ${moduleId} will not start on this node, ` +
-    `because ${reason ?? "a later version has the current data"}. ` +
-    `To use this copy anyway, run: rm ${retiredPath(moduleId)}`;
+  if (names.length === 0) return notices;
+  const notice = noticeOf(names, moduleId, reason ?? "a later version has the current data");
   // A moved or superseded application continues elsewhere, whatever uses its directories next.
+  const isMoved = removals.elsewhere?.includes(moduleId) === true;
   const mayReturn = installed !== null && !isMoved && superseded.length === 0;
   const directories = mayReturn ? replicatedPaths(installed.config) : [];
   retired.retire(moduleId, units, containers, notice, directories);
   await reloadUnits();
-  return notice;
+  return [notice, ...notices];
+}
+
+/** A version that drops units and directories uninstalls that part. Call it before its `prestart`. */
+export async function retireDropped(
+  store: ModuleStore,
+  nodeId: NodeId,
+  previous: ModuleConfig,
+  { moduleId, config }: InstalledModule,
+): Promise<readonly string[]> {
+  const directories = replicatedPaths(previous).filter(
+    (old) => !replicatedPaths(config).some((path) => isInside(old, path)),
+  );
+  // Without this list, the new scripts may start any unit.
+  const services = config.user?.vars.find(({ name }) => name === "SERVICES")?.value;
+  if (directories.length === 0 || services === undefined) return [];
+  const reason = reasonFor(store, nodeId, moduleId, true, {});
+  if (reason === null) return [];
+  const retired = new RetiredUnits();
+  const claimed = retired.claims("serving", moduleId).map(({ unit }) => unit);
+  const units = await unneededUnits(claimed, splitList(services));
+  if (units.length === 0) return [];
+  // The rest of the module is retired and reinstated independently. No module's name has a dot.
+  const marker = `${moduleId}.dropped`;
+  const cause = `${directories[0]} is no longer replicated, and ${reason}`;
+  const notice = noticeOf(units.toSorted(), moduleId, cause, marker);
+  retired.retire(marker, units, [], notice, directories);
+  await reloadUnits();
+  return [notice];
 }
 
 /** For the removal of the package, once the agent has stopped. Returns the notices. */
@@ -74,8 +130,8 @@ export async function retireAllCopies(stateDirectory: string): Promise<readonly 
   const nodeId = identity.ok ? identity.value.nodeId : "";
   const installed = (await store.list()).flatMap((module) => (module.ok ? module.value : []));
   const modules = [...installed, ...new RetiredUnits().claims("serving")];
-  const notices: (string | null)[] = [];
+  const notices: string[] = [];
   for (const id of new Set(modules.map(({ moduleId }) => moduleId)))
-    notices.push(await retireCopy(store, nodeId, id, {}));
-  return notices.filter((notice) => notice !== null);
+    notices.push(...(await retireCopy(store, nodeId, id, {})));
+  return notices;
 }
