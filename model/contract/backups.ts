@@ -116,6 +116,8 @@ export const BackupFacts = z.object({
   /** The latest restorable time. */
   archived: z.optional(z.object({ atMs: UnixMs })),
   archiveAttempt: z.optional(Attempt),
+  /** Differs between nodes that do not share a directory. Since 0.5.0. */
+  repositoryId: z.optional(Sentence),
 });
 export type BackupFacts = z.infer<typeof BackupFacts>;
 

@@ -82,6 +82,8 @@ export type RepositoryGuard = {
   /** Receives the repository's actual id, and returns the expected one. */
   pin(id: string): Promise<string>;
   readonly hasBackups?: boolean;
+  /** The URL is a directory in which this node has never found a repository. */
+  readonly isNewDirectory?: boolean;
   onLost?(error: Error): Promise<void>;
   onDamaged?(error: Error): Promise<void>;
 };
@@ -193,7 +195,10 @@ export class BackupRepository {
   }
 
   async #failAsLost(text: string): Promise<never> {
-    const error = new RepositoryLost(`${text}. ${LOST_REMEDY}`);
+    const remedy = this.#guard?.isNewDirectory
+      ? `This node has not used it yet. Mount it if it is shared, or else run: mirrorfarm backup enable ${this.#moduleId} --to ${this.restic.url}`
+      : LOST_REMEDY;
+    const error = new RepositoryLost(`${text}. ${remedy}`);
     await this.#guard?.onLost?.(error);
     throw error;
   }

@@ -320,3 +320,13 @@ if (IS_LONG) {
     expect(await rig.ids()).toEqual([last, peerBackup, ownBackup]);
   });
 }
+
+test("a node that has never used the directory creates a repository only on request", async () => {
+  const rig = await BackupRig.create();
+  rig.shell("rm -r repo");
+  await expect(rig.backUp()).rejects.toThrow(`backup enable app --to ${rig.base}/repo`);
+  expect(await rig.backups.connect(rig.settings, true)).toBe(true);
+  expect(rig.status.state).toBe("pending");
+  rig.shell("rm -r repo");
+  await expect(rig.backUp()).rejects.toThrow("restore the original repository");
+});

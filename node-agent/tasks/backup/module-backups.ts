@@ -83,7 +83,10 @@ export class ModuleBackups {
   }
 
   facts(settings: BackupSettings): BackupFacts {
-    return BackupFacts.parse(this.#record.read(settings));
+    return BackupFacts.parse({
+      ...this.#record.read(settings),
+      repositoryId: this.#pins.get(settings),
+    });
   }
 
   recordArchive(
@@ -97,6 +100,7 @@ export class ModuleBackups {
   guard(settings: BackupSettings): RepositoryGuard {
     return {
       pin: (id) => this.#pins.pin(settings, id),
+      isNewDirectory: this.#isNewDirectory(settings),
       hasBackups: this.#record.read(settings).last !== null,
       onLost: (error) => this.#recordFailure(settings, error),
       onDamaged: (error) =>
@@ -112,13 +116,22 @@ export class ModuleBackups {
     const { restic } = this.#open(settings);
     if (settings.archiveEveryMs !== undefined && (await restic.minorVersion()) < RESTIC_MINOR_MIN)
       throw new Error(`continuous backups need restic 0.${RESTIC_MINOR_MIN} or later`);
-    const hasExisted =
-      this.#pins.has(settings) ||
-      this.#record.read(settings).last !== null ||
-      (isScheduled && !isDirectoryUrl(settings.repository.url));
-    if (!hasExisted) return await this.#open(settings).openOrCreate();
-    await this.#open(settings).identify();
-    return false;
+    if (isScheduled ? !this.#isNewDirectory(settings) : this.#hasUsed(settings)) {
+      await this.#open(settings).identify();
+      return false;
+    }
+    const isNew = await this.#open(settings).openOrCreate();
+    // The schedule may have run before there was a repository.
+    if (isScheduled) await this.#record.update(settings, { attempt: null });
+    return isNew;
+  }
+
+  #hasUsed(settings: BackupSettings): boolean {
+    return this.#pins.get(settings) !== undefined || this.#record.read(settings).last !== null;
+  }
+
+  #isNewDirectory(settings: BackupSettings): boolean {
+    return isDirectoryUrl(settings.repository.url) && !this.#hasUsed(settings);
   }
 
   /** A node that no longer takes the backups still follows up on the damage that it found. */
@@ -199,6 +212,7 @@ export class ModuleBackups {
     const { clock, emit } = this.#options;
     const record = this.#record;
     const repository = this.#open(settings, {
+      isNewDirectory: this.#isNewDirectory(settings),
       onLost: (error) => this.#recordFailure(settings, error),
     });
     const { restic } = repository;

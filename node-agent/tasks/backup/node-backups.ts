@@ -149,7 +149,7 @@ export class NodeBackups implements NodeTask {
   }
 
   async #execute(order: BackupOrder, onProgress: (text: string) => void): Promise<string> {
-    const { moduleId, action, settings, from = settings?.repository } = order;
+    const { moduleId, action, from = order.settings?.repository } = order;
     const mirror = this.#mirror(moduleId);
     await mirror.started;
     if (mirror.trees.length === 0) throw new Error(`${moduleId} has no replicated directories`);
@@ -169,6 +169,8 @@ export class NodeBackups implements NodeTask {
         await cache?.clear();
       }
     }
+    // The order of a move has no settings.
+    const settings = order.settings ?? this.#settingsOf(moduleId);
     if (settings === undefined) throw new Error("the order has no backup settings");
     if (action === "backup") await this.#archive(moduleId).poll(this.#settingsOf(moduleId));
     if (action === "backup") return await this.#module(moduleId).backUp(settings, onProgress);

@@ -22,8 +22,8 @@ export class RepositoryPins {
     this.#ids = new Map(Pins.safeParse(record.kind === "read" ? record.value : null).data);
   }
 
-  has(settings: BackupSettings): boolean {
-    return this.#ids.has(keyOf(settings));
+  get(settings: BackupSettings): string | undefined {
+    return this.#ids.get(keyOf(settings));
   }
 
   /** Returns the pinned id, which is `id` at the first call. */

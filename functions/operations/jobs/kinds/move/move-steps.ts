@@ -28,6 +28,7 @@ import {
 } from "../../engine/step-rule.ts";
 import { moveTo, returnTo } from "../../steps/plan-switchover.ts";
 import { checkProtected, REJOIN_STEPS } from "../../steps/rejoin-steps.ts";
+import { BACKUP_STEPS } from "../backup/backup-steps.ts";
 import { MOVE_ACTIONS } from "./move-actions.ts";
 
 const CHANGE_MS_MAX = 3 * 60_000;
@@ -39,10 +40,15 @@ export const remainingNode = ({ configuration }: ModuleView, { from, to }: Move)
 const inStage = (stage: number, steps: readonly JobStep[]): JobStep[] =>
   steps.map((entry) => ({ ...entry, stage }));
 
+/** Each node backs up to its own directory. A share that is not mounted must get no new repository. */
+export const hasUnsharedBackups = ({ nodes }: ModuleView): boolean =>
+  new Set(nodes.flatMap(({ report }) => report?.backup?.repositoryId ?? [])).size > 1;
+
 /** Leaves out the steps that an interrupted move has completed. */
 export function moveSteps(view: ModuleView, move: Move): JobStep[] {
   const { from, to } = move;
-  const joining = [step("join", to), step("resync", to)];
+  const connect = hasUnsharedBackups(view) ? [step("connect", to)] : [];
+  const joining = [step("join", to), ...connect, step("resync", to)];
   if (view.configuration.nodes.includes(to)) return joining;
   const remaining = remainingNode(view, move);
   const steps = [
@@ -179,6 +185,15 @@ function checkResync(context: MoveContext): Verdict {
   return (isProgressing && !isStuck ? wait : unfinished)(healthText(view));
 }
 
+/** A failure does not keep the mirror from moving, and the backup status reports it. */
+const connectBackups: typeof BACKUP_STEPS.connect = {
+  ...BACKUP_STEPS.connect,
+  check(context) {
+    const verdict = BACKUP_STEPS.connect.check(context);
+    return verdict.kind === "failed" ? { ...verdict, kind: "skipped" } : verdict;
+  },
+};
+
 export const MOVE_STEPS = {
   prepare: rule(CHANGE_MS_MAX, () => ACT, "prepare"),
   retire: rule(APPLICATION_MS_MAX, checkRetire),
@@ -187,5 +202,6 @@ export const MOVE_STEPS = {
   // No time limit, because the old node cannot vote until this step has run.
   revert: rule(null, checkRevert, "revert"),
   join: rule(APPLICATION_MS_MAX, checkJoin),
+  connect: connectBackups,
   resync: rule(RESYNC_MS_MAX, checkResync),
 } satisfies Record<string, StepRule>;

@@ -18,7 +18,7 @@ import { type JobRequest, startJob } from "../../engine/start-job.ts";
 import { healthText, isReady, nodeOf } from "../../engine/step-rule.ts";
 import { drainedTargetFailure } from "../../steps/plan-switchover.ts";
 import { moveScope } from "./move.ts";
-import { moveSteps, remainingNode } from "./move-steps.ts";
+import { hasUnsharedBackups, moveSteps, remainingNode } from "./move-steps.ts";
 
 type Request = Omit<MoveCandidate, "remaining" | "view">;
 
@@ -63,7 +63,13 @@ async function planMove(
   if (problem !== null) return err(problem);
   const remaining = remainingNode(view, request);
   const notes = await movePreflight(deps, { ...request, view, remaining });
-  return notes.ok ? ok({ tasks, move: { from, to, notes: notes.value } }) : notes;
+  if (!notes.ok) return notes;
+  const backups = hasUnsharedBackups(view)
+    ? [
+        `The backup directory is not shared: the backups that ${from} took stay there, and will no longer be listed.`,
+      ]
+    : [];
+  return ok({ tasks, move: { from, to, notes: [...notes.value, ...backups] } });
 }
 
 function requestProblem({ cluster, module, from, to }: Request): ApiFailure | null {
