@@ -61,3 +61,10 @@ test("a cascade reaches only the keys that the caller manages", async () => {
   expect((await cli(cascade, weak.secret)).all).not.toContain("strong");
   expect(await statuses(weak, strong)).toEqual([401, 200]);
 });
+
+test.each(["", " --dry-run"])("`key revoke NAME%s` asks for the id", async (option) => {
+  await create("named");
+  expect((await cli(`key revoke named${option}`)).err).toContain(
+    "use an id from mirrorfarm key ls",
+  );
+});

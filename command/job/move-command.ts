@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import type { Move } from "#model/contract/configuration.ts";
 import { jobApi } from "#model/contract/routes/job.ts";
-import { retiredNote } from "../module/remove-module.ts";
+import { mayHaveUnits, retiredNote } from "../module/remove-module.ts";
 import { followJob, type JobOptions, showJob, withJobOptions } from "../shared/follow-job.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -23,6 +23,7 @@ export function addMoveCommand(program: Command, session: Session): void {
     for (const note of started.move?.notes ?? []) session.terminal.err(`note: ${plain(note)}`);
     const job = await followJob(session, started, options);
     showJob(session, job);
-    if (job.state === "done" && !dryRun) session.terminal.err(retiredNote(moduleId, from));
+    if (job.state === "done" && !dryRun && (await mayHaveUnits(session, moduleId)))
+      session.terminal.err(retiredNote(moduleId, from));
   });
 }

@@ -153,7 +153,8 @@ async function uninstall(
   ];
   const confirmation = { yes: yes ?? false, confirm: confirm ?? null };
   await warnOfHostName(session, view);
-  for (const warning of asideWarnings(view)) terminal.err(warning);
+  for (const warning of asideWarnings(view, confirmation.yes && confirm === moduleId))
+    terminal.err(warning);
   await confirmDanger(terminal, moduleId, consequence, confirmation);
   await (wait
     ? removeModule(session, view)

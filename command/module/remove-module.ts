@@ -1,3 +1,4 @@
+import type { LoadedModule } from "#model/archive/load-module.ts";
 import { roleIn } from "#model/contract/grants.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
@@ -9,6 +10,7 @@ import type { Api } from "../shared/api.ts";
 import { followOperation } from "../shared/follow-operation.ts";
 import { pause } from "../shared/pause.ts";
 import type { Session } from "../shared/session.ts";
+import { plain } from "../shared/terminal.ts";
 
 const POLL_MS = 300;
 const STOP_MS_MAX = 30_000;
@@ -25,6 +27,7 @@ export async function removeModule(session: Session, view: ModuleView): Promise<
     if (terminal.signal.aborted) throw cause;
     terminal.err(`warning: ${describeError(cause)}`);
   };
+  const hasUnits = view.witness?.primary != null && (await mayHaveUnits(session, view.id));
   await stopSecondary(session, view).catch(warn);
   await session.api().call(moduleApi.remove, { m: view.id });
   await waitForNodes(session, view.id).catch(warn);
@@ -32,34 +35,54 @@ export async function removeModule(session: Session, view: ModuleView): Promise<
   if (primary == null) return;
   terminal.err(`${primary} was the last primary: use its copy of the data`);
   for (const { nodeId } of view.nodes)
-    if (nodeId !== primary) terminal.err(retiredNote(view.id, nodeId));
+    if (hasUnits && nodeId !== primary) terminal.err(retiredNote(view.id, nodeId));
 }
 
 export const retiredNote = (moduleId: string, nodeId: string): string =>
   `The copy on ${nodeId} is retired, so its units will not start. To use it anyway, run there: rm -f ${retiredPath(moduleId)}`;
 
+/** False if the module names no unit or container that a retirement could block. */
+export async function mayHaveUnits(session: Session, id: string): Promise<boolean> {
+  const module = await readModule(session.api(), id);
+  if (module === null || module.config.errd?.procs.some(({ isService }) => isService)) return true;
+  return module.files.some(
+    ({ path, bytes }) =>
+      path.startsWith("bin/") &&
+      /\b(systemctl|podman|service +\S+ +(re)?start)\b/.test(new TextDecoder().decode(bytes)),
+  );
+}
+
 export async function warnOfHostName(session: Session, view: ModuleView): Promise<void> {
   if (view.witness?.primary == null) return;
-  // A module that cannot be read must still be removable.
-  const name = await hostNameOf(session.api(), view.id).catch(() => undefined);
+  const name = (await readModule(session.api(), view.id))?.config.vhost?.hostnames[0]?.name;
   const loss = hostNameLoss(view, name ?? "");
   if (loss !== null) session.terminal.err(`warning: without ${view.id}, ${loss}`);
 }
 
 /** An application can trip over that folder once no mount hides it: MariaDB takes it for a database. */
-export function asideWarnings({ id, nodes }: Pick<ModuleView, "id" | "nodes">): string[] {
+export function asideWarnings(
+  { id, nodes }: Pick<ModuleView, "id" | "nodes">,
+  isConfirmed: boolean,
+): string[] {
+  const remedy = isConfirmed
+    ? "Delete them on that node when you no longer need them"
+    : `To remove them first, run: mirrorfarm replication aside purge ${id}`;
   return nodes
     .filter(({ report }) => (report?.aside?.count ?? 0) > 0)
     .map(
-      ({ nodeId }) =>
-        `warning: ${nodeId} keeps its set-aside files, possibly in .mirrorfarm-aside inside the application's directory. To remove them first, run: mirrorfarm replication aside purge ${id}`,
+      ({ nodeId, report }) =>
+        `warning: ${nodeId} keeps its set-aside files in ${plain(report?.aside?.newest[0]?.folder.replace(/\/[^/]+$/, "") ?? "its state directory")}, and possibly in .mirrorfarm-aside inside the application's directory. ${remedy}`,
     );
 }
 
-async function hostNameOf(api: Api, id: string): Promise<string | undefined> {
+/** Never rejects, because a module that cannot be read must still be removable. */
+async function readModule(api: Api, id: string): Promise<LoadedModule | null> {
   const { loadModule } = await import("#model/archive/load-module.ts");
-  const loaded = await loadModule(await api.download(id));
-  return loaded.ok ? loaded.value.config.vhost?.hostnames[0]?.name : undefined;
+  const loaded = await api
+    .download(id)
+    .then(loadModule)
+    .catch(() => null);
+  return loaded?.ok ? loaded.value : null;
 }
 
 /** A running secondary would take over if the primary received the removal first. */
