@@ -1,9 +1,13 @@
 import { expect, test, vi } from "vitest";
+import { IS_LONG } from "#model/testing/length.ts";
 import { pairInSync } from "../sim/testing/pair.ts";
 
 /** The primary `a` has been off for a minute. */
 async function afterShutdown(): ReturnType<typeof pairInSync> {
   const world = await pairInSync();
+  // Maintenance ends at a time of day.
+  world.a.machine.stepWallClock(world.b.machine.unixMs() - world.a.machine.unixMs());
+  await world.runFor(10_000);
   const { agent, shop } = world.a;
   if (agent === null || shop.hosted === null) throw new Error("no agent runs");
   vi.spyOn(shop.hosted.comparisons, "doubt", "get").mockReturnValue("different");
@@ -18,13 +22,17 @@ async function afterShutdown(): ReturnType<typeof pairInSync> {
 test("a primary keeps its role through a reboot, and failover then works again", async () => {
   const world = await afterShutdown();
   world.a.boot();
+  world.a.machine.stepWallClock(world.b.machine.unixMs() - world.a.machine.unixMs());
   expect(await world.runWhile(() => !world.isInSync(), 60_000)).toBe(true);
   expect(world.committed?.primary).toBe("a");
   world.a.powerCut();
   expect(await world.runWhile(() => world.leader()?.id !== "b", 30_000)).toBe(true);
 });
 
-test("the secondary takes over from a primary that stays down", async () => {
-  const world = await afterShutdown();
-  expect(await world.runWhile(() => world.leader()?.id !== "b", 15 * 60_000)).toBe(true);
-});
+test.runIf(IS_LONG)(
+  "the secondary takes over from a primary that stays down (optional: the long form)",
+  async () => {
+    const world = await afterShutdown();
+    expect(await world.runWhile(() => world.leader()?.id !== "b", 15 * 60_000)).toBe(true);
+  },
+);

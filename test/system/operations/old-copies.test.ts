@@ -33,60 +33,6 @@ describe.runIf(IS_LONG)("old copies (optional: the long form)", { timeout: 600_0
     await site.boot(node);
   }
 
-  test("units that are dropped with their directory start only on the last primary, until a rollback", async () => {
-    await addServer("shop", 8080);
-    await addServer("mail", 8081);
-    await site.onNodes(
-      `printf '[Timer]\\nOnActiveSec=1\\n[Install]\\nWantedBy=timers.target\\n' >/etc/systemd/system/mail.timer`,
-    );
-    for (const node of PAIR) await site.on(node, "systemctl enable mail.timer");
-    await site.cli(
-      `${configure("shop", "shop,mail", "/srv/shop,/srv/mail")} --nodes ${PAIR} --data-from node1`,
-    );
-    await site.waitForHealth("shop", "Protected");
-    await site.cli(configure("shop", "shop", "/srv/shop"));
-    await site.cli("module restart shop");
-    await site.waitForHealth("shop", "Protected");
-    await site.on("node1", "systemctl start mail");
-    await eventually(() => get("node1", 8081)).toBe("good");
-    const states = (node: string) => site.on(node, "systemctl is-active mail mail.timer | xargs");
-    await reboot("node2");
-    expect(await states("node2")).toBe("inactive inactive");
-    await site.waitForHealth("shop", "Protected");
-    await site.cli("module rollback shop");
-    await site.waitForHealth("shop", "Protected");
-    await site.cli("module switch shop");
-    await eventually(() => get("node2", 8081)).toBe("good");
-    await site.cli("module uninstall shop --yes --confirm shop");
-    await reboot("node1");
-    expect(await states("node1")).toBe("inactive inactive");
-  });
-
-  test("a reboot of the primary does not hand over to a copy that differs", async () => {
-    await addServer("web", 8082);
-    await site.cli(`${configure("web", "web", "/srv/web")} --nodes ${PAIR} --data-from node1`);
-    await site.waitForHealth("web", "Protected");
-    await site.on(
-      "node2",
-      "unshare -m sh -ec 'umount -l /srv/web; echo evil >/srv/web/index.html'",
-    );
-    expect((await site.tryCli("replication verify web")).code).toBe(1);
-    await site.machine("node1").shutDown();
-    await eventually(async () => (await site.tryCli("status web")).stdout).toMatch(
-      /would have taken over|ALONE.*node2|node2.*ALONE/,
-    );
-    expect((await site.module("web").view()).witness?.primary).toBe("node1");
-    await site.boot("node1");
-    await eventually(() => get("node1", 8082)).toBe("good");
-    await site.module("web").waitForStates({ node1: "PRIM", node2: "SECOND" });
-    await site.waitForView("web", ({ maintenance }) => maintenance === null);
-
-    await site.machine("node1").shutDown();
-    await site.cli("module maintenance off web");
-    await eventually(() => get("node2", 8082)).not.toBe("down");
-    await site.boot("node1");
-  });
-
   test("backups to an unshared directory continue after a move, and a lost one is reported", async () => {
     await site.onNodes("mkdir /srv/files");
     await site.install("files", {}, `--nodes ${PAIR}`);
@@ -125,5 +71,61 @@ describe.runIf(IS_LONG)("old copies (optional: the long form)", { timeout: 600_0
     expect(await site.on("node2", running)).toBe("other");
     const remedy = /docker update \S+ \w+/.exec(site.journal("node2"))?.[0];
     expect(await site.on("node2", `${remedy} >/dev/null; ${running}`)).toBe("box other");
+  });
+
+  test("units that are dropped with their directory start only on the last primary, until a rollback", async () => {
+    await addServer("shop", 8080);
+    await addServer("mail", 8081);
+    await site.onNodes(
+      `printf '[Timer]\\nOnActiveSec=1\\n[Install]\\nWantedBy=timers.target\\n' >/etc/systemd/system/mail.timer`,
+    );
+    for (const node of PAIR) await site.on(node, "systemctl enable mail.timer");
+    await site.cli(
+      `${configure("shop", "shop,mail", "/srv/shop,/srv/mail")} --nodes ${PAIR} --data-from node1`,
+    );
+    await site.waitForHealth("shop", "Protected");
+    await site.cli(configure("shop", "shop", "/srv/shop"));
+    await site.cli("module restart shop");
+    await site.waitForHealth("shop", "Protected");
+    await site.on("node1", "systemctl start mail");
+    await eventually(() => get("node1", 8081)).toBe("good");
+    const states = (node: string) => site.on(node, "systemctl is-active mail mail.timer | xargs");
+    await reboot("node2");
+    expect(await states("node2")).toBe("inactive inactive");
+    await site.waitForHealth("shop", "Protected");
+    await site.cli("module stop shop");
+    await site.cli("module rollback shop");
+    await start("shop");
+    await site.cli("module switch shop");
+    await eventually(() => get("node2", 8081)).toBe("good");
+    await site.cli("module uninstall shop --yes --confirm shop");
+    await reboot("node1");
+    expect(await states("node1")).toBe("inactive inactive");
+  });
+
+  test("a reboot of the primary does not hand over to a copy that differs", async () => {
+    await addServer("web", 8082);
+    await site.cli(`${configure("web", "web", "/srv/web")} --nodes ${PAIR} --data-from node1`);
+    await site.waitForHealth("web", "Protected");
+    await site.on(
+      "node2",
+      "unshare -m sh -ec 'umount -l /srv/web; echo evil >/srv/web/index.html'",
+    );
+    expect((await site.tryCli("replication verify web")).code).toBe(1);
+    await site.machine("node1").shutDown();
+    const { witness } = await site.waitForView(
+      "web",
+      (view) =>
+        view.witness?.primary !== "node1" || JSON.stringify(view).includes("would have taken over"),
+    );
+    expect([witness?.primary, await get("node2", 8082)]).toEqual(["node1", "down"]);
+    await site.boot("node1");
+    await eventually(() => get("node1", 8082)).toBe("good");
+    await site.module("web").waitForStates({ node1: "PRIM", node2: "SECOND" });
+    await site.waitForView("web", ({ maintenance }) => maintenance === null);
+
+    await site.machine("node1").shutDown();
+    await site.cli("module maintenance off web");
+    await eventually(() => get("node2", 8082)).not.toBe("down");
   });
 });
