@@ -1,5 +1,5 @@
 /** Clients must not get the data of a copy that is retired or in doubt. Each test has its own module. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { IS_LONG } from "#model/testing/length.ts";
 import { installPackages } from "../../site/packages.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
@@ -63,6 +63,11 @@ describe.runIf(IS_LONG)("old copies (optional: the long form)", { timeout: 600_0
         `systemctl enable --now docker; tar -C /bin -c busybox | docker import - box
       ${run("box", "/srv/box")}; ${run("other", "/srv")}; docker stop box other`,
       );
+    // A container that mounts /srv would block the later modules.
+    onTestFinished(async () => {
+      for (const node of PAIR)
+        await site.on(node, "docker rm -f box other; systemctl disable --now docker containerd");
+    });
     const scripts = { start_prim: "docker start box", stop_prim: "docker stop box" };
     await site.install("box", { scripts }, `--nodes ${PAIR}`);
     await start("box");
