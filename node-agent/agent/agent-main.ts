@@ -41,6 +41,7 @@ import { thisMachine } from "../modules/mirror/machine-ports.ts";
 import type { MirrorPorts } from "../modules/mirror/open-mirror.ts";
 import type { Witness } from "../modules/mirror/quorum/witness.ts";
 import { startProbe } from "../modules/probe/probe-server.ts";
+import { stopAddedUnits } from "../modules/processes/added-units.ts";
 import { openSystemd } from "../modules/processes/systemd-units.ts";
 import { releaseUnitsOnRequest } from "../modules/processes/unit-holds.ts";
 import { retireCopy, retireDropped } from "../modules/retirement/retire-copy.ts";
@@ -475,7 +476,7 @@ async function main(): Promise<void> {
     reload: reloadOf(runtime),
     announced: openAnnouncedEvents(settings.value.platform),
     modulePorts: modulePorts(runtime),
-    ...(IS_SYSTEMD_SERVICE && { retireCopy, retireDropped }),
+    ...(IS_SYSTEMD_SERVICE && { retireCopy, retireDropped, stopAddedUnits }),
     portCheck,
     farmHeartbeats: farmHeartbeats(runtime),
     resolveNodes: (configuration) =>

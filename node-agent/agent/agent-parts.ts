@@ -12,6 +12,7 @@ import type { FarmHeartbeats } from "../modules/farm/farm-heartbeats.ts";
 import type { ConfigurationScripts } from "../modules/lifecycle/configuration-scripts.ts";
 import type { ModulePorts } from "../modules/lifecycle/module-ports.ts";
 import type { MirrorPorts } from "../modules/mirror/open-mirror.ts";
+import type { stopAddedUnits } from "../modules/processes/added-units.ts";
 import type { retireCopy, retireDropped } from "../modules/retirement/retire-copy.ts";
 import type { ModuleLog } from "../platform/module-log.ts";
 import type { ModuleEvent } from "../platform/reports/module-event.ts";
@@ -63,6 +64,7 @@ export type AgentParts = {
   readonly reload?: (() => void) | undefined;
   /** Absent without systemd. */
   readonly retireCopy?: typeof retireCopy | undefined;
+  readonly stopAddedUnits?: typeof stopAddedUnits | undefined;
   readonly retireDropped?: typeof retireDropped | undefined;
   nowUnixMs(): number;
   /** From 0 to 1. */

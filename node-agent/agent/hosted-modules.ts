@@ -56,6 +56,7 @@ export class HostedModules {
       nodeId: parts.nodeId,
       store: parts.modules,
       client: parts.client,
+      stopAddedUnits: parts.stopAddedUnits,
       retireDropped: parts.retireDropped,
       hosted: this.#modules,
       scripts,

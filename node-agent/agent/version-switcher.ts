@@ -10,6 +10,7 @@ import { type ControlPlaneClient, describeFailure } from "../cluster/control-pla
 import { joinRunningFarm } from "../modules/farm/farm-store.ts";
 import type { ConfigurationScripts } from "../modules/lifecycle/configuration-scripts.ts";
 import type { HostedModule } from "../modules/lifecycle/hosted-module.ts";
+import type { stopAddedUnits } from "../modules/processes/added-units.ts";
 import type { retireDropped } from "../modules/retirement/retire-copy.ts";
 import { host } from "../platform/host.ts";
 import type { ModuleEvent } from "../platform/reports/module-event.ts";
@@ -25,6 +26,7 @@ export type SwitcherOptions = {
   readonly hosted: Map<ModuleId, HostedModule>;
   readonly problems: ProblemList;
   readonly signal: AbortSignal;
+  readonly stopAddedUnits?: typeof stopAddedUnits | undefined;
   readonly retireDropped?: typeof retireDropped | undefined;
   configuration(): NodeConfiguration | null;
   /** Adds the module to `hosted`. False: retry later. */
@@ -244,6 +246,8 @@ export class VersionSwitcher {
     this.#staged.delete(entry.id);
     if (!installed.ok) return this.#fail(entry, installed.error);
     if (previous !== null) await this.#retireDropped(previous, installed.value);
+    if (previous !== null && previous.recordFirstStart === undefined)
+      await this.#options.stopAddedUnits?.(previous.config, installed.value.config);
     return await this.#open(configuration, entry, installed.value);
   }
 

@@ -108,6 +108,20 @@ describe.runIf(IS_LONG)("old copies (optional: the long form)", { timeout: 600_0
     expect(await states("node1")).toBe("inactive inactive");
   });
 
+  test("a running unit that a version adds is stopped gracefully", async () => {
+    await addServer("blog", 8083);
+    const script = "trap 'sleep 1; echo saved >/root/cache; exit' TERM; sleep 1d & wait";
+    for (const node of PAIR)
+      await site.addUnit(node, "cache", `ExecStart=sh -c "${script}"`, "KillMode=mixed");
+    await site.cli(`${configure("blog", "blog", "/srv/blog")} --nodes ${PAIR} --data-from node1`);
+    await site.waitForHealth("blog", "Protected");
+    await site.on("node1", "systemctl start cache");
+    await site.cli(configure("blog", "blog,cache", "/srv/blog"));
+    await site.cli("module restart blog");
+    await site.waitForHealth("blog", "Protected");
+    expect(await site.on("node1", "cat /root/cache")).toBe("saved");
+  });
+
   test("a reboot of the primary does not hand over to a copy that differs", async () => {
     await addServer("web", 8082);
     await site.cli(`${configure("web", "web", "/srv/web")} --nodes ${PAIR} --data-from node1`);

@@ -1,0 +1,17 @@
+import type { ModuleConfig } from "#model/module/config.ts";
+import { runProgram } from "../../platform/exec-file.ts";
+import { unitsOf } from "./fence.ts";
+
+/** systemd's default `TimeoutStopSec=`. */
+const STOP_MS_MIN = 90_000;
+
+/**
+ * Stops the units that a new version adds, which may be running as plain services. Opening the
+ * version would kill them as leftovers, and does so if this stop fails.
+ */
+export async function stopAddedUnits(previous: ModuleConfig, next: ModuleConfig): Promise<void> {
+  const added = unitsOf(next).filter((unit) => !unitsOf(previous).includes(unit));
+  if (added.length === 0) return;
+  const timeout = Math.max(STOP_MS_MIN, next.user?.niceStopTimeoutMs ?? 0);
+  await runProgram("systemctl", ["stop", "--", ...added], { timeout });
+}
