@@ -59,6 +59,14 @@ test.each([
   await expectNoViolation(seed, 1);
 });
 
+test("seed 56004164: a paused node reads no port from a session that has been replaced", async () => {
+  const batch = { ...SHORT_BATCH, first: 56_004_164, seeds: 1, onlyKinds: null };
+  expect(await runBatch({ ...batch, hasTieBreaker: true })).toMatchObject({
+    seeds: 1,
+    violations: [],
+  });
+});
+
 test.each([
   [7_100_106, "a primary asks a restored witness for an epoch above its peer's last request"],
   [7_100_117, "the nodes do not keep raising the epoch while the witness recovers"],

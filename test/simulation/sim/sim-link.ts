@@ -22,6 +22,7 @@ export class SimLink implements PeerLink {
   readonly #onMessage: ((message: LinkMessage) => void)[] = [];
   /** Sent in this session and not delivered yet, oldest first. */
   #inFlight: Segment[] = [];
+  #session: SessionKeys | null = null;
   other: SimLink | null = null;
   isClosed = false;
 
@@ -62,7 +63,10 @@ export class SimLink implements PeerLink {
       for (let [next] = this.#inFlight; next?.hasArrived; [next] = this.#inFlight) {
         const { text } = next;
         this.#inFlight.shift();
+        const session = other.#session;
         other.machine.run(other.lifetime, "main", () => {
+          // As in tls-link.ts, a frozen agent never reads the rest of a session that was replaced.
+          if (session !== other.#session) return;
           for (const listener of other.#onMessage) listener(JSON.parse(text));
         });
       }
@@ -91,6 +95,7 @@ export class SimLink implements PeerLink {
 
   up(keys: SessionKeys, other: SimLink): void {
     this.other = other;
+    this.#session = keys;
     this.#inFlight = [];
     const hello = { nodeId: other.machine.id, instanceId: "", bootId: "", agentVersion: "1" };
     this.machine.after(this.lifetime, "main", "work", 0, () => {
