@@ -1,5 +1,5 @@
 /** The emulated clouds that may move the playground's address, and what differs between them. */
-import type { ClusterRequest } from "#model/contract/configuration.ts";
+import type { ClusterRequest } from "#model/contract/cluster/configuration.ts";
 import { systemClock, systemTimers } from "../functions/state/system-ports.ts";
 import { AwsCloud } from "./cloud-emulator/aws/aws-cloud.ts";
 import * as aws from "./cloud-emulator/aws/two-machines.ts";

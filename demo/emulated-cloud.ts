@@ -3,7 +3,7 @@
  * address with real API requests, and the proxy follows the emulated network's routing.
  */
 import { readFileSync } from "node:fs";
-import type { ClusterRequest } from "#model/contract/configuration.ts";
+import type { ClusterRequest } from "#model/contract/cluster/configuration.ts";
 import { systemClock, systemTimers } from "../functions/state/system-ports.ts";
 import { CloudServer } from "./cloud-emulator/core/cloud-server.ts";
 import type { Delivery } from "./cloud-emulator/core/fabric.ts";

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { ModuleFiles } from "#model/archive/module-files.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
+import type { ModuleFiles } from "#model/module-file/module-files.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 
 export const MODULES_FOLDER = join(import.meta.dirname, "modules");
 

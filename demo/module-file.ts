@@ -5,13 +5,13 @@
  */
 import { readFileSync } from "node:fs";
 import { basename, resolve } from "node:path";
-import { formatModuleError, loadModule } from "#model/archive/load-module.ts";
-import { CONFIGURATION_PATH } from "#model/archive/module-files.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { ModuleName } from "#model/contract/common.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import { formatProblem } from "#model/module/problem.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
+import { formatModuleError, loadModule } from "#model/module-file/load-module.ts";
+import { CONFIGURATION_PATH } from "#model/module-file/module-files.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 
 export type ModuleFile = {
   readonly name: string;

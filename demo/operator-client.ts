@@ -1,9 +1,10 @@
 /** A client of the control plane's operator API, for tests and the playground. */
-import type { CommandRequest, Operation } from "#model/contract/commands.ts";
-import type { EnrolmentToken } from "#model/contract/enrolment.ts";
-import type { EventRecord } from "#model/contract/events.ts";
-import type { FailoverPicture, FailoverSummary } from "#model/contract/failover.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+
+import type { EnrolmentToken } from "#model/contract/access/enrolment.ts";
+import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 
 export type CallResult<T> =
   | { readonly ok: true; readonly value: T }

@@ -3,7 +3,7 @@
  * through every fault that it injects, including a control plane outage. The `Shown` types are the
  * displayed status and the output of `--json`: `shape` is an icon, `word` a label, `why` a summary.
  */
-import type { ClusterSnapshot, ModuleView } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot, ModuleView } from "#model/contract/status/snapshot.ts";
 import { describeNodeState } from "#model/states/node-state.ts";
 import type { PlaygroundModule } from "./applications.ts";
 import type { CloudRoute } from "./emulated-cloud.ts";

@@ -9,7 +9,7 @@ import {
   AddressSettings,
   BY_MODULE,
   ByModuleSettings,
-} from "#model/contract/configuration.ts";
+} from "#model/contract/cluster/configuration.ts";
 import {
   checkAddressSettings,
   findCloudDriver,

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { Argument, Command, Option } from "commander";
 import * as z from "zod/mini";
-import { parseJsonFile } from "#model/archive/decode-text.ts";
+import { parseJsonFile } from "#model/module-file/decode-text.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { AwsAccount } from "../command/cloud/aws-account.ts";
 import { fail } from "../command/launch.ts";

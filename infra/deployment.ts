@@ -6,8 +6,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import * as z from "zod/mini";
-import { parseJsonFile } from "#model/archive/decode-text.ts";
-import { TopicArn } from "#model/contract/alerts.ts";
+import { TopicArn } from "#model/contract/status/alerts.ts";
+import { parseJsonFile } from "#model/module-file/decode-text.ts";
 import { allowing, installValidationMessages } from "#model/shared/validation.ts";
 import { NEW_ACCOUNT_CONCURRENCY } from "../functions/hosts/lambda/environment.ts";
 import { isRange } from "../functions/operations/alerts/address-guard.ts";

@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { loadModule } from "#model/archive/load-module.ts";
-import { HOSTILE_ARCHIVES } from "#model/archive/testing/hostile-corpus.ts";
+import { loadModule } from "#model/module-file/load-module.ts";
+import { HOSTILE_ARCHIVES } from "#model/module-file/testing/hostile-corpus.ts";
 
 /** Limits on CPU time and memory growth for loading one archive. */
 const [CPU_MS_MAX, RESIDENT_BYTES_MAX] = [2_000, 256 * 1024 * 1024];

@@ -5,8 +5,8 @@
 import { lstatSync, readdirSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { applicationUsers } from "#model/module-file/application-users.ts";
 import { listTemplates, templateFiles } from "../command/module/module-templates.ts";
-import { applicationUsers } from "../model/archive/application-users.ts";
 import { CAN_BECOME_POSTGRES, POSTGRESQL_PROGRAMS, scriptSandbox } from "./setup/script-sandbox.ts";
 
 const ENVIRONMENT = `export DATA=$ROOT/var/lib/postgresql/15/main CONF=$ROOT/etc/postgresql/15/main

@@ -1,9 +1,9 @@
 /** Follows values with special characters from `--set` into the files that the templates write. */
 import { existsSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { loadModule } from "#model/archive/load-module.ts";
-import { applyValues } from "#model/archive/module-parameters.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
+import { loadModule } from "#model/module-file/load-module.ts";
+import { applyValues } from "#model/module-file/module-parameters.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { findTemplate, templateFiles } from "../command/module/module-templates.ts";
 import { orFail } from "../command/module/module-values.ts";
 import { CAN_BECOME_POSTGRES, POSTGRESQL_PROGRAMS, scriptSandbox } from "./setup/script-sandbox.ts";

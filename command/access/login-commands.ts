@@ -1,9 +1,9 @@
 import type { Command } from "commander";
 import * as z from "zod/mini";
-import { grantsText } from "#model/contract/grants.ts";
+import { grantsText } from "#model/contract/access/grants.ts";
+import type { AuditEntry, AuditPage } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
-import type { AuditEntry, AuditPage } from "#model/contract/users.ts";
 import { isNestedTooDeeply, JSON_DEPTH_MAX } from "#model/shared/json-depth.ts";
 import { findControlPlane } from "../../node-agent/cluster/enrolment/first-contact.ts";
 import { Api } from "../shared/api.ts";

@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError } from "commander";
 import type * as z from "zod/mini";
-import { type Grants, grantsText, parseGrants } from "#model/contract/grants.ts";
+import { type Grants, grantsText, parseGrants } from "#model/contract/access/grants.ts";
+import type { ProviderSettings, ProviderView } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import type { ProviderSettings, ProviderView } from "#model/contract/users.ts";
 import { readSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";

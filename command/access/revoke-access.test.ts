@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { KeyWithSecret } from "#model/contract/users.ts";
+import { KeyWithSecret } from "#model/contract/access/users.ts";
 import { TestServer } from "../../functions/testing/test-server.ts";
 import { runCli } from "../testing/run-cli.ts";
 

@@ -1,7 +1,7 @@
 /** Revokes a key or removes a user, and names the keys and users that it leaves behind. */
-import { grantsText } from "#model/contract/grants.ts";
+import { grantsText } from "#model/contract/access/grants.ts";
+import type { Descendants, KeyView } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import type { Descendants, KeyView } from "#model/contract/users.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";

@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError } from "commander";
 import type * as z from "zod/mini";
-import { type Grants, grantsText, parseGrants } from "#model/contract/grants.ts";
+import { type Grants, grantsText, parseGrants } from "#model/contract/access/grants.ts";
+import type { KeyView, PersonView, PersonWithPassword } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import type { KeyView, PersonView, PersonWithPassword } from "#model/contract/users.ts";
 import { durationOption } from "../shared/options.ts";
 import type { Session } from "../shared/session.ts";
 import { age, plain, table } from "../shared/terminal.ts";

@@ -1,14 +1,14 @@
 import { randomBytes } from "node:crypto";
 import { type Command, Option } from "commander";
+import { alertApi } from "#model/contract/routes/alert.ts";
+import { unchecked } from "#model/contract/routes/request.ts";
 import {
   type AlertTimings,
   ChannelName,
   channelKindOf,
   type DeliveryAttempt,
   SMTP_SECURITIES,
-} from "#model/contract/alerts.ts";
-import { alertApi } from "#model/contract/routes/alert.ts";
-import { unchecked } from "#model/contract/routes/request.ts";
+} from "#model/contract/status/alerts.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { durationOption } from "../shared/options.ts";
 import type { Session } from "../shared/session.ts";

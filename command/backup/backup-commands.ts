@@ -1,6 +1,10 @@
 import { type Command, InvalidArgumentError } from "commander";
 import { restorablePeriods } from "#model/backup/restore-point.ts";
-import { BACKUP_KEEP, BACKUPS_LISTED_MAX, type EnableRequest } from "#model/contract/backups.ts";
+import {
+  BACKUP_KEEP,
+  BACKUPS_LISTED_MAX,
+  type EnableRequest,
+} from "#model/contract/jobs/backups.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import { bytesText, durationText } from "#model/shared/quantity-text.ts";
 import { confirmDanger } from "../shared/confirm.ts";

@@ -1,8 +1,8 @@
 /** Chooses what a restore uses: a backup, and for continuous backups a time after it. */
 import { baseFor, restorablePeriods } from "#model/backup/restore-point.ts";
 import { CLOCK_TOLERANCE_MS } from "#model/backup/timeline.ts";
-import type { ListedBackup } from "#model/contract/backup-lists.ts";
-import type { BackupStatus } from "#model/contract/backups.ts";
+import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
+import type { BackupStatus } from "#model/contract/jobs/backups.ts";
 import { durationText } from "#model/shared/quantity-text.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { pause } from "../shared/pause.ts";

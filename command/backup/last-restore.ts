@@ -1,4 +1,4 @@
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";

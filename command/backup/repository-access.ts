@@ -2,11 +2,11 @@
 
 import { dirname, resolve } from "node:path";
 import { type Command, InvalidArgumentError } from "commander";
-import { decodeText } from "#model/archive/decode-text.ts";
 import { FILE_VARIABLES, parseCredentials } from "#model/backup/credentials.ts";
-import type { BackupList } from "#model/contract/backup-lists.ts";
-import type { ReadRequest, Repository } from "#model/contract/backups.ts";
+import type { BackupList } from "#model/contract/jobs/backup-lists.ts";
+import type { ReadRequest, Repository } from "#model/contract/jobs/backups.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
+import { decodeText } from "#model/module-file/decode-text.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { pause } from "../shared/pause.ts";
 import { readInputFile } from "../shared/read-input-file.ts";

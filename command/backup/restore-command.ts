@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { ListedBackup } from "#model/contract/backup-lists.ts";
-import { ARCHIVE_PIECE_BYTES, type RestoreRequest } from "#model/contract/backups.ts";
-import { ARCHIVE_BYTES_MAX } from "#model/contract/configuration.ts";
+import { ARCHIVE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
+import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
+import { ARCHIVE_PIECE_BYTES, type RestoreRequest } from "#model/contract/jobs/backups.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import { type ValueOptions, withClusterValues, withValueOptions } from "../module/module-values.ts";
 import { waitUntilLoaded } from "../module/start-installed.ts";

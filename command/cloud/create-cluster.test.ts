@@ -14,13 +14,13 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { loadModule } from "#model/archive/load-module.ts";
-import { applyValues } from "#model/archive/module-parameters.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import type { Registration } from "#model/contract/provisioning.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { loadModule } from "#model/module-file/load-module.ts";
+import { applyValues } from "#model/module-file/module-parameters.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { TestServer } from "../../functions/testing/test-server.ts";
 import { findTemplate, templateFiles } from "../module/module-templates.ts";
 import { orFail } from "../module/module-values.ts";

@@ -1,7 +1,7 @@
 /** Adds the nodes of a grown project to its farms, and retires those of a shrunk one. */
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { Api } from "../shared/api.ts";
 import type { Session } from "../shared/session.ts";
 import { waitWhile } from "./wait-while.ts";

@@ -1,6 +1,6 @@
 /** The command line of `cluster create --cloud` and `cluster register`. */
 import { type Command, Option } from "commander";
-import type { TimerProfile } from "#model/contract/configuration.ts";
+import type { TimerProfile } from "#model/contract/cluster/configuration.ts";
 import { type ValueOptions, withValueOptions } from "../module/module-values.ts";
 import { durationOption } from "../shared/options.ts";
 import { CLOUD_TEMPLATES } from "./applications.ts";

@@ -1,15 +1,15 @@
 /** Reads what `--template`, `--module` and `--install` name, and what a project needs to know of it. */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { decodeText } from "#model/archive/decode-text.ts";
-import { formatModuleError, loadModule } from "#model/archive/load-module.ts";
-import { applyValues, parametersOf, withValues } from "#model/archive/module-parameters.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { portsVariableOf, servicePortsOf } from "#model/health/probe-plan.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 import { whyNotOn } from "#model/module/systems.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
+import { decodeText } from "#model/module-file/decode-text.ts";
+import { formatModuleError, loadModule } from "#model/module-file/load-module.ts";
+import { applyValues, parametersOf, withValues } from "#model/module-file/module-parameters.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { derivedName } from "../module/file-commands.ts";
 import { unpack } from "../module/module-authoring.ts";
 import { readModule } from "../module/module-source.ts";

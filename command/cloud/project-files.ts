@@ -10,8 +10,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { decodeText } from "#model/archive/decode-text.ts";
-import type { Provisioning } from "#model/contract/provisioning.ts";
+import type { Provisioning } from "#model/contract/cluster/provisioning.ts";
+import { decodeText } from "#model/module-file/decode-text.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { CliError, EXIT } from "../shared/exit.ts";

@@ -1,7 +1,7 @@
 /** Installs a cluster's modules, with what its project adds: the user's archives and the databases' certificate. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Registration } from "#model/contract/provisioning.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { act } from "../module/action-commands.ts";
 import { installArchive } from "../module/file-commands.ts";

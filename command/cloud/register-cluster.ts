@@ -1,14 +1,14 @@
 /** Takes a cluster from its stack's outputs to a Protected module. Each step skips what is already done. */
 
 import { isIPv4 } from "node:net";
-import { decodeText } from "#model/archive/decode-text.ts";
-import type { MachineRule } from "#model/contract/attested-join.ts";
-import { type Endpoint, endpointText } from "#model/contract/configuration.ts";
-import type { Registration } from "#model/contract/provisioning.ts";
+import type { MachineRule } from "#model/contract/access/attested-join.ts";
+import { type Endpoint, endpointText } from "#model/contract/cluster/configuration.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
+import { decodeText } from "#model/module-file/decode-text.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { isRejectedEverywhere } from "../module/discovered-values.ts";
 import { startInstalled } from "../module/start-installed.ts";

@@ -1,7 +1,7 @@
 /** Finds the clusters in a stack's outputs, as the CDK, the AWS CLI or Terraform print them. Pure. */
 
 import * as z from "zod/mini";
-import { Registration } from "#model/contract/provisioning.ts";
+import { Registration } from "#model/contract/cluster/provisioning.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 

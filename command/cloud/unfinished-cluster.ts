@@ -1,8 +1,8 @@
 /** Removes a new cluster that was deployed, but failed before any of its modules started. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import type { ModuleReport } from "#model/contract/report.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { isRejectedEverywhere } from "../module/discovered-values.ts";
 import { type CliError, EXIT } from "../shared/exit.ts";

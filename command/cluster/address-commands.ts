@@ -1,9 +1,9 @@
 import { type Command, Option } from "commander";
-import { parseJsonFile } from "#model/archive/decode-text.ts";
-import type { AddressProposal } from "#model/contract/address-drivers.ts";
-import { AddressSettings } from "#model/contract/configuration.ts";
+import type { AddressProposal } from "#model/contract/cluster/address-drivers.ts";
+import { AddressSettings } from "#model/contract/cluster/configuration.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
+import { parseJsonFile } from "#model/module-file/decode-text.ts";
 import { readSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";

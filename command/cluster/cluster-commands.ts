@@ -1,11 +1,11 @@
 import { isIP } from "node:net";
 import { type Command, Option } from "commander";
-import { decodeText } from "#model/archive/decode-text.ts";
+import type { TokenAnswer } from "#model/contract/access/enrolment.ts";
+import { type ClusterNode, TimerProfile } from "#model/contract/cluster/configuration.ts";
 import { Address, NodeName } from "#model/contract/common.ts";
-import { type ClusterNode, TimerProfile } from "#model/contract/configuration.ts";
-import type { TokenAnswer } from "#model/contract/enrolment.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
+import { decodeText } from "#model/module-file/decode-text.ts";
 import { clusterHealthLabel } from "#model/states/module-health.ts";
 import { tieBreakerText } from "#model/states/tie-breaker.ts";
 import { addProjectCommands } from "../cloud/operate/commands.ts";

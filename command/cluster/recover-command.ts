@@ -1,6 +1,6 @@
 import type { Command } from "commander";
+import type { TokenAnswer } from "#model/contract/access/enrolment.ts";
 import { NodeName } from "#model/contract/common.ts";
-import type { TokenAnswer } from "#model/contract/enrolment.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

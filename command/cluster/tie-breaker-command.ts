@@ -1,5 +1,5 @@
 import { Argument, type Command } from "commander";
-import { TieBreaker } from "#model/contract/configuration.ts";
+import { TieBreaker } from "#model/contract/cluster/configuration.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { TIE_BREAKER_EFFECT, tieBreakerText } from "#model/states/tie-breaker.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

@@ -1,5 +1,5 @@
 import { Argument, type Command } from "commander";
-import { TimerProfile } from "#model/contract/configuration.ts";
+import { TimerProfile } from "#model/contract/cluster/configuration.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { timersInUse } from "#model/states/timers-in-use.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

@@ -1,6 +1,6 @@
 import { constants } from "node:fs";
 import type { Command } from "commander";
-import type { ReceivedJob, ReceivedJobSummary } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob, ReceivedJobSummary } from "#model/contract/jobs/received-jobs.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import { jobApi, patchApi, protectApi, rolloutApi } from "#model/contract/routes/job.ts";
 import { drillReport } from "#model/jobs/drill-report.ts";

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { Move } from "#model/contract/configuration.ts";
+import type { Move } from "#model/contract/cluster/configuration.ts";
 import { jobApi } from "#model/contract/routes/job.ts";
 import { retiredNote } from "../module/remove-module.ts";
 import { followJob, type JobOptions, showJob, withJobOptions } from "../shared/follow-job.ts";

@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
-import { type PatchRequest, ROLLOUT_BATCH } from "#model/contract/jobs.ts";
-import { RebootPolicy } from "#model/contract/patching.ts";
+import { type PatchRequest, ROLLOUT_BATCH } from "#model/contract/jobs/jobs.ts";
+import { RebootPolicy } from "#model/contract/jobs/patching.ts";
 import { patchApi } from "#model/contract/routes/job.ts";
 import { EXIT } from "../shared/exit.ts";
 import { followJob, type JobOptions, showJob, withJobOptions } from "../shared/follow-job.ts";

@@ -1,14 +1,14 @@
 import { basename, resolve } from "node:path";
 import { type Command, InvalidArgumentError } from "commander";
+import { ARCHIVE_BYTES_MAX, PIECE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
 import { ModuleName } from "#model/contract/common.ts";
-import { ARCHIVE_BYTES_MAX, PIECE_BYTES_MAX } from "#model/contract/configuration.ts";
 import {
   ROLLOUT_BATCH,
   ROLLOUT_BATCH_MAX,
   ROLLOUT_CLUSTERS_MAX,
   ROLLOUT_WATCH_MS,
   type RolloutRequest,
-} from "#model/contract/jobs.ts";
+} from "#model/contract/jobs/jobs.ts";
 import { rolloutApi } from "#model/contract/routes/job.ts";
 import { readModule } from "../module/module-source.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

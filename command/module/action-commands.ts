@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from "commander";
-import type { CommandKind, CommandRequest } from "#model/contract/commands.ts";
-import { ModuleStateWord } from "#model/contract/report.ts";
+import type { CommandKind, CommandRequest } from "#model/contract/agent/commands.ts";
+import { ModuleStateWord } from "#model/contract/agent/report.ts";
 import { MAINTENANCE_MS_DEFAULT, MAINTENANCE_MS_MAX } from "#model/quorum/maintenance.ts";
 import { dependsOnEpoch } from "#model/states/command-epoch.ts";
 import { HEALTHS } from "#model/states/module-health.ts";

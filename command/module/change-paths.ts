@@ -1,10 +1,10 @@
 /** `module path add` and `module path ignore`: installs a new version of the module and applies it. */
 import { posix } from "node:path";
-import { sourceOf } from "#model/archive/module-parameters.ts";
-import { withPaths } from "#model/archive/module-paths.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { isInside } from "#model/module/directory.ts";
+import { sourceOf } from "#model/module-file/module-parameters.ts";
+import { withPaths } from "#model/module-file/module-paths.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { problemsOf } from "#model/states/problems.ts";

@@ -1,8 +1,8 @@
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { NodeCommands } from "#model/contract/commands.ts";
-import { ModuleSource } from "#model/contract/drafts.ts";
-import type { Installation } from "#model/contract/installations.ts";
+import { NodeCommands } from "#model/contract/agent/commands.ts";
+import { ModuleSource } from "#model/contract/cluster/drafts.ts";
+import type { Installation } from "#model/contract/protect/installations.ts";
 import { TestNode } from "../../functions/testing/test-node.ts";
 import { report } from "../../functions/testing/test-report.ts";
 import { TestServer } from "../../functions/testing/test-server.ts";

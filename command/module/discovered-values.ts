@@ -1,5 +1,5 @@
-import type { ModuleDraft } from "#model/contract/drafts.ts";
-import { DiscoverableTemplate, GENERIC_MIRROR } from "#model/contract/installations.ts";
+import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
+import { DiscoverableTemplate, GENERIC_MIRROR } from "#model/contract/protect/installations.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

@@ -40,7 +40,7 @@ export function addFileCommands(module: Command, session: Session): void {
 async function validate(session: Session, file: string, options: ValueOptions): Promise<void> {
   const bytes = await withSampleValues(await readModule(file), options);
   // Loaded here: the readers of archives and XML are needed by no other command.
-  const { formatModuleError, loadModule } = await import("#model/archive/load-module.ts");
+  const { formatModuleError, loadModule } = await import("#model/module-file/load-module.ts");
   const { formatProblem } = await import("#model/module/problem.ts");
   const loaded = bytes.ok ? await loadModule(bytes.value) : bytes;
   if (!loaded.ok) {

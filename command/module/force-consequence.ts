@@ -1,4 +1,4 @@
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { localPossibleLoss } from "#model/quorum/possible-loss.ts";
 import { newerCopyText, stillServingText } from "#model/states/newer-copy.ts";
 import type { LocalStatus } from "../../node-agent/cli/local-agent.ts";

@@ -1,13 +1,18 @@
 import { mkdirSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { formatModuleError, loadModule } from "#model/archive/load-module.ts";
-import type { ModuleFiles } from "#model/archive/module-files.ts";
-import { parametersOf, sourceOf, textOf, withValues } from "#model/archive/module-parameters.ts";
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import { redactedPaths } from "#model/archive/redacted-paths.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
 import { formatProblem } from "#model/module/problem.ts";
+import { formatModuleError, loadModule } from "#model/module-file/load-module.ts";
+import type { ModuleFiles } from "#model/module-file/module-files.ts";
+import {
+  parametersOf,
+  sourceOf,
+  textOf,
+  withValues,
+} from "#model/module-file/module-parameters.ts";
+import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
+import { redactedPaths } from "#model/module-file/redacted-paths.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { routedAddressOf } from "#model/states/address-gap.ts";
 import { inDirectory, NEW_FILE, writeSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

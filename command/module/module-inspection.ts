@@ -1,15 +1,15 @@
 import { isUtf8 } from "node:buffer";
 import { createTwoFilesPatch } from "diff";
-import type { ModuleFile, ModuleFiles } from "#model/archive/module-files.ts";
+import type { Parameter } from "#model/module/parameters/declarations.ts";
+import type { ModuleFile, ModuleFiles } from "#model/module-file/module-files.ts";
 import {
   parametersOf,
   replaceValues,
   sourceOf,
   valuesOf,
-} from "#model/archive/module-parameters.ts";
-import { SECRETS_PATH } from "#model/archive/secrets-file.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import type { Parameter } from "#model/module/parameters/declarations.ts";
+} from "#model/module-file/module-parameters.ts";
+import { SECRETS_PATH } from "#model/module-file/secrets-file.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table } from "../shared/terminal.ts";

@@ -7,8 +7,8 @@ import {
   type ModuleFile,
   PathRegister,
   whyNotPath,
-} from "#model/archive/module-files.ts";
-import { isJunkFile } from "#model/archive/normalize-files.ts";
+} from "#model/module-file/module-files.ts";
+import { isJunkFile } from "#model/module-file/normalize-files.ts";
 import { readSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 
@@ -21,7 +21,7 @@ export async function readModule(path: string): Promise<Uint8Array> {
     }
     if (!existsSync(join(path, CONFIGURATION_PATH)))
       throw new CliError(EXIT.notFound, `${path} is not a module: it has no ${CONFIGURATION_PATH}`);
-    const { writeModuleArchive } = await import("#model/archive/write-module-archive.ts");
+    const { writeModuleArchive } = await import("#model/module-file/write-module-archive.ts");
     return await writeModuleArchive(await readFolder(path));
   } catch (cause) {
     if (cause instanceof CliError || !(cause instanceof Error)) throw cause;

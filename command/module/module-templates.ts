@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ModuleFiles } from "#model/archive/module-files.ts";
-import { Templates } from "#model/archive/templates.ts";
-import type { ModuleTemplate } from "#model/contract/drafts.ts";
+import type { ModuleTemplate } from "#model/contract/cluster/drafts.ts";
+import type { ModuleFiles } from "#model/module-file/module-files.ts";
+import { Templates } from "#model/module-file/templates.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 
-export { TEMPLATE_PATH, templateMark } from "#model/archive/templates.ts";
+export { TEMPLATE_PATH, templateMark } from "#model/module-file/templates.ts";
 
 const FOLDER = join(import.meta.dirname, "../../modules");
 

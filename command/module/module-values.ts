@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from "commander";
-import type { ValueSources } from "#model/archive/module-parameters.ts";
 import type { Values } from "#model/module/parameters/values.ts";
+import type { ValueSources } from "#model/module-file/module-parameters.ts";
 import type { Result } from "#model/shared/result.ts";
 import { readSafely } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
@@ -34,7 +34,7 @@ export async function valuesFromOptions({
   values: file,
 }: ValueOptions): Promise<Values> {
   if (file === undefined) return set;
-  const { readValues } = await import("#model/archive/module-parameters.ts");
+  const { readValues } = await import("#model/module-file/module-parameters.ts");
   const bytes = await readSafely(file).catch((cause: Error) => {
     throw new CliError(EXIT.notFound, `cannot read ${file}: ${cause.message}`);
   });
@@ -46,7 +46,7 @@ async function apply(
   options: ValueOptions,
   sources: ValueSources,
 ): Promise<Result<Uint8Array, string>> {
-  const { applyValues } = await import("#model/archive/module-parameters.ts");
+  const { applyValues } = await import("#model/module-file/module-parameters.ts");
   return applyValues(archive, { ...sources, given: await valuesFromOptions(options) });
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { asideWarnings } from "./remove-module.ts";
 
 test("an uninstall names only the nodes that keep set-aside files", () => {

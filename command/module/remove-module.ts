@@ -1,7 +1,7 @@
-import { roleIn } from "#model/contract/grants.ts";
+import { roleIn } from "#model/contract/access/grants.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { hostNameLoss } from "#model/module/host-name-loss.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { retiredPath } from "#model/states/retirement.ts";
@@ -57,7 +57,7 @@ export function asideWarnings({ id, nodes }: Pick<ModuleView, "id" | "nodes">): 
 }
 
 async function hostNameOf(api: Api, id: string): Promise<string | undefined> {
-  const { loadModule } = await import("#model/archive/load-module.ts");
+  const { loadModule } = await import("#model/module-file/load-module.ts");
   const loaded = await loadModule(await api.download(id));
   return loaded.ok ? loaded.value.config.vhost?.hostnames[0]?.name : undefined;
 }

@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
-import type { Operation } from "#model/contract/commands.ts";
-import type { ModuleUploadAnswer } from "#model/contract/configuration.ts";
+import type { Operation } from "#model/contract/agent/commands.ts";
+import type { ModuleUploadAnswer } from "#model/contract/cluster/configuration.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followOperation } from "../shared/follow-operation.ts";
 import { durationOption } from "../shared/options.ts";

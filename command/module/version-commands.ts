@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from "commander";
+import type { VersionChangePreview } from "#model/contract/cluster/versions.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
-import type { VersionChangePreview } from "#model/contract/versions.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { durationOption } from "../shared/options.ts";
 import type { Session } from "../shared/session.ts";

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { certificateStatus } from "#model/contract/credentials.ts";
+import { certificateStatus } from "#model/contract/access/credentials.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { assert } from "#model/shared/assert.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

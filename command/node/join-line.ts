@@ -1,4 +1,4 @@
-import type { TokenAnswer } from "#model/contract/enrolment.ts";
+import type { TokenAnswer } from "#model/contract/access/enrolment.ts";
 import { isLoopbackHost } from "#model/shared/hosts.ts";
 import type { Api } from "../shared/api.ts";
 

@@ -4,7 +4,7 @@ import {
   type NodeMachines,
   RULE_PARTS,
   ruleText,
-} from "#model/contract/attested-join.ts";
+} from "#model/contract/access/attested-join.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { confirmDanger } from "../shared/confirm.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

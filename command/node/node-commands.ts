@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from "commander";
+import { TokenRequest } from "#model/contract/access/enrolment.ts";
 import { Address, Id, NodeName } from "#model/contract/common.ts";
-import { TokenRequest } from "#model/contract/enrolment.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { addJoinCommand } from "../../node-agent/cli/join-command.ts";
 import { addNodeCheckCommand } from "../../node-agent/cli/node-check.ts";

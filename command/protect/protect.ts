@@ -1,5 +1,9 @@
-import { type PlanFinding, PlanRequest, type ProtectionPlan } from "#model/contract/protect.ts";
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
+import {
+  type PlanFinding,
+  PlanRequest,
+  type ProtectionPlan,
+} from "#model/contract/protect/protect.ts";
 import { inspectionApi, PLAN_MS_MAX } from "#model/contract/routes/inspection.ts";
 import { protectApi } from "#model/contract/routes/job.ts";
 import { planConsequences, planSections, planTitle } from "#model/jobs/protect-text.ts";

@@ -1,8 +1,9 @@
 /** Saves a plan as a module for other clusters, without the values that belong to this one. */
-import { CONFIGURATION_PATH } from "#model/archive/module-files.ts";
-import { parametersOf, textOf, withText } from "#model/archive/module-parameters.ts";
-import type { ProtectionPlan } from "#model/contract/protect.ts";
+
+import type { ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
+import { CONFIGURATION_PATH } from "#model/module-file/module-files.ts";
+import { parametersOf, textOf, withText } from "#model/module-file/module-parameters.ts";
 import { saveNew, validated } from "../module/module-authoring.ts";
 import { findTemplate, templateFiles } from "../module/module-templates.ts";
 import type { Session } from "../shared/session.ts";

@@ -1,7 +1,7 @@
 /** `replication aside`. A *set* holds the files that one resync saved before replacing them. */
 import type { Command } from "commander";
-import type { AsideFacts, AsideRequest } from "#model/contract/aside.ts";
-import type { CommandRequest } from "#model/contract/commands.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
+import type { AsideFacts, AsideRequest } from "#model/contract/status/aside.ts";
 import { localAsideSets } from "../../node-agent/cli/local-aside-sets.ts";
 import { type ActionOptions, actLocally, confirmationOf } from "../module/action-commands.ts";
 import { confirmDanger } from "../shared/confirm.ts";

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import type { CommandRequest } from "#model/contract/commands.ts";
-import { REPAIR_PATHS_MAX, RepairPaths } from "#model/contract/comparison.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
+import { REPAIR_PATHS_MAX, RepairPaths } from "#model/contract/status/comparison.ts";
 import { type ActionOptions, actLocally } from "../module/action-commands.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followOperation } from "../shared/follow-operation.ts";

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import type { LastComparison, RunningComparison } from "#model/contract/comparison.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { LastComparison, RunningComparison } from "#model/contract/status/comparison.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { type ActionOptions, act, maintenanceTime } from "../module/action-commands.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followOperation } from "../shared/follow-operation.ts";

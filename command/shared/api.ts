@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
-import type { CommandRequest, Operation } from "#model/contract/commands.ts";
+import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import {
   ARCHIVE_BYTES_MAX,
   type ModuleUploadAnswer,
   PIECE_BYTES_MAX,
-} from "#model/contract/configuration.ts";
+} from "#model/contract/cluster/configuration.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { operationApi } from "#model/contract/routes/operation.ts";
@@ -18,7 +18,7 @@ import {
   responseSchema,
 } from "#model/contract/routes/request.ts";
 import type { JsonRoute, ParamsOf, RouteDeclaration } from "#model/contract/routes/route.ts";
-import type { ClusterSnapshot, ModuleView } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot, ModuleView } from "#model/contract/status/snapshot.ts";
 import type { Context } from "./context.ts";
 import { CliError, EXIT } from "./exit.ts";
 import {

@@ -1,7 +1,7 @@
 /** Prints a job's progress. The job runs on the control plane, and continues if the CLI exits. */
 
 import type { Command } from "commander";
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { FLEET_APIS, jobApi } from "#model/contract/routes/job.ts";
 import {
   isFleetKind,

@@ -1,4 +1,4 @@
-import type { Operation } from "#model/contract/commands.ts";
+import type { Operation } from "#model/contract/agent/commands.ts";
 import { operationApi } from "#model/contract/routes/operation.ts";
 import type { Api } from "./api.ts";
 import { CliError, EXIT } from "./exit.ts";

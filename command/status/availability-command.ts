@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import type { Availability } from "#model/contract/availability.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
+import type { Availability } from "#model/contract/status/availability.ts";
 import type { Session } from "../shared/session.ts";
 import { age, plain, table, timeText } from "../shared/terminal.ts";
 

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
+import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { localAgent } from "../../node-agent/cli/local-agent.ts";
 import { CliError, EXIT, PREFLIGHT_EXIT } from "../shared/exit.ts";

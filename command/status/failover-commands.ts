@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import type { FailoverPicture, FailoverSummary } from "#model/contract/failover.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
+import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table, timeText } from "../shared/terminal.ts";

@@ -1,8 +1,8 @@
 /** `status --all`: every cluster in one line, worst first. */
 
-import { FLEET_PAGE_MAX, type FleetPage, type FleetRow } from "#model/contract/fleet.ts";
 import type { QueryInput } from "#model/contract/routes/request.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
+import { FLEET_PAGE_MAX, type FleetPage, type FleetRow } from "#model/contract/status/fleet.ts";
 import {
   clusterHealthLabel,
   HEALTH_STYLES,

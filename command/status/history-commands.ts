@@ -1,9 +1,9 @@
 import { type Command, InvalidArgumentError } from "commander";
-import type { CheckerHistory } from "#model/contract/checker-history.ts";
+import type { CheckerHistory } from "#model/contract/diagnostics/checker-history.ts";
 import {
   HISTORY_RANGE_MS_DEFAULT,
   HISTORY_RANGE_MS_MAX,
-} from "#model/contract/replication-history.ts";
+} from "#model/contract/diagnostics/replication-history.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import { thinPoints } from "#model/diagnostics/history-points.ts";
 import { assert } from "#model/shared/assert.ts";

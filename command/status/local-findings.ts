@@ -1,6 +1,7 @@
 /** The advice of `--local status` and `--local doctor`, from this node's report alone. */
-import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { problemsIn } from "#model/states/problems.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { LogEntry } from "#model/contract/logs.ts";
+import type { LogEntry } from "#model/contract/diagnostics/logs.ts";
 import { LogPrinter } from "./log-printer.ts";
 
 const run = (lines: Record<number, string>, endedAtMs: number | null = null): LogEntry => {

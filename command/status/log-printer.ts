@@ -1,4 +1,4 @@
-import type { LogEntry } from "#model/contract/logs.ts";
+import type { LogEntry } from "#model/contract/diagnostics/logs.ts";
 import { plain, timeText } from "../shared/terminal.ts";
 
 const REMEMBERED_MAX = 5_000;

@@ -4,7 +4,7 @@ import {
   LOG_ENTRIES_DEFAULT,
   LOG_ENTRIES_MAX,
   type Logs,
-} from "#model/contract/logs.ts";
+} from "#model/contract/diagnostics/logs.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import { localLogReader } from "../../node-agent/cli/local-logs.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

@@ -1,7 +1,7 @@
 import { BACKUP_STYLES, lastBackupText } from "#model/backup/backup-status.ts";
-import { endpointText } from "#model/contract/configuration.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
-import type { ClusterSnapshot, ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import { endpointText } from "#model/contract/cluster/configuration.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
+import type { ClusterSnapshot, ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { trafficShares } from "#model/farm/traffic-shares.ts";
 import { describeProbe, probeResults } from "#model/health/probe-results.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";

@@ -1,4 +1,4 @@
-import type { NodeUsage } from "#model/contract/usage.ts";
+import type { NodeUsage } from "#model/contract/status/usage.ts";
 import {
   cpuText,
   diskName,

@@ -1,6 +1,6 @@
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { jobApi } from "#model/contract/routes/job.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import type { Api } from "../shared/api.ts";
 import { stateText } from "../shared/follow-job.ts";

@@ -1,8 +1,8 @@
 import { rmSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import type { Command } from "commander";
+import { MISSING_NODES_HEADER } from "#model/contract/diagnostics/support-archive.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
-import { MISSING_NODES_HEADER } from "#model/contract/support-archive.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { localNodeId } from "../../node-agent/cli/local-node.ts";
 import { localSupportArchive } from "../../node-agent/cli/local-support-archive.ts";

@@ -1,10 +1,10 @@
 import type { Command } from "commander";
 import { lastBackupText } from "#model/backup/backup-status.ts";
-import type { EventRecord } from "#model/contract/events.ts";
-import type { NodeReport } from "#model/contract/report.ts";
+import type { NodeReport } from "#model/contract/agent/report.ts";
 import type { QueryInput } from "#model/contract/routes/request.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { problemsIn } from "#model/states/problems.ts";
 import { localHealth } from "#model/states/reported-health.ts";

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
-import type { ModuleFiles } from "#model/archive/module-files.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
+import type { ModuleFiles } from "#model/module-file/module-files.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 
 /** Writes a module archive whose userconfig.xml is `xml`. */
 export async function writeModuleFile(

@@ -1,6 +1,6 @@
 import Button, { type ButtonProps } from "@cloudscape-design/components/button";
-import { ROLE_OF_COMMAND } from "#model/contract/commands.ts";
-import { includesRole, roleIn } from "#model/contract/grants.ts";
+import { includesRole, roleIn } from "#model/contract/access/grants.ts";
+import { ROLE_OF_COMMAND } from "#model/contract/agent/commands.ts";
 import { useCluster } from "../shell/cluster-context.tsx";
 import { useSession } from "../shell/session.tsx";
 import type { ActionIntent } from "./action-plan.ts";

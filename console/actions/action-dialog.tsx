@@ -10,7 +10,7 @@ import RadioGroup from "@cloudscape-design/components/radio-group";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { type ApiProblem, describeProblem } from "../api/client.ts";
 import { type ActionIntent, type ActionPlan, appliesVersion, commandLine } from "./action-plan.ts";
 import { DURATIONS } from "./maintenance-plan.ts";

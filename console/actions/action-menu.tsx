@@ -1,7 +1,7 @@
 import ButtonDropdown, {
   type ButtonDropdownProps,
 } from "@cloudscape-design/components/button-dropdown";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../shell/cluster-context.tsx";
 import { useForbidden } from "./action-button.tsx";
 import { type ActionIntent, planAction } from "./action-plan.ts";

@@ -3,8 +3,8 @@
  * the equivalent CLI command. The plan is advisory; the control plane validates the request again.
  */
 
-import type { CommandKind, CommandRequest, Operation } from "#model/contract/commands.ts";
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { CommandKind, CommandRequest, Operation } from "#model/contract/agent/commands.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
 import { copyDoubt, DOUBT_TEXTS } from "#model/states/copy-doubt.ts";
 import { isRunning } from "#model/states/lifecycle.ts";

@@ -1,4 +1,4 @@
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { servingNodes } from "../view/farm-view.ts";
 import { listText } from "../view/format.ts";
 import type { ActionIntent, ActionPlan } from "./action-plan.ts";

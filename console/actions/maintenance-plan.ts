@@ -1,4 +1,4 @@
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { momentText } from "../view/format.ts";
 import type { ActionPlan } from "./action-plan.ts";
 

@@ -1,6 +1,6 @@
 /** Derives the flash bar from operations, so that it survives a reload and all users see it. */
-import type { Operation } from "#model/contract/commands.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { Operation } from "#model/contract/agent/commands.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { durationText } from "../view/format.ts";
 
 export interface OperationItem {

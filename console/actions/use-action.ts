@@ -3,7 +3,7 @@
  * arrives through the cluster's stream, as it does for every other user.
  */
 import { useCallback, useState } from "react";
-import type { CommandRequest, Operation } from "#model/contract/commands.ts";
+import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { ApiProblem } from "../api/client.ts";
 import { useSession } from "../shell/session.tsx";
 

@@ -3,7 +3,7 @@
  * responses against the contract, and returns failures as values.
  */
 
-import type { CommandRequest, Operation } from "#model/contract/commands.ts";
+import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import { ApiError } from "#model/contract/errors.ts";
 import { operationApi } from "#model/contract/routes/operation.ts";
 import {

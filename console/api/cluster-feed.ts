@@ -5,10 +5,10 @@
  * missed or repeated.
  */
 
-import { EventRecord } from "#model/contract/events.ts";
 import { pathOf, type RouteInput } from "#model/contract/routes/request.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
-import { Change, ClusterSnapshot } from "#model/contract/snapshot.ts";
+import { EventRecord } from "#model/contract/status/events.ts";
+import { Change, ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import type { ApiClient, ApiProblem } from "./client.ts";
 import {

@@ -3,8 +3,8 @@
  * consecutively: a duplicate is ignored, and a gap is an error that makes the feed refetch. All
  * other parts are replaced by their newest version.
  */
-import type { Operation } from "#model/contract/commands.ts";
-import type { EventRecord } from "#model/contract/events.ts";
+import type { Operation } from "#model/contract/agent/commands.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
 import type {
   Change,
   Changes,
@@ -12,7 +12,7 @@ import type {
   ClusterView,
   ModuleView,
   NodeView,
-} from "#model/contract/snapshot.ts";
+} from "#model/contract/status/snapshot.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 
 /** Older events are fetched on demand. */

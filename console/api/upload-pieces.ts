@@ -1,4 +1,4 @@
-import { PIECE_BYTES_MAX } from "#model/contract/configuration.ts";
+import { PIECE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import type { ApiClient, ApiProblem } from "./client.ts";

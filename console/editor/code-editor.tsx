@@ -1,7 +1,7 @@
 import { setDiagnostics } from "@codemirror/lint";
 import { EditorView } from "@codemirror/view";
 import { useEffect, useEffectEvent, useRef, useState } from "react";
-import type { DraftProblem } from "#model/contract/drafts.ts";
+import type { DraftProblem } from "#model/contract/cluster/drafts.ts";
 import { editorState, rangeAt } from "./editor-state.ts";
 
 interface CodeEditorProps {

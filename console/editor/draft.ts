@@ -4,7 +4,7 @@ import type {
   ModuleDraft,
   ModuleParameter,
   ModuleSource,
-} from "#model/contract/drafts.ts";
+} from "#model/contract/cluster/drafts.ts";
 
 export const CONFIGURATION_PATH = "conf/userconfig.xml";
 

@@ -6,7 +6,7 @@ import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
 import { lazy, Suspense, useState } from "react";
-import type { DraftProblem } from "#model/contract/drafts.ts";
+import type { DraftProblem } from "#model/contract/cluster/drafts.ts";
 import { Dialog } from "../shell/dialog.tsx";
 import { CONFIGURATION_PATH, type Draft, filesOf, withFile } from "./draft.ts";
 import { ProblemList } from "./problem-list.tsx";

@@ -1,5 +1,5 @@
-import { ARCHIVE_BYTES_MAX } from "#model/contract/configuration.ts";
-import type { DraftBase } from "#model/contract/drafts.ts";
+import { ARCHIVE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
+import type { DraftBase } from "#model/contract/cluster/drafts.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { type ApiClient, describeProblem } from "../api/client.ts";

@@ -3,7 +3,7 @@ import ColumnLayout from "@cloudscape-design/components/column-layout";
 import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import Select from "@cloudscape-design/components/select";
-import type { ModuleParameter } from "#model/contract/drafts.ts";
+import type { ModuleParameter } from "#model/contract/cluster/drafts.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
 import { capitalized } from "../view/form-text.ts";
 import { type Draft, parameterValue, withValue } from "./draft.ts";

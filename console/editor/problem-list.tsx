@@ -1,6 +1,6 @@
 import Link from "@cloudscape-design/components/link";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
-import type { DraftProblem } from "#model/contract/drafts.ts";
+import type { DraftProblem } from "#model/contract/cluster/drafts.ts";
 import { describeProblem } from "../api/client.ts";
 import type { Validation } from "./use-validation.ts";
 

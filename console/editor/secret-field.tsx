@@ -1,7 +1,7 @@
 import Button from "@cloudscape-design/components/button";
 import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import type { ModuleParameter } from "#model/contract/drafts.ts";
+import type { ModuleParameter } from "#model/contract/cluster/drafts.ts";
 import { type Draft, originalValue, parameterValue, withValue } from "./draft.ts";
 
 interface SecretFieldProps {

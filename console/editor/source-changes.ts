@@ -1,6 +1,6 @@
 /** The differences between two versions of a module, as unified diffs. Pure. */
 import { structuredPatch } from "diff";
-import type { ModuleSource, SourceFile } from "#model/contract/drafts.ts";
+import type { ModuleSource, SourceFile } from "#model/contract/cluster/drafts.ts";
 
 const CHANGED_LINES_MAX = 2_000;
 

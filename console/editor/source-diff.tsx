@@ -2,7 +2,7 @@ import Box from "@cloudscape-design/components/box";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import * as tokens from "@cloudscape-design/design-tokens";
 import { useMemo } from "react";
-import type { ModuleSource } from "#model/contract/drafts.ts";
+import type { ModuleSource } from "#model/contract/cluster/drafts.ts";
 import { sourceChanges } from "./source-changes.ts";
 
 const FRAME = {

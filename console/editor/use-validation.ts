@@ -4,7 +4,7 @@ import type {
   DraftValidation,
   ModuleDraft,
   ModuleParameter,
-} from "#model/contract/drafts.ts";
+} from "#model/contract/cluster/drafts.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ApiProblem } from "../api/client.ts";
 import { useCluster } from "../shell/cluster-context.tsx";

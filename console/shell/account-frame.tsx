@@ -2,7 +2,7 @@
 import Spinner from "@cloudscape-design/components/spinner";
 import { Suspense } from "react";
 import { Outlet } from "react-router";
-import { roleIn } from "#model/contract/grants.ts";
+import { roleIn } from "#model/contract/access/grants.ts";
 import { Frame } from "./frame.tsx";
 import { ACCOUNT_PAGES } from "./paths.ts";
 import { useSession } from "./session.tsx";

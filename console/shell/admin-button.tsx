@@ -1,6 +1,6 @@
 import Button, { type ButtonProps } from "@cloudscape-design/components/button";
 import { useNavigate, useParams } from "react-router";
-import { roleIn } from "#model/contract/grants.ts";
+import { roleIn } from "#model/contract/access/grants.ts";
 import { useSession } from "./session.tsx";
 
 /**

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from "react";
-import type { Health, ModuleView } from "#model/contract/snapshot.ts";
+import type { Health, ModuleView } from "#model/contract/status/snapshot.ts";
 import {
   ANNOUNCE_MS_MIN,
   type Announcement,

@@ -1,7 +1,7 @@
 /** Shared status badges. Each has an icon and a label, so that none relies on colour alone. */
 import Box from "@cloudscape-design/components/box";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
-import type { Health, ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { Health, ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { HEALTH_STYLES, healthLabel } from "#model/states/module-health.ts";
 import type { Tone } from "#model/states/node-state.ts";
 import { ageText, durationText, elapsedText, momentText } from "../view/format.ts";

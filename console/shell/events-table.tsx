@@ -1,7 +1,7 @@
 import Box from "@cloudscape-design/components/box";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
 import { type ReactNode, useState } from "react";
-import type { EventRecord } from "#model/contract/events.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
 import type { EventRow } from "../view/event-rows.ts";
 import { eventTimeText, momentText } from "../view/format.ts";
 import { useCluster } from "./cluster-context.tsx";

@@ -8,7 +8,7 @@ import TopNavigation, {
 } from "@cloudscape-design/components/top-navigation";
 import { type ReactNode, useState } from "react";
 import { useLocation, useNavigate } from "react-router";
-import { grantsText, roleIn } from "#model/contract/grants.ts";
+import { grantsText, roleIn } from "#model/contract/access/grants.ts";
 import type { Liveness } from "../api/liveness.ts";
 import { VocabularyHelp } from "./help.tsx";
 import { ACCOUNT_PAGES } from "./paths.ts";

@@ -4,8 +4,8 @@
 import FormField from "@cloudscape-design/components/form-field";
 import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import { Role } from "#model/contract/commands.ts";
-import { EVERY_CLUSTER, type Grants } from "#model/contract/grants.ts";
+import { EVERY_CLUSTER, type Grants } from "#model/contract/access/grants.ts";
+import { Role } from "#model/contract/agent/commands.ts";
 
 const NONE = { value: "", label: "No role" };
 const OPTIONS = [

@@ -1,8 +1,8 @@
 /** Loads the signed-in user and their roles, retrying until the control plane responds. */
 
 import { createContext, type ReactNode, useContext, useEffect, useState } from "react";
+import type { Me } from "#model/contract/access/users.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
-import type { Me } from "#model/contract/users.ts";
 import { ApiClient, type ApiProblem } from "../api/client.ts";
 
 export interface Session {

@@ -3,8 +3,8 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
-import type { NodeView } from "#model/contract/snapshot.ts";
-import type { DiskUsage } from "#model/contract/usage.ts";
+import type { NodeView } from "#model/contract/status/snapshot.ts";
+import type { DiskUsage } from "#model/contract/status/usage.ts";
 import {
   cpuText,
   diskName,

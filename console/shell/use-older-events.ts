@@ -1,6 +1,6 @@
 import { useState } from "react";
-import type { EventRecord } from "#model/contract/events.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
 import { useCluster } from "./cluster-context.tsx";
 import { useSession } from "./session.tsx";
 

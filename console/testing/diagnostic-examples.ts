@@ -1,6 +1,9 @@
-import type { CheckerHistory } from "#model/contract/checker-history.ts";
-import type { LogEntry } from "#model/contract/logs.ts";
-import type { HistoryPoint, ReplicationHistory } from "#model/contract/replication-history.ts";
+import type { CheckerHistory } from "#model/contract/diagnostics/checker-history.ts";
+import type { LogEntry } from "#model/contract/diagnostics/logs.ts";
+import type {
+  HistoryPoint,
+  ReplicationHistory,
+} from "#model/contract/diagnostics/replication-history.ts";
 import { NOW_MS } from "./scenarios.ts";
 
 const MIB = 1024 * 1024;

@@ -1,5 +1,5 @@
 /** A failover as the control plane describes it: node2 died, node1 took over in 2.14 s. */
-import type { FailoverPicture } from "#model/contract/failover.ts";
+import type { FailoverPicture } from "#model/contract/status/failover.ts";
 import { NOW_MS } from "./scenarios.ts";
 
 const START_MS = NOW_MS - 600_000;

@@ -3,12 +3,12 @@
  * scenario. Tests can emit events, change state, reject commands and make requests hang.
  */
 import { Hono } from "hono";
-import { CommandRequest, type Operation, type Role } from "#model/contract/commands.ts";
+import type { Me } from "#model/contract/access/users.ts";
+import { CommandRequest, type Operation, type Role } from "#model/contract/agent/commands.ts";
+import type { Preflight } from "#model/contract/diagnostics/preflight.ts";
 import { ERROR_STATUS, type ErrorCode } from "#model/contract/errors.ts";
-import type { EventRecord } from "#model/contract/events.ts";
-import type { Preflight } from "#model/contract/preflight.ts";
-import type { Change, ClusterSnapshot } from "#model/contract/snapshot.ts";
-import type { Me } from "#model/contract/users.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { Change, ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { FAILOVER } from "./failover-example.ts";
 import { AVAILABILITY, CLUSTER, NOW_MS, type Scenario, STORE, snapshotOf } from "./scenarios.ts";
 

@@ -1,6 +1,6 @@
 /** A web farm on three nodes: one serves, one is being drained, one is stopped. See scenarios.ts. */
-import type { ModuleReport } from "#model/contract/report.ts";
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { moduleHealth } from "#model/states/module-health.ts";
 
 type NodeSpec = Pick<ModuleReport, "state" | "readiness" | "why"> &

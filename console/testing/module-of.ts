@@ -1,4 +1,4 @@
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { type Scenario, snapshotOf } from "./scenarios.ts";
 
 export function moduleOf(scenario: Scenario): ModuleView {

@@ -2,23 +2,24 @@
  * Deterministic snapshots of a two-node mirror in every condition that the console shows. Health
  * and its explanation come from model/states, so pages are tested with the real texts.
  */
-import type { Availability } from "#model/contract/availability.ts";
-import type { BackupStatus } from "#model/contract/backups.ts";
-import type { LastComparison } from "#model/contract/comparison.ts";
-import type { EventRecord } from "#model/contract/events.ts";
+
 import type {
   MaintenanceFacts,
   ModuleReport,
   ReplicationTraffic,
   ResyncProgress,
-} from "#model/contract/report.ts";
+} from "#model/contract/agent/report.ts";
+import type { BackupStatus } from "#model/contract/jobs/backups.ts";
+import type { Availability } from "#model/contract/status/availability.ts";
+import type { LastComparison } from "#model/contract/status/comparison.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
 import type {
   ClusterSnapshot,
   ModuleOnNode,
   ModuleView,
   NodeView,
-} from "#model/contract/snapshot.ts";
-import type { NodeUsage } from "#model/contract/usage.ts";
+} from "#model/contract/status/snapshot.ts";
+import type { NodeUsage } from "#model/contract/status/usage.ts";
 import { possibleLoss } from "#model/quorum/possible-loss.ts";
 import { moduleHealth } from "#model/states/module-health.ts";
 import { farmModule } from "./farm-scenario.ts";

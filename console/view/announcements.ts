@@ -1,5 +1,5 @@
 /** Short screen reader announcements of health changes. */
-import type { Health, ModuleView } from "#model/contract/snapshot.ts";
+import type { Health, ModuleView } from "#model/contract/status/snapshot.ts";
 import { healthLabel } from "#model/states/module-health.ts";
 
 /** The minimum interval before an announcement that is not urgent. */

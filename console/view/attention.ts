@@ -1,5 +1,5 @@
 /** Ranks the modules that need an operator and suggests actions. */
-import type { ModuleView, NodeView } from "#model/contract/snapshot.ts";
+import type { ModuleView, NodeView } from "#model/contract/status/snapshot.ts";
 import { HEALTH_RANK } from "#model/states/module-health.ts";
 import { listText } from "./format.ts";
 import { servingNodeOf } from "./node-appearance.ts";

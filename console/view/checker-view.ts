@@ -1,6 +1,6 @@
-import type { CheckerChange, RuleView } from "#model/contract/checker-history.ts";
-import type { ResourceFacts } from "#model/contract/report.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ResourceFacts } from "#model/contract/agent/report.ts";
+import type { CheckerChange, RuleView } from "#model/contract/diagnostics/checker-history.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 
 export interface CheckerRow {
   readonly id: string;

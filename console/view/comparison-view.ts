@@ -1,5 +1,5 @@
-import type { ComparisonFacts, RunningComparison } from "#model/contract/comparison.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ComparisonFacts, RunningComparison } from "#model/contract/status/comparison.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
 import type { Tone } from "#model/states/node-state.ts";
 import { ageText, bytesText, durationText, momentText } from "./format.ts";

@@ -1,4 +1,4 @@
-import type { EventRecord } from "#model/contract/events.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
 
 export const EVENT_FILTERS = [
   { value: "all", label: "All events", severities: "CEUSID" },

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { EventRecord } from "#model/contract/events.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
 import { eventRows } from "./event-rows.ts";
 
 type Logged = readonly [atMs: number, kind: string, text: string, data?: EventRecord["data"]];

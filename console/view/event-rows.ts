@@ -1,5 +1,5 @@
 /** Folds the events that both nodes and the witness log during one resync into one row. */
-import type { EventRecord } from "#model/contract/events.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
 import { durationText } from "./format.ts";
 
 export type EventRow = EventRecord & {

@@ -2,7 +2,7 @@
  * Lays out a failover timeline as spans and marks. Times come from several clocks, so each mark
  * carries an error bound.
  */
-import type { FailoverPicture } from "#model/contract/failover.ts";
+import type { FailoverPicture } from "#model/contract/status/failover.ts";
 import { durationText } from "./format.ts";
 
 export type FailoverTone = FailoverPicture["lanes"][number]["spans"][number]["tone"];

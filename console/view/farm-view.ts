@@ -1,4 +1,4 @@
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { trafficShares } from "#model/farm/traffic-shares.ts";
 import { listText, momentText } from "./format.ts";
 

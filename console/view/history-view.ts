@@ -1,7 +1,7 @@
 import {
   HISTORY_POINTS_MAX,
   type ReplicationHistory,
-} from "#model/contract/replication-history.ts";
+} from "#model/contract/diagnostics/replication-history.ts";
 import type { Measure } from "#model/diagnostics/history-points.ts";
 
 export interface Line {

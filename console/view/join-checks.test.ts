@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { NodeView } from "#model/contract/snapshot.ts";
+import type { NodeView } from "#model/contract/status/snapshot.ts";
 import { addressError, joinChecks, joinLine, nodeNameError } from "./join-checks.ts";
 
 const NODE: NodeView = {

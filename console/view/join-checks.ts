@@ -1,8 +1,8 @@
 /** The checks of a node that is being added, and of the form that adds it. Pure. */
 import * as z from "zod/mini";
+import type { TokenAnswer } from "#model/contract/access/enrolment.ts";
 import { Address, NodeName } from "#model/contract/common.ts";
-import type { TokenAnswer } from "#model/contract/enrolment.ts";
-import type { NodeView } from "#model/contract/snapshot.ts";
+import type { NodeView } from "#model/contract/status/snapshot.ts";
 import { isLoopbackHost } from "#model/shared/hosts.ts";
 import { fieldError } from "./form-text.ts";
 import { durationText } from "./format.ts";

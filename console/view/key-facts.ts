@@ -1,5 +1,5 @@
 /** The details of a module's roles, address and quorum, below its diagram. */
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { describeProbe, probeResults } from "#model/health/probe-results.ts";
 import type { Tone } from "#model/states/node-state.ts";
 import { stateViewOf } from "#model/states/reported-health.ts";

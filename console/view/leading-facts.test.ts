@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
-import type { DiskUsage } from "#model/contract/usage.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
+import type { DiskUsage } from "#model/contract/status/usage.ts";
 import { farmModule } from "../testing/farm-scenario.ts";
 import { moduleOf } from "../testing/module-of.ts";
 import { AVAILABILITY, NOW_MS } from "../testing/scenarios.ts";

@@ -1,8 +1,8 @@
 /** The first row of a module's page: endpoint, last backup, free space and availability. */
 import { BACKUP_STYLES } from "#model/backup/backup-status.ts";
-import type { Availability } from "#model/contract/availability.ts";
-import { type Endpoint, endpointText } from "#model/contract/configuration.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import { type Endpoint, endpointText } from "#model/contract/cluster/configuration.ts";
+import type { Availability } from "#model/contract/status/availability.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import {
   diskTone,
   type LocatedDisk,

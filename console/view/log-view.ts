@@ -1,4 +1,4 @@
-import { LOG_ENTRIES_MAX, type LogEntry } from "#model/contract/logs.ts";
+import { LOG_ENTRIES_MAX, type LogEntry } from "#model/contract/diagnostics/logs.ts";
 
 export const LOG_KINDS = [
   { value: "all", label: "All entries" },

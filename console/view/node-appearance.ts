@@ -1,5 +1,5 @@
 /** Maps a node's report to the icon, label and tone defined in model/states. */
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { describeNodeState, type StateStyle, type Tone } from "#model/states/node-state.ts";
 import { stateViewOf } from "#model/states/reported-health.ts";

@@ -1,4 +1,4 @@
-import type { HeartbeatLink } from "#model/contract/report.ts";
+import type { HeartbeatLink } from "#model/contract/agent/report.ts";
 import { durationText } from "./format.ts";
 
 /** `node2 on default: 0.4 ms, no loss`. */

@@ -1,5 +1,5 @@
 /** The form that requests a protection plan. Pure. */
-import type { PlanRequest } from "#model/contract/protect.ts";
+import type { PlanRequest } from "#model/contract/protect/protect.ts";
 import { shellWord } from "./form-text.ts";
 
 export interface ProtectForm {

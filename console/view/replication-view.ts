@@ -1,5 +1,5 @@
-import type { ReplicationFacts, ReplicationTraffic } from "#model/contract/report.ts";
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { ReplicationFacts, ReplicationTraffic } from "#model/contract/agent/report.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import type { Tone } from "#model/states/node-state.ts";
 import { bytesText, durationText, elapsedText, listText } from "./format.ts";
 

@@ -1,4 +1,4 @@
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import type { Tone } from "#model/states/node-state.ts";
 import { resyncPercent } from "#model/states/resync-text.ts";
 import { shareOf, shareText } from "./farm-view.ts";

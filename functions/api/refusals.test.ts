@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
+import { KeyList } from "#model/contract/access/users.ts";
 import { failure } from "#model/contract/errors.ts";
-import { KeyList } from "#model/contract/users.ts";
 import { call, TestServer } from "../testing/test-server.ts";
 import { REFUSAL_LINES_MAX, RefusalLog } from "./http/refusal-log.ts";
 

@@ -4,8 +4,8 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
-import type { Grants } from "#model/contract/grants.ts";
-import { KeyList } from "#model/contract/users.ts";
+import type { Grants } from "#model/contract/access/grants.ts";
+import { KeyList } from "#model/contract/access/users.ts";
 import { TestNode } from "../testing/test-node.ts";
 import { type Answer, call, TestServer } from "../testing/test-server.ts";
 

@@ -1,7 +1,7 @@
-import { formatModuleError, loadModule } from "#model/archive/load-module.ts";
-import { secretsOf } from "#model/archive/secrets-file.ts";
 import { formatProblem } from "#model/module/problem.ts";
 import { whyNotOn } from "#model/module/systems.ts";
+import { formatModuleError, loadModule } from "#model/module-file/load-module.ts";
+import { secretsOf } from "#model/module-file/secrets-file.ts";
 import { err, ok } from "#model/shared/result.ts";
 import type { ValidateModule } from "../operations/configuration/configure.ts";
 

@@ -3,7 +3,7 @@
  * and the version counts them all.
  */
 
-import type { ClusterSettings, ModuleEntry } from "#model/contract/configuration.ts";
+import type { ClusterSettings, ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "./control-plane.ts";

@@ -2,7 +2,7 @@
  * The clusters' event log. Each event gets a sequence number and is durable before watchers are
  * notified.
  */
-import { EventRecord, type Severity } from "#model/contract/events.ts";
+import { EventRecord, type Severity } from "#model/contract/status/events.ts";
 import type { Clock, EventLog } from "./ports.ts";
 import { clusterTopic, type Signals } from "./signals.ts";
 

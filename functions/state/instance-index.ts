@@ -1,6 +1,6 @@
 /** Finds the nodes on an EC2 instance without scanning all clusters. Reports keep it current. */
 import * as z from "zod/mini";
-import type { NodeReport } from "#model/contract/report.ts";
+import type { NodeReport } from "#model/contract/agent/report.ts";
 import { Collection } from "./collection.ts";
 import type { ControlPlane } from "./control-plane.ts";
 

@@ -4,10 +4,15 @@
  */
 
 import * as z from "zod/mini";
-import { AgentRunSchema } from "#model/contract/agent-run.ts";
-import { NodeMachines } from "#model/contract/attested-join.ts";
-import { BackupSettings, BackupTarget } from "#model/contract/backups.ts";
-import { Operation } from "#model/contract/commands.ts";
+import { NodeMachines } from "#model/contract/access/attested-join.ts";
+import { AgentRunSchema } from "#model/contract/agent/agent-run.ts";
+import { Operation } from "#model/contract/agent/commands.ts";
+import { NodeReport } from "#model/contract/agent/report.ts";
+import {
+  ClusterSettings,
+  LastPrimaries,
+  ModuleEntry,
+} from "#model/contract/cluster/configuration.ts";
 import {
   Count,
   Id,
@@ -19,10 +24,9 @@ import {
   Sha256Hex,
   UnixMs,
 } from "#model/contract/common.ts";
-import { ClusterSettings, LastPrimaries, ModuleEntry } from "#model/contract/configuration.ts";
-import { PreflightOutcome } from "#model/contract/preflight.ts";
-import { NodeReport } from "#model/contract/report.ts";
-import { AddressView } from "#model/contract/snapshot.ts";
+import { PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
+import { BackupSettings, BackupTarget } from "#model/contract/jobs/backups.ts";
+import { AddressView } from "#model/contract/status/snapshot.ts";
 import { Collection } from "./collection.ts";
 import type { RecordStore } from "./ports.ts";
 

@@ -1,4 +1,4 @@
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { call, type TestServer } from "./test-server.ts";
 
 const XML =

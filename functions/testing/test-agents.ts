@@ -3,12 +3,12 @@
  * their reports. The control plane is real and runs on a fake clock.
  */
 
-import { applyValues } from "#model/archive/module-parameters.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import { BackupOrder } from "#model/contract/backups.ts";
-import type { Job } from "#model/contract/jobs.ts";
-import { PatchOrder, type PatchRun } from "#model/contract/patching.ts";
-import type { ModuleReport, NodeReport } from "#model/contract/report.ts";
+import type { ModuleReport, NodeReport } from "#model/contract/agent/report.ts";
+import { BackupOrder } from "#model/contract/jobs/backups.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import { PatchOrder, type PatchRun } from "#model/contract/jobs/patching.ts";
+import { applyValues } from "#model/module-file/module-parameters.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { decideVote } from "#model/quorum/decide-vote.ts";
 import { ok } from "#model/shared/result.ts";
 import { findNodeKey } from "../access/nodes/node-keys.ts";

@@ -1,6 +1,6 @@
 /** For tests: the records of many healthy two-node mirrors, without a fleet index. */
 
-import type { ModuleStateWord } from "#model/contract/report.ts";
+import type { ModuleStateWord } from "#model/contract/agent/report.ts";
 import { ok } from "#model/shared/result.ts";
 import type { ControlPlane } from "../state/control-plane.ts";
 import { EVERYWHERE } from "../state/records.ts";

@@ -1,8 +1,8 @@
 /** For tests: a mirror `shop` whose reports, witness record and events are written directly. */
 
-import type { EventRecord } from "#model/contract/events.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
-import type { NodeUsage } from "#model/contract/usage.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { NodeUsage } from "#model/contract/status/usage.ts";
 import { ok } from "#model/shared/result.ts";
 import { putCluster } from "../operations/configuration/configure.ts";
 import type { ControlPlane } from "../state/control-plane.ts";

@@ -2,10 +2,10 @@
 
 import { setTimeout } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
-import type { ModuleEntry } from "#model/contract/configuration.ts";
-import type { Job } from "#model/contract/jobs.ts";
-import { MovePrepareOrder, MoveQuestion } from "#model/contract/moves.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import { MovePrepareOrder, MoveQuestion } from "#model/contract/jobs/moves.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import { assert } from "#model/shared/assert.ts";
 import { pendingQueries, storeAnswer } from "../operations/diagnostics/query-mailbox.ts";

@@ -2,8 +2,12 @@
 import "reflect-metadata";
 import { createHash, KeyObject, randomBytes, sign, webcrypto } from "node:crypto";
 import { Pkcs10CertificateRequestGenerator } from "@peculiar/x509";
-import { EnrolAnswer, TokenAnswer } from "#model/contract/enrolment.ts";
-import { canonicalRequest, SIGNATURE_HEADERS, signerName } from "#model/contract/signature.ts";
+import { EnrolAnswer, TokenAnswer } from "#model/contract/access/enrolment.ts";
+import {
+  canonicalRequest,
+  SIGNATURE_HEADERS,
+  signerName,
+} from "#model/contract/access/signature.ts";
 import { type Answer, call, type TestServer } from "./test-server.ts";
 
 const P256 = { name: "ECDSA", namedCurve: "P-256" } as const;

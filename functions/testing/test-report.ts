@@ -1,5 +1,5 @@
-import type { ModuleReport, ModuleStateWord, NodeReport } from "#model/contract/report.ts";
-import type { DiskUsage, NodeUsage } from "#model/contract/usage.ts";
+import type { ModuleReport, ModuleStateWord, NodeReport } from "#model/contract/agent/report.ts";
+import type { DiskUsage, NodeUsage } from "#model/contract/status/usage.ts";
 
 const GIB = 2 ** 30;
 

@@ -3,8 +3,8 @@ import { request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Grants } from "#model/contract/grants.ts";
-import { KeyWithSecret } from "#model/contract/users.ts";
+import type { Grants } from "#model/contract/access/grants.ts";
+import { KeyWithSecret } from "#model/contract/access/users.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { type FirstCluster, type Served, type ServeOptions, serve } from "../hosts/server/serve.ts";
 

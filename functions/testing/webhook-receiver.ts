@@ -1,6 +1,6 @@
 import { createServer, type IncomingHttpHeaders } from "node:http";
 import { text } from "node:stream/consumers";
-import { type Alert, AlertMessage } from "#model/contract/alerts.ts";
+import { type Alert, AlertMessage } from "#model/contract/status/alerts.ts";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
 
 /** The example secret of the Standard Webhooks libraries. */

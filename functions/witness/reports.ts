@@ -4,10 +4,10 @@
  * last state is never shown as current.
  */
 
+import type { NodeReport, NodeReportAnswer } from "#model/contract/agent/report.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
 import { failure } from "#model/contract/errors.ts";
-import type { EventDraft } from "#model/contract/events.ts";
-import type { NodeReport, NodeReportAnswer } from "#model/contract/report.ts";
+import type { EventDraft } from "#model/contract/status/events.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Versioned } from "../state/collection.ts";
 import { pendingCommands } from "../state/commands/operations.ts";

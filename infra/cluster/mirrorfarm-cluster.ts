@@ -8,9 +8,9 @@ import {
   SecurityGroup,
 } from "aws-cdk-lib/aws-ec2";
 import { Construct } from "constructs";
+import { BY_MODULE, type Endpoint } from "#model/contract/cluster/configuration.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { ClusterName, ModuleName } from "#model/contract/common.ts";
-import { BY_MODULE, type Endpoint } from "#model/contract/configuration.ts";
-import type { Registration } from "#model/contract/provisioning.ts";
 import { Ipv4 } from "../../functions/addresses/drivers/settings-parts.ts";
 import { type ControlPlaneRoles, createAddressRole } from "./address-role.ts";
 import {

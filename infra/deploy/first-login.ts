@@ -2,8 +2,8 @@
 
 import { copyFileSync, existsSync, readFileSync } from "node:fs";
 import * as z from "zod/mini";
+import { KeyWithSecret } from "#model/contract/access/users.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
-import { KeyWithSecret } from "#model/contract/users.ts";
 import type { AwsAccount } from "../../command/cloud/aws-account.ts";
 import { Api } from "../../command/shared/api.ts";
 import {

@@ -1,6 +1,6 @@
 /** Keeps `mirrorfarm deploy --project` away from a stack that is not the project's. */
 import { readFileSync } from "node:fs";
-import { parseJsonFile } from "#model/archive/decode-text.ts";
+import { parseJsonFile } from "#model/module-file/decode-text.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { AwsAccount } from "../../command/cloud/aws-account.ts";
 import { ProjectDirectory } from "../../command/cloud/project-directory.ts";

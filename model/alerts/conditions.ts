@@ -1,7 +1,7 @@
 /** Derives from a module's status whether each alert condition is active, clear or unknown. */
 
-import type { AlertKind } from "../contract/alerts.ts";
-import type { ModuleView } from "../contract/snapshot.ts";
+import type { AlertKind } from "../contract/status/alerts.ts";
+import type { ModuleView } from "../contract/status/snapshot.ts";
 import { utcText } from "../shared/utc-text.ts";
 import { copiesDiffer } from "../states/copies-differ.ts";
 import { problemsOf } from "../states/problems.ts";

@@ -1,6 +1,11 @@
 /** Turns observations into alerts. Each condition fires once, and is resolved once. */
 import * as z from "zod/mini";
-import { Alert, type AlertKind, type AlertTimings, CONDITION_KINDS } from "../contract/alerts.ts";
+import {
+  Alert,
+  type AlertKind,
+  type AlertTimings,
+  CONDITION_KINDS,
+} from "../contract/status/alerts.ts";
 import type { Observation } from "./conditions.ts";
 
 /** A condition that was seen and has not cleared; `alert` is null until it has lasted long enough. */

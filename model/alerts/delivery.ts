@@ -3,7 +3,7 @@
  * a position in it, so a message holds whatever has accumulated since the last one.
  */
 import * as z from "zod/mini";
-import { type Alert, DeliveryAttempt } from "../contract/alerts.ts";
+import { type Alert, DeliveryAttempt } from "../contract/status/alerts.ts";
 
 export const HISTORY_MAX = 100;
 export const ALERTS_PER_MESSAGE_MAX = 20;

@@ -1,5 +1,5 @@
 /** The disk alerts of a module. They cover the data disks and the state disk of each of its nodes. */
-import type { ModuleView } from "../contract/snapshot.ts";
+import type { ModuleView } from "../contract/status/snapshot.ts";
 import {
   diskText,
   freeShare,

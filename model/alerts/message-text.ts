@@ -1,4 +1,4 @@
-import type { Alert, AlertMessage } from "../contract/alerts.ts";
+import type { Alert, AlertMessage } from "../contract/status/alerts.ts";
 import { escapeControls } from "../shared/escape-controls.ts";
 import { utcText } from "../shared/utc-text.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { BackupFacts, BackupSettings } from "../contract/backups.ts";
+import type { BackupFacts, BackupSettings } from "../contract/jobs/backups.ts";
 import { isReplayTooLong, type LogSummary, Logs } from "./archive-logs.ts";
 import { backupStatus } from "./backup-status.ts";
 import { baseFor, restorablePeriods } from "./restore-point.ts";

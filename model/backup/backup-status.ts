@@ -1,5 +1,5 @@
 /** Decides when a backup is due, and derives a module's backup status from its nodes' reports. */
-import type { BackupFacts, BackupSettings, BackupStatus } from "../contract/backups.ts";
+import type { BackupFacts, BackupSettings, BackupStatus } from "../contract/jobs/backups.ts";
 import { durationText } from "../shared/quantity-text.ts";
 import type { Tone } from "../states/node-state.ts";
 import { CLOCK_TOLERANCE_MS } from "./timeline.ts";

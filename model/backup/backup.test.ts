@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { BackupFacts } from "../contract/backups.ts";
+import type { BackupFacts } from "../contract/jobs/backups.ts";
 import { ok } from "../shared/result.ts";
 import { backupStatus, isBackupDue } from "./backup-status.ts";
 import { checkRotation } from "./check-rotation.ts";

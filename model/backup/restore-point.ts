@@ -1,5 +1,5 @@
 /** Finds the base for a restore to a given time, and describes which times are restorable. */
-import type { Backup } from "../contract/backups.ts";
+import type { Backup } from "../contract/jobs/backups.ts";
 
 export type Period = { readonly fromMs: number; readonly toMs: number; readonly isGap: boolean };
 

@@ -1,5 +1,5 @@
 /** Whether a module's application is up on one node, from its scripts and checkers. */
-import type { NodeProblem } from "../contract/problems.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleConfig } from "../module/config.ts";
 import { isRunning, type ModuleState, rolesOf } from "../states/lifecycle.ts";
 import { isActive } from "./watches.ts";

@@ -1,4 +1,4 @@
-import type { RuleView } from "../contract/checker-history.ts";
+import type { RuleView } from "../contract/diagnostics/checker-history.ts";
 import type { ModuleConfig } from "../module/config.ts";
 import type { FailoverExpression, FailoverOperand } from "../module/failover/rule.ts";
 import { assertNever } from "../shared/assert.ts";

@@ -1,4 +1,4 @@
-import type { ModuleReport } from "../contract/report.ts";
+import type { ModuleReport } from "../contract/agent/report.ts";
 
 type Report = Pick<ModuleReport, "state" | "readiness" | "scriptsEnded">;
 

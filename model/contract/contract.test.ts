@@ -1,16 +1,16 @@
 import { describe, expect, test } from "vitest";
 import * as z from "zod/mini";
-import { NodeCommand, Operation } from "./commands.ts";
+import { EnrolmentToken, parseEnrolmentToken } from "./access/enrolment.ts";
+import { canonicalRequest, parseSigner } from "./access/signature.ts";
+import { NodeCommand, Operation } from "./agent/commands.ts";
+import { NodeReport } from "./agent/report.ts";
+import { VoteAnswerSchema, VoteRequestSchema, WitnessRecordSchema } from "./agent/votes.ts";
+import { NodeConfiguration } from "./cluster/configuration.ts";
 import { Address, ClusterName, ModuleName } from "./common.ts";
-import { NodeConfiguration } from "./configuration.ts";
-import { EnrolmentToken, parseEnrolmentToken } from "./enrolment.ts";
 import { ApiError, ERROR_STATUS } from "./errors.ts";
-import { EVENT_KINDS, EventDraft, EventRecord } from "./events.ts";
-import { FailoverPicture } from "./failover.ts";
-import { NodeReport } from "./report.ts";
-import { canonicalRequest, parseSigner } from "./signature.ts";
-import { Changes, ClusterSnapshot } from "./snapshot.ts";
-import { VoteAnswerSchema, VoteRequestSchema, WitnessRecordSchema } from "./votes.ts";
+import { EVENT_KINDS, EventDraft, EventRecord } from "./status/events.ts";
+import { FailoverPicture } from "./status/failover.ts";
+import { Changes, ClusterSnapshot } from "./status/snapshot.ts";
 
 describe("names", () => {
   test.each(["node1", "a", "n-1.zone", "0"])("%s is a valid cluster or node name", (name) => {

@@ -1,5 +1,5 @@
-import type { HistoryPoint } from "../contract/replication-history.ts";
-import type { ReplicationFacts } from "../contract/report.ts";
+import type { ReplicationFacts } from "../contract/agent/report.ts";
+import type { HistoryPoint } from "../contract/diagnostics/replication-history.ts";
 import { LATENCY_BOUNDS_MS } from "../replication/latency-histogram.ts";
 
 export type Measure = Exclude<keyof HistoryPoint, "atMs" | "spanMs">;

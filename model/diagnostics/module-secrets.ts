@@ -1,7 +1,7 @@
 /** Which of a module's files may leave a node, and which values in them are secret. */
-import type { ModuleFile, ModuleFiles } from "../archive/module-files.ts";
-import { parametersOf, sourceOf, textOf, valuesOf } from "../archive/module-parameters.ts";
-import { SECRETS_PATH, secretsOf, withoutSecrets } from "../archive/secrets-file.ts";
+import type { ModuleFile, ModuleFiles } from "../module-file/module-files.ts";
+import { parametersOf, sourceOf, textOf, valuesOf } from "../module-file/module-parameters.ts";
+import { SECRETS_PATH, secretsOf, withoutSecrets } from "../module-file/secrets-file.ts";
 import { isSecretName, secretsIn } from "./redact.ts";
 
 const TEXT_BYTES_MAX = 128 * 1024;

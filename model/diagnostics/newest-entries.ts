@@ -1,4 +1,4 @@
-import type { LogEntry } from "../contract/logs.ts";
+import type { LogEntry } from "../contract/diagnostics/logs.ts";
 
 export type NewestEntries = { readonly entries: LogEntry[]; readonly isTruncated: boolean };
 

@@ -1,8 +1,9 @@
 /** Redacts a module's text file. Unlike a log, it has values that fill a line, a block or an attribute. */
-import { CONFIGURATION_PATH, type ModuleFile } from "../archive/module-files.ts";
-import { SOURCE_PATH, VALUES_PATH, valuesOf } from "../archive/module-parameters.ts";
+
 import { isSecretMask } from "../module/parameters/secrets.ts";
 import { formatValues } from "../module/parameters/values.ts";
+import { CONFIGURATION_PATH, type ModuleFile } from "../module-file/module-files.ts";
+import { SOURCE_PATH, VALUES_PATH, valuesOf } from "../module-file/module-parameters.ts";
 import { plainText } from "./module-secrets.ts";
 import {
   isLikelySecretName,

@@ -1,5 +1,5 @@
 /** The longest stalls that a node has seen, and the timer profile that would tolerate them. */
-import type { PreflightFinding } from "../contract/preflight.ts";
+import type { PreflightFinding } from "../contract/diagnostics/preflight.ts";
 import type { StallThresholds, TimerProfile } from "../quorum/timers.ts";
 import type { BootMs } from "../shared/ids.ts";
 

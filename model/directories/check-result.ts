@@ -1,5 +1,5 @@
 /** Turns findings about single directories into the status of a copy and a problem to report. */
-import type { NodeProblem } from "../contract/problems.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
 import type { CopyStatus } from "../quorum/copy-status.ts";
 import type { Finding } from "./identity.ts";
 

@@ -1,4 +1,4 @@
-import type { FarmFacts } from "../contract/report.ts";
+import type { FarmFacts } from "../contract/agent/report.ts";
 import type { NodeId } from "../shared/ids.ts";
 
 type ReportedNode = {

@@ -1,6 +1,6 @@
 /** Computes outages and monthly totals from a service's history. The history lists periods in which
  * a node served and, if `prober` is set, periods in which a probe of that node failed. */
-import type { Availability, MonthTotals, Outage } from "../contract/availability.ts";
+import type { Availability, MonthTotals, Outage } from "../contract/status/availability.ts";
 import { utcText } from "../shared/utc-text.ts";
 import type { Period, ServiceHistory } from "./service-history.ts";
 

@@ -1,10 +1,11 @@
 /** Chooses the address at which a service is probed, and classifies failed connections. */
+
+import type { ProbeFacts } from "../contract/agent/report.ts";
 import {
   addressDriverOf,
   addressMoverOf,
   type ClusterSettings,
-} from "../contract/configuration.ts";
-import type { ProbeFacts } from "../contract/report.ts";
+} from "../contract/cluster/configuration.ts";
 import type { ModuleConfig } from "../module/config.ts";
 import { PORTS } from "../module/value-type.ts";
 import { virtualAddressesOf } from "../module/vips.ts";

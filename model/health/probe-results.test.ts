@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ModuleOnNode } from "../contract/snapshot.ts";
+import type { ModuleOnNode } from "../contract/status/snapshot.ts";
 import { probeResults } from "./probe-results.ts";
 
 const node = (nodeId: string, state: string, outcome: string) =>

@@ -1,6 +1,6 @@
-import type { NodeProblem } from "../contract/problems.ts";
-import type { ModuleReport, ProbeFacts, ProbeSwitchoverFacts } from "../contract/report.ts";
-import type { ModuleOnNode } from "../contract/snapshot.ts";
+import type { ModuleReport, ProbeFacts, ProbeSwitchoverFacts } from "../contract/agent/report.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
+import type { ModuleOnNode } from "../contract/status/snapshot.ts";
 import { isServing } from "../states/lifecycle.ts";
 
 export type ProbeResult = Omit<ProbeFacts, "outcome"> & {

@@ -1,5 +1,5 @@
 /** Checks that a module switches over on a failed probe, and tells the user how to enable that. */
-import type { ProbeSwitchoverFacts } from "../contract/report.ts";
+import type { ProbeSwitchoverFacts } from "../contract/agent/report.ts";
 import type { ModuleConfig } from "../module/config.ts";
 import { ON_OFF } from "../module/value-type.ts";
 import type { ModuleId } from "../shared/ids.ts";

@@ -1,5 +1,5 @@
 /** Decides whether a mirror switches over because its service is unreachable from the other node. */
-import type { ModuleReport, ProbeSwitchoverFacts } from "../contract/report.ts";
+import type { ModuleReport, ProbeSwitchoverFacts } from "../contract/agent/report.ts";
 import type { PublishedProbe } from "../quorum/peer-state.ts";
 import type { NodeId } from "../shared/ids.ts";
 import type { Result } from "../shared/result.ts";

@@ -3,7 +3,7 @@
  * order in which the nodes' reports arrive does not matter, and a repeated report changes nothing.
  */
 import * as z from "zod/mini";
-import { MonthTotals } from "../contract/availability.ts";
+import { MonthTotals } from "../contract/status/availability.ts";
 
 const CAUSE_LENGTH_MAX = 200;
 /** Tolerates the new clock estimate that dates each report. Shorter than the probe interval. */

@@ -1,5 +1,5 @@
 /** A drill as a Markdown document, for readers who do not know Mirrorfarm. */
-import type { ReceivedJob, ReceivedStep } from "../contract/received-jobs.ts";
+import type { ReceivedJob, ReceivedStep } from "../contract/jobs/received-jobs.ts";
 import { escapeControls } from "../shared/escape-controls.ts";
 import { utcText } from "../shared/utc-text.ts";
 import { STATE_STYLES, stepTitle, visibleSteps } from "./job-text.ts";

@@ -1,7 +1,11 @@
 /** How the console, the CLI and reports name jobs and their steps. */
 
-import { JOB_TITLES, type Job, type StepKind, type StepState } from "../contract/jobs.ts";
-import type { ReceivedJobSummary, ReceivedStep, ReceivedTask } from "../contract/received-jobs.ts";
+import { JOB_TITLES, type Job, type StepKind, type StepState } from "../contract/jobs/jobs.ts";
+import type {
+  ReceivedJobSummary,
+  ReceivedStep,
+  ReceivedTask,
+} from "../contract/jobs/received-jobs.ts";
 import type { Tone } from "../states/node-state.ts";
 
 /** Undefined for a kind of a newer release, which is shown by its raw name. */

@@ -1,5 +1,5 @@
 /** How the CLI and the console present a protection plan. */
-import type { PlannedAccount, ProtectionPlan } from "../contract/protect.ts";
+import type { PlannedAccount, ProtectionPlan } from "../contract/protect/protect.ts";
 import { bytesText } from "../shared/quantity-text.ts";
 
 export type PlanLine = {

@@ -1,5 +1,5 @@
 import { BACKUP_STYLES } from "../backup/backup-status.ts";
-import type { ModuleView } from "../contract/snapshot.ts";
+import type { ModuleView } from "../contract/status/snapshot.ts";
 import { type Sample, sample, seconds } from "./metrics.ts";
 
 /** Only the control plane exports these, because either node may have taken the last backup. */

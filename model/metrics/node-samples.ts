@@ -1,6 +1,6 @@
 /** The metrics of one node's report. The agent and the control plane export the same names. */
-import { type ModuleReport, ModuleStateWord, type NodeReport } from "../contract/report.ts";
-import type { NodeUsage } from "../contract/usage.ts";
+import { type ModuleReport, ModuleStateWord, type NodeReport } from "../contract/agent/report.ts";
+import type { NodeUsage } from "../contract/status/usage.ts";
 import { copiesDiffer } from "../states/copies-differ.ts";
 import { problemsIn } from "../states/problems.ts";
 import { disksOf } from "../usage/usage-text.ts";

@@ -1,5 +1,5 @@
 /** Checks a module's configuration against its cluster and against the cluster's other modules. */
-import type { ClusterSettings } from "../contract/configuration.ts";
+import type { ClusterSettings } from "../contract/cluster/configuration.ts";
 import { areEqual } from "../shared/equal.ts";
 import type { ModuleId } from "../shared/ids.ts";
 import { parseIpv4, parseIpv6 } from "./address.ts";

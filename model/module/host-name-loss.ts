@@ -1,6 +1,6 @@
 /** A host name ends with its module, but an application may have stored its data under that name. */
-import type { ModuleSource } from "../contract/drafts.ts";
-import type { ModuleView } from "../contract/snapshot.ts";
+import type { ModuleSource } from "../contract/cluster/drafts.ts";
+import type { ModuleView } from "../contract/status/snapshot.ts";
 
 /** The name in `<vhost>`; empty if there is none. The console has no XML parser. */
 export function hostNameIn({ files, parameters, values }: ModuleSource): string {

@@ -3,7 +3,7 @@ import {
   addressDriverOf,
   type ClusterSettings,
   isUsableAsSource,
-} from "../contract/configuration.ts";
+} from "../contract/cluster/configuration.ts";
 import type { NodeId } from "../shared/ids.ts";
 import { needsVip } from "../states/address-gap.ts";
 import { parseIpv4, parseIpv6 } from "./address.ts";

@@ -1,6 +1,6 @@
 /** Finds the reasons why the selected paths cannot be replicated, or are not enough. */
-import type { Inspection, Survey } from "../contract/inspection.ts";
-import type { PlanRequest } from "../contract/protect.ts";
+import type { Inspection, Survey } from "../contract/protect/inspection.ts";
+import type { PlanRequest } from "../contract/protect/protect.ts";
 import { isInside, parseReplicatedDirectory } from "../module/directory.ts";
 import { bytesText } from "../shared/quantity-text.ts";
 import {

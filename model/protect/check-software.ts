@@ -1,5 +1,5 @@
 /** Finds the units, packages, programs and images that are missing, refused or different. */
-import type { InspectedPackage, Inspection, Survey } from "../contract/inspection.ts";
+import type { InspectedPackage, Inspection, Survey } from "../contract/protect/inspection.ts";
 import { blocker, type Finding, listText, type NodePair, warning } from "./findings.ts";
 
 /** The server does not need these packages of its family. */

@@ -1,6 +1,6 @@
 /** Chooses between a ready template and the generic one, and with it the paths to replicate. */
-import type { Inspection } from "../contract/inspection.ts";
-import type { OmittedPath, PlanRequest } from "../contract/protect.ts";
+import type { Inspection } from "../contract/protect/inspection.ts";
+import type { OmittedPath, PlanRequest } from "../contract/protect/protect.ts";
 import { isInside } from "../module/directory.ts";
 import { classifyPath } from "./classify-path.ts";
 import { type SelectedPath, type Selection, selectPaths } from "./select-paths.ts";

@@ -1,5 +1,5 @@
 /** Classifies a path by the conventions of Linux systems (hier(7), file-hierarchy(7)). */
-import type { OmissionKind } from "../contract/protect.ts";
+import type { OmissionKind } from "../contract/protect/protect.ts";
 import { isInside } from "../module/directory.ts";
 
 export type PathClass =

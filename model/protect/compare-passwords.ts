@@ -1,5 +1,5 @@
 /** /etc/shadow belongs to each node, so a failover would undo a password that was changed on one. */
-import type { NodeProblem } from "../contract/problems.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
 import { listText } from "./findings.ts";
 
 export const SHADOW = "/etc/shadow";

@@ -1,4 +1,4 @@
-import type { PlanFinding } from "../contract/protect.ts";
+import type { PlanFinding } from "../contract/protect/protect.ts";
 
 export type Finding = PlanFinding & { readonly isBlocker: boolean };
 

@@ -1,5 +1,5 @@
 /** Turns the files that the path watch has found into a few problems, one for each directory. */
-import type { NodeProblem } from "../contract/problems.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
 import { classifyPath } from "./classify-path.ts";
 import { groupOf, pathInContainer } from "./watched-paths.ts";
 

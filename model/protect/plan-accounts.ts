@@ -1,6 +1,6 @@
 /** Decides which accounts the standby needs. Replicated files carry numeric ids, so they must match. */
-import type { Inspection, Survey, SurveyedUser } from "../contract/inspection.ts";
-import type { PlannedAccount } from "../contract/protect.ts";
+import type { Inspection, Survey, SurveyedUser } from "../contract/protect/inspection.ts";
+import type { PlannedAccount } from "../contract/protect/protect.ts";
 import { blocker, type Finding, listText, type NodePair, warning } from "./findings.ts";
 
 type Kind = PlannedAccount["kind"];

@@ -1,6 +1,6 @@
 /** Decides which of an application's ports clients can reach, and which get a checker. */
-import type { Inspection, Listener, Survey } from "../contract/inspection.ts";
-import type { PlannedPort } from "../contract/protect.ts";
+import type { Inspection, Listener, Survey } from "../contract/protect/inspection.ts";
+import type { PlannedPort } from "../contract/protect/protect.ts";
 import { blocker, type Finding, listText, type NodePair, warning } from "./findings.ts";
 
 export type PortPlan = {

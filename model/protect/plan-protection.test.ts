@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { Sighting } from "../contract/inspection.ts";
-import { type PlanRequest, ProtectionPlan } from "../contract/protect.ts";
+import type { Sighting } from "../contract/protect/inspection.ts";
+import { type PlanRequest, ProtectionPlan } from "../contract/protect/protect.ts";
 import { choosePaths } from "./choose-template.ts";
 import { type InstalledModule, planProtection } from "./plan-protection.ts";
 import { selectPaths } from "./select-paths.ts";

@@ -1,6 +1,6 @@
 /** Turns the evidence of both nodes into a protection plan. */
-import type { Inspection, Survey } from "../contract/inspection.ts";
-import type { PlanFinding, PlanRequest, ProtectionPlan } from "../contract/protect.ts";
+import type { Inspection, Survey } from "../contract/protect/inspection.ts";
+import type { PlanFinding, PlanRequest, ProtectionPlan } from "../contract/protect/protect.ts";
 import { checkDisks, checkSelection } from "./check-paths.ts";
 import { checkBootContainers, checkPackages, checkUnits } from "./check-software.ts";
 import { type Choice, GENERIC_TEMPLATE, overlap } from "./choose-template.ts";

@@ -1,6 +1,6 @@
 /** Decides from an inspection's sightings which directories and files to replicate. */
-import { type Inspection, type Sighting, SightingSource } from "../contract/inspection.ts";
-import type { OmittedPath, PlannedPath } from "../contract/protect.ts";
+import { type Inspection, type Sighting, SightingSource } from "../contract/protect/inspection.ts";
+import type { OmittedPath, PlannedPath } from "../contract/protect/protect.ts";
 import { isInside } from "../module/directory.ts";
 import {
   CONTAINER_VOLUME,

@@ -4,7 +4,7 @@ import {
   SURVEY_ITEMS_MAX,
   type Survey,
   type SurveyQuestion,
-} from "../contract/inspection.ts";
+} from "../contract/protect/inspection.ts";
 import { isInside } from "../module/directory.ts";
 import { servedUsers } from "./plan-accounts.ts";
 import type { Selection } from "./select-paths.ts";

@@ -1,7 +1,7 @@
 /** Detects why clients cannot rely on an address even though the cloud routes it correctly. */
 import * as z from "zod/mini";
-import { addressDriverOf, type ClusterSettings } from "../contract/configuration.ts";
-import type { ModuleView } from "../contract/snapshot.ts";
+import { addressDriverOf, type ClusterSettings } from "../contract/cluster/configuration.ts";
+import type { ModuleView } from "../contract/status/snapshot.ts";
 import { isServing } from "./lifecycle.ts";
 
 /** These drivers deliver packets untranslated, so the primary must hold the address itself. */

@@ -1,6 +1,7 @@
 /** A cloud network ignores ARP announcements, so the `arp` driver's address reaches no client. */
-import { addressDriverOf, type ClusterSettings } from "../contract/configuration.ts";
-import type { NodeReport } from "../contract/report.ts";
+
+import type { NodeReport } from "../contract/agent/report.ts";
+import { addressDriverOf, type ClusterSettings } from "../contract/cluster/configuration.ts";
 
 const CLOUDS: ReadonlyMap<string, { readonly name: string; readonly driver: string }> = new Map([
   ["aws", { name: "AWS", driver: "aws-secondary-ip" }],

@@ -1,4 +1,4 @@
-import type { NodeCommand } from "../contract/commands.ts";
+import type { NodeCommand } from "../contract/agent/commands.ts";
 
 /**
  * Whether a command must be rejected if the primary changed after it was issued. A plain start is

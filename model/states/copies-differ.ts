@@ -1,6 +1,7 @@
 /** Detects an unrepaired difference between a module's two copies. */
-import type { LastComparison } from "../contract/comparison.ts";
-import type { ModuleReport } from "../contract/report.ts";
+
+import type { ModuleReport } from "../contract/agent/report.ts";
+import type { LastComparison } from "../contract/status/comparison.ts";
 
 type OnNode = { readonly nodeId: string; readonly report: ModuleReport | null };
 

@@ -1,6 +1,7 @@
 /** Decides whether a secondary's copy is in doubt, which rules out a planned switchover to it. */
-import type { ComparisonFacts } from "../contract/comparison.ts";
-import type { ModuleReport } from "../contract/report.ts";
+
+import type { ModuleReport } from "../contract/agent/report.ts";
+import type { ComparisonFacts } from "../contract/status/comparison.ts";
 import { copiesDiffer } from "./copies-differ.ts";
 
 export type CopyDoubt = "different" | "unverified";

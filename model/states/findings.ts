@@ -1,5 +1,5 @@
 /** The parts of doctor that the control plane and `--local` share. */
-import type { PreflightFinding, PreflightOutcome } from "../contract/preflight.ts";
+import type { PreflightFinding, PreflightOutcome } from "../contract/diagnostics/preflight.ts";
 import { WRITES_SET_ASIDE } from "./lost-writes.ts";
 import type { LocatedProblem } from "./problems.ts";
 

@@ -1,6 +1,6 @@
 /** Detects reports that newer evidence has invalidated before their time limit. */
-import type { HeartbeatLink, ModuleReport } from "../contract/report.ts";
-import type { ModuleOnNode, WitnessView } from "../contract/snapshot.ts";
+import type { HeartbeatLink, ModuleReport } from "../contract/agent/report.ts";
+import type { ModuleOnNode, WitnessView } from "../contract/status/snapshot.ts";
 import type { NodeId, UnixMs } from "../shared/ids.ts";
 import { isRunning, isServing } from "./lifecycle.ts";
 

@@ -1,5 +1,5 @@
-import type { NodeProblem } from "../contract/problems.ts";
-import type { ModuleReport } from "../contract/report.ts";
+import type { ModuleReport } from "../contract/agent/report.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
 
 export const WRITES_SET_ASIDE = "writesSetAside";
 

@@ -2,7 +2,7 @@
  * A module's health and its explanation. Both are derived from the nodes' reports and never stored,
  * so they cannot contradict the reports.
  */
-import type { ResyncProgress } from "../contract/report.ts";
+import type { ResyncProgress } from "../contract/agent/report.ts";
 import type { NodeId } from "../shared/ids.ts";
 import { isRunning, isServing } from "./lifecycle.ts";
 import type { NodeStateView, Tone } from "./node-state.ts";

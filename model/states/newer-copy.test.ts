@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ModuleReport, ReplicationFacts } from "../contract/report.ts";
+import type { ModuleReport, ReplicationFacts } from "../contract/agent/report.ts";
 import { checkResultOf } from "../directories/check-result.ts";
 import { checkIdentity } from "../directories/identity.ts";
 import { copyEvidence } from "../quorum/copy-evidence.ts";

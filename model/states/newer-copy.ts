@@ -1,5 +1,5 @@
 /** Advises the operator of a mirror in which no node may serve until a copy is chosen. */
-import type { ModuleOnNode } from "../contract/snapshot.ts";
+import type { ModuleOnNode } from "../contract/status/snapshot.ts";
 import { utcText } from "../shared/utc-text.ts";
 
 type Copy = Pick<ModuleOnNode, "nodeId" | "report" | "silent" | "receivedAtMs">;

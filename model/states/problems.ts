@@ -1,6 +1,6 @@
-import type { NodeProblem } from "../contract/problems.ts";
-import type { NodeReport } from "../contract/report.ts";
-import type { ModuleOnNode } from "../contract/snapshot.ts";
+import type { NodeReport } from "../contract/agent/report.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
+import type { ModuleOnNode } from "../contract/status/snapshot.ts";
 import type { NodeId } from "../shared/ids.ts";
 import { isRunning } from "./lifecycle.ts";
 

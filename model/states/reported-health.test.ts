@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { NodeProblem } from "../contract/problems.ts";
-import type { ModuleReport, NodeReport, QuorumFacts } from "../contract/report.ts";
-import type { AddressView, ModuleOnNode } from "../contract/snapshot.ts";
+import type { ModuleReport, NodeReport, QuorumFacts } from "../contract/agent/report.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
+import type { AddressView, ModuleOnNode } from "../contract/status/snapshot.ts";
 import { withProbeProblems } from "../health/probe-results.ts";
 import { isLostByPeer, markSuperseded } from "./freshness.ts";
 import { healthLabel } from "./module-health.ts";

@@ -1,7 +1,8 @@
 /** Derives a module's health from node reports and control plane records. See docs/reference/status.md. */
-import type { FailoverSummary } from "../contract/failover.ts";
-import type { ModuleReport, NodeReport } from "../contract/report.ts";
-import type { AddressView, ModuleOnNode } from "../contract/snapshot.ts";
+
+import type { ModuleReport, NodeReport } from "../contract/agent/report.ts";
+import type { FailoverSummary } from "../contract/status/failover.ts";
+import type { AddressView, ModuleOnNode } from "../contract/status/snapshot.ts";
 import { awaitsResult, isSwitchoverDue, probeResults } from "../health/probe-results.ts";
 import { addressGap } from "./address-gap.ts";
 import { copiesDiffer } from "./copies-differ.ts";

@@ -1,6 +1,6 @@
 /** The progress of a resync for status and the console. The primary reports it. */
-import type { ResyncProgress } from "../contract/report.ts";
-import type { ModuleOnNode } from "../contract/snapshot.ts";
+import type { ResyncProgress } from "../contract/agent/report.ts";
+import type { ModuleOnNode } from "../contract/status/snapshot.ts";
 import { bytesText, durationText } from "../shared/quantity-text.ts";
 
 export function resyncOf(nodes: readonly ModuleOnNode[]): ResyncProgress | null {

@@ -1,5 +1,5 @@
 /** The cluster setting of the tie-breaker (model/quorum/node/tie-breaker.ts). */
-import { addressMoverOf, type ClusterSettings } from "../contract/configuration.ts";
+import { addressMoverOf, type ClusterSettings } from "../contract/cluster/configuration.ts";
 
 export const TIE_BREAKER_EFFECT =
   "With the tie-breaker, a primary survives the loss of its secondary once the control plane has been unreachable for a minute. " +

@@ -1,4 +1,4 @@
-import type { ModuleView } from "../contract/snapshot.ts";
+import type { ModuleView } from "../contract/status/snapshot.ts";
 
 export type TimersInUse = {
   readonly moduleId: string;

@@ -1,4 +1,4 @@
-import type { ProtectionPlan } from "../contract/protect.ts";
+import type { ProtectionPlan } from "../contract/protect/protect.ts";
 
 /** The plan for `shop.service`, which runs on both nodes with different ids. */
 export const SHOP_PLAN: ProtectionPlan = {

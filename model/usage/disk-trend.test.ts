@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { DiskSpace } from "../contract/usage.ts";
+import type { DiskSpace } from "../contract/status/usage.ts";
 import { type DiskHistory, fullInSeconds, withSample } from "./disk-trend.ts";
 
 const DISK: DiskSpace = { totalBytes: 1e4, freeBytes: 9e3, totalInodes: 1e4, freeInodes: 9e3 };

@@ -1,5 +1,5 @@
 /** Estimates when a disk will be full, from its free space in the last three hours. */
-import type { DiskSpace } from "../contract/usage.ts";
+import type { DiskSpace } from "../contract/status/usage.ts";
 
 const SAMPLE_MS = 60_000;
 /** In samples, and multiples of three. A short window finds a runaway writer, a long one slow growth. */

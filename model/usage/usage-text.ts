@@ -1,6 +1,6 @@
 /** The thresholds and texts of a node's usage, shared by status, the console and alerts. */
-import type { ModuleView } from "../contract/snapshot.ts";
-import type { DiskSpace, DiskUsage, NodeUsage } from "../contract/usage.ts";
+import type { ModuleView } from "../contract/status/snapshot.ts";
+import type { DiskSpace, DiskUsage, NodeUsage } from "../contract/status/usage.ts";
 import { bytesText, durationText } from "../shared/quantity-text.ts";
 import type { Tone } from "../states/node-state.ts";
 

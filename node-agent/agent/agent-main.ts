@@ -4,7 +4,7 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { watchFile } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { join, resolve } from "node:path";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { err } from "#model/shared/result.ts";
 import { PortCheck } from "../cluster/checks/port-check.ts";

@@ -1,4 +1,4 @@
-import type { NodeReport } from "#model/contract/report.ts";
+import type { NodeReport } from "#model/contract/agent/report.ts";
 
 /** Scrapers are anonymous, so they share one report per interval. */
 const CACHE_MS = 1_000;

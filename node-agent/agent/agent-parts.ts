@@ -1,5 +1,5 @@
 /** The dependencies of the agent, and the state that its classes share. */
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import type { PortCheck } from "../cluster/checks/port-check.ts";
 import type { AnnouncedEvents } from "../cluster/cloud-events/announced-events.ts";

@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
-import type { CommandRequest, CommandResult } from "#model/contract/commands.ts";
-import { EVENTS_PER_REPORT_MAX, type NodeReport } from "#model/contract/report.ts";
+import type { CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
+import { EVENTS_PER_REPORT_MAX, type NodeReport } from "#model/contract/agent/report.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import type { AnnouncedEvents } from "../cluster/cloud-events/announced-events.ts";
 import {

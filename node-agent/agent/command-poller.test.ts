@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { CommandResult, NodeCommand } from "#model/contract/commands.ts";
+import type { CommandResult, NodeCommand } from "#model/contract/agent/commands.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { type CommandTarget, runCommand } from "../modules/mirror/commands/run-command.ts";
 import { ModuleRig } from "../modules/mirror/testing/module-rig.ts";

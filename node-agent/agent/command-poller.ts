@@ -1,4 +1,4 @@
-import type { CommandResult, NodeCommand } from "#model/contract/commands.ts";
+import type { CommandResult, NodeCommand } from "#model/contract/agent/commands.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { type ControlPlaneClient, describeFailure } from "../cluster/control-plane/client.ts";

@@ -1,4 +1,4 @@
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { ConfigurationFollower } from "../cluster/configuration/follow-configuration.ts";
 import { describeFailure } from "../cluster/control-plane/client.ts";

@@ -1,15 +1,15 @@
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import {
   addressDriverOf,
   isUsableAsSource,
   type NodeConfiguration,
-} from "#model/contract/configuration.ts";
+} from "#model/contract/cluster/configuration.ts";
 import { nodeAddressConflict } from "#model/module/fit.ts";
 import type { PortScope } from "#model/module/port-scope.ts";
 import { TIE_BREAKER_AFTER_MS } from "#model/quorum/timers.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { hasTieBreaker } from "#model/states/tie-breaker.ts";
-import type { ModuleEntry } from "../../model/contract/configuration.ts";
 import type { InstalledModule } from "../cluster/configuration/module-store.ts";
 import type { ReplicationSlots } from "../cluster/configuration/replication-slots.ts";
 import { HostedFarm } from "../modules/farm/hosted-farm.ts";

@@ -1,6 +1,6 @@
 /** Reports the failures of the machine's services that the agent works around. */
 
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { isOutOfDescriptors, nearDescriptorLimit } from "../platform/descriptor-use.ts";
 import { hostNames } from "../platform/host-names.ts";
 import { resumeLog } from "../platform/log-line.ts";

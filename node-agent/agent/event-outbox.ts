@@ -1,4 +1,4 @@
-import type { EventDraft } from "#model/contract/events.ts";
+import type { EventDraft } from "#model/contract/status/events.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 
 /** Bounds the outbox while the control plane is unreachable. The oldest events are dropped first. */

@@ -1,10 +1,9 @@
-import type { NodeCommand } from "#model/contract/commands.ts";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
-import type { ModuleReport, NodeReportAnswer } from "#model/contract/report.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
+import type { ModuleReport, NodeReportAnswer } from "#model/contract/agent/report.ts";
+import type { ModuleEntry, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { type PortScope, portScopeOf } from "#model/module/port-scope.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
-import type { ModuleEntry } from "../../model/contract/configuration.ts";
 import type { InstalledModule } from "../cluster/configuration/module-store.ts";
 import { ReplicationSlots } from "../cluster/configuration/replication-slots.ts";
 import { HealthWatch } from "../modules/health/health-watch.ts";

@@ -7,9 +7,9 @@
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { join } from "node:path";
-import { CommandRequest, type CommandResult } from "#model/contract/commands.ts";
+import { CommandRequest, type CommandResult } from "#model/contract/agent/commands.ts";
+import type { NodeReport } from "#model/contract/agent/report.ts";
 import { ModuleName } from "#model/contract/common.ts";
-import type { NodeReport } from "#model/contract/report.ts";
 import type { ClusterId, ModuleId, NodeId } from "#model/shared/ids.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import type { Check } from "../cluster/checks/check.ts";

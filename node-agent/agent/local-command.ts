@@ -1,6 +1,6 @@
 /** Commands that an operator issues on this machine, without the control plane. */
 import { randomUUID } from "node:crypto";
-import type { CommandRequest, NodeCommand } from "#model/contract/commands.ts";
+import type { CommandRequest, NodeCommand } from "#model/contract/agent/commands.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { DOUBT_TEXTS, doubtRemedy } from "#model/states/copy-doubt.ts";
 import type { HostedModule } from "../modules/lifecycle/hosted-module.ts";

@@ -1,7 +1,7 @@
 /** The `safekit` verbs that need the agent. A module answers the others (modules/lifecycle/run-verb.ts). */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { CommandRequest } from "#model/contract/commands.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import { isRunning, isServing } from "#model/states/lifecycle.ts";
 import type { HostedModule } from "../modules/lifecycle/hosted-module.ts";
 import {

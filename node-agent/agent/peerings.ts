@@ -1,4 +1,4 @@
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { peersOf } from "../cluster/peer/endpoints.ts";
 import type { Peering } from "../cluster/peer/peering.ts";

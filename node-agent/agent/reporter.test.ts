@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { NodeReport } from "#model/contract/report.ts";
+import type { NodeReport } from "#model/contract/agent/report.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { EventOutbox } from "./event-outbox.ts";
 import { Reporter } from "./reporter.ts";

@@ -1,4 +1,4 @@
-import type { NodeReport, NodeReportAnswer } from "#model/contract/report.ts";
+import type { NodeReport, NodeReportAnswer } from "#model/contract/agent/report.ts";
 import { type ControlPlaneClient, describeFailure } from "../cluster/control-plane/client.ts";
 import type { ReachabilityWatch } from "../cluster/control-plane/reachability-watch.ts";
 import { controlPlaneBackoff } from "../platform/backoff.ts";

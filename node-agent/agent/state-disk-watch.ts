@@ -1,7 +1,7 @@
 /** Reports an unwritable state disk, and notices its recovery. */
 import { rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ProblemList } from "../platform/reports/problem-list.ts";
 import { sleep } from "../platform/sleep.ts";

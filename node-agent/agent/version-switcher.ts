@@ -1,5 +1,5 @@
-import type { NodeCommand } from "#model/contract/commands.ts";
-import type { ModuleEntry, NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
+import type { ModuleEntry, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { whyNotOn } from "#model/module/systems.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

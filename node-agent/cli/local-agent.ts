@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import * as z from "zod/mini";
-import { type CommandRequest, CommandResult } from "#model/contract/commands.ts";
+import { type CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
+import { NodeReport } from "#model/contract/agent/report.ts";
 import { ClusterName, NodeName } from "#model/contract/common.ts";
-import { NodeReport } from "#model/contract/report.ts";
 import { callJson, type Endpoint } from "../../command/shared/http-json.ts";
 import type { Session } from "../../command/shared/session.ts";
 import { Check } from "../cluster/checks/check.ts";

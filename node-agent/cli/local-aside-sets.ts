@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { AsideFacts, AsideSet } from "#model/contract/aside.ts";
+import type { AsideFacts, AsideSet } from "#model/contract/status/aside.ts";
 import { CliError, EXIT } from "../../command/shared/exit.ts";
 import type { Session } from "../../command/shared/session.ts";
 import { describeSet, storedSets } from "../storage/resync/aside-sets.ts";

@@ -1,4 +1,4 @@
-import type { Logs } from "#model/contract/logs.ts";
+import type { Logs } from "#model/contract/diagnostics/logs.ts";
 import { CliError, EXIT } from "../../command/shared/exit.ts";
 import type { Session } from "../../command/shared/session.ts";
 import { plain } from "../../command/shared/terminal.ts";

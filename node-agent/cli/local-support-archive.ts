@@ -1,4 +1,4 @@
-import { writeSupportArchive } from "#model/archive/support-archive.ts";
+import { writeSupportArchive } from "#model/module-file/support-archive.ts";
 import type { Session } from "../../command/shared/session.ts";
 import { NodeSecrets } from "../modules/installed/node-secrets.ts";
 import { readServiceLog } from "../platform/service-log.ts";

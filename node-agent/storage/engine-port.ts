@@ -15,7 +15,7 @@
  * disk or in the witness's record. A call with an outdated epoch is refused.
  */
 
-import type { ComparisonResult } from "#model/contract/comparison.ts";
+import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import type { LatencyCounts } from "#model/replication/latency-histogram.ts";
 import type { BootMs, Epoch, NodeId } from "#model/shared/ids.ts";
 import type { Result } from "#model/shared/result.ts";

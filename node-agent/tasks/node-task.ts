@@ -1,7 +1,8 @@
 /** The interface between the agent and the work that it does beside running modules. */
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
-import type { NodeOrder, NodeRequest, Question } from "#model/contract/node-queries.ts";
-import type { ModuleReport, NodeReport } from "#model/contract/report.ts";
+
+import type { NodeOrder, NodeRequest, Question } from "#model/contract/agent/node-queries.ts";
+import type { ModuleReport, NodeReport } from "#model/contract/agent/report.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { HostedModule } from "../modules/lifecycle/hosted-module.ts";
 
 /** A handler's result is the query's answer. An exception fails the query. */

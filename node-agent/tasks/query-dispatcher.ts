@@ -6,7 +6,7 @@ import {
   NodeRequest,
   QUERIES_PENDING_MAX,
   type QueryAnswer,
-} from "#model/contract/node-queries.ts";
+} from "#model/contract/agent/node-queries.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { Handlers, NodeTask } from "./node-task.ts";
 

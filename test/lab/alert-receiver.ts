@@ -1,5 +1,5 @@
 /** A webhook channel whose receiver runs on the control machine's loopback. */
-import { AlertMessage } from "#model/contract/alerts.ts";
+import { AlertMessage } from "#model/contract/status/alerts.ts";
 import { WEBHOOK_SECRET } from "../../functions/testing/webhook-receiver.ts";
 import { unwrap } from "../site/cluster-api.ts";
 import type { Site } from "../site/site.ts";

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { AddressSettings } from "#model/contract/configuration.ts";
+import type { AddressSettings } from "#model/contract/cluster/configuration.ts";
 import { OperatorClient } from "../../demo/operator-client.ts";
 import { MODULES_FOLDER, packModule } from "../setup/module-archive.ts";
 import { LAB_PROGRAM, OWN_CODE_CACHE, sharedAgentCode } from "../setup/shared-builds.ts";

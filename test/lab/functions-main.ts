@@ -14,7 +14,7 @@ import { createServer as createHttp } from "node:http";
 import { createServer as createHttps } from "node:https";
 import { join } from "node:path";
 import * as z from "zod/mini";
-import { KeyWithSecret } from "#model/contract/users.ts";
+import { KeyWithSecret } from "#model/contract/access/users.ts";
 import { ReplicatedTable } from "../../demo/cloud-emulator/testing/aws/dynamodb/replicated-table.ts";
 import { EmulatedDeployment } from "../../demo/cloud-emulator/testing/aws/lambda/deployment.ts";
 import { createCaKey, fileCaKey } from "../../functions/access/nodes/ca-key.ts";

@@ -12,7 +12,7 @@ const CHANGES: Readonly<
   Record<string, (releasesAhead: number) => readonly [original: string, replacement: string]>
 > = {
   // The later release supports a newer protocol and its predecessor.
-  "/model/contract/protocol.ts": (releasesAhead) => [
+  "/model/contract/agent/protocol.ts": (releasesAhead) => [
     "{ oldest: 2, newest: 2 }",
     `{ oldest: ${1 + releasesAhead}, newest: ${2 + releasesAhead} }`,
   ],

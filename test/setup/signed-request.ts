@@ -1,6 +1,6 @@
 /** Signs a request as an agent does, for tests that call the control plane directly. */
 import { createHash, type KeyObject, randomBytes, sign } from "node:crypto";
-import { canonicalRequest, SIGNATURE_HEADERS } from "#model/contract/signature.ts";
+import { canonicalRequest, SIGNATURE_HEADERS } from "#model/contract/access/signature.ts";
 
 /** `node` as `cluster/node`. */
 export function signedHeaders(

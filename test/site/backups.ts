@@ -1,5 +1,5 @@
 /** What the tests of backups share: a target outside the cluster, and the databases' own checks. */
-import type { ListedBackup } from "#model/contract/backup-lists.ts";
+import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
 import { waitFor } from "../lab/command.ts";
 import type { Database } from "./databases.ts";
 import type { Site } from "./site.ts";

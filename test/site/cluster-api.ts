@@ -1,6 +1,6 @@
 /** The control plane's HTTP API for one module. Polling it costs far less than running the CLI. */
-import type { ModuleReport } from "#model/contract/report.ts";
-import type { ClusterSnapshot, ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { ClusterSnapshot, ModuleView } from "#model/contract/status/snapshot.ts";
 import type { CallResult, OperatorClient } from "../../demo/operator-client.ts";
 import { waitFor } from "../lab/command.ts";
 

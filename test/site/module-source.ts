@@ -1,5 +1,5 @@
 /** Small modules that a test writes inline. */
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 
 export type ModuleSource = {
   /** @default /srv/NAME */

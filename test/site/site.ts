@@ -5,7 +5,7 @@
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { SERVER_CONTEXT_FILE, SYSTEM_SERVER_STATE } from "#model/contract/local-server.ts";
-import type { ClusterSnapshot, ModuleView } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot, ModuleView } from "#model/contract/status/snapshot.ts";
 import type { Health } from "#model/states/module-health.ts";
 import { whyNoFuse } from "../../demo/fuse-check.ts";
 import { OperatorClient } from "../../demo/operator-client.ts";

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Element } from "@xmldom/xmldom";
-import type { Registration } from "#model/contract/provisioning.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import { runCdk } from "../deploy-tools.ts";
 import { NEVER_COMPLETE } from "../first-attempt.ts";

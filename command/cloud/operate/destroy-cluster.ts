@@ -1,6 +1,6 @@
 /** `cluster destroy`: removes a cluster from the control plane, and deletes its cloud resources. */
 import { clusterApi } from "#model/contract/routes/cluster.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { removeModule } from "../../module/remove-module.ts";
 import { confirmDanger } from "../../shared/confirm.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";

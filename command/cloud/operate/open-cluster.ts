@@ -1,5 +1,5 @@
-import type { Registration } from "#model/contract/provisioning.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Session } from "../../shared/session.ts";
 import { requireSameNodes } from "../register-cluster.ts";

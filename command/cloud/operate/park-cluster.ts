@@ -1,5 +1,5 @@
 /** `cluster stop` and `cluster start`. */
-import type { CommandRequest } from "#model/contract/commands.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import { confirmDanger } from "../../shared/confirm.ts";
 import { followOperation } from "../../shared/follow-operation.ts";
 import type { Session } from "../../shared/session.ts";

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { AuditPage } from "#model/contract/users.ts";
+import { AuditPage } from "#model/contract/access/users.ts";
 import { TestServer } from "../../../functions/testing/test-server.ts";
 import { runCli } from "../../testing/run-cli.ts";
 

@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname, join, matchesGlob, posix } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import * as z from "zod/mini";
+import { PROJECT_COPY_CHARACTERS_MAX, type StoredProject } from "#model/contract/jobs/updates.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
-import { PROJECT_COPY_CHARACTERS_MAX, type StoredProject } from "#model/contract/updates.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { confirmDanger } from "../../shared/confirm.ts";

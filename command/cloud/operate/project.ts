@@ -1,5 +1,5 @@
 /** An existing cloud project, with a session on its cluster. */
-import type { Registration } from "#model/contract/provisioning.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Session } from "../../shared/session.ts";

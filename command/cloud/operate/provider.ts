@@ -1,5 +1,5 @@
 /** The cloud resources of one cluster, as `cluster update`, `stop`, `start` and `destroy` act on them. */
-import type { Registration } from "#model/contract/provisioning.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 
 /** What a plan does to the nodes. */

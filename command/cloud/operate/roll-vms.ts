@@ -1,7 +1,7 @@
 /** Runs an update job, and changes each VM when the job has taken its node out of service. */
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
+import type { UpdateProgress, UpdateRequest } from "#model/contract/jobs/updates.ts";
 import { updateApi } from "#model/contract/routes/job.ts";
-import type { UpdateProgress, UpdateRequest } from "#model/contract/updates.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { followJob } from "../../shared/follow-job.ts";
 import type { Session } from "../../shared/session.ts";

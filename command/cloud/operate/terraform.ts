@@ -1,7 +1,7 @@
 /** Changes the resources of an Azure or Google Cloud project. Each plan is checked before it is applied. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import type { Registration } from "#model/contract/provisioning.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import { findTerraform, runStep } from "../deploy-tools.ts";
 import type { Project } from "./project.ts";

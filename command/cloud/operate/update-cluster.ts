@@ -1,9 +1,10 @@
 /** `cluster update`: changes a project, and applies it without stopping more than one node at a time. */
+
+import type { UpdateRequest } from "#model/contract/jobs/updates.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { updateApi } from "#model/contract/routes/job.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
-import type { UpdateRequest } from "#model/contract/updates.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import { showJob } from "../../shared/follow-job.ts";
 import type { Session } from "../../shared/session.ts";

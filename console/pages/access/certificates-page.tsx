@@ -15,7 +15,7 @@ import {
   type CertificateList,
   certificateStatus,
   type NodeCertificate,
-} from "#model/contract/credentials.ts";
+} from "#model/contract/access/credentials.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";

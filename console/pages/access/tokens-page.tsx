@@ -4,7 +4,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
 import { useState } from "react";
-import type { JoinTokenView } from "#model/contract/credentials.ts";
+import type { JoinTokenView } from "#model/contract/access/credentials.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";

@@ -5,7 +5,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
-import { grantsText } from "#model/contract/grants.ts";
+import { grantsText } from "#model/contract/access/grants.ts";
 import { useSession } from "../../shell/session.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { KeysSection } from "./keys-section.tsx";

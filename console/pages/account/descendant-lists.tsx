@@ -1,7 +1,7 @@
 import TextContent from "@cloudscape-design/components/text-content";
 import type { ReactNode } from "react";
-import { grantsText } from "#model/contract/grants.ts";
-import type { Descendants, KeyView, PersonView } from "#model/contract/users.ts";
+import { grantsText } from "#model/contract/access/grants.ts";
+import type { Descendants, KeyView, PersonView } from "#model/contract/access/users.ts";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import type { Loaded } from "../../shell/use-loaded.ts";
 

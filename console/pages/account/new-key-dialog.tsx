@@ -2,7 +2,7 @@ import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import Select from "@cloudscape-design/components/select";
 import { useState } from "react";
-import type { Grants } from "#model/contract/grants.ts";
+import type { Grants } from "#model/contract/access/grants.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { Dialog } from "../../shell/dialog.tsx";

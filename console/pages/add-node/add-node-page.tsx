@@ -4,7 +4,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
 import { useState } from "react";
-import type { TokenAnswer, TokenRequest } from "#model/contract/enrolment.ts";
+import type { TokenAnswer, TokenRequest } from "#model/contract/access/enrolment.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";

@@ -3,7 +3,7 @@ import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { type FormEvent, useState } from "react";
-import type { TokenRequest } from "#model/contract/enrolment.ts";
+import type { TokenRequest } from "#model/contract/access/enrolment.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { addressError, nextNodeName, nodeNameError } from "../../view/join-checks.ts";

@@ -5,14 +5,14 @@ import SegmentedControl from "@cloudscape-design/components/segmented-control";
 import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
+import { alertApi } from "#model/contract/routes/alert.ts";
+import { unchecked } from "#model/contract/routes/request.ts";
 import {
   type ChannelKind,
   ChannelName,
   SMTP_PORTS,
   SMTP_SECURITIES,
-} from "#model/contract/alerts.ts";
-import { alertApi } from "#model/contract/routes/alert.ts";
-import { unchecked } from "#model/contract/routes/request.ts";
+} from "#model/contract/status/alerts.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
 import type { ShownSecret } from "../../shell/secret-dialog.tsx";

@@ -8,7 +8,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
 import { baseFor, type Period, restorablePeriods } from "#model/backup/restore-point.ts";
-import type { ListedBackup } from "#model/contract/backup-lists.ts";
+import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { momentText } from "../../view/format.ts";
 import { COLOR_OF_TONE } from "../module/tone-colors.ts";

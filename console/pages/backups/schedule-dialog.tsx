@@ -9,9 +9,9 @@ import {
   BACKUP_KEEP,
   BASE_EVERY_MS,
   type EnableRequest,
-} from "#model/contract/backups.ts";
+} from "#model/contract/jobs/backups.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
 import { SecretDialog } from "../../shell/secret-dialog.tsx";

@@ -5,7 +5,7 @@ import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
-import type { FleetRow } from "#model/contract/fleet.ts";
+import type { FleetRow } from "#model/contract/status/fleet.ts";
 import { clusterHealthLabel } from "#model/states/module-health.ts";
 import { HealthBadge } from "../../shell/badges.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";

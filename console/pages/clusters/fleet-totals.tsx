@@ -1,7 +1,7 @@
 import Container from "@cloudscape-design/components/container";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import type { FleetTotals } from "#model/contract/fleet.ts";
-import type { Health } from "#model/contract/snapshot.ts";
+import type { FleetTotals } from "#model/contract/status/fleet.ts";
+import type { Health } from "#model/contract/status/snapshot.ts";
 import { NO_MODULES } from "#model/states/module-health.ts";
 import { HealthBadge } from "../../shell/badges.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";

@@ -1,8 +1,8 @@
 import { useEffect, useState } from "react";
 import { useSearchParams } from "react-router";
-import type { FleetPage, FleetTotals } from "#model/contract/fleet.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
-import { Health } from "#model/contract/snapshot.ts";
+import type { FleetPage, FleetTotals } from "#model/contract/status/fleet.ts";
+import { Health } from "#model/contract/status/snapshot.ts";
 import type { ApiProblem } from "../../api/client.ts";
 import { usePolledRoute } from "../../shell/use-polled-route.ts";
 

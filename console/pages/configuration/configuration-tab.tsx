@@ -3,7 +3,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
 import { useNavigate } from "react-router";
 import { moduleApi } from "#model/contract/routes/module.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { DeleteDialog } from "../../shell/delete-dialog.tsx";

@@ -1,5 +1,5 @@
 import Alert from "@cloudscape-design/components/alert";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { hostNameIn, hostNameLoss } from "#model/module/host-name-loss.ts";
 import { useSource } from "./use-source.ts";
 

@@ -1,6 +1,6 @@
 import Box from "@cloudscape-design/components/box";
-import type { ModuleUploadAnswer } from "#model/contract/configuration.ts";
-import type { ModuleSource } from "#model/contract/drafts.ts";
+import type { ModuleUploadAnswer } from "#model/contract/cluster/configuration.ts";
+import type { ModuleSource } from "#model/contract/cluster/drafts.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { ProblemList } from "../../editor/problem-list.tsx";
 import { SourceDiff } from "../../editor/source-diff.tsx";

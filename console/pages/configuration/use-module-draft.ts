@@ -1,6 +1,6 @@
 import { useState } from "react";
-import type { ModuleSource } from "#model/contract/drafts.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleSource } from "#model/contract/cluster/drafts.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { type Draft, newDraft } from "../../editor/draft.ts";
 import { openDraft } from "../../editor/open-draft.ts";
 import { useValidation } from "../../editor/use-validation.ts";

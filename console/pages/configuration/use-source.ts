@@ -1,4 +1,4 @@
-import type { ModuleSource } from "#model/contract/drafts.ts";
+import type { ModuleSource } from "#model/contract/cluster/drafts.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { type Loaded, useLoaded } from "../../shell/use-loaded.ts";

@@ -5,7 +5,7 @@ import RadioGroup from "@cloudscape-design/components/radio-group";
 import Spinner from "@cloudscape-design/components/spinner";
 import { useState } from "react";
 import { moduleApi } from "#model/contract/routes/module.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useAction } from "../../actions/use-action.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";

@@ -1,6 +1,6 @@
 import Modal from "@cloudscape-design/components/modal";
 import Spinner from "@cloudscape-design/components/spinner";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { SourceDiff } from "../../editor/source-diff.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSource } from "./use-source.ts";

@@ -5,7 +5,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table from "@cloudscape-design/components/table";
 import { useState } from "react";
 import { jobApi } from "#model/contract/routes/job.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle, openDrains } from "#model/jobs/job-text.ts";
 import { useForbidden } from "../../actions/action-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";

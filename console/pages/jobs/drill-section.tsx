@@ -8,7 +8,7 @@ import ExpandableSection from "@cloudscape-design/components/expandable-section"
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { jobApi } from "#model/contract/routes/job.ts";
 import { pathOf } from "#model/contract/routes/request.ts";
 import { reportFileName } from "#model/jobs/drill-report.ts";

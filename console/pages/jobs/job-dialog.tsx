@@ -1,7 +1,7 @@
 import Spinner from "@cloudscape-design/components/spinner";
 import { type ReactNode, useEffect, useState } from "react";
 import type * as z from "zod/mini";
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import type { jobApi } from "#model/contract/routes/job.ts";
 import { buildRequest } from "#model/contract/routes/request.ts";
 import type { JsonRoute, ParamsOf } from "#model/contract/routes/route.ts";

@@ -2,7 +2,7 @@ import Box from "@cloudscape-design/components/box";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Steps from "@cloudscape-design/components/steps";
-import type { ReceivedJob, ReceivedTask } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob, ReceivedTask } from "#model/contract/jobs/received-jobs.ts";
 import { isBackupKind, STATE_STYLES, stepTitle, visibleSteps } from "#model/jobs/job-text.ts";
 import { INDICATOR_OF_TONE } from "../../view/node-appearance.ts";
 

@@ -8,7 +8,7 @@ import RadioGroup from "@cloudscape-design/components/radio-group";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { type ReactNode, useState } from "react";
 import { jobApi } from "#model/contract/routes/job.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";

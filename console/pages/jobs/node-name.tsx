@@ -1,5 +1,5 @@
 import Badge from "@cloudscape-design/components/badge";
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
 
 const LABELS: Partial<Record<ReceivedJob["state"], string>> = {

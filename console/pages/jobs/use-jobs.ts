@@ -1,5 +1,5 @@
 import { useEffect } from "react";
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import type { backupApi } from "#model/contract/routes/backup.ts";
 import { jobApi, type protectApi } from "#model/contract/routes/job.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";

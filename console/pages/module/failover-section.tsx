@@ -7,7 +7,7 @@ import ExpandableSection from "@cloudscape-design/components/expandable-section"
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
-import type { FailoverPicture, FailoverSummary } from "#model/contract/failover.ts";
+import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
 import { describeProblem } from "../../api/client.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import {

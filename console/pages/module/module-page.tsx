@@ -7,7 +7,7 @@ import Spinner from "@cloudscape-design/components/spinner";
 import Tabs from "@cloudscape-design/components/tabs";
 import { lazy, Suspense } from "react";
 import { useParams, useSearchParams } from "react-router";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { WRITES_SET_ASIDE } from "#model/states/lost-writes.ts";
 import { healthLabel } from "#model/states/module-health.ts";
 import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";

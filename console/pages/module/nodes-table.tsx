@@ -3,7 +3,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { versionText } from "#model/states/reported-health.ts";
 import { Age, Elapsed, NodeStateBadge } from "../../shell/badges.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";

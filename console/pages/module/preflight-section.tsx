@@ -8,8 +8,8 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator, {
   type StatusIndicatorProps,
 } from "@cloudscape-design/components/status-indicator";
-import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { PreflightFinding, PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { describeProblem } from "../../api/client.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { momentText } from "../../view/format.ts";

@@ -5,7 +5,7 @@ import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Table from "@cloudscape-design/components/table";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { INDICATOR_OF_TONE } from "../../view/node-appearance.ts";
 import { type ReplicationEntry, replicationOf } from "../../view/replication-view.ts";

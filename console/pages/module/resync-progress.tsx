@@ -1,5 +1,5 @@
 import ProgressBar from "@cloudscape-design/components/progress-bar";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { resyncOf, resyncPercent, resyncRemainderText } from "#model/states/resync-text.ts";
 import { bytesText } from "../../view/format.ts";
 

@@ -1,6 +1,6 @@
 import { useCallback, useEffect, useState } from "react";
-import type { FailoverPicture, FailoverSummary } from "#model/contract/failover.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
+import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
 import type { ApiProblem } from "../../api/client.ts";
 import { useSession } from "../../shell/session.tsx";
 

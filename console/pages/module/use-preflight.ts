@@ -1,7 +1,7 @@
 import { useCallback, useEffect, useState } from "react";
-import type { Preflight } from "#model/contract/preflight.ts";
+import type { Preflight } from "#model/contract/diagnostics/preflight.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { ApiProblem } from "../../api/client.ts";
 import { useSession } from "../../shell/session.tsx";
 

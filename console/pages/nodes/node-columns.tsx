@@ -1,6 +1,6 @@
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TableProps } from "@cloudscape-design/components/table";
-import type { NodeView } from "#model/contract/snapshot.ts";
+import type { NodeView } from "#model/contract/status/snapshot.ts";
 import { Age } from "../../shell/badges.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { momentText } from "../../view/format.ts";

@@ -2,7 +2,7 @@ import Box from "@cloudscape-design/components/box";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { HealthBadge, MaintenanceBadge, NodeStateBadge } from "../../shell/badges.tsx";

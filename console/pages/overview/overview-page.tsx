@@ -7,7 +7,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
 import type { ReactNode } from "react";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { ActionButton } from "../../actions/action-button.tsx";
 import { describeProblem } from "../../api/client.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";

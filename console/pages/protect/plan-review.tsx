@@ -5,7 +5,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table from "@cloudscape-design/components/table";
 import type { ReactNode } from "react";
-import type { PlanFinding, ProtectionPlan } from "#model/contract/protect.ts";
+import type { PlanFinding, ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { planConsequences, planSections, planTitle } from "#model/jobs/protect-text.ts";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";

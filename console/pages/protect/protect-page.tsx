@@ -5,7 +5,7 @@ import Header from "@cloudscape-design/components/header";
 import Spinner from "@cloudscape-design/components/spinner";
 import { type ReactNode, useState } from "react";
 import { useSearchParams } from "react-router";
-import type { ProtectionPlan } from "#model/contract/protect.ts";
+import type { ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { protectApi } from "#model/contract/routes/job.ts";
 import { useWhyNotAdmin } from "../../shell/admin-button.tsx";

@@ -10,7 +10,7 @@ import RadioGroup from "@cloudscape-design/components/radio-group";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Textarea from "@cloudscape-design/components/textarea";
 import type { ReactNode } from "react";
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";

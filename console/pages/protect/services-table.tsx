@@ -1,7 +1,7 @@
 import Header from "@cloudscape-design/components/header";
 import Table from "@cloudscape-design/components/table";
 import type { ReactNode } from "react";
-import type { ServiceList } from "#model/contract/protect.ts";
+import type { ServiceList } from "#model/contract/protect/protect.ts";
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { EmptyTable } from "../../shell/empty-table.tsx";

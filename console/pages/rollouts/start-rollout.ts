@@ -1,6 +1,6 @@
-import { ARCHIVE_BYTES_MAX } from "#model/contract/configuration.ts";
-import type { RolloutRequest } from "#model/contract/jobs.ts";
-import type { ReceivedJob } from "#model/contract/received-jobs.ts";
+import { ARCHIVE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
+import type { RolloutRequest } from "#model/contract/jobs/jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { rolloutApi } from "#model/contract/routes/job.ts";
 import type { Result } from "#model/shared/result.ts";
 import type { ApiClient, ApiProblem } from "../../api/client.ts";

@@ -8,7 +8,7 @@ import Input from "@cloudscape-design/components/input";
 import Select, { type SelectProps } from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
-import type { AddressDrivers } from "#model/contract/address-drivers.ts";
+import type { AddressDrivers } from "#model/contract/cluster/address-drivers.ts";
 import { ModuleName } from "#model/contract/common.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";

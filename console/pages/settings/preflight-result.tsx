@@ -1,6 +1,6 @@
 import Box from "@cloudscape-design/components/box";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
-import type { AddressPreflight } from "#model/contract/address-drivers.ts";
+import type { AddressPreflight } from "#model/contract/cluster/address-drivers.ts";
 
 const INDICATORS = { green: "success", red: "error", unknown: "warning" } as const;
 const ORDER = ["red", "unknown", "green"];

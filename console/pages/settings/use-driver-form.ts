@@ -3,7 +3,7 @@ import type {
   AddressDrivers,
   AddressPreflight,
   AddressProposal,
-} from "#model/contract/address-drivers.ts";
+} from "#model/contract/cluster/address-drivers.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
 import { useWhyNotAdmin } from "../../shell/admin-button.tsx";

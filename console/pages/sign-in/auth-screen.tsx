@@ -1,7 +1,7 @@
 /** Shown instead of any page until the user has signed in and replaced a temporary password. */
 import Box from "@cloudscape-design/components/box";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import type { Me } from "#model/contract/users.ts";
+import type { Me } from "#model/contract/access/users.ts";
 import type { ApiClient } from "../../api/client.ts";
 import { PasswordForm } from "../account/password-form.tsx";
 import { NarrowPage, SignInPage } from "./sign-in-page.tsx";

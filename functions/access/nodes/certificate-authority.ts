@@ -21,7 +21,11 @@ import {
   X509Certificate,
   X509CertificateGenerator,
 } from "@peculiar/x509";
-import { CERTIFICATE_DAYS, CONTROL_PLANE_DNS_NAME, nodeUri } from "#model/contract/enrolment.ts";
+import {
+  CERTIFICATE_DAYS,
+  CONTROL_PLANE_DNS_NAME,
+  nodeUri,
+} from "#model/contract/access/enrolment.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { CaKey } from "./ca-key.ts";
 

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CONTROL_PLANE_DNS_NAME, nodeUri, TokenAnswer } from "#model/contract/enrolment.ts";
+import { CONTROL_PLANE_DNS_NAME, nodeUri, TokenAnswer } from "#model/contract/access/enrolment.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { TestServer } from "../../testing/test-server.ts";
 

@@ -11,7 +11,7 @@ import {
   TOKEN_LIFE_MS,
   type TokenAnswer,
   type TokenRequest,
-} from "#model/contract/enrolment.ts";
+} from "#model/contract/access/enrolment.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { declareNode } from "../../state/change-cluster.ts";

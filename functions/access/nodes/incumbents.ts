@@ -4,7 +4,7 @@
  * seen. A control plane with several processes also reads the contacts that the others recorded.
  * An agent's `run` identifies its process and machine, and `hears` lists the peers that it can reach.
  */
-import { ACCEPT_CONDITION, type TakeoverAnswer } from "#model/contract/agent-run.ts";
+import { ACCEPT_CONDITION, type TakeoverAnswer } from "#model/contract/agent/agent-run.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import {
   type AgentRun,

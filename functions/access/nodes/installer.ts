@@ -5,8 +5,8 @@
  */
 
 import { createHash } from "node:crypto";
-import type { TokenAnswer } from "#model/contract/enrolment.ts";
-import { NodePackage } from "#model/contract/patching.ts";
+import type { TokenAnswer } from "#model/contract/access/enrolment.ts";
+import { NodePackage } from "#model/contract/jobs/patching.ts";
 import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
 
 export { NodePackage };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ModuleEntry, NodeConfiguration } from "#model/contract/configuration.ts";
+import type { ModuleEntry, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import { moduleEntry } from "../../testing/put-cluster.ts";
 import { mergeRecovery } from "./merge-recovery.ts";

@@ -1,6 +1,6 @@
+import { CERTIFICATE_DAYS } from "#model/contract/access/enrolment.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { MODULES_MAX, REVOKED_MAX } from "#model/contract/common.ts";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
-import { CERTIFICATE_DAYS } from "#model/contract/enrolment.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 
 /**

@@ -1,6 +1,7 @@
 /** Changes a node's addresses. The node keeps its key, its modules and its data. */
-import type { ClusterSettings } from "#model/contract/configuration.ts";
-import type { NodeAddresses } from "#model/contract/enrolment.ts";
+
+import type { NodeAddresses } from "#model/contract/access/enrolment.ts";
+import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { parseIpv4, parseIpv6 } from "#model/module/address.ts";
 import { areEqual } from "#model/shared/equal.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ReplicationFacts } from "#model/contract/report.ts";
+import type { ReplicationFacts } from "#model/contract/agent/report.ts";
 import { assert } from "#model/shared/assert.ts";
 import { ok } from "#model/shared/result.ts";
 import { memoryControlPlane } from "../../testing/memory-control-plane.ts";

@@ -1,4 +1,4 @@
-import type { LastServed, Predecessor } from "#model/contract/enrolment.ts";
+import type { LastServed, Predecessor } from "#model/contract/access/enrolment.ts";
 import type { Versioned } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE, type ReportRecord } from "../../state/records.ts";

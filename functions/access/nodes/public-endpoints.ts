@@ -2,7 +2,7 @@
  * The public URLs at which nodes may trust this control plane. The CA signs only URLs that an admin
  * used to enrol nodes, because anyone can route requests here under another host name.
  */
-import { PublicEndpoint, publicEndpointStatement } from "#model/contract/public-endpoint.ts";
+import { PublicEndpoint, publicEndpointStatement } from "#model/contract/agent/public-endpoint.ts";
 import type { RecordStore } from "../../state/ports.ts";
 import type { CertificateAuthority } from "./certificate-authority.ts";
 

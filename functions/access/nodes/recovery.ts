@@ -3,8 +3,8 @@
  * when it enrols, so an interrupted recovery can be repeated.
  */
 import { createHash } from "node:crypto";
+import type { RecoveryPiece, RecoveryRequest } from "#model/contract/agent/recovery.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { RecoveryPiece, RecoveryRequest } from "#model/contract/recovery.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE, type TokenRecord } from "../../state/records.ts";

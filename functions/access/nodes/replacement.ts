@@ -1,5 +1,5 @@
 /** Replaces a node's machine. The new machine inherits the name but no data. */
-import type { TokenAnswer, TokenRequest } from "#model/contract/enrolment.ts";
+import type { TokenAnswer, TokenRequest } from "#model/contract/access/enrolment.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";

@@ -1,6 +1,6 @@
 import { createHash, generateKeyPairSync, randomBytes, sign } from "node:crypto";
 import { beforeEach, describe, expect, test } from "vitest";
-import { canonicalRequest } from "#model/contract/signature.ts";
+import { canonicalRequest } from "#model/contract/access/signature.ts";
 import { type IncomingRequest, SignatureVerifier } from "./request-signature.ts";
 
 const NOW_MS = 1_800_000_000_000;

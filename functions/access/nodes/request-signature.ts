@@ -3,14 +3,14 @@
  * each nonce is remembered for as long as the request's timestamp is acceptable.
  */
 import { createHash, createPublicKey, type KeyObject, verify } from "node:crypto";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import {
   CLOCK_SKEW_MS_MAX,
   canonicalRequest,
   canonicalTarget,
   parseSigner,
   SignatureHeaders,
-} from "#model/contract/signature.ts";
+} from "#model/contract/access/signature.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { memoryNonces, type Nonces } from "../../state/nonces.ts";
 

@@ -1,8 +1,8 @@
 /** User accounts. Admins manage them, but only ever see a temporary password. */
 
+import { type Grants, roleIn } from "#model/contract/access/grants.ts";
+import type { PersonView } from "#model/contract/access/users.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { type Grants, roleIn } from "#model/contract/grants.ts";
-import type { PersonView } from "#model/contract/users.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { joinLineages } from "./lineage.ts";

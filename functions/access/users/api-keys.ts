@@ -3,9 +3,9 @@
  * removing the account or one of its roles restricts the key too.
  */
 
+import { areWithin, commonGrants, type Grants, roleIn } from "#model/contract/access/grants.ts";
+import type { KeyView } from "#model/contract/access/users.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { areWithin, commonGrants, type Grants, roleIn } from "#model/contract/grants.ts";
-import type { KeyView } from "#model/contract/users.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Versioned } from "../../state/collection.ts";
 import { StoreError } from "../../state/ports.ts";

@@ -6,7 +6,7 @@
  * is therefore stored before the change. Abandoned pending records become entries when the log is
  * read.
  */
-import { AuditDraft, type AuditEntry, type AuditPage } from "#model/contract/users.ts";
+import { AuditDraft, type AuditEntry, type AuditPage } from "#model/contract/access/users.ts";
 import { Collection } from "../../state/collection.ts";
 import {
   type Clock,

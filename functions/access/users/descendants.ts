@@ -1,6 +1,6 @@
 /** Finds and revokes what a key or user has created, as far as the caller manages it. */
-import { areWithin, roleIn } from "#model/contract/grants.ts";
-import type { Descendants, KeyView } from "#model/contract/users.ts";
+import { areWithin, roleIn } from "#model/contract/access/grants.ts";
+import type { Descendants, KeyView } from "#model/contract/access/users.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { viewOf } from "./accounts.ts";
 import type { KeyRecord } from "./records.ts";

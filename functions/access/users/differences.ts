@@ -1,5 +1,5 @@
 /** Lists the changed fields of a value, by path, for the audit log. */
-import type { AuditDifference } from "#model/contract/users.ts";
+import type { AuditDifference } from "#model/contract/access/users.ts";
 
 const DIFFERENCES_MAX = 40;
 const TEXT_MAX = 120;

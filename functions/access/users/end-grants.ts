@@ -1,5 +1,5 @@
 /** Removes a deleted cluster's grants, which would otherwise apply to a new cluster of the same name. */
-import type { Grants } from "#model/contract/grants.ts";
+import type { Grants } from "#model/contract/access/grants.ts";
 import type { Collection } from "../../state/collection.ts";
 import { listAll } from "../../state/list-all.ts";
 import { type RecordStore, StoreError } from "../../state/ports.ts";

@@ -1,6 +1,7 @@
 /** Creates the first admin of a new control plane with a one-time setup token. */
+
+import { EVERY_CLUSTER } from "#model/contract/access/grants.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { EVERY_CLUSTER } from "#model/contract/grants.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { type Accounts, localId } from "./accounts.ts";

@@ -5,8 +5,8 @@
  */
 import { randomBytes } from "node:crypto";
 import type { ClientAuth, Configuration, ServerMetadata } from "openid-client";
+import type { ProviderSettings } from "#model/contract/access/users.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { ProviderSettings } from "#model/contract/users.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Versioned } from "../../state/collection.ts";
 import { EVERYWHERE } from "../../state/records.ts";

@@ -5,8 +5,8 @@
  */
 import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from "node:crypto";
 import * as z from "zod/mini";
+import { PASSWORD_LENGTH_MIN } from "#model/contract/access/users.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { PASSWORD_LENGTH_MIN } from "#model/contract/users.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 
 export const PasswordHash = z.object({

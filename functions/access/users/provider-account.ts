@@ -1,7 +1,8 @@
 /** Creates or updates the account of an identity provider's user at each sign-in. */
+
+import { type Grants, joinedGrants } from "#model/contract/access/grants.ts";
+import type { ProviderSettings } from "#model/contract/access/users.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { type Grants, joinedGrants } from "#model/contract/grants.ts";
-import type { ProviderSettings } from "#model/contract/users.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { sha256, type UserDeps } from "./user.ts";

@@ -3,9 +3,9 @@
  * condition on a single record, so every store can enforce it.
  */
 import * as z from "zod/mini";
+import { Grants } from "#model/contract/access/grants.ts";
+import { ProviderSettings } from "#model/contract/access/users.ts";
 import { Id, UnixMs, Word } from "#model/contract/common.ts";
-import { Grants } from "#model/contract/grants.ts";
-import { ProviderSettings } from "#model/contract/users.ts";
 import { Collection } from "../../state/collection.ts";
 import type { RecordStore } from "../../state/ports.ts";
 import { PasswordHash } from "./passwords.ts";

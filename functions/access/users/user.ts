@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { EVERY_CLUSTER, type Grants } from "#model/contract/grants.ts";
-import { MACHINE_NAME } from "#model/contract/users.ts";
+import { EVERY_CLUSTER, type Grants } from "#model/contract/access/grants.ts";
+import { MACHINE_NAME } from "#model/contract/access/users.ts";
 import type { Clock, Logger, Random } from "../../state/ports.ts";
 import type { Passwords } from "./passwords.ts";
 import type { UserRecords } from "./records.ts";

@@ -4,7 +4,7 @@
  * lease.
  */
 
-import type { EventBridgeEvent } from "#model/contract/event-bridge.ts";
+import type { EventBridgeEvent } from "#model/contract/cluster/event-bridge.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { nodesOnInstance } from "../../state/instance-index.ts";
 import { clusterTopic } from "../../state/signals.ts";

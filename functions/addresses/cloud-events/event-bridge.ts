@@ -6,8 +6,8 @@
  */
 
 import * as z from "zod/mini";
+import type { EventBridgeEvent } from "#model/contract/cluster/event-bridge.ts";
 import { Word } from "#model/contract/common.ts";
-import type { EventBridgeEvent } from "#model/contract/event-bridge.ts";
 
 const Instance = z.string().check(z.regex(/^i-[0-9a-z]{1,40}$/));
 const INSTANCES_MAX = 1000;

@@ -7,7 +7,7 @@ import {
   BY_MODULE,
   ByModuleSettings,
   type ClusterSettings,
-} from "#model/contract/configuration.ts";
+} from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { findCloudDriver } from "./cloud-drivers.ts";

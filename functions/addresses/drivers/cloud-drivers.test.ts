@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { addressDriverOf } from "#model/contract/configuration.ts";
+import { addressDriverOf } from "#model/contract/cluster/configuration.ts";
 import { checkAddressSettings, permissionsOf } from "./cloud-drivers.ts";
 
 const SETTINGS = {

@@ -9,7 +9,7 @@ import {
   BY_MODULE,
   ByModuleSettings,
   type ClusterSettings,
-} from "#model/contract/configuration.ts";
+} from "#model/contract/cluster/configuration.ts";
 import type { AddressDriver } from "../reconciler/address-driver.ts";
 import { ElasticIpSettings, elasticIpPolicy } from "./aws/elastic-ip/settings.ts";
 import { EniSettings, eniPolicy } from "./aws/eni/settings.ts";

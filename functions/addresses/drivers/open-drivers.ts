@@ -1,5 +1,5 @@
 /** Selects a module's driver. Cloud drivers are cached until their settings change. */
-import { addressDriverOf, type ClusterSettings } from "#model/contract/configuration.ts";
+import { addressDriverOf, type ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { AddressDriver } from "../reconciler/address-driver.ts";
 import { arpDriver } from "./arp/arp-driver.ts";

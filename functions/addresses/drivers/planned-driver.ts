@@ -2,7 +2,7 @@
  * Builds a driver from three functions: `observe` reads the cloud, the pure `plan` decides, and
  * `act` applies a change. This file merges the results for several resources and handles failures.
  */
-import type { PreflightFinding } from "#model/contract/preflight.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import type {
   AddressDriver,
   Call,

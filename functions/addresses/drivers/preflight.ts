@@ -2,7 +2,7 @@
  * Checks, without changing anything, that the address could move to a node: plans as if that node
  * were primary, then dry-runs the plan.
  */
-import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
+import type { PreflightFinding, PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
 import type { Call, DesiredAddress, Problem } from "../reconciler/address-driver.ts";
 import { problemOf } from "./call-failed.ts";
 import type { Finding, Mechanism } from "./planned-driver.ts";

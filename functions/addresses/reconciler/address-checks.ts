@@ -3,7 +3,7 @@
  * through a queue. A sweep also checks every address once a minute.
  */
 import * as z from "zod/mini";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { Logger, WorkQueue } from "../../state/ports.ts";
 
 export interface AddressChecks {

@@ -3,7 +3,7 @@
  * reconciler observes, takes one step and observes again. Drivers are stateless, so the process can
  * crash between any two calls. See functions/addresses/drivers/README.md to add one.
  */
-import type { PreflightFinding } from "#model/contract/preflight.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 
 /** The part of the desired address state that mirrors and farms share. */
 export interface DesiredState {

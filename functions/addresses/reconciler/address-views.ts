@@ -1,5 +1,8 @@
 /** Publishes an address's status as a stored view and as events. */
-import { type AddressView, AddressView as AddressViewSchema } from "#model/contract/snapshot.ts";
+import {
+  type AddressView,
+  AddressView as AddressViewSchema,
+} from "#model/contract/status/snapshot.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { clusterTopic } from "../../state/signals.ts";

@@ -1,4 +1,4 @@
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { FarmNode } from "./address-driver.ts";
 
 /** `report` is null if the node has not reported recently or does not have the module yet. */

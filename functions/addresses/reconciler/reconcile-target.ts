@@ -1,6 +1,6 @@
 /** Derives a module's desired address state from the current records. */
 import { haveStartScriptsEnded } from "#model/checking/start-scripts-ended.ts";
-import type { ClusterSettings, ModuleEntry } from "#model/contract/configuration.ts";
+import type { ClusterSettings, ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import type { Arbiter } from "../../witness/arbiter/step.ts";

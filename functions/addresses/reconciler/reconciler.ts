@@ -7,7 +7,7 @@
  * call is aborted. Such a call can still take effect late, so the address is rechecked after a
  * move, after startup (`RECHECK_DELAYS_MS`), and when an abandoned call completes.
  */
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";

@@ -1,9 +1,9 @@
 /** Users manage their own API keys. Global admins manage all keys. */
 
+import { grantsText } from "#model/contract/access/grants.ts";
+import type { Descendants, KeyView } from "#model/contract/access/users.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { grantsText } from "#model/contract/grants.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import type { Descendants, KeyView } from "#model/contract/users.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { descendantsOf, revokeDescendants } from "../../access/users/descendants.ts";
 import type { User } from "../../access/users/user.ts";

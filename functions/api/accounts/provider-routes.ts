@@ -1,7 +1,7 @@
+import { ProviderView } from "#model/contract/access/users.ts";
 import { failure } from "#model/contract/errors.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
-import { ProviderView } from "#model/contract/users.ts";
 import { err, ok } from "#model/shared/result.ts";
 import type { ApiDeps } from "../http/api-deps.ts";
 import { line, providerCommandLine } from "../http/command-lines.ts";

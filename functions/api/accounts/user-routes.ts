@@ -1,7 +1,7 @@
+import { type Grants, grantsText } from "#model/contract/access/grants.ts";
+import type { Descendants } from "#model/contract/access/users.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { type Grants, grantsText } from "#model/contract/grants.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import type { Descendants } from "#model/contract/users.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { localId } from "../../access/users/accounts.ts";
 import { descendantsOf } from "../../access/users/descendants.ts";

@@ -1,6 +1,6 @@
 /** Tests sign-in, cookies and the audit log against the real listener. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { AuditPage, KeyWithSecret, Me, PersonWithPassword } from "#model/contract/users.ts";
+import { AuditPage, KeyWithSecret, Me, PersonWithPassword } from "#model/contract/access/users.ts";
 import { type Answer, call, TestServer } from "../../testing/test-server.ts";
 
 const NAME = "farm.example";

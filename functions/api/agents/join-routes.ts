@@ -1,6 +1,6 @@
 /** Attested joins, and the rules that allow machines to use them. */
 
-import { ruleText } from "#model/contract/attested-join.ts";
+import { ruleText } from "#model/contract/access/attested-join.ts";
 import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { ok } from "#model/shared/result.ts";

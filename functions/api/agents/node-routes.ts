@@ -1,7 +1,7 @@
 /** Agent routes. The signature alone identifies the node; no path or body can override it. */
 
 import { failure } from "#model/contract/errors.ts";
-import { TargetQuestion } from "#model/contract/moves.ts";
+import { TargetQuestion } from "#model/contract/jobs/moves.ts";
 import { agentApi } from "#model/contract/routes/agent.ts";
 import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
 import { err, ok } from "#model/shared/result.ts";

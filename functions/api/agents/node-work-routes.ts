@@ -3,7 +3,7 @@
  * CA, to keep their bundle small and quick to start.
  */
 
-import { COMMANDS_PER_POLL_MAX } from "#model/contract/commands.ts";
+import { COMMANDS_PER_POLL_MAX } from "#model/contract/agent/commands.ts";
 import { agentApi } from "#model/contract/routes/agent.ts";
 import { isSwitchoverDue } from "#model/health/probe-results.ts";
 import { ok } from "#model/shared/result.ts";

@@ -1,9 +1,9 @@
-import { loadModule } from "#model/archive/load-module.ts";
 import { describeRules } from "#model/checking/describe-rules.ts";
-import type { CheckerChange } from "#model/contract/checker-history.ts";
+import type { CheckerChange } from "#model/contract/diagnostics/checker-history.ts";
 import { failure } from "#model/contract/errors.ts";
-import type { EventRecord } from "#model/contract/events.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import { loadModule } from "#model/module-file/load-module.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { newestFirst, pageOf } from "../../state/paging.ts";
 import { type ApiDeps, findModule } from "../http/api-deps.ts";

@@ -1,5 +1,8 @@
+import {
+  HISTORY_RANGE_MS_DEFAULT,
+  HistoryPoints,
+} from "#model/contract/diagnostics/replication-history.ts";
 import { failure } from "#model/contract/errors.ts";
-import { HISTORY_RANGE_MS_DEFAULT, HistoryPoints } from "#model/contract/replication-history.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { askNodes } from "../../operations/diagnostics/ask-nodes.ts";

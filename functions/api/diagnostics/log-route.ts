@@ -1,10 +1,10 @@
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import {
   ALL_SEVERITIES,
   LOG_ENTRIES_DEFAULT,
   type LogEntry,
   NodeLogs,
-} from "#model/contract/logs.ts";
+} from "#model/contract/diagnostics/logs.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { QueryOf } from "#model/contract/routes/route.ts";
 import { newestEntries } from "#model/diagnostics/newest-entries.ts";

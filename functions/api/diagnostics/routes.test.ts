@@ -1,8 +1,8 @@
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NodeCommands } from "#model/contract/commands.ts";
-import { Logs } from "#model/contract/logs.ts";
-import type { NodeQuery } from "#model/contract/node-queries.ts";
+import { NodeCommands } from "#model/contract/agent/commands.ts";
+import type { NodeQuery } from "#model/contract/agent/node-queries.ts";
+import { Logs } from "#model/contract/diagnostics/logs.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
 import { TestServer } from "../../testing/test-server.ts";

@@ -1,15 +1,15 @@
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import { writeSupportArchive } from "#model/archive/support-archive.ts";
-import { ANSWER_BYTES_MAX } from "#model/contract/node-queries.ts";
-import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
+import { ANSWER_BYTES_MAX } from "#model/contract/agent/node-queries.ts";
 import {
   MISSING_NODES_HEADER,
   NodeSnapshot,
   type SupportFile,
-} from "#model/contract/support-archive.ts";
+} from "#model/contract/diagnostics/support-archive.ts";
+import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import { moduleSecrets } from "#model/diagnostics/module-secrets.ts";
 import { redactedJson, redactor } from "#model/diagnostics/redact.ts";
 import { settingsSecrets } from "#model/diagnostics/redact-settings.ts";
+import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
+import { writeSupportArchive } from "#model/module-file/support-archive.ts";
 import { ok } from "#model/shared/result.ts";
 import { askNodes } from "../../operations/diagnostics/ask-nodes.ts";
 import type { ClusterRecord } from "../../state/records.ts";

@@ -1,6 +1,6 @@
-import type { ModuleEntry } from "#model/contract/configuration.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import type { AwsIdentity } from "#model/contract/cluster/provisioning.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { AwsIdentity } from "#model/contract/provisioning.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Attestation } from "../../access/nodes/attestation/attestation.ts";
 import type { CertificateAuthority } from "../../access/nodes/certificate-authority.ts";

@@ -1,15 +1,19 @@
 /** Authenticates users by API key or cookie, and nodes by signature. */
 
-import { parseRun, RUN_HEADER } from "#model/contract/agent-run.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import {
+  PUBLIC_KEY_HEADER,
+  parseSigner,
+  SIGNATURE_HEADERS,
+} from "#model/contract/access/signature.ts";
+import { parseRun, RUN_HEADER } from "#model/contract/agent/agent-run.ts";
 import {
   commonProtocol,
   incompatibilityText,
   PROTOCOL_HEADER,
   parseProtocolRange,
   protocolRangeText,
-} from "#model/contract/protocol.ts";
-import { PUBLIC_KEY_HEADER, parseSigner, SIGNATURE_HEADERS } from "#model/contract/signature.ts";
+} from "#model/contract/agent/protocol.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Incumbents } from "../../access/nodes/incumbents.ts";
 import type { SignatureVerifier } from "../../access/nodes/request-signature.ts";

@@ -1,6 +1,7 @@
 /** Caller identities and all authorization checks. */
-import type { Role } from "#model/contract/commands.ts";
-import { includesRole, roleIn, strongestRole } from "#model/contract/grants.ts";
+
+import { includesRole, roleIn, strongestRole } from "#model/contract/access/grants.ts";
+import type { Role } from "#model/contract/agent/commands.ts";
 import { assert } from "#model/shared/assert.ts";
 import type { SignedBy } from "../../access/nodes/request-signature.ts";
 import type { User } from "../../access/users/user.ts";

@@ -1,7 +1,8 @@
 /** Formats requests as equivalent CLI commands for the audit log. */
-import type { CommandRequest } from "#model/contract/commands.ts";
-import { grantsText } from "#model/contract/grants.ts";
-import type { ProviderSettings } from "#model/contract/users.ts";
+
+import { grantsText } from "#model/contract/access/grants.ts";
+import type { ProviderSettings } from "#model/contract/access/users.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import { SECRET } from "../../access/users/differences.ts";
 
 /** Quotes a shell argument if necessary. */

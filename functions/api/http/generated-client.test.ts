@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
-import type { Clusters } from "#model/contract/snapshot.ts";
+import type { Clusters } from "#model/contract/status/snapshot.ts";
 import { call, TestServer } from "../../testing/test-server.ts";
 
 const MODULES = join(import.meta.dirname, "../../../node_modules");

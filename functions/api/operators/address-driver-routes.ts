@@ -1,7 +1,7 @@
 /** The address drivers' schemas, and the preflight of settings that are not stored yet. */
 
 import * as z from "zod/mini";
-import type { ClusterSettings } from "#model/contract/configuration.ts";
+import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { refuseCloudChange } from "../../addresses/drivers/cloud-access.ts";

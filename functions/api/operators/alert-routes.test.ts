@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { VoteAnswerSchema } from "#model/contract/votes.ts";
+import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { TestServer } from "../../testing/test-server.ts";

@@ -1,9 +1,9 @@
 /** A cluster's alerts and their channels. No response and no audit entry holds a channel's secret. */
 
-import type { ChannelSettings } from "#model/contract/alerts.ts";
 import { failure } from "#model/contract/errors.ts";
 import { alertApi } from "#model/contract/routes/alert.ts";
 import type { ParamsOf } from "#model/contract/routes/route.ts";
+import type { ChannelSettings } from "#model/contract/status/alerts.ts";
 import { err, ok } from "#model/shared/result.ts";
 import {
   changeSettings,

@@ -1,7 +1,7 @@
 import { request } from "node:http";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
-import { Changes, ClusterSnapshot } from "#model/contract/snapshot.ts";
+import { Changes, ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { TestServer } from "../../testing/test-server.ts";
 import { STREAMS_MAX } from "./change-routes.ts";
 

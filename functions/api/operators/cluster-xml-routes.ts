@@ -3,8 +3,8 @@
  * file's membership timings have no equivalent.
  */
 
-import type { ClusterSettings } from "#model/contract/configuration.ts";
-import { ClusterSettings as ClusterSettingsSchema } from "#model/contract/configuration.ts";
+import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
+import { ClusterSettings as ClusterSettingsSchema } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { parseClusterXml, writeClusterXml } from "#model/module/cluster-xml.ts";

@@ -1,5 +1,9 @@
 import type * as z from "zod/mini";
-import { type CommandRequest, type Operation, ROLE_OF_COMMAND } from "#model/contract/commands.ts";
+import {
+  type CommandRequest,
+  type Operation,
+  ROLE_OF_COMMAND,
+} from "#model/contract/agent/commands.ts";
 import { Id } from "#model/contract/common.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { operationApi } from "#model/contract/routes/operation.ts";

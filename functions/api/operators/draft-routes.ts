@@ -1,8 +1,8 @@
 /** Routes for templates, the files of a module's versions, and drafts (uninstalled edits). */
 
-import { parametersOf } from "#model/archive/module-parameters.ts";
-import type { ModuleDraft } from "#model/contract/drafts.ts";
+import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
+import { parametersOf } from "#model/module-file/module-parameters.ts";
 import { ok } from "#model/shared/result.ts";
 import { redactedModule } from "../../operations/configuration/redacted-module.ts";
 import {

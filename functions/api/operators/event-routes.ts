@@ -1,6 +1,6 @@
-import type { EventRecord } from "#model/contract/events.ts";
 import type { QueryOf } from "#model/contract/routes/route.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
 import { ok } from "#model/shared/result.ts";
 import { type ApiDeps, findCluster } from "../http/api-deps.ts";
 import { type Route, route } from "../http/route.ts";

@@ -1,6 +1,6 @@
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NodeCommands } from "#model/contract/commands.ts";
+import { NodeCommands } from "#model/contract/agent/commands.ts";
 import { type Recording, recording } from "#model/protect/testing/recordings.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";

@@ -1,7 +1,7 @@
 /** Drills and drains: the jobs of one cluster. */
 
 import { failure } from "#model/contract/errors.ts";
-import type { Job } from "#model/contract/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import { jobApi } from "#model/contract/routes/job.ts";
 import { drillReport } from "#model/jobs/drill-report.ts";
 import { err, ok } from "#model/shared/result.ts";

@@ -1,9 +1,9 @@
-import { applyValues } from "#model/archive/module-parameters.ts";
 import { NodeNames } from "#model/contract/common.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { applyValues } from "#model/module-file/module-parameters.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { putModule, removeModule } from "../../operations/configuration/configure.ts";
 import { publicArchive } from "../../operations/configuration/redacted-module.ts";

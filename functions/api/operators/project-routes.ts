@@ -1,8 +1,8 @@
 /** A stored project holds a CA key, and code that runs with the cloud credentials of its reader. */
 import * as z from "zod/mini";
 import { failure } from "#model/contract/errors.ts";
+import { ProjectAuthor, ProjectCopy } from "#model/contract/jobs/updates.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
-import { ProjectAuthor, ProjectCopy } from "#model/contract/updates.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { sha256 } from "../../access/users/user.ts";
 import { Collection } from "../../state/collection.ts";

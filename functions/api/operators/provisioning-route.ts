@@ -1,4 +1,4 @@
-import type { Provisioning } from "#model/contract/provisioning.ts";
+import type { Provisioning } from "#model/contract/cluster/provisioning.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { ok } from "#model/shared/result.ts";
 import { packageKind } from "../../access/nodes/installer.ts";

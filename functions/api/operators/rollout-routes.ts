@@ -1,8 +1,8 @@
 /** Rollouts and patches. A caller needs the role in every cluster of the job. */
 
-import type { Role } from "#model/contract/commands.ts";
+import type { Role } from "#model/contract/agent/commands.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { Job } from "#model/contract/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { PageQuery } from "#model/contract/paging.ts";
 import { FLEET_APIS, patchApi, rolloutApi } from "#model/contract/routes/job.ts";
 import type { FleetKind } from "#model/jobs/job-text.ts";

@@ -6,9 +6,9 @@
 import { Hono } from "hono";
 import { compress } from "hono/compress";
 import type * as z from "zod/mini";
-import { grantsText } from "#model/contract/grants.ts";
-import type { AwsIdentity } from "#model/contract/provisioning.ts";
-import type { KeyWithSecret, NewKey } from "#model/contract/users.ts";
+import { grantsText } from "#model/contract/access/grants.ts";
+import type { KeyWithSecret, NewKey } from "#model/contract/access/users.ts";
+import type { AwsIdentity } from "#model/contract/cluster/provisioning.ts";
 import { Attestation } from "../../access/nodes/attestation/attestation.ts";
 import type { CaKey } from "../../access/nodes/ca-key.ts";
 import { openCa } from "../../access/nodes/certificate-authority.ts";

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { KMSClient } from "@aws-sdk/client-kms";
 import { handle } from "hono/aws-lambda";
 import * as z from "zod/mini";
-import { NewKey } from "#model/contract/users.ts";
+import { NewKey } from "#model/contract/access/users.ts";
 import packageFacts from "../../../package.json" with { type: "json" };
 import { NodePackage } from "../../access/nodes/installer.ts";
 import { kmsCaKey } from "../../access/nodes/kms-ca-key.ts";

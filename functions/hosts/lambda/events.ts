@@ -1,6 +1,6 @@
 /** Logs EventBridge events about EC2 instances and triggers address checks. */
 
-import { EventBridgeEvent } from "#model/contract/event-bridge.ts";
+import { EventBridgeEvent } from "#model/contract/cluster/event-bridge.ts";
 import { CloudHints, type HintedNode } from "../../addresses/cloud-events/cloud-hints.ts";
 import { Environment } from "./environment.ts";
 import { openDeps } from "./open-deps.ts";

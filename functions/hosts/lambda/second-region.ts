@@ -4,7 +4,7 @@
  */
 import { DescribeTableCommand } from "@aws-sdk/client-dynamodb";
 import * as z from "zod/mini";
-import { SecondRegionUrl } from "#model/contract/report.ts";
+import { SecondRegionUrl } from "#model/contract/agent/report.ts";
 import { Collection } from "../../state/collection.ts";
 import type { Clock, RecordStore } from "../../state/ports.ts";
 import { EVERYWHERE } from "../../state/records.ts";

@@ -1,7 +1,7 @@
 import type { Hono } from "hono";
+import { PUSH_TARGET, parseSigner } from "#model/contract/access/signature.ts";
 import { ModuleName } from "#model/contract/common.ts";
 import { ERROR_STATUS } from "#model/contract/errors.ts";
-import { PUSH_TARGET, parseSigner } from "#model/contract/signature.ts";
 import { ok } from "#model/shared/result.ts";
 import { Incumbents } from "../../access/nodes/incumbents.ts";
 import { findNodeKey } from "../../access/nodes/node-keys.ts";

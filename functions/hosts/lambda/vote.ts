@@ -4,7 +4,7 @@
  */
 import { handle } from "hono/aws-lambda";
 import * as z from "zod/mini";
-import { SIGNATURE_HEADERS } from "#model/contract/signature.ts";
+import { SIGNATURE_HEADERS } from "#model/contract/access/signature.ts";
 import { Environment } from "./environment.ts";
 import { openDeps } from "./open-deps.ts";
 import {

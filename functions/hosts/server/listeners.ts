@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { getConnInfo } from "@hono/node-server/conninfo";
 import type { Context, Hono } from "hono";
-import { CONTROL_PLANE_DNS_NAME } from "#model/contract/enrolment.ts";
+import { CONTROL_PLANE_DNS_NAME } from "#model/contract/access/enrolment.ts";
 import type { Logger, Timer, Timers } from "../../state/ports.ts";
 import { admitRequests } from "./admission.ts";
 import type { CertificateSource } from "./certificates.ts";

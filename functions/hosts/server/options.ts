@@ -3,9 +3,13 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import * as z from "zod/mini";
-import { parseJsonFile } from "#model/archive/decode-text.ts";
-import { AddressDriverKind, AddressSettings, TimerProfile } from "#model/contract/configuration.ts";
+import {
+  AddressDriverKind,
+  AddressSettings,
+  TimerProfile,
+} from "#model/contract/cluster/configuration.ts";
 import { SYSTEM_SERVER_STATE, USER_SERVER_STATE } from "#model/contract/local-server.ts";
+import { parseJsonFile } from "#model/module-file/decode-text.ts";
 import { isRange } from "../../operations/alerts/address-guard.ts";
 import { endpointsOf } from "./endpoints.ts";
 import { CONSOLE_FOLDER, type FirstCluster, type ServeOptions } from "./serve.ts";

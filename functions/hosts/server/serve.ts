@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { Hono } from "hono";
-import type { AddressDriverKind, AddressSettings } from "#model/contract/configuration.ts";
+import type { AddressDriverKind, AddressSettings } from "#model/contract/cluster/configuration.ts";
 import { decideVote } from "#model/quorum/decide-vote.ts";
 import { Attestation, type Issuers } from "../../access/nodes/attestation/attestation.ts";
 import { fileCaKey } from "../../access/nodes/ca-key.ts";

@@ -1,8 +1,8 @@
 /** Tests alerts end to end, from reports and events to a real receiver, with a fake clock. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { ATTEMPTS_MAX, HISTORY_MAX } from "#model/alerts/delivery.ts";
-import type { Preflight } from "#model/contract/preflight.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { Preflight } from "#model/contract/diagnostics/preflight.ts";
 import { ok } from "#model/shared/result.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE } from "../../state/records.ts";

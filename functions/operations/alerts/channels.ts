@@ -1,13 +1,13 @@
 import { isIP } from "node:net";
 import { newDelivery } from "#model/alerts/delivery.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import {
   CHANNELS_MAX,
   type ChannelSettings,
   type ChannelView,
   DEFAULT_TIMINGS,
   type DeliveryAttempt,
-} from "#model/contract/alerts.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+} from "#model/contract/status/alerts.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE } from "../../state/records.ts";

@@ -1,10 +1,10 @@
 /** Reads the inputs for alerts: unplanned changes of primary, restarts and module status. */
 import { type Finding, type Observation, observe } from "#model/alerts/conditions.ts";
 import type { Incident } from "#model/alerts/decide-alerts.ts";
-import type { EventRecord } from "#model/contract/events.ts";
-import type { FailoverPicture } from "#model/contract/failover.ts";
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { FailoverPicture } from "#model/contract/status/failover.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import { failoverTimelines } from "../../witness/failovers/failover-timeline.ts";

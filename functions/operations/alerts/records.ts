@@ -3,7 +3,7 @@
 import * as z from "zod/mini";
 import { Condition } from "#model/alerts/decide-alerts.ts";
 import { Delivery } from "#model/alerts/delivery.ts";
-import { Alert, AlertTimings, ChannelSettings } from "#model/contract/alerts.ts";
+import { Alert, AlertTimings, ChannelSettings } from "#model/contract/status/alerts.ts";
 import { Collection, type Versioned } from "../../state/collection.ts";
 import { listAll } from "../../state/list-all.ts";
 import type { RecordStore } from "../../state/ports.ts";

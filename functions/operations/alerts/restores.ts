@@ -2,7 +2,7 @@
 
 import type { Finding, Observation } from "#model/alerts/conditions.ts";
 import { type Incident, RESTORED } from "#model/alerts/decide-alerts.ts";
-import type { Job } from "#model/contract/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { exclusiveJob, listJobs } from "../jobs/engine/job-store.ts";
 import { backupScope } from "../jobs/kinds/backup/backup.ts";

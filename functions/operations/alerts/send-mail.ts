@@ -2,7 +2,11 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { createTransport } from "nodemailer";
 import { bodyOf, subjectOf } from "#model/alerts/message-text.ts";
-import { type AlertMessage, type ChannelSettings, SMTP_PORTS } from "#model/contract/alerts.ts";
+import {
+  type AlertMessage,
+  type ChannelSettings,
+  SMTP_PORTS,
+} from "#model/contract/status/alerts.ts";
 import { pinnedTo, resolveAllowed } from "./address-guard.ts";
 
 /** nodemailer gets a connected socket, so it resolves no name itself. TLS is verified against `host`. */

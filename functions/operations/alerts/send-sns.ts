@@ -1,6 +1,6 @@
 import { PublishCommand, SNSClient } from "@aws-sdk/client-sns";
 import { bodyOf, subjectOf } from "#model/alerts/message-text.ts";
-import type { AlertMessage, ChannelSettings } from "#model/contract/alerts.ts";
+import type { AlertMessage, ChannelSettings } from "#model/contract/status/alerts.ts";
 import { AwsConnection } from "../../addresses/drivers/aws/aws-connection.ts";
 import type { Call } from "../../addresses/reconciler/address-driver.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { SMTPServer, type SMTPServerOptions } from "smtp-server";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
-import type { AlertMessage, ChannelSettings } from "#model/contract/alerts.ts";
+import type { AlertMessage, ChannelSettings } from "#model/contract/status/alerts.ts";
 import { systemClock, systemTimers } from "../../state/system-ports.ts";
 import { LOOPBACK, WEBHOOK_SECRET, WebhookReceiver } from "../../testing/webhook-receiver.ts";
 import { send } from "./send.ts";

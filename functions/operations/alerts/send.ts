@@ -2,7 +2,7 @@
 
 import type { Attempt } from "#model/alerts/delivery.ts";
 import { slackPayload } from "#model/alerts/message-text.ts";
-import type { AlertMessage, ChannelSettings } from "#model/contract/alerts.ts";
+import type { AlertMessage, ChannelSettings } from "#model/contract/status/alerts.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { escapeControls } from "#model/shared/escape-controls.ts";
 import { openCall } from "../../addresses/reconciler/call.ts";

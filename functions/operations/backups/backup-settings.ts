@@ -3,6 +3,7 @@ import * as z from "zod/mini";
 import { credentialsProblem } from "#model/backup/credentials.ts";
 import { normalizeUrl } from "#model/backup/repository-url.ts";
 import { parseRetention } from "#model/backup/retention.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import {
   ARCHIVE_EVERY_MS,
   BACKUP_EVERY_MS,
@@ -12,8 +13,7 @@ import {
   type EnableRequest,
   JobSecrets,
   type Repository,
-} from "#model/contract/backups.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+} from "#model/contract/jobs/backups.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { changeCluster } from "../../state/change-cluster.ts";
 import { Collection } from "../../state/collection.ts";

@@ -1,8 +1,12 @@
 /** The repository is the only catalogue of backups, and only nodes can reach it. */
 import { CLOCK_TOLERANCE_MS, mergeLists } from "#model/backup/timeline.ts";
-import { type BackupList, type ListedBackup, ReadAnswer } from "#model/contract/backup-lists.ts";
-import type { ReadRequest } from "#model/contract/backups.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import {
+  type BackupList,
+  type ListedBackup,
+  ReadAnswer,
+} from "#model/contract/jobs/backup-lists.ts";
+import type { ReadRequest } from "#model/contract/jobs/backups.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import * as z from "zod/mini";
-import { NodeCommands, Operation } from "#model/contract/commands.ts";
-import { EventRecord } from "#model/contract/events.ts";
-import { ModuleView } from "#model/contract/snapshot.ts";
-import { VoteAnswerSchema } from "#model/contract/votes.ts";
+import { NodeCommands, Operation } from "#model/contract/agent/commands.ts";
+import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
+import { EventRecord } from "#model/contract/status/events.ts";
+import { ModuleView } from "#model/contract/status/snapshot.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";

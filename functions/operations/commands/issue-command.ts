@@ -1,6 +1,6 @@
 /** Turns a user's or a job's command into an operation. The caller has checked the role. */
-import type { CommandRequest, Operation } from "#model/contract/commands.ts";
-import type { ModuleEntry } from "#model/contract/configuration.ts";
+import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
 import { ok, type Result } from "#model/shared/result.ts";

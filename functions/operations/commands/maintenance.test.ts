@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
-import { NodeCommands, Operation } from "#model/contract/commands.ts";
-import type { MaintenanceFacts } from "#model/contract/report.ts";
-import { ModuleView } from "#model/contract/snapshot.ts";
+import { NodeCommands, Operation } from "#model/contract/agent/commands.ts";
+import type { MaintenanceFacts } from "#model/contract/agent/report.ts";
+import { ModuleView } from "#model/contract/status/snapshot.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";

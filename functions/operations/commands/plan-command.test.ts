@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { CommandRequest } from "#model/contract/commands.ts";
-import type { ModuleEntry } from "#model/contract/configuration.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import { moduleEntry } from "../../testing/put-cluster.ts";
 import { witnessRecord } from "../../testing/witness-record.ts";

@@ -2,10 +2,10 @@
  * Plans which nodes run a command and in which order, or refuses it. Pure. These checks only give
  * the user an early, clear error: the nodes enforce safety through the quorum protocol.
  */
-import type { CommandRequest } from "#model/contract/commands.ts";
-import type { ModuleEntry } from "#model/contract/configuration.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

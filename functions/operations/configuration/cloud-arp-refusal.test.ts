@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { applyValues } from "#model/archive/module-parameters.ts";
+import { applyValues } from "#model/module-file/module-parameters.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { shopArchive, TestAgents } from "../../testing/test-agents.ts";
 import { validateDraft } from "../drafts/drafts.ts";

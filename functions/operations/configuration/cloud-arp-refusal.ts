@@ -1,4 +1,4 @@
-import type { ClusterSettings } from "#model/contract/configuration.ts";
+import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { cloudArpProblem } from "#model/states/cloud-arp.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";

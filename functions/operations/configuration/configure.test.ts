@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import { NodeCommands, Operation } from "#model/contract/commands.ts";
-import { ModuleUploadAnswer, NodeConfiguration } from "#model/contract/configuration.ts";
-import { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import { NodeCommands, Operation } from "#model/contract/agent/commands.ts";
+import { ModuleUploadAnswer, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
+import { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
 import { type Answer, call, TestServer } from "../../testing/test-server.ts";

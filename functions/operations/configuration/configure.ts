@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
-import { MODULES_MAX, REMOVED_MAX } from "#model/contract/common.ts";
 import type {
   ClusterRequest,
   ClusterSettings,
   ModuleEntry,
   ModuleUploadAnswer,
-} from "#model/contract/configuration.ts";
-import { addressDriverOf } from "#model/contract/configuration.ts";
+} from "#model/contract/cluster/configuration.ts";
+import { addressDriverOf } from "#model/contract/cluster/configuration.ts";
+import { MODULES_MAX, REMOVED_MAX } from "#model/contract/common.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import {

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { loadModule } from "#model/archive/load-module.ts";
-import { CONFIGURATION_PATH, type ModuleFile } from "#model/archive/module-files.ts";
-import { applyValues, textOf } from "#model/archive/module-parameters.ts";
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import { redactedPaths } from "#model/archive/redacted-paths.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { privatePaths } from "#model/diagnostics/module-secrets.ts";
 import { parseUserConfig } from "#model/module/parse-user-config.ts";
+import { loadModule } from "#model/module-file/load-module.ts";
+import { CONFIGURATION_PATH, type ModuleFile } from "#model/module-file/module-files.ts";
+import { applyValues, textOf } from "#model/module-file/module-parameters.ts";
+import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
+import { redactedPaths } from "#model/module-file/redacted-paths.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
 import { templates } from "../drafts/drafts.ts";
 import { redactedModule } from "./redacted-module.ts";

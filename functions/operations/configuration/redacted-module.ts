@@ -1,14 +1,14 @@
 /** A module as viewers and operators get it, by the rules of the support archive. */
 import { setImmediate } from "node:timers/promises";
-import type { ModuleFile, ModuleFiles } from "#model/archive/module-files.ts";
-import { VALUES_PATH } from "#model/archive/module-parameters.ts";
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import { SECRETS_PATH, secretsOf, withoutSecrets } from "#model/archive/secrets-file.ts";
-import { TEMPLATE_PATH } from "#model/archive/templates.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
 import { moduleSecrets, plainText, whyWithheld } from "#model/diagnostics/module-secrets.ts";
 import { PLACEHOLDER, REDACTED, redactor } from "#model/diagnostics/redact.ts";
 import { isConfiguration, isStandIn, redactedFileText } from "#model/diagnostics/redact-file.ts";
+import type { ModuleFile, ModuleFiles } from "#model/module-file/module-files.ts";
+import { VALUES_PATH } from "#model/module-file/module-parameters.ts";
+import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
+import { SECRETS_PATH, secretsOf, withoutSecrets } from "#model/module-file/secrets-file.ts";
+import { TEMPLATE_PATH } from "#model/module-file/templates.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 
 /** The search shares its thread with votes. Beyond this total, the largest files are withheld. */

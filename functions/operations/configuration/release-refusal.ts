@@ -1,6 +1,6 @@
 /** An agent of 0.3.0 accepts a module that uses a feature of 0.4.0, and then runs it wrongly. */
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { Survey, type SurveyQuestion } from "#model/contract/inspection.ts";
+import { Survey, type SurveyQuestion } from "#model/contract/protect/inspection.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { isSwitchedOn } from "#model/module/variables.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";

@@ -2,7 +2,10 @@
 
 import { createHmac } from "node:crypto";
 import * as z from "zod/mini";
-import { CONFIGURATION_PATH, type ModuleFiles } from "#model/archive/module-files.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { secretMask, secretNames } from "#model/module/parameters/secrets.ts";
+import { formatValues, type Values } from "#model/module/parameters/values.ts";
+import { CONFIGURATION_PATH, type ModuleFiles } from "#model/module-file/module-files.ts";
 import {
   replaceValues,
   textOf,
@@ -10,13 +13,10 @@ import {
   valuesOf,
   withoutClash,
   withText,
-} from "#model/archive/module-parameters.ts";
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import { secretsOf, withSecrets } from "#model/archive/secrets-file.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { secretMask, secretNames } from "#model/module/parameters/secrets.ts";
-import { formatValues, type Values } from "#model/module/parameters/values.ts";
+} from "#model/module-file/module-parameters.ts";
+import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
+import { secretsOf, withSecrets } from "#model/module-file/secrets-file.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { Collection } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";

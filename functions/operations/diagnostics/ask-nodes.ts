@@ -5,7 +5,7 @@ import {
   ANSWER_TEXT_BYTES_MAX,
   type MissingNode,
   type NodeRequest,
-} from "#model/contract/node-queries.ts";
+} from "#model/contract/agent/node-queries.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { isReportStale } from "../../witness/reports.ts";

@@ -4,14 +4,14 @@
  * is no query.
  */
 import * as z from "zod/mini";
-import { Count, Id, UnixMs } from "#model/contract/common.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import {
   NodeQuery,
   type NodeRequest,
   QUERIES_PENDING_MAX,
   QueryAnswer,
-} from "#model/contract/node-queries.ts";
+} from "#model/contract/agent/node-queries.ts";
+import { Count, Id, UnixMs } from "#model/contract/common.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { Collection } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";

@@ -1,4 +1,4 @@
-import type { Discovery } from "#model/contract/installations.ts";
+import type { Discovery } from "#model/contract/protect/installations.ts";
 import { NAME } from "#model/module/value-type.ts";
 
 /**

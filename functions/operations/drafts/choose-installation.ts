@@ -1,5 +1,5 @@
 /** Chooses a template's parameter values from the installations found on the nodes. Pure. */
-import type { Discovery, Installation } from "#model/contract/installations.ts";
+import type { Discovery, Installation } from "#model/contract/protect/installations.ts";
 import type { Parameter } from "#model/module/parameters/declarations.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 

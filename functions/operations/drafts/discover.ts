@@ -1,11 +1,11 @@
 /** Queries a draft's nodes for existing installations of the template's application. */
-import type { ModuleDraft } from "#model/contract/drafts.ts";
+import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
 import {
   DiscoverableTemplate,
   type Discovery,
   GENERIC_MIRROR,
   Installations,
-} from "#model/contract/installations.ts";
+} from "#model/contract/protect/installations.ts";
 import type { Parameter } from "#model/module/parameters/declarations.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";

@@ -1,23 +1,24 @@
 /** Applies a draft's changes to its base. Pure. */
+
+import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
+import type { Values } from "#model/module/parameters/values.ts";
+import { quote } from "#model/module/problem.ts";
 import {
   CONFIGURATION_PATH,
   type ModuleFiles,
   PathRegister,
   whyNotPath,
-} from "#model/archive/module-files.ts";
+} from "#model/module-file/module-files.ts";
 import {
   parametersOf,
   replaceValues,
   SOURCE_PATH,
   VALUES_PATH,
   valuesOf,
-} from "#model/archive/module-parameters.ts";
-import { isJunkFile } from "#model/archive/normalize-files.ts";
-import { SECRETS_PATH, withoutSecrets } from "#model/archive/secrets-file.ts";
-import { TEMPLATE_PATH } from "#model/archive/templates.ts";
-import type { ModuleDraft } from "#model/contract/drafts.ts";
-import type { Values } from "#model/module/parameters/values.ts";
-import { quote } from "#model/module/problem.ts";
+} from "#model/module-file/module-parameters.ts";
+import { isJunkFile } from "#model/module-file/normalize-files.ts";
+import { SECRETS_PATH, withoutSecrets } from "#model/module-file/secrets-file.ts";
+import { TEMPLATE_PATH } from "#model/module-file/templates.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 
 const RESERVED = [SOURCE_PATH, VALUES_PATH, SECRETS_PATH, TEMPLATE_PATH];

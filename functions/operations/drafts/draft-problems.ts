@@ -1,5 +1,5 @@
 /** Splits the validators' messages into problems that an editor can mark. Pure. */
-import type { DraftProblem } from "#model/contract/drafts.ts";
+import type { DraftProblem } from "#model/contract/cluster/drafts.ts";
 
 const LOCATED = /^([^:]+):(\d+):(\d+): (error|warning): (.*)$/u;
 const OF_PARAMETER = /^parameter (\w+): (.*)$/u;

@@ -1,16 +1,16 @@
 /** Drafts through the API of a real control plane. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import * as z from "zod/mini";
-import { CONFIGURATION_PATH } from "#model/archive/module-files.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import { ModuleUploadAnswer, PieceAnswer } from "#model/contract/configuration.ts";
+import { ModuleUploadAnswer, PieceAnswer } from "#model/contract/cluster/configuration.ts";
 import {
   DraftValidation,
   type ModuleDraft,
   ModuleSource,
   ModuleTemplates,
   StoredVersions,
-} from "#model/contract/drafts.ts";
+} from "#model/contract/cluster/drafts.ts";
+import { CONFIGURATION_PATH } from "#model/module-file/module-files.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { call, TestServer } from "../../testing/test-server.ts";
 
 let server: TestServer;

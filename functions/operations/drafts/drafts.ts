@@ -1,10 +1,6 @@
 /** Validates or installs a draft: a template or module version, with edited files and values. */
-import type { ModuleFiles } from "#model/archive/module-files.ts";
-import { applyValues, parametersOf, sourceOf, valuesOf } from "#model/archive/module-parameters.ts";
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import { Templates, templateMark } from "#model/archive/templates.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import type { ModuleUploadAnswer } from "#model/contract/configuration.ts";
+
+import type { ModuleUploadAnswer } from "#model/contract/cluster/configuration.ts";
 import type {
   DraftBase,
   DraftProblem,
@@ -12,11 +8,21 @@ import type {
   InstalledDraft,
   ModuleDraft,
   StoredVersions,
-} from "#model/contract/drafts.ts";
+} from "#model/contract/cluster/drafts.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { Discovery } from "#model/contract/installations.ts";
+import type { Discovery } from "#model/contract/protect/installations.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
 import type { Values } from "#model/module/parameters/values.ts";
+import type { ModuleFiles } from "#model/module-file/module-files.ts";
+import {
+  applyValues,
+  parametersOf,
+  sourceOf,
+  valuesOf,
+} from "#model/module-file/module-parameters.ts";
+import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
+import { Templates, templateMark } from "#model/module-file/templates.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { routedAddressOf } from "#model/states/address-gap.ts";
 import { joinPieces } from "../../state/uploads/archive-pieces.ts";

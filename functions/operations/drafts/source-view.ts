@@ -1,16 +1,16 @@
 /** A module's files as an editor shows them. Pure. */
 import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
-import { CONFIGURATION_PATH, type ModuleFiles } from "#model/archive/module-files.ts";
-import { parametersOf, VALUES_PATH, valuesOf } from "#model/archive/module-parameters.ts";
-import { withoutSecrets } from "#model/archive/secrets-file.ts";
-import { TEMPLATE_PATH } from "#model/archive/templates.ts";
 import {
   EDITABLE_BYTES_MAX,
   type ModuleSource,
   SOURCE_BYTES_MAX,
   type SourceFile,
-} from "#model/contract/drafts.ts";
+} from "#model/contract/cluster/drafts.ts";
+import { CONFIGURATION_PATH, type ModuleFiles } from "#model/module-file/module-files.ts";
+import { parametersOf, VALUES_PATH, valuesOf } from "#model/module-file/module-parameters.ts";
+import { withoutSecrets } from "#model/module-file/secrets-file.ts";
+import { TEMPLATE_PATH } from "#model/module-file/templates.ts";
 
 const rankOf = (path: string): number =>
   path === CONFIGURATION_PATH ? 0 : path.startsWith("bin/") ? 1 : 2;

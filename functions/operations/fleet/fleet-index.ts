@@ -6,8 +6,8 @@
 
 import * as z from "zod/mini";
 import { ClusterName, Count, UnixMs } from "#model/contract/common.ts";
-import { FLEET_PAGE, FleetRow, FleetTotals } from "#model/contract/fleet.ts";
-import { Health } from "#model/contract/snapshot.ts";
+import { FLEET_PAGE, FleetRow, FleetTotals } from "#model/contract/status/fleet.ts";
+import { Health } from "#model/contract/status/snapshot.ts";
 import { HEALTH_RANK } from "#model/states/module-health.ts";
 import { Collection, type Versioned } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";

@@ -2,15 +2,16 @@
  * Serves `GET /v1/fleet`. The index supplies the order and totals. The rows of a default page are
  * then read from the clusters' own records, so their health is current even if the sweep is behind.
  */
+
+import { EVERY_CLUSTER, type Grants } from "#model/contract/access/grants.ts";
+import type { PageQuery } from "#model/contract/paging.ts";
 import {
   FLEET_PAGE,
   type FleetPage,
   type FleetQuery,
   type FleetRow,
   type FleetTotals,
-} from "#model/contract/fleet.ts";
-import { EVERY_CLUSTER, type Grants } from "#model/contract/grants.ts";
-import type { PageQuery } from "#model/contract/paging.ts";
+} from "#model/contract/status/fleet.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { listAll } from "../../state/list-all.ts";
 import { pageOf } from "../../state/paging.ts";

@@ -1,6 +1,6 @@
 /** A cluster's row in the fleet table, built from its own records without the event log. */
 import { hash } from "node:crypto";
-import type { FleetRow } from "#model/contract/fleet.ts";
+import type { FleetRow } from "#model/contract/status/fleet.ts";
 import type { Versioned } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Grants } from "#model/contract/grants.ts";
+import type { Grants } from "#model/contract/access/grants.ts";
 import { updateIndex } from "../../hosts/server/fleet-work.ts";
 import { listAll } from "../../state/list-all.ts";
 import { EVERYWHERE } from "../../state/records.ts";

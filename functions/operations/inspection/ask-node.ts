@@ -1,6 +1,6 @@
 import type * as z from "zod/mini";
+import type { Question } from "#model/contract/agent/node-queries.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { Question } from "#model/contract/node-queries.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { askNode } from "../diagnostics/ask-nodes.ts";
 import type { InspectionTarget } from "./installed-modules.ts";

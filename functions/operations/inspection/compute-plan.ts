@@ -1,12 +1,12 @@
 /** Computes a protection plan: inspects the primary, surveys both nodes, and validates the module. */
 
-import { applyValues, parametersOf } from "#model/archive/module-parameters.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import { addressDriverOf, isUsableAsSource } from "#model/contract/configuration.ts";
+import { addressDriverOf, isUsableAsSource } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { Inspection, Survey, type SurveyQuestion } from "#model/contract/inspection.ts";
-import type { PlanFinding, PlanRequest, ProtectionPlan } from "#model/contract/protect.ts";
+import { Inspection, Survey, type SurveyQuestion } from "#model/contract/protect/inspection.ts";
+import type { PlanFinding, PlanRequest, ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { PLAN_MS_MAX } from "#model/contract/routes/inspection.ts";
+import { applyValues, parametersOf } from "#model/module-file/module-parameters.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { runningUnits } from "#model/protect/check-software.ts";
 import { choosePaths, type ReadyTemplate, readyCandidate } from "#model/protect/choose-template.ts";
 import type { NodePair } from "#model/protect/findings.ts";

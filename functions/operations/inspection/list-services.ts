@@ -1,5 +1,5 @@
 import type { ApiFailure } from "#model/contract/errors.ts";
-import { NodeServices, type ServiceList } from "#model/contract/protect.ts";
+import { NodeServices, type ServiceList } from "#model/contract/protect/protect.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import { requireAnswer } from "./ask-node.ts";
 import { type InspectionTarget, installedModules } from "./installed-modules.ts";

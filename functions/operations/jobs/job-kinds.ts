@@ -1,5 +1,5 @@
 /** The table of job kinds. functions/README.md describes how to add one. */
-import type { Job } from "#model/contract/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { JobKind } from "./engine/job-kind.ts";
 import { isFleetScope } from "./engine/job-store.ts";
 import { BACKUP } from "./kinds/backup/backup.ts";

@@ -2,13 +2,13 @@
 
 import { marked } from "marked";
 import { describe, expect, test } from "vitest";
-import { textOf } from "#model/archive/module-parameters.ts";
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import type { LastComparison } from "#model/contract/comparison.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
-import type { Job } from "#model/contract/jobs.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { LastComparison } from "#model/contract/status/comparison.ts";
 import { drillReport } from "#model/jobs/drill-report.ts";
+import { textOf } from "#model/module-file/module-parameters.ts";
+import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
 import type { Result } from "#model/shared/result.ts";
 import { StoreError } from "../../state/ports.ts";
 import { EVERYWHERE } from "../../state/records.ts";

@@ -1,8 +1,8 @@
 /** Checks address settings before they are stored: their form first, then with the cloud. */
-import type { AddressPreflight } from "#model/contract/address-drivers.ts";
-import { addressDriverOf, type ClusterSettings } from "#model/contract/configuration.ts";
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { AddressPreflight } from "#model/contract/cluster/address-drivers.ts";
+import { addressDriverOf, type ClusterSettings } from "#model/contract/cluster/configuration.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { checkAddressSettings, permissionsOf } from "../../addresses/drivers/cloud-drivers.ts";
 import type { Call } from "../../addresses/reconciler/address-driver.ts";
 import { openCall } from "../../addresses/reconciler/call.ts";

@@ -1,6 +1,6 @@
 /** The findings of `mirrorfarm doctor` about the application itself. Pure. */
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleOnNode } from "#model/contract/snapshot.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { ModuleOnNode } from "#model/contract/status/snapshot.ts";
 import { describeProbe, probeResults } from "#model/health/probe-results.ts";
 
 const HANG_UNDETECTED =

@@ -1,7 +1,7 @@
 /** The check of a cluster that was created with a bucket for backups. Pure. */
 import { lastBackupText } from "#model/backup/backup-status.ts";
-import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { outcomeOf } from "#model/states/findings.ts";
 
 const OUTCOMES = {

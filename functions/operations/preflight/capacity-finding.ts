@@ -1,5 +1,5 @@
 /** Shows a control plane near its connection limit in `doctor` and its alert. It blocks no job. */
-import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
+import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 
 export const capacityFindings = ({ load }: ControlPlane): PreflightFinding[] =>

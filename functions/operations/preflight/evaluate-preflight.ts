@@ -2,9 +2,9 @@
  * Evaluates a module's failover readiness from its nodes' last reports. Pure. preflights.ts adds
  * the address driver's cloud checks.
  */
-import { ACCEPT_CONDITION } from "#model/contract/agent-run.ts";
-import type { PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
-import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/snapshot.ts";
+import { ACCEPT_CONDITION } from "#model/contract/agent/agent-run.ts";
+import type { PreflightFinding, PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
+import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/status/snapshot.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { copyDoubt, DOUBT_TEXTS, doubtRemedy } from "#model/states/copy-doubt.ts";
 import { outcomeOf, problemFinding } from "#model/states/findings.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import type { ModuleReport } from "#model/contract/report.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { ADDRESS_SECONDS, failoverTimeFindings } from "./failover-time.ts";
 
 function estimate(

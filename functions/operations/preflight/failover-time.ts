@@ -1,6 +1,6 @@
 /** Estimates for `mirrorfarm doctor` how long clients would wait after a crash of the primary. Pure. */
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { standbysOf } from "./evaluate-preflight.ts";
 
 /** The upper end of each driver's typical delay, as in docs/reference/address-drivers.md. */

@@ -1,9 +1,13 @@
 /** Checks whether a node can become a mirror's new secondary. Changes nothing. */
 
-import { addressDriverOf, type ModuleEntry, type Move } from "#model/contract/configuration.ts";
+import {
+  addressDriverOf,
+  type ModuleEntry,
+  type Move,
+} from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { CopyFacts, TargetFacts } from "#model/contract/moves.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import { CopyFacts, TargetFacts } from "#model/contract/jobs/moves.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { conflictsWith } from "#model/module/fit.ts";
 import { isReachedOnlyAtVips } from "#model/module/port-scope.ts";

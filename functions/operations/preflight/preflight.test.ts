@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { BackupStatus } from "#model/contract/backups.ts";
-import { Preflight, type PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
-import { ClusterSnapshot } from "#model/contract/snapshot.ts";
-import { VoteAnswerSchema } from "#model/contract/votes.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
+import { Preflight, type PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { BackupStatus } from "#model/contract/jobs/backups.ts";
+import { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { outcomeOf } from "#model/states/findings.ts";
 import type { AddressDriver } from "../../addresses/reconciler/address-driver.ts";
 import { installMirror } from "../../testing/install-mirror.ts";

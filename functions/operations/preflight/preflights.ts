@@ -1,8 +1,12 @@
 /** Runs the read-only failover readiness check, on request and hourly. */
-import type { AddressPreflight } from "#model/contract/address-drivers.ts";
-import { addressDriverOf, type ClusterSettings } from "#model/contract/configuration.ts";
-import type { Preflight, PreflightFinding, PreflightOutcome } from "#model/contract/preflight.ts";
-import type { Change, ModuleView, NodeView } from "#model/contract/snapshot.ts";
+import type { AddressPreflight } from "#model/contract/cluster/address-drivers.ts";
+import { addressDriverOf, type ClusterSettings } from "#model/contract/cluster/configuration.ts";
+import type {
+  Preflight,
+  PreflightFinding,
+  PreflightOutcome,
+} from "#model/contract/diagnostics/preflight.ts";
+import type { Change, ModuleView, NodeView } from "#model/contract/status/snapshot.ts";
 import { unheldAddress } from "#model/states/address-gap.ts";
 import { outcomeOf } from "#model/states/findings.ts";
 import type { AddressDriver } from "../../addresses/reconciler/address-driver.ts";

@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
-import { Templates } from "#model/archive/templates.ts";
-import { findUnsafeScript } from "#model/archive/unsafe-scripts.ts";
-import type { ModuleDraft } from "#model/contract/drafts.ts";
-import { Preflight } from "#model/contract/preflight.ts";
+import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
+import { Preflight } from "#model/contract/diagnostics/preflight.ts";
+import { Templates } from "#model/module-file/templates.ts";
+import { findUnsafeScript } from "#model/module-file/unsafe-scripts.ts";
 import { TestServer } from "../../testing/test-server.ts";
 import { templates } from "../drafts/drafts.ts";
 

@@ -1,10 +1,11 @@
 /** The check for unsafe scripts of earlier templates. Only `doctor` runs it, because a failover does not depend on it. */
-import type { ModuleFiles } from "#model/archive/module-files.ts";
-import { textOf } from "#model/archive/module-parameters.ts";
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
-import { TEMPLATE_PATH } from "#model/archive/templates.ts";
-import { findUnsafeScript } from "#model/archive/unsafe-scripts.ts";
-import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
+
+import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { ModuleFiles } from "#model/module-file/module-files.ts";
+import { textOf } from "#model/module-file/module-parameters.ts";
+import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
+import { TEMPLATE_PATH } from "#model/module-file/templates.ts";
+import { findUnsafeScript } from "#model/module-file/unsafe-scripts.ts";
 import { outcomeOf } from "#model/states/findings.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE } from "../../state/records.ts";

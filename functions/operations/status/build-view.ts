@@ -4,12 +4,17 @@
  */
 
 import { backupStatus, shiftFacts } from "#model/backup/backup-status.ts";
-import type { Operation } from "#model/contract/commands.ts";
-import type { ModuleEntry } from "#model/contract/configuration.ts";
-import type { FailoverSummary } from "#model/contract/failover.ts";
-import type { MaintenanceFacts } from "#model/contract/report.ts";
-import type { AddressView, Change, ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
-import type { WitnessRow } from "#model/contract/votes.ts";
+import type { Operation } from "#model/contract/agent/commands.ts";
+import type { MaintenanceFacts } from "#model/contract/agent/report.ts";
+import type { WitnessRow } from "#model/contract/agent/votes.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import type { FailoverSummary } from "#model/contract/status/failover.ts";
+import type {
+  AddressView,
+  Change,
+  ModuleOnNode,
+  ModuleView,
+} from "#model/contract/status/snapshot.ts";
 import { withProbeProblems } from "#model/health/probe-results.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { cloudArpProblem } from "#model/states/cloud-arp.ts";

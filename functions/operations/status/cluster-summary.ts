@@ -1,5 +1,5 @@
 /** One line about a cluster: its worst module determines its health. Pure. */
-import type { ClusterSummary, Health } from "#model/contract/snapshot.ts";
+import type { ClusterSummary, Health } from "#model/contract/status/snapshot.ts";
 import { HEALTH_RANK } from "#model/states/module-health.ts";
 import type { Part } from "./build-view.ts";
 

@@ -4,7 +4,7 @@
  * operation, or the cluster's settings) gets a new revision. Clients request newer revisions, so a
  * slow client skips outdated states instead of queueing them.
  */
-import type { Change, ClusterSnapshot, ClusterSummary } from "#model/contract/snapshot.ts";
+import type { Change, ClusterSnapshot, ClusterSummary } from "#model/contract/status/snapshot.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { clusterTopic } from "../../state/signals.ts";

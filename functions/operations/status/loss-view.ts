@@ -2,7 +2,7 @@
  * Estimates the data loss of forcing a node to be primary, from the witness record and the last
  * reports. Times are converted to the control plane's clock.
  */
-import type { WitnessRow } from "#model/contract/votes.ts";
+import type { WitnessRow } from "#model/contract/agent/votes.ts";
 import { type PossibleLoss, possibleLoss } from "#model/quorum/possible-loss.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
 import type { ReportRecord } from "../../state/records.ts";

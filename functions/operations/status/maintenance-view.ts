@@ -1,4 +1,4 @@
-import type { MaintenanceFacts } from "#model/contract/report.ts";
+import type { MaintenanceFacts } from "#model/contract/agent/report.ts";
 import type { ReportRecord } from "../../state/records.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { ModuleView, NodeView } from "#model/contract/snapshot.ts";
+import type { ModuleView, NodeView } from "#model/contract/status/snapshot.ts";
 import type { Versioned } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord, ReportRecord } from "../../state/records.ts";

@@ -2,7 +2,7 @@
 
 import { setImmediate } from "node:timers/promises";
 import * as z from "zod/mini";
-import { ARCHIVE_BYTES_MAX } from "#model/contract/configuration.ts";
+import { ARCHIVE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
 import { Collection, type Versioned } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { listAll } from "../../state/list-all.ts";

@@ -1,6 +1,6 @@
 /** Which version a command applies, and which nodes stop and start for it in which order. Pure. */
-import type { CommandRequest } from "#model/contract/commands.ts";
-import type { ModuleEntry } from "#model/contract/configuration.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { VersionHistory } from "../../state/records.ts";

@@ -1,5 +1,5 @@
 /** Describes a restart or rollback before it runs. Pure. */
-import type { VersionChangePreview } from "#model/contract/versions.ts";
+import type { VersionChangePreview } from "#model/contract/cluster/versions.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import type { ModuleVersionState, VersionChange } from "./plan-version-change.ts";

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import { NodeCommands, Operation } from "#model/contract/commands.ts";
-import { NodeConfiguration } from "#model/contract/configuration.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
-import { ModuleView } from "#model/contract/snapshot.ts";
+import { NodeCommands, Operation } from "#model/contract/agent/commands.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
+import { ModuleView } from "#model/contract/status/snapshot.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
 import { call, TestServer } from "../../testing/test-server.ts";

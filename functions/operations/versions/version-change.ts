@@ -1,5 +1,5 @@
-import type { CommandRequest, Operation } from "#model/contract/commands.ts";
-import type { ModuleEntry } from "#model/contract/configuration.ts";
+import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { changeCluster } from "../../state/change-cluster.ts";

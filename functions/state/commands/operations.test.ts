@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import type { CommandResult, Operation } from "#model/contract/commands.ts";
+import type { CommandResult, Operation } from "#model/contract/agent/commands.ts";
 import { memoryControlPlane } from "../../testing/memory-control-plane.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import { markIfIdle } from "./operation-activity.ts";

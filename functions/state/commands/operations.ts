@@ -5,7 +5,6 @@
  */
 
 import { createHash } from "node:crypto";
-import type { AsideRequest } from "#model/contract/aside.ts";
 import type {
   CommandRequest,
   CommandResult,
@@ -13,9 +12,10 @@ import type {
   NodeCommandKind,
   Operation,
   OperationStep,
-} from "#model/contract/commands.ts";
+} from "#model/contract/agent/commands.ts";
+import type { VersionId } from "#model/contract/cluster/versions.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { VersionId } from "#model/contract/versions.ts";
+import type { AsideRequest } from "#model/contract/status/aside.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { dependsOnEpoch } from "#model/states/command-epoch.ts";
 import type { ControlPlane } from "../control-plane.ts";

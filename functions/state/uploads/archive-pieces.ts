@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { ARCHIVE_BYTES_MAX, PIECE_BYTES_MAX } from "#model/contract/configuration.ts";
+import { ARCHIVE_BYTES_MAX, PIECE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "../control-plane.ts";

@@ -1,7 +1,8 @@
 /** Which version each node runs, according to its last report. Pure. */
-import type { ModuleEntry } from "#model/contract/configuration.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
-import type { ModuleVersions, NodeVersion } from "#model/contract/versions.ts";
+
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import type { ModuleVersions, NodeVersion } from "#model/contract/cluster/versions.ts";
 import type { ReportRecord } from "../records.ts";
 import { historyOf, newestOf, type VersionedCluster } from "./version-history.ts";
 

@@ -1,6 +1,6 @@
 /** Version checks that the control plane makes on behalf of agents that cannot make them. */
-import type { OperationStep } from "#model/contract/commands.ts";
-import type { ModuleReport, NodeReportAnswer } from "#model/contract/report.ts";
+import type { OperationStep } from "#model/contract/agent/commands.ts";
+import type { ModuleReport, NodeReportAnswer } from "#model/contract/agent/report.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import { type ClusterRecord, EVERYWHERE, type ReportRecord } from "../records.ts";
 import { archiveOn, moduleReportOf } from "./node-versions.ts";

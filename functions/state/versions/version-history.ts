@@ -2,7 +2,7 @@
  * A module's versions in the cluster record. `modules` holds the active version, the only one that
  * nodes are sent; `versions` holds the pending and earlier ones. Pure.
  */
-import type { ModuleEntry } from "#model/contract/configuration.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ClusterRecord, StoredVersion, VersionHistory } from "../records.ts";
 
 const EARLIER_MAX = 10;

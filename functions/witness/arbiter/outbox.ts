@@ -3,8 +3,8 @@
  * then need not wait for the event log, and a crash after the commit loses nothing.
  */
 import * as z from "zod/mini";
-import { Severity } from "#model/contract/events.ts";
-import { WitnessRowSchema } from "#model/contract/votes.ts";
+import { WitnessRowSchema } from "#model/contract/agent/votes.ts";
+import { Severity } from "#model/contract/status/events.ts";
 import { Collection } from "../../state/collection.ts";
 import type { ClusterEvents } from "../../state/event-log.ts";
 import type { RecordStore } from "../../state/ports.ts";

@@ -4,8 +4,8 @@
  * its record is durable.
  */
 
+import type { WitnessRow } from "#model/contract/agent/votes.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { WitnessRow } from "#model/contract/votes.ts";
 import { leaversAfter } from "#model/quorum/possible-loss.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import type { QuorumTimers } from "#model/quorum/timers.ts";

@@ -1,6 +1,6 @@
 /** The rows (lanes) of a failover chart: each node's role, the service, the address and the epoch. */
-import type { EventRecord } from "#model/contract/events.ts";
-import type { FailoverPicture } from "#model/contract/failover.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { FailoverPicture } from "#model/contract/status/failover.ts";
 
 type Lane = FailoverPicture["lanes"][number];
 type Span = Lane["spans"][number];

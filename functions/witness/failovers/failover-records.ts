@@ -4,8 +4,8 @@
  */
 
 import { setImmediate } from "node:timers/promises";
-import type { EventRecord } from "#model/contract/events.ts";
-import type { FailoverPicture, FailoverSummary } from "#model/contract/failover.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
 import type { ClusterEvents } from "../../state/event-log.ts";
 import { failoverTimelines, summaryOf, TIMELINE_KINDS } from "./failover-timeline.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { EventRecord } from "#model/contract/events.ts";
-import { FailoverPicture } from "#model/contract/failover.ts";
+import { EventRecord } from "#model/contract/status/events.ts";
+import { FailoverPicture } from "#model/contract/status/failover.ts";
 import { failoverTimelines } from "./failover-timeline.ts";
 
 const T0 = 1_800_000_000_000;

@@ -2,8 +2,8 @@
  * Builds failover timelines from events. Each epoch change yields one timeline, with the
  * surrounding events and the downtime. Pure, so that the console, the CLI and exports agree.
  */
-import type { EventRecord } from "#model/contract/events.ts";
-import type { FailoverPicture, FailoverSummary } from "#model/contract/failover.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
 import { buildLanes } from "./failover-lanes.ts";
 import { writesAtRisk } from "./writes-at-risk.ts";
 

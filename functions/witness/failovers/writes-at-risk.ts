@@ -1,6 +1,6 @@
 /** Derives a failover's possible data loss from the new primary's report at its promotion. */
-import type { EventRecord } from "#model/contract/events.ts";
-import type { FailoverPicture } from "#model/contract/failover.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { FailoverPicture } from "#model/contract/status/failover.ts";
 import { copyUncertainty, syncModeUncertainty } from "#model/quorum/copy-evidence.ts";
 
 export function writesAtRisk(

@@ -1,6 +1,6 @@
 /** From the nodes' reports to a module's availability. */
 import { beforeEach, expect, test } from "vitest";
-import type { EventDraft } from "#model/contract/events.ts";
+import type { EventDraft } from "#model/contract/status/events.ts";
 import { PERIODS_MAX } from "#model/health/availability.ts";
 import { ok } from "#model/shared/result.ts";
 import { readStatus } from "../../operations/status/read-status.ts";

@@ -1,7 +1,8 @@
 /** Stores each module's service history. A report without a change costs no request to the store. */
-import type { Availability } from "#model/contract/availability.ts";
-import type { ModuleEntry } from "#model/contract/configuration.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import type { Availability } from "#model/contract/status/availability.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { availabilityOf, compact } from "#model/health/availability.ts";
 import { applyChange, NO_HISTORY, ServiceHistory } from "#model/health/service-history.ts";
 import { areEqual } from "#model/shared/equal.ts";

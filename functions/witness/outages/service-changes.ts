@@ -1,5 +1,5 @@
 /** Derives the start and end times of a module's service from a node's report. Pure. */
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { ServiceChange } from "#model/health/service-history.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import type { NewEvent } from "../../state/event-log.ts";

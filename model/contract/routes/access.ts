@@ -1,4 +1,3 @@
-import { PageQuery, paged } from "../paging.ts";
 import {
   AuditPage,
   AuditQuery,
@@ -16,7 +15,8 @@ import {
   ProviderView,
   RevokedAccess,
   RevokeKeyQuery,
-} from "../users.ts";
+} from "../access/users.ts";
+import { PageQuery, paged } from "../paging.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 export const accessApi = {

@@ -1,15 +1,15 @@
-import { TakeoverAnswer, TakeoverRequest } from "../agent-run.ts";
+import { EnrolAnswer, RenewRequest } from "../access/enrolment.ts";
+import { TakeoverAnswer, TakeoverRequest } from "../agent/agent-run.ts";
 import {
   CommandResults,
   CommandResultsAnswer,
   NodeCommands,
   NodeCommandsQuery,
-} from "../commands.ts";
-import { ArchiveQuery, ConfigurationQuery, NodeConfiguration } from "../configuration.ts";
-import { EnrolAnswer, RenewRequest } from "../enrolment.ts";
-import { QueryAnswer } from "../node-queries.ts";
-import { PublicEndpoint } from "../public-endpoint.ts";
-import { NodeReport, NodeReportAnswer } from "../report.ts";
+} from "../agent/commands.ts";
+import { QueryAnswer } from "../agent/node-queries.ts";
+import { PublicEndpoint } from "../agent/public-endpoint.ts";
+import { NodeReport, NodeReportAnswer } from "../agent/report.ts";
+import { ArchiveQuery, ConfigurationQuery, NodeConfiguration } from "../cluster/configuration.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 const REPORT_BYTES_MAX = 1024 * 1024;

@@ -1,4 +1,6 @@
 import * as z from "zod/mini";
+import { Word } from "../common.ts";
+import { PageQuery, paged } from "../paging.ts";
 import {
   Alert,
   AlertList,
@@ -8,9 +10,7 @@ import {
   ChannelSettings,
   ChannelView,
   DeliveryAttempt,
-} from "../alerts.ts";
-import { Word } from "../common.ts";
-import { PageQuery, paged } from "../paging.ts";
+} from "../status/alerts.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 /** A newer control plane may send kinds that this release does not know. */

@@ -1,15 +1,15 @@
 import * as z from "zod/mini";
-import { BackupList } from "../backup-lists.ts";
+import { BackupList } from "../jobs/backup-lists.ts";
 import {
   BackupQuery,
   BackupTarget,
   EnableRequest,
   ReadRequest,
   RestoreRequest,
-} from "../backups.ts";
-import { EnableAnswer, JobQuery } from "../jobs.ts";
+} from "../jobs/backups.ts";
+import { EnableAnswer, JobQuery } from "../jobs/jobs.ts";
+import { ReceivedJob } from "../jobs/received-jobs.ts";
 import { PageQuery } from "../paging.ts";
-import { ReceivedJob } from "../received-jobs.ts";
 import { LISTS_JOBS, STARTS_JOB } from "./job.ts";
 import { declareRoute, Nothing } from "./route.ts";
 

@@ -1,11 +1,11 @@
 import * as z from "zod/mini";
-import { AddressDrivers, AddressPreflight, AddressProposal } from "../address-drivers.ts";
+import { AddressDrivers, AddressPreflight, AddressProposal } from "../cluster/address-drivers.ts";
+import { AddressPermissions } from "../cluster/configuration.ts";
+import { EventBridgeEvent } from "../cluster/event-bridge.ts";
+import { Provisioning } from "../cluster/provisioning.ts";
 import { NodeName } from "../common.ts";
-import { AddressPermissions } from "../configuration.ts";
-import { EventBridgeEvent } from "../event-bridge.ts";
+import { PROJECT_COPY_CHARACTERS_MAX, ProjectCopy, StoredProject } from "../jobs/updates.ts";
 import { PageQuery, paged } from "../paging.ts";
-import { Provisioning } from "../provisioning.ts";
-import { PROJECT_COPY_CHARACTERS_MAX, ProjectCopy, StoredProject } from "../updates.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 const AffectedNodes = z.object({ nodes: z.array(z.object({ cluster: NodeName, node: NodeName })) });

@@ -1,6 +1,6 @@
-import { ClusterRequest, ClusterXml } from "../configuration.ts";
+import { ClusterRequest, ClusterXml } from "../cluster/configuration.ts";
 import { PageQuery, paged } from "../paging.ts";
-import { ClusterSnapshot, Clusters, ClusterView } from "../snapshot.ts";
+import { ClusterSnapshot, Clusters, ClusterView } from "../status/snapshot.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 export const clusterApi = {

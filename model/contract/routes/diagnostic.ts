@@ -1,12 +1,12 @@
 import * as z from "zod/mini";
 import { allowing } from "../../shared/validation.ts";
-import { Availability } from "../availability.ts";
-import { CheckerHistory } from "../checker-history.ts";
 import { ModuleName, NodeName } from "../common.ts";
-import { FailoverPicture, FailoverSummary } from "../failover.ts";
-import { LOG_ENTRIES_MAX, Logs } from "../logs.ts";
+import { CheckerHistory } from "../diagnostics/checker-history.ts";
+import { LOG_ENTRIES_MAX, Logs } from "../diagnostics/logs.ts";
+import { HISTORY_RANGE_MS_MAX, ReplicationHistory } from "../diagnostics/replication-history.ts";
 import { NEXT_PAGE, PageQuery, paged } from "../paging.ts";
-import { HISTORY_RANGE_MS_MAX, ReplicationHistory } from "../replication-history.ts";
+import { Availability } from "../status/availability.ts";
+import { FailoverPicture, FailoverSummary } from "../status/failover.ts";
 import { declareRoute } from "./route.ts";
 
 const HistoryQuery = z.object({

@@ -1,9 +1,9 @@
 /** The routes by which a node joins or recovers a cluster, on the agent listener. */
 import * as z from "zod/mini";
-import { AttestedJoinRequest, ChallengeAnswer } from "../attested-join.ts";
-import { PieceAnswer } from "../configuration.ts";
-import { EnrolAnswer, EnrolRequest } from "../enrolment.ts";
-import { RECOVERY_REQUEST_BYTES_MAX, RecoveryPiece, RecoveryRequest } from "../recovery.ts";
+import { AttestedJoinRequest, ChallengeAnswer } from "../access/attested-join.ts";
+import { EnrolAnswer, EnrolRequest } from "../access/enrolment.ts";
+import { RECOVERY_REQUEST_BYTES_MAX, RecoveryPiece, RecoveryRequest } from "../agent/recovery.ts";
+import { PieceAnswer } from "../cluster/configuration.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 export const enrolmentApi = {

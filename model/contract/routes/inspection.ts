@@ -1,5 +1,5 @@
 import { PageQuery, paged } from "../paging.ts";
-import { PlanRequest, ProtectionPlan, ServiceList } from "../protect.ts";
+import { PlanRequest, ProtectionPlan, ServiceList } from "../protect/protect.ts";
 import { declareRoute } from "./route.ts";
 
 /** Clients must wait this long for a plan. API Gateway ends a request after 29 s. */

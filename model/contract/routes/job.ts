@@ -11,12 +11,12 @@ import {
   PatchRequest,
   RolloutList,
   RolloutRequest,
-} from "../jobs.ts";
-import { MoveRequest } from "../moves.ts";
+} from "../jobs/jobs.ts";
+import { MoveRequest } from "../jobs/moves.ts";
+import { ReceivedJob, ReceivedJobSummary } from "../jobs/received-jobs.ts";
+import { UpdateProgress, UpdateRequest } from "../jobs/updates.ts";
 import { PageQuery, paged } from "../paging.ts";
-import { ProtectRequest } from "../protect-job.ts";
-import { ReceivedJob, ReceivedJobSummary } from "../received-jobs.ts";
-import { UpdateProgress, UpdateRequest } from "../updates.ts";
+import { ProtectRequest } from "../protect/protect-job.ts";
 import { declareRoute } from "./route.ts";
 
 const RETURNS_JOB = { response: Job, clientResponse: ReceivedJob };

@@ -6,7 +6,7 @@ import {
   ModuleUploadQuery,
   PIECE_BYTES_MAX,
   PieceAnswer,
-} from "../configuration.ts";
+} from "../cluster/configuration.ts";
 import {
   DraftValidation,
   InstalledDraft,
@@ -15,11 +15,11 @@ import {
   ModuleTemplates,
   SOURCE_BYTES_MAX,
   StoredVersions,
-} from "../drafts.ts";
+} from "../cluster/drafts.ts";
+import { VersionChangePreview, VersionChangeQuery } from "../cluster/versions.ts";
+import { Preflight } from "../diagnostics/preflight.ts";
 import { PageQuery, paged } from "../paging.ts";
-import { Preflight } from "../preflight.ts";
-import { ModuleView } from "../snapshot.ts";
-import { VersionChangePreview, VersionChangeQuery } from "../versions.ts";
+import { ModuleView } from "../status/snapshot.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 const RemoveQuery = z.object({ forgetRecord: z.optional(z.enum(["true", "false"])) });

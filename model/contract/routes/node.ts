@@ -1,13 +1,13 @@
-import { AcceptRequest } from "../agent-run.ts";
-import { NodeMachines } from "../attested-join.ts";
-import { CertificateList, JoinTokenList } from "../credentials.ts";
+import { NodeMachines } from "../access/attested-join.ts";
+import { CertificateList, JoinTokenList } from "../access/credentials.ts";
 import {
   AddressChange,
   ReplaceRequest,
   RevokeRequest,
   TokenAnswer,
   TokenRequest,
-} from "../enrolment.ts";
+} from "../access/enrolment.ts";
+import { AcceptRequest } from "../agent/agent-run.ts";
 import { PageQuery, paged } from "../paging.ts";
 import { declareRoute, Nothing } from "./route.ts";
 

@@ -1,4 +1,4 @@
-import { CommandRequest, Operation } from "../commands.ts";
+import { CommandRequest, Operation } from "../agent/commands.ts";
 import { declareRoute } from "./route.ts";
 
 export const operationApi = {

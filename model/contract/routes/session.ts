@@ -1,5 +1,4 @@
 import * as z from "zod/mini";
-import { Id, Word } from "../common.ts";
 import {
   FirstAdminRequest,
   Me,
@@ -8,7 +7,8 @@ import {
   ProviderUrl,
   SignInRequest,
   SignInWays,
-} from "../users.ts";
+} from "../access/users.ts";
+import { Id, Word } from "../common.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 const Health = z.object({ status: z.literal("ok"), version: Word, storeId: Id });

@@ -1,9 +1,9 @@
 import * as z from "zod/mini";
 import { ModuleName, NodeName } from "../common.ts";
-import { EventRecord } from "../events.ts";
-import { FleetPage, FleetQuery } from "../fleet.ts";
 import { PageQuery } from "../paging.ts";
-import { Changes, ChangesQuery } from "../snapshot.ts";
+import { EventRecord } from "../status/events.ts";
+import { FleetPage, FleetQuery } from "../status/fleet.ts";
+import { Changes, ChangesQuery } from "../status/snapshot.ts";
 import { declareRoute } from "./route.ts";
 
 const SeqNumber = z.coerce.number().check(z.minimum(0), z.maximum(Number.MAX_SAFE_INTEGER));

@@ -1,4 +1,4 @@
-import { VoteAnswerSchema, VoteRequestSchema } from "../votes.ts";
+import { VoteAnswerSchema, VoteRequestSchema } from "../agent/votes.ts";
 import { declareRoute } from "./route.ts";
 
 const VOTE_BYTES_MAX = 32_768;

@@ -3,7 +3,7 @@
  * installed, with different ids. Only the main packages are kept. In `mail`, Dovecot is stopped.
  */
 import * as z from "zod/mini";
-import { Inspection, Survey } from "../../contract/inspection.ts";
+import { Inspection, Survey } from "../../contract/protect/inspection.ts";
 import bind from "./fixtures/bind.json" with { type: "json" };
 import compose from "./fixtures/compose.json" with { type: "json" };
 import mail from "./fixtures/mail.json" with { type: "json" };

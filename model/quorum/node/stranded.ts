@@ -1,4 +1,4 @@
-import type { Stranded } from "../../contract/report.ts";
+import type { Stranded } from "../../contract/agent/report.ts";
 import type { BootMs } from "../../shared/ids.ts";
 import {
   awaitsRestoreCheck,

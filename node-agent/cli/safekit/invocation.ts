@@ -1,8 +1,8 @@
 import { type IncomingMessage, request } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import type { ModuleReport } from "#model/contract/report.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import type { Environment } from "../../../command/shared/context.ts";
 import { CliError, EXIT } from "../../../command/shared/exit.ts";
 import {

@@ -5,7 +5,7 @@ import { connect, createServer } from "node:net";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { loadModule } from "#model/archive/load-module.ts";
+import { loadModule } from "#model/module-file/load-module.ts";
 import { STATE_EXIT_CODES } from "#model/states/node-state.ts";
 import { NodeSecrets } from "../../modules/installed/node-secrets.ts";
 import { runSafekit } from "./run-safekit.ts";

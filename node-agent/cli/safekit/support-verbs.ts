@@ -24,7 +24,7 @@ async function snapshot(call: Invocation, file: string): Promise<number> {
     moduleId,
     `${configurationVersion}.safe`,
   );
-  const { writeZip } = await import("#model/archive/support-archive.ts");
+  const { writeZip } = await import("#model/module-file/support-archive.ts");
   const logs = await logFiles(call, moduleId);
   const zip = await writeZip([
     { path: "status.json", content: JSON.stringify(await call.status(), null, 2) },

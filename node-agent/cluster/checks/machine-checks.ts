@@ -3,8 +3,8 @@
 import { closeSync, existsSync, openSync } from "node:fs";
 import { request } from "node:https";
 import { release } from "node:os";
+import { CLOCK_SKEW_MS_MAX } from "#model/contract/access/signature.ts";
 import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
-import { CLOCK_SKEW_MS_MAX } from "#model/contract/signature.ts";
 import { MINIMUM_VERSIONS } from "#model/shared/minimum-versions.ts";
 import { runProgramSync } from "../../platform/exec-file.ts";
 import { host } from "../../platform/host.ts";

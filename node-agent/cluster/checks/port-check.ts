@@ -5,8 +5,8 @@
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, createServer, isIP, type Server, type Socket } from "node:net";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
-import type { HeartbeatLink } from "#model/contract/report.ts";
+import type { HeartbeatLink } from "#model/contract/agent/report.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { host as system } from "../../platform/host.ts";
 import type { AgentSettings } from "../configuration/settings.ts";
 import { isLocalAddress } from "../peer/address-watch.ts";

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { writeRecord } from "../../platform/atomic-file.ts";
 import { ConfigurationStore } from "./configuration-store.ts";

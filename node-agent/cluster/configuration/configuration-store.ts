@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { NodeConfiguration } from "#model/contract/configuration.ts";
+import { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
 
 /** The last applied configuration, with which a node starts if the control plane is unreachable. */

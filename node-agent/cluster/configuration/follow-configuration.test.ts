@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { ok } from "#model/shared/result.ts";
 import { ConfigurationFollower } from "./follow-configuration.ts";
 

@@ -2,7 +2,7 @@ import {
   isNewer,
   type NodeConfiguration,
   nextConfiguration,
-} from "#model/contract/configuration.ts";
+} from "#model/contract/cluster/configuration.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { Result } from "#model/shared/result.ts";
 import { controlPlaneBackoff } from "../../platform/backoff.ts";

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { ModuleStore } from "./module-store.ts";
 

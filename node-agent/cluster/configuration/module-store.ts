@@ -10,16 +10,20 @@
  *   modules/NAME/quorum.json        the quorum state; see identity/quorum-store.ts
  *
  * A version is unpacked and flushed before `installed.json` names it, so a crash leaves either the
- * old version or the new one. model/archive validates an archive before anything is written.
+ * old version or the new one. model/module-file validates an archive before it is written.
  */
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { formatModuleError, type LoadedModule, loadModule } from "#model/archive/load-module.ts";
 import { ModuleName } from "#model/contract/common.ts";
 import { privatePaths } from "#model/diagnostics/module-secrets.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { formatProblem } from "#model/module/problem.ts";
+import {
+  formatModuleError,
+  type LoadedModule,
+  loadModule,
+} from "#model/module-file/load-module.ts";
 import type { TimerProfile } from "#model/quorum/timers.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

@@ -1,4 +1,4 @@
-import type { ModuleEntry } from "#model/contract/configuration.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 
 export type SwitchInputs = {

@@ -1,4 +1,4 @@
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import type { ProblemList } from "../../platform/reports/problem-list.ts";
 import type { SessionKey } from "../../storage/engine-port.ts";

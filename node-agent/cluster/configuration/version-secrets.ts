@@ -1,6 +1,6 @@
-import type { LoadedModule } from "#model/archive/load-module.ts";
 import { MODULES_MAX } from "#model/contract/common.ts";
 import { moduleSecrets } from "#model/diagnostics/module-secrets.ts";
+import type { LoadedModule } from "#model/module-file/load-module.ts";
 
 const bySha256 = new Map<string, readonly string[]>();
 

@@ -1,25 +1,25 @@
 import { createHash } from "node:crypto";
 import * as z from "zod/mini";
-import { TakeoverAnswer } from "#model/contract/agent-run.ts";
+import { EnrolAnswer } from "#model/contract/access/enrolment.ts";
+import { PUSH_TARGET } from "#model/contract/access/signature.ts";
+import { TakeoverAnswer } from "#model/contract/agent/agent-run.ts";
 import {
   type CommandResult,
   CommandResultsAnswer,
   NodeCommands,
-} from "#model/contract/commands.ts";
+} from "#model/contract/agent/commands.ts";
+import type { QueryAnswer } from "#model/contract/agent/node-queries.ts";
+import { type NodeReport, NodeReportAnswer } from "#model/contract/agent/report.ts";
+import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
 import {
   ARCHIVE_BYTES_MAX,
   type ModuleEntry,
   NodeConfiguration,
   PIECES_MAX,
-} from "#model/contract/configuration.ts";
-import { EnrolAnswer } from "#model/contract/enrolment.ts";
-import type { QueryAnswer } from "#model/contract/node-queries.ts";
-import { type NodeReport, NodeReportAnswer } from "#model/contract/report.ts";
+} from "#model/contract/cluster/configuration.ts";
 import { agentApi } from "#model/contract/routes/agent.ts";
 import { pathOf } from "#model/contract/routes/request.ts";
 import { voteApi } from "#model/contract/routes/vote.ts";
-import { PUSH_TARGET } from "#model/contract/signature.ts";
-import { VoteAnswerSchema } from "#model/contract/votes.ts";
 import { redactedMessage } from "#model/diagnostics/redact.ts";
 import type { AgentRun } from "#model/quorum/incumbent.ts";
 import type { VoteAnswer, VoteRequest } from "#model/quorum/votes.ts";

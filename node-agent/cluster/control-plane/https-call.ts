@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { type Agent, request } from "node:https";
-import { CONTROL_PLANE_DNS_NAME } from "#model/contract/enrolment.ts";
+import { CONTROL_PLANE_DNS_NAME } from "#model/contract/access/enrolment.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { hostNames } from "../../platform/host-names.ts";
 import { routeText } from "./proxy-agent.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type Duplex, pipeline } from "node:stream";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import { TokenAnswer } from "#model/contract/enrolment.ts";
+import { TokenAnswer } from "#model/contract/access/enrolment.ts";
 import { TestServer } from "../../../functions/testing/test-server.ts";
 import { enrol } from "../enrolment/enrol.ts";
 import { HttpsCaller } from "./https-call.ts";

@@ -1,4 +1,4 @@
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import type { CallFailure } from "./signed-caller.ts";
 

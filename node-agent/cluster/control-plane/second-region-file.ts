@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import * as z from "zod/mini";
-import { SecondRegionUrl } from "#model/contract/report.ts";
+import { SecondRegionUrl } from "#model/contract/agent/report.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
 
 const Saved = z.object({ controlPlaneUrl: z.string(), url: z.nullable(SecondRegionUrl) });

@@ -1,14 +1,14 @@
 import { createHash, createPublicKey, type KeyObject, randomBytes } from "node:crypto";
-import { RUN_HEADER } from "#model/contract/agent-run.ts";
-import { ApiError } from "#model/contract/errors.ts";
-import { PROTOCOL_HEADER, protocolRangeText } from "#model/contract/protocol.ts";
 import {
   canonicalRequest,
   canonicalTarget,
   PUBLIC_KEY_HEADER,
   SIGNATURE_HEADERS,
   signerName,
-} from "#model/contract/signature.ts";
+} from "#model/contract/access/signature.ts";
+import { RUN_HEADER } from "#model/contract/agent/agent-run.ts";
+import { PROTOCOL_HEADER, protocolRangeText } from "#model/contract/agent/protocol.ts";
+import { ApiError } from "#model/contract/errors.ts";
 import type { AgentRun } from "#model/quorum/incumbent.ts";
 import type { ClusterId, NodeId } from "#model/shared/ids.ts";
 import { parseJson } from "#model/shared/parse-json.ts";

@@ -3,7 +3,7 @@ import type { X509Certificate } from "node:crypto";
 import type { AgentOptions, RequestOptions } from "node:https";
 import type { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
-import { CONTROL_PLANE_DNS_NAME } from "#model/contract/enrolment.ts";
+import { CONTROL_PLANE_DNS_NAME } from "#model/contract/access/enrolment.ts";
 import { PersistentMap } from "../../platform/persistent-map.ts";
 import { isIssuedBy } from "../identity/authorities.ts";
 import { ProxyAwareAgent } from "./proxy-agent.ts";

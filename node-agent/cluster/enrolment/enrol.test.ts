@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as x509 from "@peculiar/x509";
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
-import { EnrolRequest, nodeUri } from "#model/contract/enrolment.ts";
+import { EnrolRequest, nodeUri } from "#model/contract/access/enrolment.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { ProblemList } from "../../platform/reports/problem-list.ts";

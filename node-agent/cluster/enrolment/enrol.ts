@@ -1,4 +1,4 @@
-import { EnrolAnswer, parseEnrolmentToken } from "#model/contract/enrolment.ts";
+import { EnrolAnswer, parseEnrolmentToken } from "#model/contract/access/enrolment.ts";
 import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

@@ -9,7 +9,7 @@ import {
   IDENTITY_QUERY,
   STATEMENT_HEADER,
   tokenServiceHost,
-} from "#model/contract/attested-join.ts";
+} from "#model/contract/access/attested-join.ts";
 import type { Cloud } from "../cloud-events/announced-events.ts";
 import { Ec2Metadata } from "../cloud-events/ec2-metadata.ts";
 import {

@@ -2,7 +2,7 @@ import { createHash, X509Certificate } from "node:crypto";
 import { request } from "node:https";
 import { connect, type DetailedPeerCertificate } from "node:tls";
 import type * as z from "zod/mini";
-import { CONTROL_PLANE_DNS_NAME } from "#model/contract/enrolment.ts";
+import { CONTROL_PLANE_DNS_NAME } from "#model/contract/access/enrolment.ts";
 import { ApiError } from "#model/contract/errors.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

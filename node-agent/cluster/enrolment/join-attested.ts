@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { ChallengeAnswer, joinStatement } from "#model/contract/attested-join.ts";
-import { EnrolAnswer, type NodeAddresses } from "#model/contract/enrolment.ts";
+import { ChallengeAnswer, joinStatement } from "#model/contract/access/attested-join.ts";
+import { EnrolAnswer, type NodeAddresses } from "#model/contract/access/enrolment.ts";
 import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
 import type { ClusterId, NodeId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

@@ -1,6 +1,6 @@
 /** Part of the CLI, which must not import QuorumStore and the native library that it loads. */
 import { join } from "node:path";
-import type { Predecessor } from "#model/contract/enrolment.ts";
+import type { Predecessor } from "#model/contract/access/enrolment.ts";
 import { clonedDurableState, freshDurableState } from "#model/quorum/durable-state.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";

@@ -1,5 +1,5 @@
 import { createHash, verify, X509Certificate } from "node:crypto";
-import { PublicEndpoint, publicEndpointStatement } from "#model/contract/public-endpoint.ts";
+import { PublicEndpoint, publicEndpointStatement } from "#model/contract/agent/public-endpoint.ts";
 import { agentApi } from "#model/contract/routes/agent.ts";
 import { HttpsCaller } from "../control-plane/https-call.ts";
 

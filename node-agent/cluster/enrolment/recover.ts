@@ -2,9 +2,9 @@
 
 import { join } from "node:path";
 import * as z from "zod/mini";
-import { type ModuleEntry, PieceAnswer } from "#model/contract/configuration.ts";
-import { EnrolAnswer } from "#model/contract/enrolment.ts";
-import { RECOVERY_PIECE_BYTES, type RecoveryRequest } from "#model/contract/recovery.ts";
+import { EnrolAnswer } from "#model/contract/access/enrolment.ts";
+import { RECOVERY_PIECE_BYTES, type RecoveryRequest } from "#model/contract/agent/recovery.ts";
+import { type ModuleEntry, PieceAnswer } from "#model/contract/cluster/configuration.ts";
 import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

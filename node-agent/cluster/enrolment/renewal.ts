@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { EnrolAnswer } from "#model/contract/enrolment.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { EnrolAnswer } from "#model/contract/access/enrolment.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import type { TakeoverAnswer } from "#model/contract/agent-run.ts";
+import type { TakeoverAnswer } from "#model/contract/agent/agent-run.ts";
 import { ModuleName } from "#model/contract/common.ts";
 import { clonedDurableState } from "#model/quorum/durable-state.ts";
 import type { AgentRun } from "#model/quorum/incumbent.ts";

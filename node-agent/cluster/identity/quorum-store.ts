@@ -1,5 +1,5 @@
 import { dirname, join } from "node:path";
-import { WatermarksSchema } from "#model/contract/votes.ts";
+import { WatermarksSchema } from "#model/contract/agent/votes.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import { NO_WATERMARKS, type Watermarks } from "#model/quorum/watermarks.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";

@@ -1,5 +1,5 @@
 /** The addresses that a configuration assigns to this node and its mirror peers. */
-import type { ClusterNode, NodeConfiguration } from "#model/contract/configuration.ts";
+import type { ClusterNode, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 
 type LocalNetwork = { readonly name: string; readonly localAddress: string };

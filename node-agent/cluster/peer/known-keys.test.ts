@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { ClusterSettings } from "#model/contract/configuration.ts";
+import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { TestAuthority } from "../identity/testing/test-authority.ts";
 import { KnownKeys } from "./known-keys.ts";

@@ -1,5 +1,5 @@
 import type { X509Certificate } from "node:crypto";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { NodeId, UnixMs } from "#model/shared/ids.ts";
 import { PersistentMap } from "../../platform/persistent-map.ts";
 import { keyHashOf } from "./peer-certificate.ts";

@@ -1,5 +1,5 @@
 /** Why the peer link is down, as status and doctor show it. */
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 
 export const LINK_PROBLEM_CODES = ["peerLinkListen", "peerLinkUnreachable", "peerLinkTls"] as const;

@@ -4,7 +4,7 @@ import {
   commonProtocol,
   incompatibilityText,
   SUPPORTED_PROTOCOLS,
-} from "#model/contract/protocol.ts";
+} from "#model/contract/agent/protocol.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import type { SessionKeys } from "../../storage/engine-port.ts";
 import type { LinkMessage, PeerHello } from "./link.ts";

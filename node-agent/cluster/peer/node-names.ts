@@ -1,6 +1,6 @@
 /** Nodes that are configured by name. Heartbeats and replication use only numeric addresses. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { hostNames } from "../../platform/host-names.ts";
 
 const FIRST_LOOKUP_MS_MAX = 1_000;

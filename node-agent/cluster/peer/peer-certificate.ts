@@ -1,5 +1,5 @@
 import { createHash, type X509Certificate } from "node:crypto";
-import { nodeUri } from "#model/contract/enrolment.ts";
+import { nodeUri } from "#model/contract/access/enrolment.ts";
 import type { ClusterId, NodeId } from "#model/shared/ids.ts";
 import { isIssuedBy } from "../identity/authorities.ts";
 

@@ -1,11 +1,11 @@
 import * as z from "zod/mini";
-import { Count, Epoch, Id, InSync, ModuleName, NodeName, UnixMs } from "#model/contract/common.ts";
 import {
   PairDecisionSchema,
   PairVoteSchema,
   ReleaseSchema,
   WatermarkSchema,
-} from "#model/contract/votes.ts";
+} from "#model/contract/agent/votes.ts";
+import { Count, Epoch, Id, InSync, ModuleName, NodeName, UnixMs } from "#model/contract/common.ts";
 import { BY_CHARS_MAX } from "#model/quorum/maintenance.ts";
 import {
   APPLICATION_ERROR_CHARS_MAX,

@@ -1,4 +1,4 @@
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import { bootMs } from "../../platform/agent-host.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import type { ClusterSettings } from "#model/contract/configuration.ts";
+import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import type { SessionKeys } from "../../storage/engine-port.ts";
 import type { Heartbeats, HeartbeatView } from "./heartbeats.ts";
 import type { LinkMessage, PeerLink, SessionUpListener } from "./link.ts";

@@ -1,7 +1,7 @@
 import * as z from "zod/mini";
-import { type NodeConfiguration, TimerProfile } from "#model/contract/configuration.ts";
-import type { HeartbeatLink } from "#model/contract/report.ts";
-import { VersionId } from "#model/contract/versions.ts";
+import type { HeartbeatLink } from "#model/contract/agent/report.ts";
+import { type NodeConfiguration, TimerProfile } from "#model/contract/cluster/configuration.ts";
+import { VersionId } from "#model/contract/cluster/versions.ts";
 import {
   newAgreement,
   type PeerTimers,

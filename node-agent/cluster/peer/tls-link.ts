@@ -1,6 +1,6 @@
 import { randomBytes, randomInt, X509Certificate } from "node:crypto";
 import { connect, type TLSSocket } from "node:tls";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ClusterId, NodeId } from "#model/shared/ids.ts";
 import type { ProblemList } from "../../platform/reports/problem-list.ts";
 import type { SessionKeys } from "../../storage/engine-port.ts";

@@ -1,4 +1,4 @@
-import type { NodeCommand } from "#model/contract/commands.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import type { FarmDecision, FarmEvent, FarmPhase } from "#model/farm/farm-state.ts";
 import { MAINTENANCE_MS_DEFAULT, type Maintenance } from "#model/quorum/maintenance.ts";
 import { untilText } from "#model/quorum/node/maintenance.ts";

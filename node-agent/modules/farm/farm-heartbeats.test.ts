@@ -2,7 +2,7 @@ import { createHash, createPublicKey } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
-import type { ClusterSettings } from "#model/contract/configuration.ts";
+import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import { probeUdp } from "../../cluster/checks/port-probes.ts";
 import { TestAuthority } from "../../cluster/identity/testing/test-authority.ts";
 import { KnownKeys } from "../../cluster/peer/known-keys.ts";

@@ -2,8 +2,8 @@ import { X509Certificate } from "node:crypto";
 import { createSocket, type Socket } from "node:dgram";
 import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod/mini";
+import type { ClusterSettings, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { Count, Id, ModuleName, NodeName, REVOKED_MAX, Sha256Hex } from "#model/contract/common.ts";
-import type { ClusterSettings, NodeConfiguration } from "#model/contract/configuration.ts";
 import {
   type QuorumTimers,
   type StallThresholds,

@@ -1,4 +1,4 @@
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { FarmState } from "#model/farm/farm-state.ts";
 import type { Maintenance } from "#model/quorum/maintenance.ts";
 import type { BootMs, NodeId, UnixMs } from "#model/shared/ids.ts";

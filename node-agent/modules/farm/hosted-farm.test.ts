@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { NodeCommand } from "#model/contract/commands.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import { parseUserConfig } from "#model/module/parse-user-config.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { inheritedStartMarker } from "../../storage/change-log/incomplete-marker.ts";

@@ -1,6 +1,6 @@
 import type { LocalFarm } from "#model/announcements/decide-announced.ts";
-import type { NodeCommand } from "#model/contract/commands.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { beginFarm, decideFarm } from "#model/farm/decide-farm.ts";
 import { newMaintenance } from "#model/farm/farm-maintenance.ts";
 import {

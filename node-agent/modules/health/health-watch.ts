@@ -4,13 +4,13 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { TEMPLATE_PATH } from "#model/archive/templates.ts";
-import type { ModuleReport, ProbeSwitchoverFacts } from "#model/contract/report.ts";
+import type { ModuleReport, ProbeSwitchoverFacts } from "#model/contract/agent/report.ts";
 import { portsVariableOf, servicePortsOf } from "#model/health/probe-plan.ts";
 import { missingProbeSetting } from "#model/health/probe-setting.ts";
 import { PROBE_UNCONFIRMED } from "#model/health/probe-switchover.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { PortScope } from "#model/module/port-scope.ts";
+import { TEMPLATE_PATH } from "#model/module-file/templates.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { err } from "#model/shared/result.ts";
 import { host } from "../../platform/host.ts";

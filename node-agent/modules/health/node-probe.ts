@@ -1,4 +1,4 @@
-import type { ProbeFacts } from "#model/contract/report.ts";
+import type { ProbeFacts } from "#model/contract/agent/report.ts";
 import { outcomeOfFailure, type ProbeAddress } from "#model/health/probe-plan.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 

@@ -1,5 +1,5 @@
-import { addressMoverOf } from "#model/contract/configuration.ts";
-import type { ProbeFacts } from "#model/contract/report.ts";
+import type { ProbeFacts } from "#model/contract/agent/report.ts";
+import { addressMoverOf } from "#model/contract/cluster/configuration.ts";
 import { type ProbedModule, probeAddressOf } from "#model/health/probe-plan.ts";
 import { QUIET_MS_MIN } from "#model/health/probe-switchover.ts";
 import type { NodeId } from "#model/shared/ids.ts";

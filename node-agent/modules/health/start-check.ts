@@ -1,4 +1,4 @@
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { isRunning } from "#model/states/lifecycle.ts";
 import type { CheckResult } from "../checkers/checker.ts";
 import type { Observed } from "../lifecycle/hosted-module.ts";

@@ -1,6 +1,6 @@
-import { addressMoverOf } from "#model/contract/configuration.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import { addressMoverOf } from "#model/contract/cluster/configuration.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { FAILED_AFTER_MS, type ProbedModule } from "#model/health/probe-plan.ts";
 import {
   type ClientActivity,

@@ -2,8 +2,8 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import * as z from "zod/mini";
-import type { ModuleFiles } from "#model/archive/module-files.ts";
-import { readModuleArchive } from "#model/archive/read-module-archive.ts";
+import type { ModuleFiles } from "#model/module-file/module-files.ts";
+import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
 import { nullIfMissing } from "../../platform/file-tail.ts";
 
 const Installed = z.object({ version: z.int(), sha256: z.string() });

@@ -5,7 +5,7 @@ import {
   type CheckerEvidence,
   hasUncheckedFailure,
 } from "#model/checking/application-status.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import {
   isRunning,

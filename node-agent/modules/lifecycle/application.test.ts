@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { NodeCommand } from "#model/contract/commands.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import { parseUserConfig } from "#model/module/parse-user-config.ts";
 import type { NodeTimers } from "../../platform/clock.ts";
 import { commandLineOf } from "../../platform/process-table.ts";

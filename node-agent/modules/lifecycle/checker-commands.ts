@@ -1,6 +1,6 @@
 import { covers } from "#model/checking/suspensions.ts";
-import type { NodeCommand } from "#model/contract/commands.ts";
-import { type CheckerFacts, RESOURCES_MAX } from "#model/contract/report.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
+import { type CheckerFacts, RESOURCES_MAX } from "#model/contract/agent/report.ts";
 import { done, type Outcome, refused } from "../../platform/reports/outcome.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 import type { CheckerSuspensions } from "./checker-suspensions.ts";

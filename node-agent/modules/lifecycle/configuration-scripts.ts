@@ -1,8 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import type { LoadedModule } from "#model/archive/load-module.ts";
 import { windowsScriptName } from "#model/module/systems.ts";
 import { writeUserConfig } from "#model/module/write/write-user-config.ts";
+import type { LoadedModule } from "#model/module-file/load-module.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import {

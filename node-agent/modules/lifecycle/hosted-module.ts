@@ -1,5 +1,5 @@
-import type { NodeCommand } from "#model/contract/commands.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { InstalledModule } from "../../cluster/configuration/module-store.ts";
 import type { VersionAgreement } from "../../cluster/configuration/version-agreement.ts";
 import type { Outcome } from "../../platform/reports/outcome.ts";

@@ -1,5 +1,5 @@
 import type { PlannedOutage } from "#model/checking/planned-outage.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { CheckResult } from "../checkers/checker.ts";
 

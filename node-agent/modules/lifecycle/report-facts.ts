@@ -1,4 +1,4 @@
-import type { MaintenanceFacts, ResourceFacts, VipFacts } from "#model/contract/report.ts";
+import type { MaintenanceFacts, ResourceFacts, VipFacts } from "#model/contract/agent/report.ts";
 import type { Maintenance } from "#model/quorum/maintenance.ts";
 import type { BootMs, Epoch, UnixMs } from "#model/shared/ids.ts";
 import { sentence } from "../../platform/reports/sentence.ts";

@@ -1,4 +1,4 @@
-import type { HeartbeatLink } from "#model/contract/report.ts";
+import type { HeartbeatLink } from "#model/contract/agent/report.ts";
 import type { PublishedProbe } from "#model/quorum/peer-state.ts";
 import type { Epoch, NodeId } from "#model/shared/ids.ts";
 import type { ApplicationStore } from "./application-store.ts";

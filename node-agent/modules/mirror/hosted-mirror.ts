@@ -1,6 +1,6 @@
 import type { LocalMirror } from "#model/announcements/decide-announced.ts";
-import type { NodeCommand } from "#model/contract/commands.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { flowNetwork } from "#model/module/flow-network.ts";
 import { isRefusal } from "#model/quorum/node/command.ts";
 import type { MachineNotice, PeerState } from "#model/quorum/peer-state.ts";

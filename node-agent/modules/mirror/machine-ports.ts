@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
-import type { LastComparison } from "#model/contract/comparison.ts";
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { LastComparison } from "#model/contract/status/comparison.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { Finding } from "#model/directories/identity.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";

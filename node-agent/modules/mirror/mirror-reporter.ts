@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { FINDINGS_MAX, type ModuleReport } from "#model/contract/report.ts";
+import { FINDINGS_MAX, type ModuleReport } from "#model/contract/agent/report.ts";
 import { WITNESS } from "#model/quorum/durable-state.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import type { AsideStore } from "../../storage/aside/aside-store.ts";

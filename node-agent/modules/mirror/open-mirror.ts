@@ -8,7 +8,7 @@
  */
 
 import { join } from "node:path";
-import { addressMoverOf, type ClusterSettings } from "#model/contract/configuration.ts";
+import { addressMoverOf, type ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import { checkTimers, TIMER_PROFILES, timersFromHeart } from "#model/quorum/timers.ts";
 import type { NodeConfig } from "#model/quorum/types.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ModuleEntry } from "#model/contract/configuration.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
 import { isPeerChangeDue } from "./choose-peer.ts";
 

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { ModuleEntry, NodeConfiguration } from "#model/contract/configuration.ts";
+import type { ModuleEntry, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import { dependsOnPeer } from "#model/quorum/members.ts";
 import type { NodeId } from "#model/shared/ids.ts";

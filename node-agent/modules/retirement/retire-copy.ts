@@ -3,7 +3,7 @@
  * `deconfig`, because an installed module keeps the scripts that it was created with.
  */
 import { join } from "node:path";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { retiredPath, whyRetired } from "#model/states/retirement.ts";
 import { ModuleStore } from "../../cluster/configuration/module-store.ts";

@@ -1,7 +1,7 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { applicationUsers } from "#model/archive/application-users.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
+import { applicationUsers } from "#model/module-file/application-users.ts";
 import { systemAccounts } from "../../platform/accounts.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { unitsInScripts } from "./script-units.ts";

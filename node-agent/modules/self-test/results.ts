@@ -1,6 +1,6 @@
 /** The results of a node's self-test, as lines of `node check` and as problems for doctor. */
 import * as z from "zod/mini";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { type Check, failed, passed, warning } from "../../cluster/checks/check.ts";
 

@@ -1,4 +1,4 @@
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 
 export class AddressProblems {
   readonly #errors = new Map<string, string | null>();

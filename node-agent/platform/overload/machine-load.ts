@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { cpus, freemem, totalmem } from "node:os";
-import type { NodeUsage } from "#model/contract/usage.ts";
+import type { NodeUsage } from "#model/contract/status/usage.ts";
 import { readCounter } from "./counter.ts";
 
 /** Cumulative over all CPUs, in any one unit. */

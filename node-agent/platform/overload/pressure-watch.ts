@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ProblemList } from "../reports/problem-list.ts";
 import { readCounter } from "./counter.ts";
 import { readMemory } from "./machine-load.ts";

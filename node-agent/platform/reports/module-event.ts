@@ -1,4 +1,4 @@
-import type { EventKind } from "#model/contract/events.ts";
+import type { EventKind } from "#model/contract/status/events.ts";
 
 /** An event without its time and ID. `decided` is a general message, `scriptSaid` a script's. */
 export type ModuleEvent = {

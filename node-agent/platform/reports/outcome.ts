@@ -1,4 +1,4 @@
-import type { CommandResult } from "#model/contract/commands.ts";
+import type { CommandResult } from "#model/contract/agent/commands.ts";
 
 export type Outcome = Pick<CommandResult, "outcome" | "text">;
 

@@ -1,4 +1,4 @@
-import { type NodeProblem, PROBLEMS_MAX } from "#model/contract/problems.ts";
+import { type NodeProblem, PROBLEMS_MAX } from "#model/contract/status/problems.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { sentence } from "./sentence.ts";
 

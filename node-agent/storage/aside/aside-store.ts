@@ -10,7 +10,7 @@ import {
   type AsideFacts,
   type AsideRequest,
   type AsideSet,
-} from "#model/contract/aside.ts";
+} from "#model/contract/status/aside.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

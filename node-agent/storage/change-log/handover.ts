@@ -5,7 +5,7 @@
  */
 import { existsSync, lstatSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { DATA_DISK_PATH } from "#model/contract/updates.ts";
+import { DATA_DISK_PATH } from "#model/contract/jobs/updates.ts";
 import { syncDirectory, writeFileDurably } from "../../platform/atomic-file.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 

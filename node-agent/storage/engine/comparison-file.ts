@@ -1,5 +1,5 @@
 /** Stores the result of the last verification (*comparison*) in the module's state directory. */
-import { LastComparison } from "#model/contract/comparison.ts";
+import { LastComparison } from "#model/contract/status/comparison.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
 import { comparisonPath } from "../change-log/incomplete-marker.ts";
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import type { ComparisonResult } from "#model/contract/comparison.ts";
+import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { EVERYTHING } from "#model/replication/dirty-set.ts";
 import type { Result } from "#model/shared/result.ts";
 import { bootMs } from "../../platform/linux/clock.ts";

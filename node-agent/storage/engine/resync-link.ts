@@ -6,7 +6,7 @@
  */
 
 import { type MessagePort, receiveMessageOnPort } from "node:worker_threads";
-import type { ComparisonResult } from "#model/contract/comparison.ts";
+import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import type { ResyncPlan, TargetRecord } from "#model/replication/decide-resync.ts";
 import type { DirtySnapshot } from "#model/replication/dirty-set.ts";
 import { write } from "../../platform/linux/file.ts";

@@ -1,5 +1,5 @@
 /** Detects changes to the mounts of a running module that let writes bypass replication. */
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { Mount } from "../../platform/linux/mount.ts";
 import {
   coveredLocation,

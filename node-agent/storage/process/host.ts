@@ -1,5 +1,5 @@
 import { createServer, type Server, type Socket } from "node:net";
-import { SUPPORTED_PROTOCOLS } from "#model/contract/protocol.ts";
+import { SUPPORTED_PROTOCOLS } from "#model/contract/agent/protocol.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { LeaseCell } from "../../platform/lease-cell.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";

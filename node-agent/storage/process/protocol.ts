@@ -11,7 +11,7 @@
  * Each message is one line of JSON. A data process can outlive the release that started it, so its
  * greeting names its protocol versions. The agent replaces an incompatible one.
  */
-import type { ProtocolRange } from "#model/contract/protocol.ts";
+import type { ProtocolRange } from "#model/contract/agent/protocol.ts";
 import type {
   ArchiveOptions,
   EngineEvent,

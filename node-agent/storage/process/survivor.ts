@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { commonProtocol, incompatibilityText } from "#model/contract/protocol.ts";
+import { commonProtocol, incompatibilityText } from "#model/contract/agent/protocol.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { LeaseCell } from "../../platform/lease-cell.ts";
 import { openSharedMemoryOf } from "../../platform/linux/shared-memory.ts";

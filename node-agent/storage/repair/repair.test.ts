@@ -3,7 +3,7 @@ import { promises as fs, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { ComparisonResult } from "#model/contract/comparison.ts";
+import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { ok } from "#model/shared/result.ts";
 import { IS_LONG } from "#model/testing/length.ts";
 import type { Outcome } from "../../platform/reports/outcome.ts";

@@ -6,7 +6,7 @@
 import { once } from "node:events";
 import { isAbsolute, relative } from "node:path";
 import { Worker } from "node:worker_threads";
-import type { ComparisonResult } from "#model/contract/comparison.ts";
+import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { NOTHING } from "#model/replication/dirty-set.ts";
 import { unionOf } from "#model/replication/offline-changes.ts";
 import { describeError } from "#model/shared/describe-error.ts";

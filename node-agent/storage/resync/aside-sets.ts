@@ -6,7 +6,7 @@ import { createReadStream } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
-import type { AsideSet } from "#model/contract/aside.ts";
+import type { AsideSet } from "#model/contract/status/aside.ts";
 import { LOST_WRITES_FILE } from "#model/replication/lost-writes-file.ts";
 import { fileOfStore } from "../../platform/file-stores.ts";
 

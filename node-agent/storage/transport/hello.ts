@@ -14,7 +14,7 @@ import {
   commonProtocol,
   isSupportedProtocol,
   SUPPORTED_PROTOCOLS,
-} from "#model/contract/protocol.ts";
+} from "#model/contract/agent/protocol.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { hasZstd } from "../../platform/linux/zstd.ts";

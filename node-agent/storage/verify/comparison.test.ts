@@ -1,7 +1,7 @@
 import { promises as fs, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { ComparisonResult } from "#model/contract/comparison.ts";
+import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { canMount, type TestNode, TestPair, unwrap } from "../engine/testing/pair.ts";
 import { setMtime } from "../resync/metadata.ts";

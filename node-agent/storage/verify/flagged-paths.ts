@@ -5,7 +5,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod/mini";
-import type { ComparisonResult } from "#model/contract/comparison.ts";
+import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { keyOf } from "#model/replication/dirty-set.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
 import type { FileLocation } from "../resync/resync.ts";

@@ -1,11 +1,12 @@
 /** The primary's side of a comparison: walks its directories, and confirms the differences. */
+
+import { isSupportedProtocol } from "#model/contract/agent/protocol.ts";
 import {
   type ComparisonResult,
   DIFFERENCES_MAX,
   type FoundDifference,
   NAMED_MAX,
-} from "#model/contract/comparison.ts";
-import { isSupportedProtocol } from "#model/contract/protocol.ts";
+} from "#model/contract/status/comparison.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import { outcomeOf, Stop } from "../resync/abort-run.ts";
 import { withDirectory } from "../resync/aside-disk.ts";

@@ -1,7 +1,7 @@
 /** The secondary's side of a comparison: responds to the primary, and never changes its copy. */
 
-import { ComparisonResult } from "#model/contract/comparison.ts";
-import { answerTo } from "#model/contract/protocol.ts";
+import { answerTo } from "#model/contract/agent/protocol.ts";
+import { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";

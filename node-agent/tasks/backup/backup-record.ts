@@ -2,7 +2,7 @@ import { join } from "node:path";
 import * as z from "zod/mini";
 import { shiftFacts, withoutFutureFacts } from "#model/backup/backup-status.ts";
 import { CLOCK_TOLERANCE_MS, type ClockReading } from "#model/backup/timeline.ts";
-import { BackupFacts, type BackupSettings } from "#model/contract/backups.ts";
+import { BackupFacts, type BackupSettings } from "#model/contract/jobs/backups.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 
 export type NodeClock = () => ClockReading & { readonly bootId: string; readonly uptimeMs: number };

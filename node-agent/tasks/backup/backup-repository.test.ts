@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { nextStamp } from "#model/backup/timeline.ts";
-import type { Repository } from "#model/contract/backups.ts";
+import type { Repository } from "#model/contract/jobs/backups.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { freePort } from "#model/testing/free-port.ts";
 import { IS_LONG } from "#model/testing/length.ts";

@@ -9,7 +9,7 @@ import { gzipSync } from "node:zlib";
 import * as z from "zod/mini";
 import { Logs } from "#model/backup/archive-logs.ts";
 import { newestFirst, type OnTimeline, type Stamp } from "#model/backup/timeline.ts";
-import type { Backup } from "#model/contract/backups.ts";
+import type { Backup } from "#model/contract/jobs/backups.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import type { MountedSnapshot } from "../../storage/engine-port.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";

@@ -1,7 +1,7 @@
 /** One module's continuous backup on this node: uploads its logs, and decides when it needs a base. */
 import { join } from "node:path";
 import { isReplayTooLong, Logs } from "#model/backup/archive-logs.ts";
-import type { BackupSettings } from "#model/contract/backups.ts";
+import type { BackupSettings } from "#model/contract/jobs/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { sentence } from "../../platform/reports/sentence.ts";

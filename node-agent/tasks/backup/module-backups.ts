@@ -9,7 +9,7 @@ import {
   type ClockReading,
   nextStamp,
 } from "#model/backup/timeline.ts";
-import { Backup, BackupFacts, type BackupSettings } from "#model/contract/backups.ts";
+import { Backup, BackupFacts, type BackupSettings } from "#model/contract/jobs/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { utcText } from "#model/shared/utc-text.ts";

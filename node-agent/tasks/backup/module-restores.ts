@@ -1,5 +1,5 @@
 /** One module's restores in place on this node, and the sets of previous files that they leave. */
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { RestoreSets } from "../../storage/aside/aside-store.ts";
 import type { RestoreCounts } from "../../storage/aside/restore-thread.ts";

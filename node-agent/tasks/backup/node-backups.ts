@@ -4,15 +4,15 @@ import { rmSync } from "node:fs";
 import { uptime } from "node:os";
 import { basename, join } from "node:path";
 import { isDirectoryUrl } from "#model/backup/repository-url.ts";
+import type { NodeOrder, Question } from "#model/contract/agent/node-queries.ts";
+import type { BackupRun, ModuleReport, NodeReport } from "#model/contract/agent/report.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import {
   BACKUP_RUNS_MAX,
   type BackupOrder,
   type BackupSettings,
   type Repository,
-} from "#model/contract/backups.ts";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
-import type { NodeOrder, Question } from "#model/contract/node-queries.ts";
-import type { BackupRun, ModuleReport, NodeReport } from "#model/contract/report.ts";
+} from "#model/contract/jobs/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ConfigurationScripts } from "../../modules/lifecycle/configuration-scripts.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";

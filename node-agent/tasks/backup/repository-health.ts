@@ -1,5 +1,5 @@
 /** Checks and repairs a repository during one task, so that a new backup can be restored. */
-import type { BackupSettings } from "#model/contract/backups.ts";
+import type { BackupSettings } from "#model/contract/jobs/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { sentence } from "../../platform/reports/sentence.ts";

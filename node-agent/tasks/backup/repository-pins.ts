@@ -1,7 +1,7 @@
 /** The id of the repository that this node first found at a schedule's URL. */
 import { join } from "node:path";
 import * as z from "zod/mini";
-import type { BackupSettings } from "#model/contract/backups.ts";
+import type { BackupSettings } from "#model/contract/jobs/backups.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 
 /** Bounds the list, which also grows with each failed `backup enable`. */

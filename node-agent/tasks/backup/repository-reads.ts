@@ -1,13 +1,13 @@
 /** Answers queries about a repository. If a read outlasts its query, a repeated query gets the result. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { withCorrectedDates } from "#model/backup/timeline.ts";
-import type { ReadAnswer } from "#model/contract/backup-lists.ts";
+import type { ReadAnswer } from "#model/contract/jobs/backup-lists.ts";
 import {
   ARCHIVE_PIECE_BYTES,
   BACKUPS_LISTED_MAX,
   Backup,
   type ReadQuestion,
-} from "#model/contract/backups.ts";
+} from "#model/contract/jobs/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 import type { BackupRepository } from "./backup-repository.ts";

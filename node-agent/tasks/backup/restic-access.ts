@@ -1,7 +1,7 @@
 /** How restic reaches a repository. Secrets go in its environment, never on its command line. Pure. */
 import { join } from "node:path";
 import { FILE_VARIABLES } from "#model/backup/credentials.ts";
-import type { Repository } from "#model/contract/backups.ts";
+import type { Repository } from "#model/contract/jobs/backups.ts";
 
 type Access = {
   readonly environment: Readonly<Record<string, string>>;

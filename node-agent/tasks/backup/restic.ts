@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import * as z from "zod/mini";
-import type { Repository } from "#model/contract/backups.ts";
+import type { Repository } from "#model/contract/jobs/backups.ts";
 import { addSecrets } from "../../platform/redaction.ts";
 import { repositoryPrefix } from "./local-repository.ts";
 import { resticAccess } from "./restic-access.ts";

@@ -1,6 +1,6 @@
 /** The two steps of a restore that run on a node. Each resolves with its result for the operator. */
 import { dirname } from "node:path";
-import type { BackupOrder } from "#model/contract/backups.ts";
+import type { BackupOrder } from "#model/contract/jobs/backups.ts";
 import type { ConfigurationScripts } from "../../modules/lifecycle/configuration-scripts.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { checkDirectories } from "../../storage/directories/check.ts";

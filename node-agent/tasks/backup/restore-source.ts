@@ -1,5 +1,5 @@
 /** The source of a restore: a base backup, and optionally further changes on top of it. */
-import type { RestoreSpec } from "#model/contract/backups.ts";
+import type { RestoreSpec } from "#model/contract/jobs/backups.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { archivedChanges } from "./archived-changes.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";

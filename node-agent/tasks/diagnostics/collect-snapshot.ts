@@ -3,7 +3,7 @@ import { statfs } from "node:fs/promises";
 import * as os from "node:os";
 import { join } from "node:path";
 import { setImmediate as yieldToEvents } from "node:timers/promises";
-import { isArchivePath, type NodeSnapshot } from "#model/contract/support-archive.ts";
+import { isArchivePath, type NodeSnapshot } from "#model/contract/diagnostics/support-archive.ts";
 import { whyWithheld } from "#model/diagnostics/module-secrets.ts";
 import { type Redact, redactedJson } from "#model/diagnostics/redact.ts";
 import { redactedFileText } from "#model/diagnostics/redact-file.ts";

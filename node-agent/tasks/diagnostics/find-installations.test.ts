@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { DiscoverableTemplate } from "#model/contract/installations.ts";
+import { DiscoverableTemplate } from "#model/contract/protect/installations.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { findInstallations, type InspectedMachine } from "./find-installations.ts";
 

@@ -6,7 +6,7 @@ import {
   type DiscoverableTemplate,
   INSTALLATIONS_MAX,
   type Installation,
-} from "#model/contract/installations.ts";
+} from "#model/contract/protect/installations.ts";
 import { programOutput } from "../../platform/exec-file.ts";
 import { readRegularFile } from "../../platform/safe-path.ts";
 

@@ -1,11 +1,11 @@
 /** Records the replication figures of reports: an hour in memory, and five-minute points on disk. */
 import { join } from "node:path";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import {
   HISTORY_POINTS_MAX,
   HISTORY_RANGE_MS_MAX,
   HistoryPoint,
-} from "#model/contract/replication-history.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+} from "#model/contract/diagnostics/replication-history.ts";
 import { mergePoints, pointOf, thinPoints } from "#model/diagnostics/history-points.ts";
 import { logDirectory } from "../../modules/installed/log-files.ts";
 import { appendJsonLine, readJsonLines } from "../../platform/json-lines.ts";

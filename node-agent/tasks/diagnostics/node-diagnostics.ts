@@ -1,5 +1,5 @@
-import { ANSWER_TEXT_BYTES_MAX } from "#model/contract/node-queries.ts";
-import type { NodeSnapshot } from "#model/contract/support-archive.ts";
+import { ANSWER_TEXT_BYTES_MAX } from "#model/contract/agent/node-queries.ts";
+import type { NodeSnapshot } from "#model/contract/diagnostics/support-archive.ts";
 import { NodeSecrets } from "../../modules/installed/node-secrets.ts";
 import { readServiceLog } from "../../platform/service-log.ts";
 import type { NodeTask } from "../node-task.ts";

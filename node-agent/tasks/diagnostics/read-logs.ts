@@ -1,15 +1,15 @@
 /** Merges a node's event logs and script runs. Reads only files, so it works while the agent is down. */
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { Severity } from "#model/contract/events.ts";
+import type { LogsQuestion } from "#model/contract/agent/node-queries.ts";
 import {
   LOG_ENTRIES_MAX,
   type LogEntry,
   type NodeLogs,
   OUTPUT_BYTES_MAX,
   type ScriptRun,
-} from "#model/contract/logs.ts";
-import type { LogsQuestion } from "#model/contract/node-queries.ts";
+} from "#model/contract/diagnostics/logs.ts";
+import { Severity } from "#model/contract/status/events.ts";
 import { newestEntries } from "#model/diagnostics/newest-entries.ts";
 import type { Redact } from "#model/diagnostics/redact.ts";
 import { escapeControls } from "#model/shared/escape-controls.ts";

@@ -1,7 +1,7 @@
 /** The steps of a cluster update that concern the data disk. */
 import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
-import { DATA_DISK_PATH, type GrownDisk } from "#model/contract/updates.ts";
+import { DATA_DISK_PATH, type GrownDisk } from "#model/contract/jobs/updates.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { ModuleStore } from "../../cluster/configuration/module-store.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";

@@ -1,5 +1,5 @@
 /** Finds the units and packages that make up an application. */
-import type { InspectedUnit } from "#model/contract/inspection.ts";
+import type { InspectedUnit } from "#model/contract/protect/inspection.ts";
 import { needByName } from "../../modules/processes/node-units.ts";
 import { findRelatedUnits, type RelatedUnit } from "../../modules/processes/related-units.ts";
 import { isRunning, readUnits } from "../../modules/processes/unit-facts.ts";

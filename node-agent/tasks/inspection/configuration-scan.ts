@@ -1,7 +1,7 @@
 /** Reads an application's configuration files, and adds the paths that they name. */
 import { readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
-import type { SightingSource } from "#model/contract/inspection.ts";
+import type { SightingSource } from "#model/contract/protect/inspection.ts";
 import { classifyPath, isSystemDirectory, parentOf } from "#model/protect/classify-path.ts";
 import { absolutePathsIn, withoutComments, wordsIn } from "#model/protect/named-paths.ts";
 import type { SelectedPath } from "#model/protect/select-paths.ts";

@@ -1,5 +1,5 @@
 /** The images of Podman's containers. A node without Podman has none. */
-import { SURVEY_ITEMS_MAX, type Survey } from "#model/contract/inspection.ts";
+import { SURVEY_ITEMS_MAX, type Survey } from "#model/contract/protect/inspection.ts";
 import { readUnits } from "../../modules/processes/unit-facts.ts";
 import { linesOf, query } from "./tools.ts";
 

@@ -6,7 +6,7 @@ import {
   type InspectionQuestion,
   type Listener,
   SURVEY_ITEMS_MAX,
-} from "#model/contract/inspection.ts";
+} from "#model/contract/protect/inspection.ts";
 import { classifyPath } from "#model/protect/classify-path.ts";
 import { absolutePathsIn, mentions } from "#model/protect/named-paths.ts";
 import { selectPaths } from "#model/protect/select-paths.ts";

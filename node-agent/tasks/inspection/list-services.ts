@@ -1,7 +1,7 @@
 /** The node's running services, as candidates for protection. */
 
-import { type NodeService, SERVICES_MAX } from "#model/contract/protect.ts";
-import { UnitName } from "#model/contract/protect-terms.ts";
+import { type NodeService, SERVICES_MAX } from "#model/contract/protect/protect.ts";
+import { UnitName } from "#model/contract/protect/protect-terms.ts";
 import { isRunning, readUnits } from "../../modules/processes/unit-facts.ts";
 import { describeRefusal, whyUnitIsRefused } from "../../modules/processes/unit-refusal.ts";
 import { redact } from "../../platform/redaction.ts";

@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import type { LoginUser } from "#model/contract/inspection.ts";
+import type { LoginUser } from "#model/contract/protect/inspection.ts";
 import type { PasswordDigests } from "#model/protect/compare-passwords.ts";
 import { linesOf, query } from "./tools.ts";
 

@@ -1,7 +1,11 @@
 /** Finds an application's packages, and the directories that they or their names point to. */
 import { readdir } from "node:fs/promises";
 import { basename } from "node:path";
-import type { InspectedPackage, Inspection, Ownership } from "#model/contract/inspection.ts";
+import type {
+  InspectedPackage,
+  Inspection,
+  Ownership,
+} from "#model/contract/protect/inspection.ts";
 import { isSystemDirectory, parentOf, prefixesOf } from "#model/protect/classify-path.ts";
 import type { InstalledPackage, PackageIndex } from "./package-index.ts";
 import type { Sightings } from "./sightings.ts";

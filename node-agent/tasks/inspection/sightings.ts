@@ -1,7 +1,11 @@
 /** Collects the paths that an application uses, resolved and bounded. */
 import { realpath, stat } from "node:fs/promises";
 import { posix } from "node:path";
-import { SIGHTINGS_MAX, type Sighting, type SightingSource } from "#model/contract/inspection.ts";
+import {
+  SIGHTINGS_MAX,
+  type Sighting,
+  type SightingSource,
+} from "#model/contract/protect/inspection.ts";
 import {
   classifyPath,
   isRemoteFileSystem,

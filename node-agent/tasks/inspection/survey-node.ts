@@ -1,7 +1,11 @@
 /** Reports what this node has of the things that an application needs. Changes nothing. */
 import { createHash } from "node:crypto";
 import { access, readFile } from "node:fs/promises";
-import { SURVEY_ITEMS_MAX, type Survey, type SurveyQuestion } from "#model/contract/inspection.ts";
+import {
+  SURVEY_ITEMS_MAX,
+  type Survey,
+  type SurveyQuestion,
+} from "#model/contract/protect/inspection.ts";
 import { withoutComments } from "#model/protect/named-paths.ts";
 import { weakenedOptions } from "../../modules/identity/node-facts.ts";
 import { needByName } from "../../modules/processes/node-units.ts";

@@ -5,7 +5,7 @@ import {
   SURVEY_ITEMS_MAX,
   type SurveyedPath,
   type SurveyQuestion,
-} from "#model/contract/inspection.ts";
+} from "#model/contract/protect/inspection.ts";
 import { isInside } from "#model/module/directory.ts";
 import { classifyPath, isRemoteFileSystem, prefixesOf } from "#model/protect/classify-path.ts";
 import { type Mount, readMounts } from "../../platform/linux/mount.ts";

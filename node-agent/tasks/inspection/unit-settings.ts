@@ -1,5 +1,5 @@
 /** The settings of systemd units that name paths, accounts and ports. */
-import type { SightingSource } from "#model/contract/inspection.ts";
+import type { SightingSource } from "#model/contract/protect/inspection.ts";
 import { linesOf, query } from "./tools.ts";
 
 /** A property may occur several times. */

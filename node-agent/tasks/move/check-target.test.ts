@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { linkSync, mkdirSync, readdirSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
-import type { CopyFacts } from "#model/contract/moves.ts";
+import type { CopyFacts } from "#model/contract/jobs/moves.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { checkTarget } from "./check-target.ts";
 import { measureCopy } from "./measure-copy.ts";

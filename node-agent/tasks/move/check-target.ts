@@ -1,7 +1,7 @@
 /** Checks whether this machine has the accounts and the disk space for a mirror. Changes nothing. */
 import { readdir, readFile, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { CopyFacts, TargetFacts } from "#model/contract/moves.ts";
+import type { CopyFacts, TargetFacts } from "#model/contract/jobs/moves.ts";
 import { fstabMountPoints } from "#model/directories/identity.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { systemAccounts } from "../../platform/accounts.ts";

@@ -1,6 +1,6 @@
 import { lstat, opendir } from "node:fs/promises";
 import { join } from "node:path";
-import type { CopyFacts } from "#model/contract/moves.ts";
+import type { CopyFacts } from "#model/contract/jobs/moves.ts";
 import { systemAccounts } from "../../platform/accounts.ts";
 import type { ReplicatedTree } from "../../storage/engine-port.ts";
 import { Exclusions } from "../../storage/exclusions.ts";

@@ -1,7 +1,7 @@
 /** Checks the source and the target of a mirror's move, and prepares the target. */
 
 import { join } from "node:path";
-import type { MovePrepareOrder, TargetFacts, TargetQuestion } from "#model/contract/moves.ts";
+import type { MovePrepareOrder, TargetFacts, TargetQuestion } from "#model/contract/jobs/moves.ts";
 import { freshDurableState } from "#model/quorum/durable-state.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import type { ModuleStore } from "../../cluster/configuration/module-store.ts";

@@ -2,7 +2,7 @@
 import { realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import * as z from "zod/mini";
-import { type NodeProblem, NodeProblems } from "#model/contract/problems.ts";
+import { type NodeProblem, NodeProblems } from "#model/contract/status/problems.ts";
 import { classifyPath } from "#model/protect/classify-path.ts";
 import { pathProblems, type UsedFile } from "#model/protect/path-problems.ts";
 import { watchSettingsOf } from "#model/protect/watch-settings.ts";

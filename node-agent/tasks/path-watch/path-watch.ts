@@ -3,8 +3,9 @@
  * differs on the other node. fanotify finds the files that are open briefly, and /proc those that
  * stay open. Every part has a CPU budget; together they use less than 1 % of a core.
  */
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { watchSettingsOf } from "#model/protect/watch-settings.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";

@@ -1,5 +1,5 @@
 /** Gives this node the users and groups of a protection plan, with the primary's ids. */
-import type { AccountChange } from "#model/contract/protect-job.ts";
+import type { AccountChange } from "#model/contract/protect/protect-job.ts";
 import type { Account } from "../../platform/account.ts";
 import type { AccountPorts } from "./account-ids.ts";
 

@@ -1,6 +1,7 @@
 /** Reports the login users whose password a failover would change, for modules with `LOGIN_USERS`. */
-import type { NodeProblem } from "#model/contract/problems.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { isInside } from "#model/module/directory.ts";
 import { isSwitchedOn } from "#model/module/variables.ts";
 import { differingUsers, passwordProblem, SHADOW } from "#model/protect/compare-passwords.ts";

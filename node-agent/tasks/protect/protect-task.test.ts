@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import type { AccountChange, ProtectOrder } from "#model/contract/protect-job.ts";
+import type { AccountChange, ProtectOrder } from "#model/contract/protect/protect-job.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import type { Account } from "../../platform/account.ts";

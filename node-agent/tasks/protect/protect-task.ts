@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod/mini";
-import type { NodeOrder } from "#model/contract/node-queries.ts";
-import type { ProtectOrder, ProtectProgress } from "#model/contract/protect-job.ts";
+import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
+import type { ProtectOrder, ProtectProgress } from "#model/contract/protect/protect-job.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";

@@ -1,5 +1,5 @@
 /** Applies the node's self-test to each module, according to the mechanisms that it uses. */
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ModuleNeeds } from "../../modules/lifecycle/hosted-module.ts";
 import { problemCode, STEPS, type Step } from "../../modules/self-test/results.ts";
 

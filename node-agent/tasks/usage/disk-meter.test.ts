@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { DiskUsages } from "#model/contract/usage.ts";
+import { DiskUsages } from "#model/contract/status/usage.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { parseMounts } from "../../platform/linux/mount.ts";
 import { busyPercent, parseCpuTimes } from "../../platform/overload/machine-load.ts";

@@ -1,6 +1,6 @@
 /** Measures directories in the background, so that a report never waits for a disk. */
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import { DISKS_MAX, type DiskUsage } from "#model/contract/usage.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import { DISKS_MAX, type DiskUsage } from "#model/contract/status/usage.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { type DiskHistory, fullInSeconds, withSample } from "#model/usage/disk-trend.ts";
 import { sentence } from "../../platform/reports/sentence.ts";

@@ -1,5 +1,5 @@
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import type { DiskSpace } from "#model/contract/usage.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { DiskSpace } from "#model/contract/status/usage.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 
 /** A database may fail to start with less. */

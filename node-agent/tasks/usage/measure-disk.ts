@@ -1,6 +1,6 @@
 import { realpath, statfs } from "node:fs/promises";
 import { parse, resolve } from "node:path";
-import type { DiskSpace } from "#model/contract/usage.ts";
+import type { DiskSpace } from "#model/contract/status/usage.ts";
 import { type Mount, readMounts } from "../../platform/linux/mount.ts";
 import { findOwnMount, isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 

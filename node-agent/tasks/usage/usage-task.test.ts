@@ -1,8 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import type { NodeReport } from "#model/contract/report.ts";
-import { NodeUsage } from "#model/contract/usage.ts";
+import type { NodeReport } from "#model/contract/agent/report.ts";
+import { NodeUsage } from "#model/contract/status/usage.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
 import { moduleConfig } from "../../modules/lifecycle/testing/test-config.ts";

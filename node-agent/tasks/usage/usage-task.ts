@@ -1,5 +1,5 @@
 /** Adds the CPU, memory and disk figures to the reports that the agent sends anyway. */
-import { FINDINGS_MAX } from "#model/contract/report.ts";
+import { FINDINGS_MAX } from "#model/contract/agent/report.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import {

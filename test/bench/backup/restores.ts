@@ -1,5 +1,5 @@
 /** Restores of a continuous backup: in place, and to a directory with pgBackRest as the peer. */
-import type { Job } from "#model/contract/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import { assert } from "#model/shared/assert.ts";
 import { COPY, type DatabaseRig } from "./database-rig.ts";
 import { diskMiB, withPeaks } from "./node-counters.ts";

@@ -1,8 +1,8 @@
 /** Healthy two-node mirrors behind the deployed bundles, with the requests that their agents send. */
 import { generateKeyPairSync, randomUUID } from "node:crypto";
 import * as z from "zod/mini";
-import { RUN_HEADER } from "#model/contract/agent-run.ts";
-import { VoteAnswerSchema } from "#model/contract/votes.ts";
+import { RUN_HEADER } from "#model/contract/agent/agent-run.ts";
+import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
 import type { VoteAnswer } from "#model/quorum/votes.ts";
 import {
   type DeploymentOptions,

@@ -1,4 +1,4 @@
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { AgentRun } from "#model/quorum/incumbent.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import { ConfigurationFollower } from "../../../node-agent/cluster/configuration/follow-configuration.ts";

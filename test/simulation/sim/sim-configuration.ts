@@ -1,4 +1,4 @@
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { putModule } from "../../../functions/operations/configuration/configure.ts";
 import { configurationOf } from "../../../functions/operations/configuration/node-configuration.ts";

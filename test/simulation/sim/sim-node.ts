@@ -1,6 +1,6 @@
 import type { Buffer } from "node:buffer";
-import type { NodeCommand, NodeCommandKind } from "#model/contract/commands.ts";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeCommand, NodeCommandKind } from "#model/contract/agent/commands.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { FenceTargets } from "../../../node-agent/platform/fence-order.ts";
 import { Machine } from "./machine.ts";
 import type { Prng } from "./prng.ts";

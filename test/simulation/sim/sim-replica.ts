@@ -1,4 +1,4 @@
-import type { NodeCommand, NodeCommandKind } from "#model/contract/commands.ts";
+import type { NodeCommand, NodeCommandKind } from "#model/contract/agent/commands.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import { runCommand } from "../../../node-agent/modules/mirror/commands/run-command.ts";
 import type { HostedMirror } from "../../../node-agent/modules/mirror/hosted-mirror.ts";

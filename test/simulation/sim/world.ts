@@ -1,4 +1,4 @@
-import type { ClusterSettings } from "#model/contract/configuration.ts";
+import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import { type Checker, Violation } from "./checkers/checker.ts";
 import { IdleSkipper } from "./idle-skipper.ts";

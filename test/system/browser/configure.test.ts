@@ -1,8 +1,8 @@
 /** Configures clusters and modules in the console, against the real control plane. */
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import { ModuleSource } from "#model/contract/drafts.ts";
+import { ModuleSource } from "#model/contract/cluster/drafts.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { SHOP_PLAN } from "#model/testing/protection-plan.ts";
 import { INTERFACES, REGION, VIP } from "../../../demo/cloud-emulator/aws/two-machines.ts";
 import { startAws } from "../../../demo/cloud-emulator/testing/start-aws.ts";

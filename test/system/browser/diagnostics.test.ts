@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import type { Logs } from "#model/contract/logs.ts";
+import type { Logs } from "#model/contract/diagnostics/logs.ts";
 import {
   CHECKER_HISTORY,
   logEntry,

@@ -1,6 +1,6 @@
 /** The preflight of unsaved address settings, through the API, against the emulated AWS. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { AddressPreflight } from "#model/contract/address-drivers.ts";
+import { AddressPreflight } from "#model/contract/cluster/address-drivers.ts";
 import { INTERFACES, REGION, VIP } from "../../../demo/cloud-emulator/aws/two-machines.ts";
 import { startAws } from "../../../demo/cloud-emulator/testing/start-aws.ts";
 import { TestServer } from "../../../functions/testing/test-server.ts";

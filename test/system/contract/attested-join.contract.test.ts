@@ -7,6 +7,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import {
+  ChallengeAnswer,
+  type Evidence,
+  joinStatement,
+  type MachineRule,
+} from "#model/contract/access/attested-join.ts";
 import { AwsIdentities } from "../../../demo/cloud-emulator/testing/attestation/aws-identities.ts";
 import { AzureSigner } from "../../../demo/cloud-emulator/testing/attestation/azure-signer.ts";
 import { GoogleSigner } from "../../../demo/cloud-emulator/testing/attestation/google-signer.ts";
@@ -19,12 +25,6 @@ import {
 } from "../../../demo/cloud-emulator/testing/metadata/metadata-server.ts";
 import { googleKeys } from "../../../functions/access/nodes/attestation/gcp-token.ts";
 import { call, TestServer } from "../../../functions/testing/test-server.ts";
-import {
-  ChallengeAnswer,
-  type Evidence,
-  joinStatement,
-  type MachineRule,
-} from "../../../model/contract/attested-join.ts";
 import { ControlPlaneClient } from "../../../node-agent/cluster/control-plane/client.ts";
 import { collectEvidence } from "../../../node-agent/cluster/enrolment/evidence.ts";
 import { joinAttested } from "../../../node-agent/cluster/enrolment/join-attested.ts";

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { TokenAnswer } from "#model/contract/enrolment.ts";
+import { TokenAnswer } from "#model/contract/access/enrolment.ts";
 import type { WitnessIntent } from "#model/quorum/node/witness-intent.ts";
 import { type PairDecision, pairTermsText, releaseText } from "#model/quorum/pair.ts";
 import { installMirror } from "../../../functions/testing/install-mirror.ts";

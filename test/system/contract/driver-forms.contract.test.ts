@@ -1,6 +1,6 @@
 /** Each driver's settings survive a round trip through the form that the console derives for it. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { AddressDrivers } from "#model/contract/address-drivers.ts";
+import { AddressDrivers } from "#model/contract/cluster/address-drivers.ts";
 import { driverFields, driverSettings, storedText } from "../../../console/view/driver-form.ts";
 import { ManualTime } from "../../../demo/cloud-emulator/core/time.ts";
 import { TestServer } from "../../../functions/testing/test-server.ts";

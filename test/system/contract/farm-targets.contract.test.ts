@@ -4,7 +4,7 @@
  */
 import "@aws-sdk/client-elastic-load-balancing-v2";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { AwsCloud } from "../../../demo/cloud-emulator/aws/aws-cloud.ts";
 import {
   AWS_STATE,

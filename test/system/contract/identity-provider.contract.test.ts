@@ -1,7 +1,7 @@
 /** Tests single sign-on against a real OpenID provider, including invalid and forged tokens. */
 import { generateKeyPair, type JWTPayload } from "jose";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { Me, ProviderUrl } from "#model/contract/users.ts";
+import { Me, ProviderUrl } from "#model/contract/access/users.ts";
 import { type Answer, call, TestServer } from "../../../functions/testing/test-server.ts";
 import { CLIENT, TestProvider } from "./oidc/identity-provider.ts";
 

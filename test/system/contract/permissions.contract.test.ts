@@ -7,7 +7,7 @@ import "google-auth-library";
 import "@azure/arm-network";
 import "@azure/identity";
 import { afterEach, describe, expect, test } from "vitest";
-import type { PreflightFinding } from "#model/contract/preflight.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import { RoleDefinition } from "../../../demo/cloud-emulator/azure/roles.ts";
 import { startTokenService as startAzureTokens } from "../../../demo/cloud-emulator/azure/token-service.ts";
 import {

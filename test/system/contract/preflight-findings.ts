@@ -1,4 +1,4 @@
-import type { PreflightFinding } from "#model/contract/preflight.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import { AzureCloud } from "../../../demo/cloud-emulator/azure/azure-cloud.ts";
 import type { RoleDefinition } from "../../../demo/cloud-emulator/azure/roles.ts";
 import { AZURE_STATE } from "../../../demo/cloud-emulator/azure/two-machines.ts";

@@ -2,7 +2,7 @@
 import { createServer, type Server } from "node:https";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { publicEndpointStatement } from "#model/contract/public-endpoint.ts";
+import { publicEndpointStatement } from "#model/contract/agent/public-endpoint.ts";
 import { createCaKey, fileCaKey } from "../../../functions/access/nodes/ca-key.ts";
 import {
   type CertificateAuthority,

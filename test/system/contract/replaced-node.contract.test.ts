@@ -5,12 +5,12 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { TokenAnswer } from "#model/contract/access/enrolment.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { freePort } from "#model/testing/free-port.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
 import { report } from "../../../functions/testing/test-report.ts";
 import { call, TestServer } from "../../../functions/testing/test-server.ts";
-import { writeModuleArchive } from "../../../model/archive/write-module-archive.ts";
-import { TokenAnswer } from "../../../model/contract/enrolment.ts";
 import { ControlPlaneClient } from "../../../node-agent/cluster/control-plane/client.ts";
 import { enrol } from "../../../node-agent/cluster/enrolment/enrol.ts";
 import type { NodeIdentity } from "../../../node-agent/cluster/identity/identity-store.ts";

@@ -3,7 +3,7 @@
  * requests.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Grants } from "#model/contract/grants.ts";
+import type { Grants } from "#model/contract/access/grants.ts";
 import { AuditLog } from "../../../functions/access/users/audit-log.ts";
 import { signInWithPassword } from "../../../functions/access/users/password-sign-in.ts";
 import { SESSION_MS } from "../../../functions/access/users/sessions.ts";

@@ -3,7 +3,7 @@
  * on loopback. Reports routing changes to the main thread and injects faults on request.
  */
 import { parentPort, workerData } from "node:worker_threads";
-import type { AddressSettings } from "#model/contract/configuration.ts";
+import type { AddressSettings } from "#model/contract/cluster/configuration.ts";
 import { SteppedTime } from "../../../demo/cloud-emulator/core/time.ts";
 import { enterNetwork } from "../../lab/enter-network.ts";
 import { type DriverWorld, MODULE, type Rig } from "../contract/address-drivers/rig.ts";

@@ -1,5 +1,5 @@
 import { Worker } from "node:worker_threads";
-import type { AddressSettings } from "#model/contract/configuration.ts";
+import type { AddressSettings } from "#model/contract/cluster/configuration.ts";
 import type { Fault } from "../../../demo/cloud-emulator/core/faults.ts";
 import type { Node } from "../contract/address-drivers/rig.ts";
 import type { Platform } from "./rigs.ts";

@@ -1,4 +1,4 @@
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { median, table } from "../../bench/statistics.ts";
 import type { Calls } from "./clouds.ts";
 import type { DriversWorld } from "./world.ts";

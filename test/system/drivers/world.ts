@@ -3,7 +3,7 @@
  * runs the real drivers and SDKs, and the emulated clouds determine where packets go.
  */
 import { join } from "node:path";
-import type { ClusterSnapshot, ModuleView } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot, ModuleView } from "#model/contract/status/snapshot.ts";
 import { type LabCluster, type NodeName, startAgent, startNodes } from "../../lab/cluster.ts";
 import { waitFor } from "../../lab/command.ts";
 import { LAB_NODE, LAB_VIP, Lab } from "../../lab/lab.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import type { EventRecord } from "#model/contract/events.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
 import type { TimerProfile } from "#model/quorum/timers.ts";
 import { LocalAgent, type LocalStatus } from "../../../node-agent/cli/local-agent.ts";
 import {

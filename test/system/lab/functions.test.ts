@@ -5,7 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { ReplicationHistory } from "#model/contract/replication-history.ts";
+import { ReplicationHistory } from "#model/contract/diagnostics/replication-history.ts";
 import { IS_LONG } from "#model/testing/length.ts";
 import { addAlertChannel, receivedAlerts } from "../../lab/alert-receiver.ts";
 import { BareSite } from "../../lab/bare-site.ts";

@@ -1,7 +1,7 @@
 /** Operations on a mirror's two copies: hold, verify, repair, restore a disk and replace a node. */
 
 import { expect, test } from "vitest";
-import type { LastComparison } from "#model/contract/comparison.ts";
+import type { LastComparison } from "#model/contract/status/comparison.ts";
 import { agentProcessId } from "../../lab/agent-process.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 

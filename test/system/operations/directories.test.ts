@@ -1,7 +1,7 @@
 /** A missing, replaced, emptied or added directory never destroys the up-to-date copy. */
 
 import { beforeAll, expect, test } from "vitest";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { LOOP_DEVICES } from "../../site/site.ts";
 import { useSite } from "../../site/use-site.ts";
 

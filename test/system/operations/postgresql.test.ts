@@ -6,7 +6,7 @@
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { IS_LONG } from "#model/testing/length.ts";
 import { other } from "../../lab/cluster.ts";
 import { run, waitFor } from "../../lab/command.ts";

@@ -1,7 +1,7 @@
 /** Status and doctor name the cause of each problem. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { IS_LONG } from "#model/testing/length.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { Ledger } from "../../site/ledger.ts";

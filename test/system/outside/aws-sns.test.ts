@@ -2,7 +2,7 @@
 import { CreateTopicCommand, SNSClient, SubscribeCommand } from "@aws-sdk/client-sns";
 import { CreateQueueCommand, ReceiveMessageCommand, SQSClient } from "@aws-sdk/client-sqs";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { AlertMessage, DeliveryAttempt } from "#model/contract/alerts.ts";
+import { AlertMessage, DeliveryAttempt } from "#model/contract/status/alerts.ts";
 import { TestServer } from "../../../functions/testing/test-server.ts";
 import { LACKING, type Moto, startMoto } from "./tools.ts";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
 import { normalizeUrl } from "#model/backup/repository-url.ts";
-import { Registration } from "#model/contract/provisioning.ts";
+import { Registration } from "#model/contract/cluster/provisioning.ts";
 import { PoolSettings } from "../../../functions/addresses/drivers/azure/backend-pool/settings.ts";
 import { loadBalancerRole } from "../../../functions/addresses/drivers/azure/load-balancer/settings.ts";
 import { openTofu, type TofuWorkspace } from "./opentofu.ts";

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
-import type { NodeReport } from "#model/contract/report.ts";
+import type { NodeReport } from "#model/contract/agent/report.ts";
 import { METRICS } from "#model/metrics/metrics.ts";
 import { openStateFolder } from "../../../functions/hosts/server/state-folder.ts";
 import { saveSettings } from "../../../functions/operations/backups/backup-settings.ts";

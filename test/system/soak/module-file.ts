@@ -1,7 +1,7 @@
 /** Builds numbered revisions of a database's module template as `.safe` files. */
 import { spawnSync } from "node:child_process";
-import { Templates } from "#model/archive/templates.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
+import { Templates } from "#model/module-file/templates.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { templates } from "../../../functions/operations/drafts/drafts.ts";
 import { LAST_RELEASE } from "../../setup/last-release.ts";
 import type { Database } from "../../site/databases.ts";

@@ -1,7 +1,7 @@
 /** The soak test's cluster. It logs the operator's commands, and tracks the expected state of each service. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Templates } from "#model/archive/templates.ts";
-import type { ClusterSnapshot, ModuleView } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot, ModuleView } from "#model/contract/status/snapshot.ts";
+import type { Templates } from "#model/module-file/templates.ts";
 import type { Finished } from "../../lab/command.ts";
 import type { Database } from "../../site/databases.ts";
 import { Site, type SiteOptions } from "../../site/site.ts";

@@ -6,7 +6,7 @@
 import { closeSync, openSync } from "node:fs";
 import type { Locator, Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
-import { ClusterSnapshot, type ModuleView } from "#model/contract/snapshot.ts";
+import { ClusterSnapshot, type ModuleView } from "#model/contract/status/snapshot.ts";
 import { WebhookReceiver } from "../../../functions/testing/webhook-receiver.ts";
 import { waitFor } from "../../lab/command.ts";
 import { enterNetwork } from "../../lab/enter-network.ts";

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { OperatorClient } from "../../../demo/operator-client.ts";
 import { buildPackages } from "../../../packaging/packages.ts";
 import { type Finished, must, run, waitFor } from "../../lab/command.ts";

@@ -1,7 +1,7 @@
 import Box from "@cloudscape-design/components/box";
 import LineChart from "@cloudscape-design/components/line-chart";
 import * as token from "@cloudscape-design/design-tokens";
-import type { ReplicationHistory } from "#model/contract/replication-history.ts";
+import type { ReplicationHistory } from "#model/contract/diagnostics/replication-history.ts";
 import type { Measure } from "#model/diagnostics/history-points.ts";
 import { momentText } from "../../../view/format.ts";
 import { linesOf } from "../../../view/history-view.ts";

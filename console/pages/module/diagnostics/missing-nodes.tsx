@@ -1,5 +1,5 @@
 import Alert from "@cloudscape-design/components/alert";
-import type { MissingNode } from "#model/contract/node-queries.ts";
+import type { MissingNode } from "#model/contract/agent/node-queries.ts";
 
 export function MissingNodes({
   header,

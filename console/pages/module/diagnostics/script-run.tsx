@@ -3,7 +3,7 @@ import ExpandableSection from "@cloudscape-design/components/expandable-section"
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
-import type { LogEntry, ScriptRun } from "#model/contract/logs.ts";
+import type { LogEntry, ScriptRun } from "#model/contract/diagnostics/logs.ts";
 import { bytesText, durationText } from "../../../view/format.ts";
 import { isError, outputText } from "../../../view/log-view.ts";
 import "./diagnostics.css";

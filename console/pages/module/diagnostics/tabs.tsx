@@ -2,7 +2,7 @@ import Box from "@cloudscape-design/components/box";
 import Spinner from "@cloudscape-design/components/spinner";
 import type { TabsProps } from "@cloudscape-design/components/tabs";
 import { lazy, Suspense } from "react";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 
 const TABS = [
   {

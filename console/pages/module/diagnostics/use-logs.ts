@@ -1,6 +1,6 @@
 import { useEffect, useState } from "react";
-import { LOG_ENTRIES_MAX, type LogEntry } from "#model/contract/logs.ts";
-import type { MissingNode } from "#model/contract/node-queries.ts";
+import type { MissingNode } from "#model/contract/agent/node-queries.ts";
+import { LOG_ENTRIES_MAX, type LogEntry } from "#model/contract/diagnostics/logs.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { ApiProblem } from "../../../api/client.ts";
 import { useCluster } from "../../../shell/cluster-context.tsx";

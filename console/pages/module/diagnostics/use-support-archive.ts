@@ -1,7 +1,7 @@
 import { useState } from "react";
+import { MISSING_NODES_HEADER } from "#model/contract/diagnostics/support-archive.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import { pathOf } from "#model/contract/routes/request.ts";
-import { MISSING_NODES_HEADER } from "#model/contract/support-archive.ts";
 import { type ApiProblem, transferProblem } from "../../../api/client.ts";
 import { useCluster } from "../../../shell/cluster-context.tsx";
 import { useSession } from "../../../shell/session.tsx";

@@ -10,8 +10,8 @@ import {
   joinStatement,
   machineName,
   matchesRule,
-} from "#model/contract/attested-join.ts";
-import type { EnrolAnswer } from "#model/contract/enrolment.ts";
+} from "#model/contract/access/attested-join.ts";
+import type { EnrolAnswer } from "#model/contract/access/enrolment.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

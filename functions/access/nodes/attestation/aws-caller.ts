@@ -14,7 +14,7 @@ import {
   SIGNED_HEADERS,
   STATEMENT_HEADER,
   tokenServiceHost,
-} from "#model/contract/attested-join.ts";
+} from "#model/contract/access/attested-join.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

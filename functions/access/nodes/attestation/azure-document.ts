@@ -8,7 +8,7 @@ import { X509Certificate } from "node:crypto";
 import { rootCertificates } from "node:tls";
 import { Certificate, ContentInfo, SignedData } from "pkijs";
 import * as z from "zod/mini";
-import { type AttestedMachine, azureNonce } from "#model/contract/attested-join.ts";
+import { type AttestedMachine, azureNonce } from "#model/contract/access/attested-join.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { fetchBounded } from "./fetch-bounded.ts";

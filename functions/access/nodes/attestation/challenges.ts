@@ -4,7 +4,7 @@
  * unauthenticated callers cannot fill a table.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { CHALLENGE_LIFE_MS } from "#model/contract/attested-join.ts";
+import { CHALLENGE_LIFE_MS } from "#model/contract/access/attested-join.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import type { Nonces } from "../../../state/nonces.ts";
 import type { Clock, Random, RecordStore } from "../../../state/ports.ts";

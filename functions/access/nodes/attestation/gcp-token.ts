@@ -4,7 +4,7 @@
  */
 import { createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey, jwtVerify } from "jose";
 import * as z from "zod/mini";
-import { type AttestedMachine, gcpAudience } from "#model/contract/attested-join.ts";
+import { type AttestedMachine, gcpAudience } from "#model/contract/access/attested-join.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { fetchBounded } from "./fetch-bounded.ts";

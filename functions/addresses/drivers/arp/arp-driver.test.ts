@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { CALL, DESIRED, OBSERVED } from "../../../testing/driver-call.ts";
 import { memoryControlPlane } from "../../../testing/memory-control-plane.ts";
 import { report } from "../../../testing/test-report.ts";

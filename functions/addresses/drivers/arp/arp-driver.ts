@@ -5,7 +5,7 @@
  * the nodes' reports and requests a correction when a mismatch persists.
  */
 import { haveStartScriptsEnded } from "#model/checking/start-scripts-ended.ts";
-import type { ModuleReport, VipFacts } from "#model/contract/report.ts";
+import type { ModuleReport, VipFacts } from "#model/contract/agent/report.ts";
 import { createOperation } from "../../../state/commands/operations.ts";
 import type { ControlPlane } from "../../../state/control-plane.ts";
 import { isReportStale } from "../../../witness/reports.ts";

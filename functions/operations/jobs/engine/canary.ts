@@ -1,6 +1,6 @@
 /** Jobs with one task per cluster. The first cluster is the canary, alone in its wave. */
-import type { Job } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { withState } from "./decide-job.ts";
 import { type JobDeps, readViews } from "./job-deps.ts";
 import type { JobLabels } from "./job-kind.ts";

@@ -1,5 +1,5 @@
 /** Begins a job's waves (groups of tasks that run together) and determines its result. Pure. */
-import type { Job, JobTask, StepState } from "#model/contract/jobs.ts";
+import type { Job, JobTask, StepState } from "#model/contract/jobs/jobs.ts";
 import { beginNextStep, skipTask } from "./decide-task.ts";
 import type { JobKind } from "./job-kind.ts";
 

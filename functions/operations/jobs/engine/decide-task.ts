@@ -1,7 +1,7 @@
 /** Advances one task according to the verdict (result, action or wait) of its current step. Pure. */
 
 import type { ApiFailure } from "#model/contract/errors.ts";
-import type { JobStep, JobTask } from "#model/contract/jobs.ts";
+import type { JobStep, JobTask } from "#model/contract/jobs/jobs.ts";
 import { stepTitle } from "#model/jobs/job-text.ts";
 import type { StepAction, StepResult, TaskUpdate, Verdict } from "./step-rule.ts";
 

@@ -1,4 +1,4 @@
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { CommandDeps } from "../../commands/issue-command.ts";
 import type { LiveViews } from "../../status/live-views.ts";
 

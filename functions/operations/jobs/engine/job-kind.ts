@@ -1,6 +1,6 @@
 /** The interface between the engine and a kind of job. */
 import type { ApiFailure } from "#model/contract/errors.ts";
-import type { Job, JobSummary, JobTask, StepKind } from "#model/contract/jobs.ts";
+import type { Job, JobSummary, JobTask, StepKind } from "#model/contract/jobs/jobs.ts";
 import type { Result } from "#model/shared/result.ts";
 import type { JobDeps } from "./job-deps.ts";
 import type { ClusterStep, StepRule } from "./step-rule.ts";

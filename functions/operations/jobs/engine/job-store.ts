@@ -4,7 +4,7 @@
  */
 import * as z from "zod/mini";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { Job, type JobTask } from "#model/contract/jobs.ts";
+import { Job, type JobTask } from "#model/contract/jobs/jobs.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { Collection, type Versioned } from "../../../state/collection.ts";

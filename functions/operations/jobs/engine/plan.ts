@@ -1,5 +1,5 @@
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { JobStep, JobTask, StepKind } from "#model/contract/jobs.ts";
+import type { JobStep, JobTask, StepKind } from "#model/contract/jobs/jobs.ts";
 import { err, type Result } from "#model/shared/result.ts";
 
 export type Planned<T> = Result<T, ApiFailure>;

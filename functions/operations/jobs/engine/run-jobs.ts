@@ -3,7 +3,7 @@
  * write picks the one that acts, and actions are safe to repeat, so a crash only delays a job.
  */
 
-import type { Job, JobTask } from "#model/contract/jobs.ts";
+import type { Job, JobTask } from "#model/contract/jobs/jobs.ts";
 import { jobTitle, STATE_STYLES } from "#model/jobs/job-text.ts";
 import { ok } from "#model/shared/result.ts";
 import { JOB_KINDS } from "../job-kinds.ts";

@@ -1,6 +1,7 @@
 /** Observes the state that a step depends on, and performs the step's action. */
-import type { Job, JobTask } from "#model/contract/jobs.ts";
-import type { NodeOrder } from "#model/contract/node-queries.ts";
+
+import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
+import type { Job, JobTask } from "#model/contract/jobs/jobs.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { assert } from "#model/shared/assert.ts";
 import { operationId } from "../../../state/commands/operations.ts";

@@ -2,7 +2,7 @@
 
 import { hash } from "node:crypto";
 import type { ApiFailure } from "#model/contract/errors.ts";
-import type { Job } from "#model/contract/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import { JOB_KINDS } from "../job-kinds.ts";
 import type { JobDeps } from "./job-deps.ts";

@@ -1,9 +1,9 @@
 /** Types and helpers for job steps. A step checks the current state and returns a verdict. */
 
-import type { CommandRequest, Operation } from "#model/contract/commands.ts";
-import type { EventRecord } from "#model/contract/events.ts";
-import type { Job, JobStep, JobTask } from "#model/contract/jobs.ts";
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
+import type { Job, JobStep, JobTask } from "#model/contract/jobs/jobs.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { problemsOf } from "#model/states/problems.ts";
 import type { JobDeps } from "./job-deps.ts";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { CommandRequest } from "#model/contract/commands.ts";
-import type { ComparisonFacts, LastComparison } from "#model/contract/comparison.ts";
-import type { Job } from "#model/contract/jobs.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { ComparisonFacts, LastComparison } from "#model/contract/status/comparison.ts";
 import { ok } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../../state/records.ts";
 import { TestAgents } from "../../../testing/test-agents.ts";

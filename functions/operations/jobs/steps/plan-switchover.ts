@@ -1,6 +1,6 @@
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { Job, JobStep, JobTask } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { Job, JobStep, JobTask } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
 import { step, undo } from "../engine/plan.ts";
 

@@ -1,6 +1,6 @@
 /** Steps that start a module on a node again and wait until it is Protected. Pure. */
 
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import {
   awaitCommand,
   done,

@@ -1,7 +1,7 @@
 /** The steps that move roles and clients between nodes, and check the result. Pure. */
 
-import type { RunningComparison } from "#model/contract/comparison.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { RunningComparison } from "#model/contract/status/comparison.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { probeResults } from "#model/health/probe-results.ts";
 import { secondsText } from "#model/jobs/drill-report.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";

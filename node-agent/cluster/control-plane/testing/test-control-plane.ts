@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer } from "node:https";
-import { CONTROL_PLANE_DNS_NAME } from "#model/contract/enrolment.ts";
+import { CONTROL_PLANE_DNS_NAME } from "#model/contract/access/enrolment.ts";
 import { closeServer, listenOnLoopback } from "#model/testing/loopback.ts";
 import type { TestAuthority } from "../../identity/testing/test-authority.ts";
 

@@ -1,7 +1,7 @@
 import "reflect-metadata";
 import { webcrypto, X509Certificate } from "node:crypto";
 import * as x509 from "@peculiar/x509";
-import { nodeUri } from "#model/contract/enrolment.ts";
+import { nodeUri } from "#model/contract/access/enrolment.ts";
 import type { ClusterId, NodeId } from "#model/shared/ids.ts";
 import type { LinkIdentity } from "../../peer/link.ts";
 

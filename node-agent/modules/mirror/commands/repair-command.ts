@@ -1,4 +1,4 @@
-import type { NodeCommand } from "#model/contract/commands.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import { type Outcome, refused } from "../../../platform/reports/outcome.ts";
 import { sentence } from "../../../platform/reports/sentence.ts";
 import type { RepairJob } from "../../../storage/repair/run-repair.ts";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { NodeCommand } from "#model/contract/commands.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import { assert } from "#model/shared/assert.ts";
 import { ModuleRig } from "../testing/module-rig.ts";
 import { type CommandTarget, runCommand } from "./run-command.ts";

@@ -1,4 +1,4 @@
-import type { NodeCommand } from "#model/contract/commands.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import { MAINTENANCE_MS_DEFAULT } from "#model/quorum/maintenance.ts";
 import { isRefusal } from "#model/quorum/node/command.ts";

@@ -1,5 +1,5 @@
 /** The commands that start a mirror's application. Each is done only when the application is up. */
-import type { NodeCommand } from "#model/contract/commands.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import { isRefusal } from "#model/quorum/node/command.ts";
 import { NAME_THE_GOOD_COPY } from "#model/quorum/node/promotion-intent.ts";
 import { isRunning, isServing } from "#model/states/lifecycle.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import type { ComparisonResult, LastComparison } from "#model/contract/comparison.ts";
+import type { ComparisonResult, LastComparison } from "#model/contract/status/comparison.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import { done } from "../../../platform/reports/outcome.ts";
 import { FakeEngine } from "../testing/fake-engine.ts";

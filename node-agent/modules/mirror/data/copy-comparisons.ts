@@ -5,7 +5,7 @@ import {
   type FoundDifference,
   type LastComparison,
   type RunningComparison,
-} from "#model/contract/comparison.ts";
+} from "#model/contract/status/comparison.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import {
   type ComparisonSchedule,

@@ -1,4 +1,4 @@
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { BootMs } from "#model/shared/ids.ts";
 import type { EngineEvent } from "../../../storage/engine-port.ts";
 

@@ -1,4 +1,4 @@
-import type { Stranded } from "#model/contract/report.ts";
+import type { Stranded } from "#model/contract/agent/report.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
 import { isNeededAsSource } from "#model/quorum/node/resync-source.ts";

@@ -1,4 +1,4 @@
-import type { ReplicationFacts } from "#model/contract/report.ts";
+import type { ReplicationFacts } from "#model/contract/agent/report.ts";
 import { copyDate } from "#model/directories/generation.ts";
 import { encodeIdentity } from "#model/directories/reported-identity.ts";
 import { type DurableState, isInherited } from "#model/quorum/durable-state.ts";

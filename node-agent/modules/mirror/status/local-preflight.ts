@@ -4,7 +4,7 @@
  */
 import { lstatSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import type { PreflightFinding } from "#model/contract/preflight.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import { chooseInterface } from "../../vip/choose-interface.ts";

@@ -1,7 +1,11 @@
-import type { AsideFacts } from "#model/contract/aside.ts";
-import type { ComparisonFacts } from "#model/contract/comparison.ts";
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleReport, ReplicationFacts, ReplicationTraffic } from "#model/contract/report.ts";
+import type {
+  ModuleReport,
+  ReplicationFacts,
+  ReplicationTraffic,
+} from "#model/contract/agent/report.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { AsideFacts } from "#model/contract/status/aside.ts";
+import type { ComparisonFacts } from "#model/contract/status/comparison.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { statusOf } from "#model/states/node-state.ts";

@@ -1,4 +1,4 @@
-import type { PreflightFinding } from "#model/contract/preflight.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 
 type Findings = readonly PreflightFinding[];

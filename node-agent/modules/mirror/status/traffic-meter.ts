@@ -1,4 +1,4 @@
-import type { ReplicationTraffic } from "#model/contract/report.ts";
+import type { ReplicationTraffic } from "#model/contract/agent/report.ts";
 import {
   countsSince,
   LATENCY_BOUNDS_MS,

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { onTestFinished } from "vitest";
 import { baseFor, type Period, restorablePeriods } from "#model/backup/restore-point.ts";
-import type { BackupSettings } from "#model/contract/backups.ts";
+import type { BackupSettings } from "#model/contract/jobs/backups.ts";
 import { digestAt } from "../../../storage/engine/testing/disk-changes.ts";
 import { TestPair, unwrap } from "../../../storage/engine/testing/pair.ts";
 import { restoreToDirectory } from "../fetch-files.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { onTestFinished, vi } from "vitest";
 import { backupStatus } from "#model/backup/backup-status.ts";
-import type { BackupSettings, BackupStatus } from "#model/contract/backups.ts";
+import type { BackupSettings, BackupStatus } from "#model/contract/jobs/backups.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import { freePort } from "#model/testing/free-port.ts";
 import { BackupRepository, type RepositoryGuard } from "../backup-repository.ts";

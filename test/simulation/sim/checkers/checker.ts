@@ -1,4 +1,4 @@
-import type { NodeCommandKind } from "#model/contract/commands.ts";
+import type { NodeCommandKind } from "#model/contract/agent/commands.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import type { PeerState } from "#model/quorum/peer-state.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";

@@ -1,4 +1,4 @@
-import type { CommandResult, NodeCommandKind } from "#model/contract/commands.ts";
+import type { CommandResult, NodeCommandKind } from "#model/contract/agent/commands.ts";
 import type { TraceEvent } from "../trace.ts";
 import { type Checker, type ModuleView, type NodeView, Violation } from "./checker.ts";
 

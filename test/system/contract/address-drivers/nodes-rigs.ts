@@ -2,7 +2,7 @@
  * Test fixtures ("rigs") for the address drivers that work through the nodes. Two fake agents report and execute
  * commands through a `CloudServer`, so the same faults apply as to a cloud API.
  */
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import {
   type CloudApi,
   CloudServer,

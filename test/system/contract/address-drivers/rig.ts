@@ -1,5 +1,5 @@
 /** A rig is the fixture that runs the shared contract tests against one address driver. */
-import type { ClusterRequest } from "#model/contract/configuration.ts";
+import type { ClusterRequest } from "#model/contract/cluster/configuration.ts";
 import type { CloudServer } from "../../../../demo/cloud-emulator/core/cloud-server.ts";
 import type { CloudTime } from "../../../../demo/cloud-emulator/core/time.ts";
 import type { LocalProxyOptions } from "../../../../functions/addresses/drivers/local-proxy/local-proxy-driver.ts";

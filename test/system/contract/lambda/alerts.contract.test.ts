@@ -4,7 +4,7 @@ import { gunzipSync } from "node:zlib";
 import { SMTPServer } from "smtp-server";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import * as z from "zod/mini";
-import { KeyWithSecret } from "#model/contract/users.ts";
+import { KeyWithSecret } from "#model/contract/access/users.ts";
 import { EmulatedDeployment } from "../../../../demo/cloud-emulator/testing/aws/lambda/deployment.ts";
 import { type CloudDeps, openDepsOver } from "../../../../functions/hosts/lambda/open-deps.ts";
 import { TestMirror } from "../../../../functions/testing/test-mirror.ts";

@@ -9,11 +9,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import * as z from "zod/mini";
-import { PIECE_BYTES_MAX } from "#model/contract/configuration.ts";
-import { EnrolAnswer } from "#model/contract/enrolment.ts";
+import { EnrolAnswer } from "#model/contract/access/enrolment.ts";
+import { PUSH_TARGET } from "#model/contract/access/signature.ts";
+import { KeyWithSecret } from "#model/contract/access/users.ts";
+import { PIECE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
 import { agentApi } from "#model/contract/routes/agent.ts";
-import { PUSH_TARGET } from "#model/contract/signature.ts";
-import { KeyWithSecret } from "#model/contract/users.ts";
 import { EmulatedTables } from "../../../../demo/cloud-emulator/testing/aws/dynamodb/emulated-tables.ts";
 import { EmulatedKey } from "../../../../demo/cloud-emulator/testing/aws/kms/emulated-key.ts";
 import {

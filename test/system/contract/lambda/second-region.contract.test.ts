@@ -1,7 +1,7 @@
 /** Tests the control plane's functions in two AWS Regions, which race on one strongly consistent table. */
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import type { NodeReport } from "#model/contract/report.ts";
+import type { NodeReport } from "#model/contract/agent/report.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import { ReplicatedTable } from "../../../../demo/cloud-emulator/testing/aws/dynamodb/replicated-table.ts";
 import { FifoMessages } from "../../../../demo/cloud-emulator/testing/aws/sqs/fifo-messages.ts";

@@ -1,8 +1,8 @@
 /** `mirrorfarm protect` takes over Debian's applications, given only unit names and an address. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { Preflight } from "#model/contract/preflight.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import { Preflight } from "#model/contract/diagnostics/preflight.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { IS_LONG } from "#model/testing/length.ts";
 import { waitFor } from "../../../lab/command.ts";
 import { LAB_VIP } from "../../../lab/lab.ts";

@@ -3,7 +3,7 @@
  * status"). The balancer must reach the probe and get an HTTP error status.
  */
 import * as z from "zod/mini";
-import type { PreflightFinding } from "#model/contract/preflight.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import { isSameId, parentIdOf } from "../resources.ts";
 
 export const RuleHealth = z.object({

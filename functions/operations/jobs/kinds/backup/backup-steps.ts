@@ -1,7 +1,7 @@
 /** The steps that set up, take and verify backups. An order is a step's request to its node. */
 
-import type { BackupAction } from "#model/contract/backups.ts";
-import type { BackupRun } from "#model/contract/report.ts";
+import type { BackupRun } from "#model/contract/agent/report.ts";
+import type { BackupAction } from "#model/contract/jobs/backups.ts";
 import { durationText } from "#model/shared/quantity-text.ts";
 import { jobSecrets, saveSettings } from "../../../backups/backup-settings.ts";
 import { afterRejectedAction, endWith } from "../../engine/decide-task.ts";

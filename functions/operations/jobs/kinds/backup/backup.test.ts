@@ -2,7 +2,7 @@
 
 import { assert, expect, test } from "vitest";
 import { observe } from "#model/alerts/conditions.ts";
-import type { EnableRequest } from "#model/contract/backups.ts";
+import type { EnableRequest } from "#model/contract/jobs/backups.ts";
 import { mergeRecovery } from "../../../../access/nodes/merge-recovery.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { TestAgents } from "../../../../testing/test-agents.ts";

@@ -1,6 +1,6 @@
 import { isDirectoryUrl } from "#model/backup/repository-url.ts";
-import type { JobStep } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { JobStep } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { ok } from "#model/shared/result.ts";
 import { deleteJobSecrets } from "../../../backups/backup-settings.ts";
 import { type JobKind, moduleLabels } from "../../engine/job-kind.ts";

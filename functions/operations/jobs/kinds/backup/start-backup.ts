@@ -1,8 +1,9 @@
 /** Starts the jobs that concern backups. The routes have checked the caller's role. */
-import type { EnableRequest, JobSecrets, RestoreSpec } from "#model/contract/backups.ts";
+
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { EnableAnswer, Job } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { EnableRequest, JobSecrets, RestoreSpec } from "#model/contract/jobs/backups.ts";
+import type { EnableAnswer, Job } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ClusterRecord } from "../../../../state/records.ts";
 import {

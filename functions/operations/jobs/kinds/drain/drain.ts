@@ -1,7 +1,7 @@
 /** A drain takes the clients off a node, and an undrain brings them back. */
 import { failure } from "#model/contract/errors.ts";
-import type { Job, JobTask } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { Job, JobTask } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";

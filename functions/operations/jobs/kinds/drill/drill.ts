@@ -1,8 +1,8 @@
 /** A drill switches a mirror over and back, and checks the address and the copies. */
 
-import type { DrillRequest, Job, JobStep, JobTask } from "#model/contract/jobs.ts";
-import type { Preflight } from "#model/contract/preflight.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { Preflight } from "#model/contract/diagnostics/preflight.ts";
+import type { DrillRequest, Job, JobStep, JobTask } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok } from "#model/shared/result.ts";
 import type { Preflights } from "../../../preflight/preflights.ts";
 import { type JobDeps, readView } from "../../engine/job-deps.ts";

@@ -1,6 +1,6 @@
 /** The writes of a move, each safe to repeat. See "Moving a mirror" in docs/internals/quorum.md. */
 import * as z from "zod/mini";
-import type { ModuleEntry, Move } from "#model/contract/configuration.ts";
+import type { ModuleEntry, Move } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { isOnlyCopy } from "#model/quorum/members.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

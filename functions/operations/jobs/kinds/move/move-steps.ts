@@ -1,6 +1,6 @@
-import type { Move } from "#model/contract/configuration.ts";
-import type { JobStep } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { Move } from "#model/contract/cluster/configuration.ts";
+import type { JobStep } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { isOnlyCopy } from "#model/quorum/members.ts";
 import { assert } from "#model/shared/assert.ts";
 import { WRITES_SET_ASIDE } from "#model/states/lost-writes.ts";

@@ -1,8 +1,8 @@
 /** Tests move failures with fake agents. test/system/operations/n-1.test.ts uses real ones. */
 import { expect, test } from "vitest";
-import { applyValues } from "#model/archive/module-parameters.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import type { Job } from "#model/contract/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import { applyValues } from "#model/module-file/module-parameters.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { decideVote } from "#model/quorum/decide-vote.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import { ok } from "#model/shared/result.ts";

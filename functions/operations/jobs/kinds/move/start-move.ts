@@ -1,7 +1,7 @@
-import type { Move } from "#model/contract/configuration.ts";
+import type { Move } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { Job } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
 import { didYouMean } from "#model/module/problem.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";

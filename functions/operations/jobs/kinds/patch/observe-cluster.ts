@@ -1,5 +1,5 @@
-import type { PatchRun } from "#model/contract/patching.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { PatchRun } from "#model/contract/jobs/patching.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle, openDrains } from "#model/jobs/job-text.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { isReportStale } from "../../../../witness/reports.ts";

@@ -1,6 +1,6 @@
 /** The steps that upgrade one cluster's packages. An order is a step's request to its node. */
-import type { Job, JobStep, JobTask } from "#model/contract/jobs.ts";
-import type { PatchOrder } from "#model/contract/patching.ts";
+import type { Job, JobStep, JobTask } from "#model/contract/jobs/jobs.ts";
+import type { PatchOrder } from "#model/contract/jobs/patching.ts";
 import { endWith } from "../../engine/decide-task.ts";
 import type { JobKind } from "../../engine/job-kind.ts";
 import { sendOrder } from "../../engine/run-step.ts";

@@ -1,7 +1,7 @@
 /** Tests patch failures with fake agents. test/system/systemd/ready-modules uses real packages. */
 
 import { expect, test } from "vitest";
-import type { Job } from "#model/contract/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import { ok } from "#model/shared/result.ts";
 import { FAILED_START, TestAgents } from "../../../../testing/test-agents.ts";
 import { jobs } from "../../engine/job-store.ts";

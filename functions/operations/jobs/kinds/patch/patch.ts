@@ -1,6 +1,6 @@
 /** A patch upgrades the packages of clusters, one node at a time. */
 import { failure } from "#model/contract/errors.ts";
-import { type JobTask, type PatchRequest, ROLLOUT_BATCH } from "#model/contract/jobs.ts";
+import { type JobTask, type PatchRequest, ROLLOUT_BATCH } from "#model/contract/jobs/jobs.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { type NodePackage, packageKind } from "../../../../access/nodes/installer.ts";
 import { checkCanary, clusterLabels, skippedCanary, waveOf } from "../../engine/canary.ts";

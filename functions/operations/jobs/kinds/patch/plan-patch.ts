@@ -1,6 +1,6 @@
 /** The steps that patch one cluster, or why it cannot be patched. Pure. */
-import type { JobStep, StepKind } from "#model/contract/jobs.ts";
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { JobStep, StepKind } from "#model/contract/jobs/jobs.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { step } from "../../engine/plan.ts";
 import { healthText, nodeOf } from "../../engine/step-rule.ts";
 import { pairOf } from "../../steps/plan-switchover.ts";

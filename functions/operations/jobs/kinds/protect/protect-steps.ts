@@ -1,6 +1,6 @@
 /** The steps that lead to a Protected module. */
-import type { JobStep } from "#model/contract/jobs.ts";
-import type { ProtectSettings } from "#model/contract/protect-job.ts";
+import type { JobStep } from "#model/contract/jobs/jobs.ts";
+import type { ProtectSettings } from "#model/contract/protect/protect-job.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { installDraft } from "../../../drafts/drafts.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";

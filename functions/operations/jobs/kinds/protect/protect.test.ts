@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import type { Job, StepKind } from "#model/contract/jobs.ts";
+import type { Job, StepKind } from "#model/contract/jobs/jobs.ts";
 import { ok } from "#model/shared/result.ts";
 import { SHOP_PLAN } from "#model/testing/protection-plan.ts";
 import { changeCluster } from "../../../../state/change-cluster.ts";

@@ -1,5 +1,5 @@
 /** A protection turns running systemd units into a mirror module, or leaves them as they were. */
-import type { Job, JobStep } from "#model/contract/jobs.ts";
+import type { Job, JobStep } from "#model/contract/jobs/jobs.ts";
 import { stepTitle } from "#model/jobs/job-text.ts";
 import { type JobKind, moduleLabels } from "../../engine/job-kind.ts";
 import { PROTECT_STEPS } from "./protect-steps.ts";

@@ -1,12 +1,12 @@
 /** Facts about a protect job, and its orders to the nodes. */
-import type { ModuleEntry } from "#model/contract/configuration.ts";
-import type { ModuleDraft } from "#model/contract/drafts.ts";
-import type { Job, JobTask, StepKind } from "#model/contract/jobs.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
+import type { Job, JobTask, StepKind } from "#model/contract/jobs/jobs.ts";
 import {
   type ProtectOrder,
   ProtectProgress,
   type ProtectSettings,
-} from "#model/contract/protect-job.ts";
+} from "#model/contract/protect/protect-job.ts";
 import { assert } from "#model/shared/assert.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { askNode } from "../../../diagnostics/ask-nodes.ts";

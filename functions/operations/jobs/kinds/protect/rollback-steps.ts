@@ -2,9 +2,9 @@
  * The steps that undo a failed protection. The module is removed only while the original node has
  * the newest data and the standby cannot take over. Otherwise it stays, and keeps the data safe.
  */
-import type { ModuleEntry } from "#model/contract/configuration.ts";
-import type { Job } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { removeModule } from "../../../configuration/configure.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";
 import { type JobDeps, readView } from "../../engine/job-deps.ts";

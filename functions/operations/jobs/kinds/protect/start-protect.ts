@@ -1,6 +1,6 @@
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { Job } from "#model/contract/jobs.ts";
-import { type ProtectRequest, ProtectSettings } from "#model/contract/protect-job.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import { type ProtectRequest, ProtectSettings } from "#model/contract/protect/protect-job.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ClusterRecord } from "../../../../state/records.ts";

@@ -1,5 +1,5 @@
-import type { JobStep } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { JobStep } from "#model/contract/jobs/jobs.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { step } from "../../engine/plan.ts";
 import {
   APPLICATION_MS_MAX,

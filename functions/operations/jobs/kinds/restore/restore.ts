@@ -1,8 +1,8 @@
 /** A restore copies a backup to a directory, or replaces a mirror's data with it. */
 
-import type { RestoreRequest } from "#model/contract/backups.ts";
 import { failure } from "#model/contract/errors.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { RestoreRequest } from "#model/contract/jobs/backups.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok } from "#model/shared/result.ts";
 import type { JobKind } from "../../engine/job-kind.ts";
 import { refuse, step } from "../../engine/plan.ts";

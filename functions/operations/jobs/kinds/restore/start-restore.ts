@@ -1,6 +1,6 @@
-import type { RestoreRequest } from "#model/contract/backups.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
-import type { Job } from "#model/contract/jobs.ts";
+import type { RestoreRequest } from "#model/contract/jobs/backups.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import { err, type Result } from "#model/shared/result.ts";
 import { checkRepository, notEnabled, settingsOf } from "../../../backups/backup-settings.ts";
 import type { JobDeps } from "../../engine/job-deps.ts";

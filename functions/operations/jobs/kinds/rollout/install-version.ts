@@ -1,8 +1,8 @@
 /** Installs a rollout's archive in one cluster, with that cluster's parameter values. */
 import { hash } from "node:crypto";
-import { applyValues, withoutValuesOf } from "#model/archive/module-parameters.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { JobTask } from "#model/contract/jobs.ts";
+import type { JobTask } from "#model/contract/jobs/jobs.ts";
+import { applyValues, withoutValuesOf } from "#model/module-file/module-parameters.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { newestOf } from "../../../../state/versions/version-history.ts";

@@ -1,4 +1,4 @@
-import type { ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { isServing } from "#model/states/lifecycle.ts";

@@ -2,7 +2,7 @@
 
 import { hash } from "node:crypto";
 import { failure } from "#model/contract/errors.ts";
-import { ROLLOUT_BATCH, ROLLOUT_WATCH_MS, type RolloutRequest } from "#model/contract/jobs.ts";
+import { ROLLOUT_BATCH, ROLLOUT_WATCH_MS, type RolloutRequest } from "#model/contract/jobs/jobs.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { storeArchive } from "../../../../state/uploads/admit-upload.ts";

@@ -1,7 +1,7 @@
 /** The steps that change a cluster's VMs, or why they cannot be changed. Pure. */
-import type { Job, JobStep } from "#model/contract/jobs.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
-import type { UpdateRequest } from "#model/contract/updates.ts";
+import type { Job, JobStep } from "#model/contract/jobs/jobs.ts";
+import type { UpdateRequest } from "#model/contract/jobs/updates.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { ok } from "#model/shared/result.ts";
 import { type Planned, refuse, step } from "../../engine/plan.ts";
 import { hasAllNodes } from "../../steps/rejoin-steps.ts";

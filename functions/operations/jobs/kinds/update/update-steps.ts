@@ -1,7 +1,7 @@
 /** The steps of an update. It stops, starts and switches over modules as a patch does. */
 import * as z from "zod/mini";
-import type { NodeOrder } from "#model/contract/node-queries.ts";
-import { GrownDisk } from "#model/contract/updates.ts";
+import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
+import { GrownDisk } from "#model/contract/jobs/updates.ts";
 import { askNode } from "../../../diagnostics/ask-nodes.ts";
 import { endWith } from "../../engine/decide-task.ts";
 import type { JobDeps } from "../../engine/job-deps.ts";

@@ -1,7 +1,7 @@
 /** Tests updates with fake agents and a fake CLI. test/system/clouds uses real ones. */
 import { expect, test } from "vitest";
-import type { Job } from "#model/contract/jobs.ts";
-import type { UpdateRequest } from "#model/contract/updates.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { UpdateRequest } from "#model/contract/jobs/updates.ts";
 import { TestAgents } from "../../../../testing/test-agents.ts";
 import { startJob } from "../../engine/start-job.ts";
 import { recordProgress, updatePlan } from "./update.ts";

@@ -1,7 +1,7 @@
 /** An update restarts or replaces the VMs of a cluster, one at a time, and grows their file systems. */
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { Job } from "#model/contract/jobs.ts";
-import type { UpdateProgress, UpdateRequest } from "#model/contract/updates.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { UpdateProgress, UpdateRequest } from "#model/contract/jobs/updates.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { type JobDeps, readViews } from "../../engine/job-deps.ts";

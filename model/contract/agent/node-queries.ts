@@ -1,0 +1,88 @@
+/**
+ * Queries from the control plane to a node. Logs and history stay on the nodes, so an idle
+ * cluster stores nothing for them. A node receives queries in the response to its command poll,
+ * and posts each answer in a separate request.
+ * A query carries either a `Question`, which only reads, or a `NodeOrder`.
+ */
+
+import * as z from "zod/mini";
+import { Count, Id, ModuleName, NodeName, Sentence, UnixMs } from "../common.ts";
+import { BackupOrder, ReadQuestion } from "../jobs/backups.ts";
+import { MovePrepareOrder, MoveQuestion } from "../jobs/moves.ts";
+import { PatchOrder } from "../jobs/patching.ts";
+import { DiskOrder } from "../jobs/updates.ts";
+import { InspectionQuestion, ServicesQuestion, SurveyQuestion } from "../protect/inspection.ts";
+import { DiscoverableTemplate } from "../protect/installations.ts";
+import { ProtectOrder } from "../protect/protect-job.ts";
+
+/** Per node. */
+export const QUERIES_PENDING_MAX = 16;
+/** Compressed: an answer must fit one DynamoDB item. */
+export const ANSWER_BYTES_MAX = 360_000;
+/** The JSON text of an answer. */
+export const ANSWER_TEXT_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Times are on the node's clock. */
+export const LogsQuestion = z.object({
+  kind: z.literal("logs"),
+  moduleId: z.optional(ModuleName),
+  sinceMs: UnixMs,
+  limit: Count,
+  /** Severity letters. */
+  severity: z.string().check(z.maxLength(6)),
+});
+export type LogsQuestion = z.infer<typeof LogsQuestion>;
+
+export const Question = z.discriminatedUnion("kind", [
+  LogsQuestion,
+  ReadQuestion,
+  MoveQuestion,
+  ServicesQuestion,
+  InspectionQuestion,
+  SurveyQuestion,
+  z.object({ kind: z.literal("snapshot"), bytesMax: Count }),
+  z.object({ kind: z.literal("history"), moduleId: ModuleName, rangeMs: Count }),
+  z.object({ kind: z.literal("installation"), template: DiscoverableTemplate }),
+]);
+export type Question = z.infer<typeof Question>;
+
+/** Changes a node on behalf of a job. Every order is safe to repeat. */
+export const NodeOrder = z.discriminatedUnion("kind", [
+  PatchOrder,
+  BackupOrder,
+  MovePrepareOrder,
+  ProtectOrder,
+  DiskOrder,
+]);
+export type NodeOrder = z.infer<typeof NodeOrder>;
+
+export const NodeRequest = z.discriminatedUnion("kind", [Question, NodeOrder]);
+export type NodeRequest = z.infer<typeof NodeRequest>;
+
+/**
+ * `question` is the wire name of any `NodeRequest`. It is parsed later, so that an unknown kind
+ * cannot invalidate the commands beside it.
+ */
+export const NodeQuery = z.object({ id: Id, question: z.unknown() });
+export type NodeQuery = z.infer<typeof NodeQuery>;
+export const NodeQueries = z.array(NodeQuery).check(z.maxLength(QUERIES_PENDING_MAX));
+
+export const QueryAnswer = z.discriminatedUnion("outcome", [
+  /** `content`: JSON, gzipped, in base64. */
+  z.object({
+    id: Id,
+    outcome: z.literal("answered"),
+    content: z.string().check(z.maxLength((ANSWER_BYTES_MAX / 3) * 4)),
+  }),
+  z.object({ id: Id, outcome: z.literal("unsupported") }),
+  z.object({ id: Id, outcome: z.literal("failed"), text: Sentence }),
+]);
+export type QueryAnswer = z.infer<typeof QueryAnswer>;
+
+/** A node that contributed nothing to a response. */
+export const MissingNode = z.object({
+  nodeId: NodeName,
+  reason: z.enum(["unreachable", "timedOut", "unsupported", "failed"]),
+  text: Sentence,
+});
+export type MissingNode = z.infer<typeof MissingNode>;

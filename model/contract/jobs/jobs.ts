@@ -1,0 +1,225 @@
+/**
+ * Jobs, such as drills, moves, rollouts and backups, run step by step. A job
+ * has one task per module and cluster. The tasks of a wave run in parallel, their steps in order.
+ */
+
+import * as z from "zod/mini";
+import { Move, PIECES_MAX } from "../cluster/configuration.ts";
+import { VersionNumber } from "../cluster/versions.ts";
+import {
+  ClusterName,
+  Count,
+  Id,
+  ModuleName,
+  NodeName,
+  Sentence,
+  Sha256Hex,
+  UnixMs,
+} from "../common.ts";
+import { PreflightFinding } from "../diagnostics/preflight.ts";
+import { ProtectSettings } from "../protect/protect-job.ts";
+import { RestoreSpec } from "./backups.ts";
+import { PatchSettings, RebootPolicy } from "./patching.ts";
+import { UpdateSettings } from "./updates.ts";
+
+export const StepKind = z.enum([
+  "switch",
+  "return",
+  "address",
+  "compare",
+  "drain",
+  "start",
+  "install",
+  "apply",
+  "healthy",
+  "watch",
+  "rollback",
+  "download",
+  "plan",
+  "stop",
+  "upgrade",
+  "reboot",
+  "resume",
+  "protected",
+  "connect",
+  "schedule",
+  "backup",
+  "verify",
+  "fetch",
+  "halt",
+  "swap",
+  "promote",
+  "launch",
+  "replicate",
+  "prepare",
+  "retire",
+  "pair",
+  "assign",
+  "revert",
+  "join",
+  "resync",
+  "record",
+  "accounts",
+  "create",
+  "handover",
+  "recall",
+  "uninstall",
+  "restore",
+  "release",
+  "carry",
+  "machine",
+  "grow",
+]);
+export type StepKind = z.infer<typeof StepKind>;
+
+/** `unknown`: the result was not observed. */
+export const StepState = z.enum(["waiting", "running", "done", "failed", "unknown", "skipped"]);
+export type StepState = z.infer<typeof StepState>;
+
+export const JobStep = z.object({
+  kind: StepKind,
+  node: z.optional(NodeName),
+  /** Patches: the module that the step concerns, if only one. */
+  module: z.optional(ModuleName),
+  /** Patches and moves: a failure runs only the undo steps of its own stage. */
+  stage: z.optional(Count),
+  /** Restores: the previous epoch, if the restoring node was primary with its peer in sync. */
+  inSyncEpoch: z.optional(Count),
+  /** `swap`: the set of the previous files needs a source that nothing keeps. */
+  isSetAtRisk: z.optional(z.boolean()),
+  /** `promote`: the history that began with the restored data. */
+  historyId: z.optional(z.string()),
+  /** Runs only after an earlier step has failed, to restore the state before the task. */
+  isUndo: z.optional(z.boolean()),
+  state: StepState,
+  /** The progress, then the result. */
+  text: Sentence,
+  startedAtMs: z.optional(UnixMs),
+  finishedAtMs: z.optional(UnixMs),
+  /** `switch`: how long no node served, if the event log shows it. */
+  serviceDownMs: z.optional(Count),
+  /** Until then, only the process that started the step's action may perform it. */
+  claimedUntilMs: z.optional(UnixMs),
+  /** Since when the result is provisional, because reports may still change it. */
+  provisionalSinceMs: z.optional(UnixMs),
+});
+export type JobStep = z.infer<typeof JobStep>;
+
+export const JobTask = z.object({
+  clusterId: ClusterName,
+  /** `all` in a patch or an update, which have one task per cluster. */
+  moduleId: ModuleName,
+  wave: Count,
+  state: StepState,
+  text: Sentence,
+  /** Rollouts: the cluster's version before, and the one that was installed. */
+  versions: z.optional(z.object({ from: VersionNumber, to: VersionNumber })),
+  steps: z.array(JobStep),
+});
+export type JobTask = z.infer<typeof JobTask>;
+
+/** The kinds of jobs, with the titles that the console, the CLI and the event log show. */
+export const JOB_TITLES = {
+  drill: "Failover test",
+  drain: "Drain",
+  undrain: "Undrain",
+  rollout: "Rollout",
+  patch: "Patch",
+  schedule: "Backup setup",
+  backup: "Backup",
+  verify: "Backup verification",
+  restore: "Restore",
+  move: "Move",
+  protect: "Protection",
+  update: "Update",
+} as const;
+
+export const JobSummary = z.object({
+  id: Id,
+  kind: z.enum(Object.keys(JOB_TITLES) as (keyof typeof JOB_TITLES)[]),
+  /** The node of a drain or undrain, the cluster or the number of clusters of a patch; otherwise the module. */
+  subject: z.string(),
+  actor: z.string(),
+  /** `incomplete`: nothing failed, but tasks were skipped. `planned`: a dry run. */
+  state: z.enum(["planned", "running", "done", "incomplete", "failed", "unknown"]),
+  text: Sentence,
+  createdAtMs: UnixMs,
+  finishedAtMs: z.nullable(UnixMs),
+});
+export type JobSummary = z.infer<typeof JobSummary>;
+
+export const Job = z.extend(JobSummary, {
+  /** When the control plane last worked on the job, to the minute. */
+  checkedAtMs: UnixMs,
+  /** Why no further task starts. */
+  stopReason: z.optional(Sentence),
+  tasks: z.array(JobTask),
+  drill: z.optional(
+    z.object({
+      moduleVersion: VersionNumber,
+      productVersion: z.string(),
+      addressDriver: z.string(),
+      readiness: z.array(PreflightFinding),
+    }),
+  ),
+  rollout: z.optional(z.object({ sha256: Sha256Hex, watchMs: Count })),
+  patch: z.optional(PatchSettings),
+  restore: z.optional(RestoreSpec),
+  move: z.optional(z.extend(Move, { notes: z.array(Sentence) })),
+  protect: z.optional(ProtectSettings),
+  update: z.optional(UpdateSettings),
+});
+export type Job = z.infer<typeof Job>;
+
+export const EnableAnswer = z.object({
+  job: Job,
+  /** Null unless the key is new. No request returns it once backups are enabled. */
+  recoveryKey: z.nullable(z.string()),
+});
+export type EnableAnswer = z.infer<typeof EnableAnswer>;
+
+/** All newest first. */
+export const JobList = z.object({ jobs: z.array(Job) });
+export const RolloutList = z.object({ rollouts: z.array(JobSummary) });
+export const PatchList = z.object({ patches: z.array(JobSummary) });
+
+export const JobQuery = z.object({
+  module: z.optional(ModuleName),
+  node: z.optional(NodeName),
+});
+
+/** With `dryRun`, a request is checked and planned but not started. */
+export const DrainRequest = z.object({ dryRun: z.optional(z.boolean()) });
+export const DrillRequest = z.extend(DrainRequest, {
+  /** False: do not compare the copies, which reads all data on both nodes. */
+  verify: z.optional(z.boolean()),
+});
+export type DrillRequest = z.infer<typeof DrillRequest>;
+
+export const ROLLOUT_CLUSTERS_MAX = 500;
+export const ROLLOUT_BATCH = 5;
+export const ROLLOUT_BATCH_MAX = 20;
+export const ROLLOUT_WATCH_MS = 300_000;
+const ROLLOUT_WATCH_MS_MAX = 86_400_000;
+
+export const RolloutRequest = z.extend(DrainRequest, {
+  module: ModuleName,
+  /** In order; the first is the canary. */
+  clusters: z.array(ClusterName).check(z.minLength(1), z.maxLength(ROLLOUT_CLUSTERS_MAX)),
+  /** The .safe file, as uploaded to `POST /v1/clusters/CANARY/pieces`. */
+  pieces: z.array(Sha256Hex).check(z.minLength(1), z.maxLength(PIECES_MAX)),
+  /** Clusters that are updated in parallel after the canary. */
+  batch: z.optional(z.int().check(z.minimum(1), z.maximum(ROLLOUT_BATCH_MAX))),
+  /** How long a cluster must stay healthy after its restart. */
+  watchMs: z.optional(Count.check(z.maximum(ROLLOUT_WATCH_MS_MAX))),
+});
+export type RolloutRequest = z.infer<typeof RolloutRequest>;
+
+export const PatchRequest = z.extend(
+  z.pick(RolloutRequest, { dryRun: true, clusters: true, batch: true }),
+  {
+    /** `auto`, the default, reboots a node if its packages ask for it. */
+    reboot: z.optional(RebootPolicy),
+  },
+);
+export type PatchRequest = z.infer<typeof PatchRequest>;

@@ -1,0 +1,51 @@
+/** Moving a mirror: the request, and the control plane's queries to the nodes. */
+import * as z from "zod/mini";
+import { ModuleEntry, TimerProfile } from "../cluster/configuration.ts";
+import { Count, ModuleName, NodeName, Sentence } from "../common.ts";
+
+export const MoveRequest = z.object({
+  from: NodeName,
+  to: NodeName,
+  /** Check and plan the move, but do not start it. */
+  dryRun: z.optional(z.boolean()),
+});
+
+/** The response to `moveSource`: the sizes and owners of the replicated directories. */
+export const CopyFacts = z.object({
+  /** A lower bound if `isPartial`. */
+  sizes: z.array(z.object({ path: z.string(), bytes: Count })),
+  isPartial: z.boolean(),
+  owners: z.array(z.object({ kind: z.enum(["uid", "gid"]), id: Count, name: z.string() })),
+});
+export type CopyFacts = z.infer<typeof CopyFacts>;
+
+/** The response to `moveTarget`: whether the new node can take the module. */
+export const TargetFacts = z.object({
+  obstacles: z.array(Sentence),
+  /** The replicated directories that already have files. */
+  occupied: z.array(z.string()),
+});
+export type TargetFacts = z.infer<typeof TargetFacts>;
+
+export const TargetQuestion = z.object({
+  kind: z.literal("moveTarget"),
+  module: ModuleEntry,
+  timers: TimerProfile,
+  isAddressRouted: z.boolean(),
+  source: CopyFacts,
+});
+export type TargetQuestion = z.infer<typeof TargetQuestion>;
+
+export const MoveQuestion = z.discriminatedUnion("kind", [
+  z.object({ kind: z.literal("moveSource"), moduleId: ModuleName }),
+  TargetQuestion,
+]);
+export type MoveQuestion = z.infer<typeof MoveQuestion>;
+
+/** Marks the target's copy as outdated. The response is `true`. */
+export const MovePrepareOrder = z.object({
+  kind: z.literal("movePrepare"),
+  moduleId: ModuleName,
+  paths: z.array(z.string()),
+});
+export type MovePrepareOrder = z.infer<typeof MovePrepareOrder>;

@@ -1,0 +1,73 @@
+import { Buffer } from "node:buffer";
+import * as z from "zod/mini";
+import { ModuleTemplate } from "../contract/cluster/drafts.ts";
+import { didYouMean, quote } from "../module/problem.ts";
+import { err, ok, type Result } from "../shared/result.ts";
+import { CONFIGURATION_PATH, type ModuleFile, type ModuleFiles } from "./module-files.ts";
+
+/** Holds the name of the template that a module was created from. */
+export const TEMPLATE_PATH = "conf/template";
+
+/** The text of a file in `modules/`, by its relative path. */
+export type ReadTemplateFile = (path: string) => string | undefined;
+
+/** The action of units.sh that each script calls. */
+const COMMON_SCRIPTS = {
+  confcheck: "check",
+  startcheck: "startcheck",
+  prestart: "prestart",
+  deconfig: "deconfig",
+};
+const SCRIPTS = {
+  mirror: { ...COMMON_SCRIPTS, start_prim: "start", stop_prim: "stop" },
+  farm: { ...COMMON_SCRIPTS, start_both: "start", stop_both: "stop" },
+};
+const WINDOWS_SCRIPTS = ["bin/confcheck.cmd", "bin/start_both.cmd", "bin/stop_both.cmd"];
+
+const file = (path: string, text: string): ModuleFile => ({
+  path,
+  mode: path.startsWith("bin/") ? 0o755 : 0o644,
+  bytes: Buffer.from(text),
+});
+
+export const templateMark = ({ name }: ModuleTemplate): ModuleFile => file(TEMPLATE_PATH, name);
+
+export class Templates {
+  readonly #read: ReadTemplateFile;
+
+  constructor(read: ReadTemplateFile) {
+    this.#read = read;
+  }
+
+  list(): ModuleTemplate[] {
+    return z.array(ModuleTemplate).parse(JSON.parse(this.#read("index.json") ?? "null"));
+  }
+
+  find(name: string): Result<ModuleTemplate, string> {
+    const templates = this.list();
+    const template = templates.find((template) => template.name === name);
+    if (template !== undefined) return ok(template);
+    const names = templates.map((template) => template.name);
+    const advice = didYouMean(name, names) || `: use ${names.join(", ")}`;
+    return err(`unknown template ${quote(name)}${advice}`);
+  }
+
+  files({ name, mode }: ModuleTemplate): ModuleFiles {
+    const copy = (path: string, from: string): ModuleFile[] => {
+      const text = this.#read(from);
+      return text === undefined ? [] : [file(path, text)];
+    };
+    const templateFile = (path: string): ModuleFile[] => copy(path, `${name}/${path}`);
+    const windowsScripts = WINDOWS_SCRIPTS.flatMap(templateFile);
+    if (windowsScripts.length > 0) return [...templateFile(CONFIGURATION_PATH), ...windowsScripts];
+    return [
+      ...templateFile(CONFIGURATION_PATH),
+      ...templateFile("bin/application.sh"),
+      ...templateFile("bin/checker.sh"),
+      ...copy("bin/units.sh", "units.sh"),
+      ...Object.entries(SCRIPTS[mode]).map(([script, action]) =>
+        file(`bin/${script}`, `#!/bin/sh\nexec sh "$SAFEUSERBIN/units.sh" ${action} "$@"\n`),
+      ),
+    ];
+  }
+}
