@@ -1,9 +1,9 @@
 /** Reports the failures of the machine's services that the agent works around. */
 
 import type { NodeProblem } from "#model/contract/status/problems.ts";
-import { isOutOfDescriptors, nearDescriptorLimit } from "../platform/descriptor-use.ts";
 import { hostNames } from "../platform/host-names.ts";
 import { resumeLog } from "../platform/log-line.ts";
+import { isOutOfDescriptors, nearDescriptorLimit } from "../platform/proc/descriptors.ts";
 import type { ProblemList } from "../platform/reports/problem-list.ts";
 
 const CHECK_MS = 1_000;

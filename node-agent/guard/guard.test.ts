@@ -9,7 +9,7 @@ import type { Containment } from "../modules/processes/containment.ts";
 import { openContainment } from "../modules/processes/open-containment.ts";
 import type { FenceTargets } from "../platform/fence-order.ts";
 import { bootMs } from "../platform/linux/clock.ts";
-import { readProcess } from "../platform/process-table.ts";
+import { readProcess } from "../platform/proc/process-table.ts";
 import { leaveDeadMount } from "../storage/fuse/testing/dead-mount.ts";
 import { Guard } from "./guard.ts";
 

@@ -1,4 +1,4 @@
-import { signal } from "../platform/process-table.ts";
+import { signal } from "../platform/proc/process-table.ts";
 
 /** Ignored by default, and so by the guards of earlier releases. */
 export const KEEPALIVE_SIGNAL = "SIGURG";

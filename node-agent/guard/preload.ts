@@ -3,7 +3,7 @@
  * overloaded node, loading takes half of the time that a lease lasts.
  */
 import { readSync, writeSync } from "node:fs";
-import { signal } from "../platform/process-table.ts";
+import { signal } from "../platform/proc/process-table.ts";
 
 /** An agent of an earlier release rejects this option and exits, so two agents never run at once. */
 export const PRELOAD_OPTION = "preload";

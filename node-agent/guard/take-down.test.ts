@@ -18,7 +18,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { until } from "#model/testing/until.ts";
 import { cString } from "../platform/linux/library.ts";
 import { MNT_DETACH, mount, umount2 } from "../platform/linux/mount.ts";
-import { readProcess } from "../platform/process-table.ts";
+import { readProcess } from "../platform/proc/process-table.ts";
 import { takeDown } from "./take-down.ts";
 
 const isRoot = process.getuid?.() === 0;

@@ -8,8 +8,8 @@ import { addressBytes } from "../modules/vip/interfaces.ts";
 import { interfaceIndex, removeAddress } from "../modules/vip/netlink.ts";
 import type { FenceTargets } from "../platform/fence-order.ts";
 import { errnoName } from "../platform/linux/errno.ts";
-import { readMounts } from "../platform/linux/mount.ts";
-import { hasEnvironmentEntry, processIds } from "../platform/process-table.ts";
+import { readMounts } from "../platform/proc/mounts.ts";
+import { hasEnvironmentEntry, processIds } from "../platform/proc/process-table.ts";
 import { findOwnMount } from "../storage/fuse/mount-table.ts";
 import { type OwnMount, unmountOwn } from "../storage/fuse/unmount.ts";
 

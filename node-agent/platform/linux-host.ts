@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { findSocket } from "./local-socket.ts";
 import type { Host } from "./ports/host.ts";
-import { commandLineOf, killTree, listProcesses, readProcess } from "./process-table.ts";
+import { commandLineOf, killTree, listProcesses, readProcess } from "./proc/process-table.ts";
 
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /** Linux keeps 15 bytes of a command's name (TASK_COMM_LEN in linux/sched.h, with the NUL). */

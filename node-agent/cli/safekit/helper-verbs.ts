@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import type { Node } from "@xmldom/xmldom";
 import { EXIT } from "../../../command/shared/exit.ts";
 import { host } from "../../platform/host.ts";
-import { signal } from "../../platform/process-table.ts";
+import { signal } from "../../platform/proc/process-table.ts";
 import { type Invocation, usageError } from "./invocation.ts";
 import type { Verb } from "./verb.ts";
 

@@ -1,6 +1,6 @@
 /** Names the processes that could write to a directory. The search reads all of /proc. */
 import { parentPort, workerData } from "node:worker_threads";
-import { readProcess } from "../../platform/process-table.ts";
+import { readProcess } from "../../platform/proc/process-table.ts";
 import { findHolders } from "../../storage/fuse/bypass.ts";
 import { withDirectory } from "../../storage/resync/aside-disk.ts";
 

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { createServer as createHttpServer } from "node:http";
 import { createServer, type Server } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { readProcess } from "../../platform/process-table.ts";
+import { readProcess } from "../../platform/proc/process-table.ts";
 import { procConfig } from "../lifecycle/testing/test-config.ts";
 import { until } from "../lifecycle/testing/test-module.ts";
 import { intfChecker, ipChecker, moduleChecker, pingChecker } from "./address-checkers.ts";

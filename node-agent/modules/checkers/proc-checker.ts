@@ -1,8 +1,8 @@
 /** Runs one `<proc>`: the kernel reports exits, and a poll finds all other changes. */
 import type { ProcConfig } from "#model/module/config.ts";
 import { agentHost } from "../../platform/agent-host.ts";
+import type { Systemd } from "../../platform/systemd/unit-control.ts";
 import type { ModuleUnits } from "../processes/module-units.ts";
-import type { Systemd } from "../processes/systemd-units.ts";
 import { readUnits, unitName } from "../processes/unit-facts.ts";
 import { unitProcessIds, withoutChildren } from "../processes/unit-processes.ts";
 import type { CheckResult, RunningWatch } from "./checker.ts";

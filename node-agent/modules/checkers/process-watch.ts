@@ -1,7 +1,7 @@
 import type { ProcConfig } from "#model/module/config.ts";
 import { compilePosixRegex } from "#model/module/posix-regex.ts";
 import { host } from "../../platform/host.ts";
-import type { Systemd } from "../processes/systemd-units.ts";
+import type { Systemd } from "../../platform/systemd/unit-control.ts";
 import { unitName } from "../processes/unit-facts.ts";
 import { type CheckResult, down, unknown, up } from "./checker.ts";
 

@@ -1,7 +1,7 @@
 /** Checks a service together with its related units and containers. */
 import { existsSync } from "node:fs";
 import { runProgram } from "../../platform/exec-file.ts";
-import { readProcess } from "../../platform/process-table.ts";
+import { readProcess } from "../../platform/proc/process-table.ts";
 import { isOneshot, isRunning, type ReadUnits, type UnitFacts } from "../processes/unit-facts.ts";
 import type { ClaimedUnit } from "../processes/unit-list.ts";
 import { unitProcessIds } from "../processes/unit-processes.ts";

@@ -2,7 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { parseUserConfig } from "#model/module/parse-user-config.ts";
-import { commandLineOf } from "../../platform/process-table.ts";
+import { commandLineOf } from "../../platform/proc/process-table.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import { down, up } from "../checkers/checker.ts";
 import { CheckerSet } from "../checkers/checker-set.ts";
@@ -13,7 +13,7 @@ import { Service } from "./service.ts";
 import { machineParts } from "./service-parts.ts";
 import { TestModule, until } from "./testing/test-module.ts";
 
-vi.mock("../processes/systemd-units.ts", () => ({ openSystemd: () => null }));
+vi.mock("../../platform/systemd/unit-control.ts", () => ({ openSystemd: () => null }));
 vi.mock("../processes/scan-mount-users.ts");
 
 let files: TestModule;

@@ -2,22 +2,22 @@ import { isActive } from "#model/checking/watches.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { isServing, type ModuleState, rolesOf } from "#model/states/lifecycle.ts";
-import { readProcFile } from "../../platform/process-files.ts";
-import { type ProcessIo, readProcessIo } from "../../platform/process-io.ts";
+import { readProcFile } from "../../platform/proc/process-files.ts";
+import { type ProcessIo, readProcessIo } from "../../platform/proc/process-io.ts";
 import {
   commandLineOf,
   hasEnvironmentEntry,
   killTree,
   readProcess,
   signal,
-} from "../../platform/process-table.ts";
+} from "../../platform/proc/process-table.ts";
+import type { Systemd } from "../../platform/systemd/unit-control.ts";
 import { processMatcher, snapshotProcesses } from "../checkers/process-watch.ts";
 import type { Containment } from "../processes/containment.ts";
 import { unitsOf } from "../processes/fence.ts";
 import { killCgroup } from "../processes/kill-cgroup.ts";
 import type { ModuleUnits } from "../processes/module-units.ts";
 import { scanMountUsers } from "../processes/scan-mount-users.ts";
-import type { Systemd } from "../processes/systemd-units.ts";
 import { unitCgroups } from "../processes/unit-cgroups.ts";
 import { isPattern, unitName } from "../processes/unit-facts.ts";
 import { holdUnits, releaseUnits } from "../processes/unit-holds.ts";

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import { parseUserConfig } from "#model/module/parse-user-config.ts";
 import type { NodeTimers } from "../../platform/clock.ts";
-import { commandLineOf } from "../../platform/process-table.ts";
+import { commandLineOf } from "../../platform/proc/process-table.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import { HostedFarm } from "../farm/hosted-farm.ts";

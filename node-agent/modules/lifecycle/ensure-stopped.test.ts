@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ProcessIo } from "../../platform/process-io.ts";
+import type { ProcessIo } from "../../platform/proc/process-io.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import type { Leftover } from "./application-processes.ts";
 import { ensureStopped } from "./ensure-stopped.ts";

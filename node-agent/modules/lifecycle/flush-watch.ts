@@ -1,5 +1,5 @@
 /** Distinguishes processes that are still saving data from those that only log or poll. */
-import type { ProcessIo } from "../../platform/process-io.ts";
+import type { ProcessIo } from "../../platform/proc/process-io.ts";
 import type { Leftover } from "./application-processes.ts";
 
 /** The time in which a process must show I/O again. */

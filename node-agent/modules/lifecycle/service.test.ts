@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { ProcConfig } from "#model/module/config.ts";
 import type { RejoinStep } from "#model/quorum/node/role-summary.ts";
-import { readProcess, signal } from "../../platform/process-table.ts";
+import { readProcess, signal } from "../../platform/proc/process-table.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import { Service } from "./service.ts";
 import type { ServiceEvent } from "./service-events.ts";

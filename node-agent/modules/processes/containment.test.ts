@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { afterEach, describe, expect, test } from "vitest";
-import { commandLineOf, readProcess } from "../../platform/process-table.ts";
+import { commandLineOf, readProcess } from "../../platform/proc/process-table.ts";
 import { until } from "../lifecycle/testing/test-module.ts";
 import { ownCgroupDirectory, readCgroupFiles } from "./cgroup.ts";
 import type { Containment } from "./containment.ts";

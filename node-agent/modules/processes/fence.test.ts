@@ -3,13 +3,13 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { readProcess } from "../../platform/process-table.ts";
+import { readProcess } from "../../platform/proc/process-table.ts";
+import { SystemctlCommand } from "../../platform/systemd/unit-control.ts";
 import { TestModule, until } from "../lifecycle/testing/test-module.ts";
 import { ModuleFence } from "./fence.ts";
 import { openMarkedProcesses } from "./marked-processes.ts";
 import { devicesOf } from "./mount-users.ts";
 import { scanMountUsers } from "./scan-mount-users.ts";
-import { SystemctlCommand } from "./systemd-units.ts";
 import { unitName } from "./unit-facts.ts";
 
 const isRoot = process.getuid?.() === 0;

@@ -1,12 +1,12 @@
 import type { ModuleConfig } from "#model/module/config.ts";
-import { readProcess, signal } from "../../platform/process-table.ts";
+import { readProcess, signal } from "../../platform/proc/process-table.ts";
+import type { Systemd } from "../../platform/systemd/unit-control.ts";
 import { freezeCgroup } from "./cgroup.ts";
 import type { Containment } from "./containment.ts";
 import { keepFrozen, stopKeepingFrozen } from "./frozen-units.ts";
 import { killEachProcess } from "./kill-cgroup.ts";
 import type { MountUser } from "./mount-users.ts";
 import { type MountUsers, scanMountUsers } from "./scan-mount-users.ts";
-import type { Systemd } from "./systemd-units.ts";
 import { setUnitsFrozen, unitCgroups } from "./unit-cgroups.ts";
 import { isPattern, unitName } from "./unit-facts.ts";
 import { expandUnits } from "./unit-scopes.ts";

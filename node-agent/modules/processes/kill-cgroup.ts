@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describeError } from "#model/shared/describe-error.ts";
-import { signal } from "../../platform/process-table.ts";
+import { signal } from "../../platform/proc/process-table.ts";
 
 const PASSES_MAX = 20;
 

@@ -4,7 +4,7 @@ import {
   processIds,
   readProcess,
   signal,
-} from "../../platform/process-table.ts";
+} from "../../platform/proc/process-table.ts";
 import type { Containment, ContainmentOutcome } from "./containment.ts";
 
 const POLL_MS = 10;

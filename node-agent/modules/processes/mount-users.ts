@@ -1,6 +1,6 @@
-import { parseMounts } from "../../platform/linux/mount.ts";
-import { type HeldFile, heldFiles, readProcFile } from "../../platform/process-files.ts";
-import { processIds } from "../../platform/process-table.ts";
+import { parseMounts } from "../../platform/proc/mounts.ts";
+import { type HeldFile, heldFiles, readProcFile } from "../../platform/proc/process-files.ts";
+import { processIds } from "../../platform/proc/process-table.ts";
 import { findOwnMount } from "../../storage/fuse/mount-table.ts";
 
 export type MountUser = { readonly processId: number; readonly how: HeldFile["how"] };

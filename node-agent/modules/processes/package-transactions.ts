@@ -1,7 +1,7 @@
 /** The markers that /usr/lib/mirrorfarm/package-hook writes before dpkg or dnf changes packages. */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { readProcess } from "../../platform/process-table.ts";
+import { readProcess } from "../../platform/proc/process-table.ts";
 
 export const MARKERS = "/run/mirrorfarm-packages";
 /** A package manager that hangs, or waits at a prompt, must not suspend recovery forever. */

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { describeError } from "#model/shared/describe-error.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 
 /** In order of precedence (systemd.unit(5)). */
 export const UNIT_DIRECTORIES = [

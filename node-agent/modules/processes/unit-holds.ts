@@ -6,7 +6,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { runProgram } from "../../platform/exec-file.ts";
-import { commandLineOf, listProcesses } from "../../platform/process-table.ts";
+import { commandLineOf, listProcesses } from "../../platform/proc/process-table.ts";
 import { unitName } from "./unit-facts.ts";
 
 const CALL_MS_MAX = 5_000;

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { commandLineOf, readProcess, signal } from "../../platform/process-table.ts";
+import { commandLineOf, readProcess, signal } from "../../platform/proc/process-table.ts";
 import { unitCgroups } from "./unit-cgroups.ts";
 
 export const unitProcessIds = (units: readonly string[]): number[] =>

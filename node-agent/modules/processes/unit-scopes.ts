@@ -1,7 +1,7 @@
 /** Finds the processes that a unit has started in other cgroups: containers and login sessions. */
 import { basename } from "node:path";
-import { readProcFile } from "../../platform/process-files.ts";
-import { readProcess } from "../../platform/process-table.ts";
+import { readProcFile } from "../../platform/proc/process-files.ts";
+import { readProcess } from "../../platform/proc/process-table.ts";
 import { needByName } from "./node-units.ts";
 import { scopeCgroups, unitCgroups } from "./unit-cgroups.ts";
 import { isPattern } from "./unit-facts.ts";

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { processIds, readProcess } from "../../platform/process-table.ts";
+import { processIds, readProcess } from "../../platform/proc/process-table.ts";
 import { TestModule, USER, until } from "../lifecycle/testing/test-module.ts";
 import { trimUlog, trimUlogs, ULOG_FILES_MAX, ulogName } from "./ulog.ts";
 

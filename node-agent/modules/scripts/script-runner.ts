@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { UserConfig, VhostConfig } from "#model/module/config.ts";
 import type { ScriptCall } from "#model/states/lifecycle.ts";
 import { host } from "../../platform/host.ts";
-import { signal, terminateTree } from "../../platform/process-table.ts";
+import { signal, terminateTree } from "../../platform/proc/process-table.ts";
 import type { Containment } from "../processes/containment.ts";
 import { recordRun } from "./run-journal.ts";
 import { interpreterError, lastOutput } from "./script-output.ts";

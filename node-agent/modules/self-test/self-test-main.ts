@@ -3,7 +3,7 @@ import { writeSync } from "node:fs";
 import { resolve } from "node:path";
 import { host } from "../../platform/host.ts";
 import { errnoName } from "../../platform/linux/errno.ts";
-import { openSystemd } from "../processes/systemd-units.ts";
+import { openSystemd } from "../../platform/systemd/unit-control.ts";
 import { testMount } from "./mount-step.ts";
 import { enterScratchNetwork, testAddress, testFarmRules, testPortRules } from "./network-steps.ts";
 import { resultOfError, type SelfTestResult, type Step } from "./results.ts";

@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Systemd } from "../../platform/systemd/unit-control.ts";
 import { ModuleFence } from "../processes/fence.ts";
 import { openMarkedProcesses } from "../processes/marked-processes.ts";
-import type { Systemd } from "../processes/systemd-units.ts";
 import { readUnitStatus } from "../scripts/script-units.ts";
 import { runTool } from "../vip/network-tool.ts";
 import { runOrThrow } from "./run-or-throw.ts";

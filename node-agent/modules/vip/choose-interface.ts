@@ -2,7 +2,7 @@
 
 import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
-import { readProcFile } from "../../platform/process-files.ts";
+import { readProcFile } from "../../platform/proc/process-files.ts";
 import { interfaceOfSubnet, type NetworkView } from "./interfaces.ts";
 
 /**

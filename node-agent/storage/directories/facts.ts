@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { opendir, stat } from "node:fs/promises";
 import { type Content, type DirectoryFacts, isWithin } from "#model/directories/identity.ts";
-import { mountPoints } from "../../platform/linux/mount.ts";
+import { mountPoints } from "../../platform/proc/mounts.ts";
 import type { ReplicatedTree } from "../engine-port.ts";
 import { Exclusions } from "../exclusions.ts";
 import { readIdentityMark } from "../root-xattrs.ts";

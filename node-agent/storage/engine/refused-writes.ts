@@ -1,5 +1,5 @@
 import type { BootMs } from "#model/shared/ids.ts";
-import { processOfThread, readProcess } from "../../platform/process-table.ts";
+import { processOfThread, readProcess } from "../../platform/proc/process-table.ts";
 import type { EngineEvent } from "../engine-port.ts";
 
 /** A process that keeps retrying must not fill the log. */

@@ -7,7 +7,7 @@ import * as z from "zod/mini";
 import { type FileRecord, isOwnVersion } from "#model/directories/single-file.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 import { fileOfStore, storeOf } from "../../platform/file-stores.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { forgetDirectory } from "../directories/records.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { nullIfMissing, readVersion } from "./file-version.ts";

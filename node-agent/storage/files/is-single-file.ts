@@ -1,7 +1,7 @@
 import { lstatSync, rmdirSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { storeOf } from "../../platform/file-stores.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
 import { readDirectoryRecords } from "../directories/records.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";

@@ -9,16 +9,16 @@ import {
   S_IFREG,
 } from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
-import { mountIdOf, parseMounts, readMounts } from "../../platform/linux/mount.ts";
 import { openBeneath } from "../../platform/linux/open-beneath.ts";
 import { Stat } from "../../platform/linux/stat.ts";
+import { mountIdOf, parseMounts, readMounts } from "../../platform/proc/mounts.ts";
 import {
   type HeldFile,
   heldFiles,
   readProcFile,
   readProcLink,
-} from "../../platform/process-files.ts";
-import { processIds, readProcess } from "../../platform/process-table.ts";
+} from "../../platform/proc/process-files.ts";
+import { processIds, readProcess } from "../../platform/proc/process-table.ts";
 import { type Location, uncoveredPaths } from "./mount-table.ts";
 
 export type Bypass = {

@@ -13,7 +13,8 @@ import {
 } from "../../platform/linux/file.ts";
 import { effectiveUid } from "../../platform/linux/identity.ts";
 import { cString } from "../../platform/linux/library.ts";
-import { type Mount, MS_BIND, mount, mountIdOf, readMounts } from "../../platform/linux/mount.ts";
+import { MS_BIND, mount } from "../../platform/linux/mount.ts";
+import { type Mount, mountIdOf, readMounts } from "../../platform/proc/mounts.ts";
 import { describeBypasses, findHolders, findUncoveredNamespaces } from "./bypass.ts";
 import {
   coveredLocation,

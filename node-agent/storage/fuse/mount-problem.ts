@@ -1,6 +1,6 @@
 /** Detects changes to the mounts of a running module that let writes bypass replication. */
 import type { NodeProblem } from "#model/contract/status/problems.ts";
-import type { Mount } from "../../platform/linux/mount.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 import {
   coveredLocation,
   findOwnMount,

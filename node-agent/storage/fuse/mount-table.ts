@@ -1,7 +1,7 @@
 /** Finds the replication mounts in the mount table, and the paths that bypass them. */
 
 import { join, relative } from "node:path";
-import type { Mount } from "../../platform/linux/mount.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 
 export const MOUNT_SUBTYPE = "mirrorfarm";
 export const MOUNT_TYPE = `fuse.${MOUNT_SUBTYPE}`;

@@ -28,20 +28,12 @@ import {
 } from "../../platform/linux/file.ts";
 import { effectiveGid, effectiveUid } from "../../platform/linux/identity.ts";
 import { cString } from "../../platform/linux/library.ts";
-import {
-  type Mount,
-  MS_NODEV,
-  MS_NOEXEC,
-  MS_NOSUID,
-  MS_RDONLY,
-  mount,
-  mountIdOf,
-  readMounts,
-} from "../../platform/linux/mount.ts";
+import { MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, mount } from "../../platform/linux/mount.ts";
 import { setNonBlocking } from "../../platform/linux/poll.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { logLine } from "../../platform/log-line.ts";
 import { UnsafePath } from "../../platform/path-walk.ts";
+import { type Mount, mountIdOf, readMounts } from "../../platform/proc/mounts.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
 import { MOUNT_SUBTYPE, MOUNT_TYPE, symlinkSource, visibleMountAt } from "./mount-table.ts";
 import { READ_AHEAD_BYTES, READ_BYTES_MAX } from "./protocol/opcodes.ts";

@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { takeDown } from "../../guard/take-down.ts";
 import { mountTargets } from "../../modules/mirror/data/mount-targets.ts";
 import { parseGuardReport } from "../../platform/fence-order.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { mountExclusively } from "./exclusive-mount.ts";
 import { findMountProblem } from "./mount-problem.ts";
 import { MOUNT_TYPE, visibleMountAt } from "./mount-table.ts";

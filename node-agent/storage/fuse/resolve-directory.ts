@@ -1,6 +1,6 @@
 import { readlinkSync } from "node:fs";
 import { join } from "node:path";
-import type { Mount } from "../../platform/linux/mount.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 import { isVisible, MOUNT_TYPE } from "./mount-table.ts";
 
 /** The kernel's limit (path_resolution(7)); opening the result then fails with ELOOP. */

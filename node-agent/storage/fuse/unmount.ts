@@ -16,15 +16,8 @@ import {
   openat,
 } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
-import {
-  MNT_DETACH,
-  MNT_FORCE,
-  type Mount,
-  mountIdOf,
-  readMounts,
-  UMOUNT_NOFOLLOW,
-  umount2,
-} from "../../platform/linux/mount.ts";
+import { MNT_DETACH, MNT_FORCE, UMOUNT_NOFOLLOW, umount2 } from "../../platform/linux/mount.ts";
+import { type Mount, mountIdOf, readMounts } from "../../platform/proc/mounts.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
 import { coveredLocation, MOUNT_TYPE } from "./mount-table.ts";
 

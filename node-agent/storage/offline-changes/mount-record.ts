@@ -12,7 +12,7 @@ import {
 } from "#model/replication/mount-period.ts";
 import { writeFileDurably } from "../../platform/atomic-file.ts";
 import { bootMs, kernelUnixMs } from "../../platform/linux/clock.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { bootId } from "../change-log/change-store.ts";
 import type { OwnMount } from "../fuse/unmount.ts";
 

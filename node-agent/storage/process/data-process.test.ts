@@ -21,7 +21,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { until } from "#model/testing/until.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
-import { readProcess, signal } from "../../platform/process-table.ts";
+import { readProcess, signal } from "../../platform/proc/process-table.ts";
 import { canMount, TestNode, unwrap } from "../engine/testing/pair.ts";
 import { differencesOf } from "../resync/testing/tree-digest.ts";
 import { Tree } from "../resync/tree.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { readProcess, signal } from "../../platform/process-table.ts";
+import { readProcess, signal } from "../../platform/proc/process-table.ts";
 
 const EXIT_MS_MAX = 1_000;
 const KILLED_MS_MAX = 5_000;

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { runStepsSync } from "../../platform/file-steps.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
-import { mountIdOf } from "../../platform/linux/mount.ts";
+import { mountIdOf } from "../../platform/proc/mounts.ts";
 import { requirePrivate } from "../../platform/safe-path.ts";
 import { invalidateRollbackLog } from "../change-log/rollback-state.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";

@@ -1,7 +1,7 @@
 /** Restores a backup to a directory, without changing the application's data. */
 import { lstat, mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { runInChild } from "./delta-process.ts";

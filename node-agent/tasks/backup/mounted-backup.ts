@@ -3,7 +3,7 @@ import { mkdir, open, readdir, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runProgram } from "../../platform/exec-file.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
 import type { Bases } from "./delta-source.ts";
 import { hasCause, ResticError } from "./restic-error.ts";

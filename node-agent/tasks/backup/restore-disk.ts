@@ -8,7 +8,7 @@ import { bytesText } from "#model/shared/quantity-text.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { runSteps } from "../../platform/file-steps.ts";
 import { RESERVE_TEXT, spareOf } from "../../platform/linux/disk-space.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { DIRECTORY, openSafely, requirePrivate } from "../../platform/safe-path.ts";
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
 import { findOwnMount } from "../../storage/fuse/mount-table.ts";

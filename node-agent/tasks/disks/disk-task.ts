@@ -6,7 +6,7 @@ import type { ModuleId } from "#model/shared/ids.ts";
 import type { ModuleStore } from "../../cluster/configuration/module-store.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { runProgram } from "../../platform/exec-file.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { handoverFolder, removeHandover, saveHandover } from "../../storage/change-log/handover.ts";
 import type { NodeTask } from "../node-task.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { parseMounts, readMounts } from "../../platform/linux/mount.ts";
+import { parseMounts, readMounts } from "../../platform/proc/mounts.ts";
 import { FileObserver } from "./file-observer.ts";
 import { toHostPath } from "./host-paths.ts";
 import { parseListen, parseSockets } from "./listeners.ts";

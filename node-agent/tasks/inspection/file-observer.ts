@@ -14,7 +14,7 @@ import {
   parseEvents,
 } from "../../platform/linux/fanotify.ts";
 import { close, read } from "../../platform/linux/file.ts";
-import { type Mount, readMounts } from "../../platform/linux/mount.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { hostPathOf } from "./handle-paths.ts";
 import { type MountView, mountViewOf, readLink, toHostPath } from "./host-paths.ts";
 

@@ -9,8 +9,8 @@ import {
 } from "../../platform/linux/file.ts";
 import { handleOf, openHandle } from "../../platform/linux/file-handle.ts";
 import { cString } from "../../platform/linux/library.ts";
-import { type Mount, mountIdOf } from "../../platform/linux/mount.ts";
 import { Stat } from "../../platform/linux/stat.ts";
+import { type Mount, mountIdOf } from "../../platform/proc/mounts.ts";
 import { readLink } from "./host-paths.ts";
 
 const stat = new Stat();

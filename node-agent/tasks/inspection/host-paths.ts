@@ -1,8 +1,8 @@
 /** Translates the paths of a process in another mount namespace or a chroot to paths of the host. */
 import { posix } from "node:path";
 import { isInside } from "#model/module/directory.ts";
-import { type Mount, parseMounts } from "../../platform/linux/mount.ts";
-import { readProcFile, readProcLink } from "../../platform/process-files.ts";
+import { type Mount, parseMounts } from "../../platform/proc/mounts.ts";
+import { readProcFile, readProcLink } from "../../platform/proc/process-files.ts";
 
 export type MountView = {
   /** The process's root directory, as its links in /proc show it. */

@@ -11,7 +11,7 @@ import { classifyPath } from "#model/protect/classify-path.ts";
 import { absolutePathsIn, mentions } from "#model/protect/named-paths.ts";
 import { selectPaths } from "#model/protect/select-paths.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { findInstallations } from "../diagnostics/find-installations.ts";
 import {
   type ApplicationUnits,

@@ -1,6 +1,6 @@
 /** The files that a process holds, as paths of the host. Reads only /proc. */
 import { lstat, readdir, readFile, readlink } from "node:fs/promises";
-import type { Mount } from "../../platform/linux/mount.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 import { mountViewOf, toHostPath } from "./host-paths.ts";
 
 export type OpenFile = {

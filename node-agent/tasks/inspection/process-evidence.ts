@@ -4,7 +4,7 @@ import { posix } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CONTAINER_LAYER, classifyPath } from "#model/protect/classify-path.ts";
 import { absolutePathsIn } from "#model/protect/named-paths.ts";
-import { readProcFile } from "../../platform/process-files.ts";
+import { readProcFile } from "../../platform/proc/process-files.ts";
 import { FileObserver } from "./file-observer.ts";
 import { mountViewOf, toHostPath } from "./host-paths.ts";
 import { openFilesOf } from "./open-files.ts";

@@ -1,7 +1,7 @@
 /** The node's processes with their systemd units. */
 import { setImmediate } from "node:timers/promises";
-import { readProcFile } from "../../platform/process-files.ts";
-import { processIds } from "../../platform/process-table.ts";
+import { readProcFile } from "../../platform/proc/process-files.ts";
+import { processIds } from "../../platform/proc/process-table.ts";
 
 export type NodeProcess = {
   readonly id: number;

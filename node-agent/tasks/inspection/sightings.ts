@@ -12,7 +12,7 @@ import {
   isSystemDirectory,
   parentOf,
 } from "#model/protect/classify-path.ts";
-import type { Mount } from "../../platform/linux/mount.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 import { resolveSafely } from "../../platform/safe-path.ts";
 import { mountOf } from "./host-paths.ts";
 

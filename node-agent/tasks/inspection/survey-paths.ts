@@ -8,7 +8,7 @@ import {
 } from "#model/contract/protect/inspection.ts";
 import { isInside } from "#model/module/directory.ts";
 import { classifyPath, isRemoteFileSystem, prefixesOf } from "#model/protect/classify-path.ts";
-import { type Mount, readMounts } from "../../platform/linux/mount.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { mountOf } from "./host-paths.ts";
 import { openFilesOf } from "./open-files.ts";
 import type { NodeProcess } from "./process-list.ts";

@@ -16,10 +16,10 @@ import {
   MARKERS,
   TRANSACTION_MS_MAX,
 } from "../../modules/processes/package-transactions.ts";
-import { openSystemd } from "../../modules/processes/systemd-units.ts";
 import { unitName } from "../../modules/processes/unit-facts.ts";
 import { unitsInScripts } from "../../modules/scripts/script-units.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
+import { openSystemd } from "../../platform/systemd/unit-control.ts";
 
 type HoldingAgent = {
   readonly modules: ReadonlyMap<ModuleId, HostedModule>;

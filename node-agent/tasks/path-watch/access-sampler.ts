@@ -1,5 +1,6 @@
 /** Reads one kind of file event within a CPU budget. Under a flood of events, it takes samples. */
-import { readMounts } from "../../platform/linux/mount.ts";
+
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { type Drained, FileObserver, MASKS } from "../inspection/file-observer.ts";
 import { CpuBudget, threadCpuMs } from "./cpu-budget.ts";
 import { HandleObserver } from "./handle-observer.ts";

@@ -4,7 +4,7 @@
  */
 import { lstat, opendir } from "node:fs/promises";
 import { classifyAccess, pathInContainer } from "#model/protect/watched-paths.ts";
-import { readProcFile } from "../../platform/process-files.ts";
+import { readProcFile } from "../../platform/proc/process-files.ts";
 
 /** An entry point generates its files again at each start. */
 const START_MS = 30_000;

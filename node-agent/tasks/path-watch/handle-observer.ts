@@ -11,7 +11,7 @@ import {
   parseHandleEvents,
 } from "../../platform/linux/fanotify.ts";
 import { close, fstatfs, read } from "../../platform/linux/file.ts";
-import type { Mount } from "../../platform/linux/mount.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 import { type Drained, type FileAccess, isObservable } from "../inspection/file-observer.ts";
 import { openRoot, pathOfHandle } from "../inspection/handle-paths.ts";
 

@@ -9,7 +9,7 @@ import { unitCgroups } from "../../modules/processes/unit-cgroups.ts";
 import { unitProcessIds } from "../../modules/processes/unit-processes.ts";
 import { scopesOf } from "../../modules/processes/unit-scopes.ts";
 import { SCRIPT_VARIABLE } from "../../modules/scripts/script-runner.ts";
-import { readProcFile } from "../../platform/process-files.ts";
+import { readProcFile } from "../../platform/proc/process-files.ts";
 import { isAmong } from "../inspection/process-list.ts";
 import {
   argumentsOf,

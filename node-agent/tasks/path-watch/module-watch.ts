@@ -10,7 +10,7 @@ import { classifyAccess, pathInContainer } from "#model/protect/watched-paths.ts
 import { isServing } from "#model/states/lifecycle.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
-import type { Mount } from "../../platform/linux/mount.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
 import { mountOf, readLink } from "../inspection/host-paths.ts";
 import { openFilesOf } from "../inspection/open-files.ts";

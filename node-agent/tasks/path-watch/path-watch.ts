@@ -12,7 +12,7 @@ import { areEqual } from "#model/shared/equal.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
-import { type Mount, readMounts } from "../../platform/linux/mount.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { ProcessEvents } from "../../platform/process-events.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
 import { resolveDirectory } from "../../storage/fuse/resolve-directory.ts";

@@ -1,7 +1,7 @@
 /** Finds the cgroup of a process that has exited before its file events are read. */
 import { existsSync } from "node:fs";
+import { readProcFile } from "../../platform/proc/process-files.ts";
 import type { ProcessEvents } from "../../platform/process-events.ts";
-import { readProcFile } from "../../platform/process-files.ts";
 
 const PROCESSES_PER_GENERATION = 4_096;
 const ANCESTORS_MAX = 32;

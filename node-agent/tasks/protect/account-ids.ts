@@ -6,8 +6,8 @@ import * as z from "zod/mini";
 import type { Account } from "../../platform/account.ts";
 import type { Accounts } from "../../platform/accounts.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
-import type { Mount } from "../../platform/linux/mount.ts";
 import { O_PATH, through, UnsafePath } from "../../platform/path-walk.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 import { openSafely } from "../../platform/safe-path.ts";
 import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 

@@ -5,7 +5,7 @@ import { nodeNeed } from "../../modules/processes/node-units.ts";
 import { readUnits } from "../../modules/processes/unit-facts.ts";
 import type { Account } from "../../platform/account.ts";
 import { systemAccounts } from "../../platform/accounts.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import {
   type AccountPorts,

@@ -4,10 +4,10 @@ import { release, version } from "node:os";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { PROGRAM_FOLDERS, withSystemPath } from "../../cluster/checks/machine-checks.ts";
-import { openSystemd } from "../../modules/processes/systemd-units.ts";
 import { resultOfError, SelfTestResult, STEPS } from "../../modules/self-test/results.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { host } from "../../platform/host.ts";
+import { openSystemd } from "../../platform/systemd/unit-control.ts";
 
 const PROGRAM = join(import.meta.dirname, "../../modules/self-test/self-test-main.ts");
 const RECORD_FILE = "self-test.json";

@@ -1,7 +1,7 @@
 import { realpath, statfs } from "node:fs/promises";
 import { parse, resolve } from "node:path";
 import type { DiskSpace } from "#model/contract/status/usage.ts";
-import { type Mount, readMounts } from "../../platform/linux/mount.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { findOwnMount, isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 
 export type Measurement = {

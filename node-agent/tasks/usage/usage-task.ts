@@ -7,7 +7,7 @@ import {
   type CpuTimes,
   readCpuTimes,
   readMemory,
-} from "../../platform/overload/machine-load.ts";
+} from "../../platform/proc/machine-load.ts";
 import type { NodeTask } from "../node-task.ts";
 import { DiskMeter, type Target } from "./disk-meter.ts";
 import { measureDisk } from "./measure-disk.ts";

@@ -21,7 +21,7 @@ const PRELUDE = `
   import { hold, takeDown } from "${ROOT}/node-agent/guard/take-down.ts";
   import { ModuleFence } from "${ROOT}/node-agent/modules/processes/fence.ts";
   import { openMarkedProcesses } from "${ROOT}/node-agent/modules/processes/marked-processes.ts";
-  import { openSystemd } from "${ROOT}/node-agent/modules/processes/systemd-units.ts";
+  import { openSystemd } from "${ROOT}/node-agent/platform/systemd/unit-control.ts";
   const units = ["alias@main.service"];
   const targets = { addresses: [], cgroupPath: null, processMark: null, mounts: [], units };
   const fence = new ModuleFence({

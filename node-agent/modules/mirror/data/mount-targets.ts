@@ -1,5 +1,5 @@
 import type { FenceTargets } from "../../../platform/fence-order.ts";
-import type { Mount } from "../../../platform/linux/mount.ts";
+import type { Mount } from "../../../platform/proc/mounts.ts";
 import { findOwnMount } from "../../../storage/fuse/mount-table.ts";
 
 /** The mounts that the guard removes for a module with these configured directories. */

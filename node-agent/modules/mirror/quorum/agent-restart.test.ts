@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
 import type { ModuleState } from "#model/states/lifecycle.ts";
-import { readProcess } from "../../../platform/process-table.ts";
+import { readProcess } from "../../../platform/proc/process-table.ts";
 import type { Standing } from "../../../storage/engine-port.ts";
 import { until } from "../../lifecycle/testing/test-module.ts";
 import { FakeEngine } from "../testing/fake-engine.ts";

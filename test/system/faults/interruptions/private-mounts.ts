@@ -1,5 +1,6 @@
 import { cString } from "../../../../node-agent/platform/linux/library.ts";
-import { MNT_DETACH, mountPoints, umount2 } from "../../../../node-agent/platform/linux/mount.ts";
+import { MNT_DETACH, umount2 } from "../../../../node-agent/platform/linux/mount.ts";
+import { mountPoints } from "../../../../node-agent/platform/proc/mounts.ts";
 
 const IS_PRIVATE = "MIRRORFARM_PRIVATE_MOUNTS";
 

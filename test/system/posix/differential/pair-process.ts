@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { assert } from "../../../../model/shared/assert.ts";
 import { LeaseCell } from "../../../../node-agent/platform/lease-cell.ts";
 import { bootMs } from "../../../../node-agent/platform/linux/clock.ts";
-import { signal } from "../../../../node-agent/platform/process-table.ts";
+import { signal } from "../../../../node-agent/platform/proc/process-table.ts";
 import { unwrap } from "../../../../node-agent/storage/engine/testing/pair.ts";
 import type {
   EngineEvent,

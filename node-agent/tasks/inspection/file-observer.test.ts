@@ -11,8 +11,9 @@ import {
 import { expect, onTestFinished, test } from "vitest";
 import { FAN_CLOSE_WRITE } from "../../platform/linux/fanotify.ts";
 import { cString } from "../../platform/linux/library.ts";
-import { MNT_DETACH, mount, readMounts, umount2 } from "../../platform/linux/mount.ts";
-import { HandleObserver } from "./handle-observer.ts";
+import { MNT_DETACH, mount, umount2 } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
+import { HandleObserver } from "../path-watch/handle-observer.ts";
 
 const IS_ROOT = process.getuid?.() === 0;
 

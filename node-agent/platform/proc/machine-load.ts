@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { cpus, freemem, totalmem } from "node:os";
 import type { NodeUsage } from "#model/contract/status/usage.ts";
-import { readCounter } from "./counter.ts";
+import { readCounter } from "../overload/counter.ts";
 
 /** Cumulative over all CPUs, in any one unit. */
 export type CpuTimes = { readonly idle: number; readonly total: number };

@@ -1,8 +1,8 @@
 /** The files that a process holds, read from /proc without a request to their file systems. */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
-import { AT_FDCWD } from "./linux/file.ts";
-import { cString } from "./linux/library.ts";
-import { Stat } from "./linux/stat.ts";
+import { AT_FDCWD } from "../linux/file.ts";
+import { cString } from "../linux/library.ts";
+import { Stat } from "../linux/stat.ts";
 
 export type HeldFile = {
   /** `major:minor`. */
