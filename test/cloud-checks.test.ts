@@ -19,8 +19,13 @@ import {
   azureCatalog,
   EC2_CATALOG,
   googleCatalog,
-} from "./system/clouds/provider/catalog.ts";
-import { type Actions, PROJECT, REGION, SUBSCRIPTION } from "./system/clouds/provider/layout.ts";
+} from "../demo/cloud-emulator/testing/provider/catalog.ts";
+import {
+  type Actions,
+  PROJECT,
+  REGION,
+  SUBSCRIPTION,
+} from "../demo/cloud-emulator/testing/provider/layout.ts";
 
 const DEFAULTS = {
   aws: { region: REGION },

@@ -4,7 +4,11 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { BALANCER, HOST, PUBLIC_BALANCER } from "./provider/layout.ts";
+import {
+  BALANCER,
+  HOST,
+  PUBLIC_BALANCER,
+} from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { Workstation } from "./workstation.ts";
 
 export async function bareWorkstation(): Promise<{ workstation: Workstation; stop(): void }> {

@@ -1,13 +1,13 @@
 /** Runs the commands of the guide to changing a cluster, while a client commits. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
+import { BALANCER, PUBLIC_BALANCER } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { readIfThere } from "../../lab/read-if-there.ts";
 import type { SqlClient } from "../../site/sql-client.ts";
 import { eventually } from "../../site/use-site.ts";
 import type { Cloud } from "./cloud.ts";
 import { CAN_GROW_EXT4, GROWN_BYTES_FILE } from "./first-boot.ts";
 import { Guide } from "./guide.ts";
-import { BALANCER, PUBLIC_BALANCER } from "./provider/layout.ts";
 import { useCloud } from "./use-cloud.ts";
 
 const ACCESS_LOG = "/var/log/nginx/access.log";

@@ -1,6 +1,13 @@
 /** A test cloud: an operator's workstation, and lab machines that act as the emulated provider's VMs. */
 import { statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
+import {
+  API_URL,
+  BALANCER,
+  PUBLIC_BALANCER,
+  type Vm,
+  type VmAction,
+} from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { ROOT } from "../../../packaging/sources.ts";
 import { must } from "../../lab/command.ts";
@@ -10,7 +17,6 @@ import { Site } from "../../site/site.ts";
 import { SqlClient } from "../../site/sql-client.ts";
 import { awsCli } from "../outside/tools.ts";
 import { firstBoot } from "./first-boot.ts";
-import { API_URL, BALANCER, PUBLIC_BALANCER, type Vm, type VmAction } from "./provider/layout.ts";
 import { Workstation } from "./workstation.ts";
 
 export class Cloud {

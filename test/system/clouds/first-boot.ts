@@ -1,10 +1,15 @@
 /** Turns a site's node into a fresh VM of a cloud, and runs the script that its stack generated. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import {
+  API_URL,
+  REGION,
+  S3_URL,
+  type Vm,
+} from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { must } from "../../lab/command.ts";
 import { postgresVersion } from "../../site/databases.ts";
 import type { Site } from "../../site/site.ts";
-import { API_URL, REGION, S3_URL, type Vm } from "./provider/layout.ts";
 
 const DISK = "/run/disks/data";
 const JOIN_UNIT = new URL("../../../packaging/agent/mirrorfarm-join.service", import.meta.url);

@@ -1,10 +1,10 @@
 /** Runs the cloud guides' commands: creates clusters in empty accounts, fails over, and deletes them. */
 import { describe, expect, test } from "vitest";
+import { HOST } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { ROOT } from "../../../packaging/sources.ts";
 import type { SqlClient } from "../../site/sql-client.ts";
 import { eventually } from "../../site/use-site.ts";
 import { Guide } from "./guide.ts";
-import { HOST } from "./provider/layout.ts";
 import { useCloud } from "./use-cloud.ts";
 
 const CREATE = "Create a cluster";

@@ -1,8 +1,8 @@
 /** A vendor's module and an nginx farm in one project, with a private and a public endpoint. */
 import { describe, expect, test } from "vitest";
+import { BALANCER, PUBLIC_BALANCER } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { eventually } from "../../site/use-site.ts";
 import { Guide } from "./guide.ts";
-import { BALANCER, PUBLIC_BALANCER } from "./provider/layout.ts";
 import { useCloud } from "./use-cloud.ts";
 
 const INSTALL = `#!/bin/sh

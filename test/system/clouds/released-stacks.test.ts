@@ -1,9 +1,5 @@
 /** Updates the stacks of earlier releases, and recreates a deleted one. No machine boots. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { ROOT } from "../../../packaging/sources.ts";
-import { run } from "../../lab/command.ts";
-import { RELEASES, VERSIONS, type Version } from "../../setup/last-release.ts";
-import { bareWorkstation } from "./bare-workstation.ts";
 import {
   ACCOUNT,
   API_URL,
@@ -11,7 +7,11 @@ import {
   type Json,
   PROJECT,
   SUBSCRIPTION,
-} from "./provider/layout.ts";
+} from "../../../demo/cloud-emulator/testing/provider/layout.ts";
+import { ROOT } from "../../../packaging/sources.ts";
+import { run } from "../../lab/command.ts";
+import { RELEASES, VERSIONS, type Version } from "../../setup/last-release.ts";
+import { bareWorkstation } from "./bare-workstation.ts";
 import type { Workstation } from "./workstation.ts";
 
 const TERRAFORM_RELEASES = VERSIONS.filter((version) => version !== "0.1.0");

@@ -1,8 +1,8 @@
 /** A mirror on AWS without a load balancer. The control machine acts as the VPC's router. */
 import { expect, test } from "vitest";
+import { HOST } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { eventually } from "../../site/use-site.ts";
 import { Guide } from "./guide.ts";
-import { HOST } from "./provider/layout.ts";
 import { useCloud } from "./use-cloud.ts";
 
 const cloud = useCloud("npm");

@@ -2,10 +2,10 @@
 import { describe, expect, test } from "vitest";
 import { IS_LONG } from "#model/testing/length.ts";
 import { CLOUD_TEMPLATES } from "../../../command/cloud/applications.ts";
+import { BALANCER } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { eventually } from "../../site/use-site.ts";
 import { LACKING } from "../outside/tools.ts";
 import type { Cloud } from "./cloud.ts";
-import { BALANCER } from "./provider/layout.ts";
 import { useCloud } from "./use-cloud.ts";
 
 const CA = "mirrorfarm-shop/ca.crt";

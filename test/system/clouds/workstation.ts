@@ -6,9 +6,6 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { stripVTControlCharacters } from "node:util";
 import { SERVER_CONTEXT_FILE, USER_SERVER_STATE } from "#model/contract/local-server.ts";
-import { waitFor } from "../../lab/command.ts";
-import { linkPlugins } from "../outside/opentofu.ts";
-import { outsideTools } from "../outside/tools.ts";
 import {
   API_URL,
   AZURE_HOST,
@@ -18,9 +15,12 @@ import {
   SUBSCRIPTION,
   type Vm,
   type VmAction,
-} from "./provider/layout.ts";
+} from "../../../demo/cloud-emulator/testing/provider/layout.ts";
+import { waitFor } from "../../lab/command.ts";
+import { linkPlugins } from "../outside/opentofu.ts";
+import { outsideTools } from "../outside/tools.ts";
 
-const PROVIDER = join(import.meta.dirname, "provider");
+const PROVIDER = join(import.meta.dirname, "../../../demo/cloud-emulator/testing/provider");
 const START_MS_MAX = 60_000;
 /** A command prefix that starts a PID namespace, so that killing the command also kills its children. */
 const IN_PID_NAMESPACE =

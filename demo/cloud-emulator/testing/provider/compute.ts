@@ -2,16 +2,13 @@
 import { randomBytes } from "node:crypto";
 import { connect, createServer, type Socket } from "node:net";
 import { createInterface } from "node:readline";
-import { AwsIdentities } from "../../../../demo/cloud-emulator/testing/attestation/aws-identities.ts";
-import { AzureSigner } from "../../../../demo/cloud-emulator/testing/attestation/azure-signer.ts";
-import { GoogleSigner } from "../../../../demo/cloud-emulator/testing/attestation/google-signer.ts";
-import { AwsMetadata } from "../../../../demo/cloud-emulator/testing/metadata/aws-metadata.ts";
-import { AzureMetadata } from "../../../../demo/cloud-emulator/testing/metadata/azure-metadata.ts";
-import { GcpMetadata } from "../../../../demo/cloud-emulator/testing/metadata/gcp-metadata.ts";
-import {
-  type MetadataApi,
-  MetadataServer,
-} from "../../../../demo/cloud-emulator/testing/metadata/metadata-server.ts";
+import { AwsIdentities } from "../attestation/aws-identities.ts";
+import { AzureSigner } from "../attestation/azure-signer.ts";
+import { GoogleSigner } from "../attestation/google-signer.ts";
+import { AwsMetadata } from "../metadata/aws-metadata.ts";
+import { AzureMetadata } from "../metadata/azure-metadata.ts";
+import { GcpMetadata } from "../metadata/gcp-metadata.ts";
+import { type MetadataApi, MetadataServer } from "../metadata/metadata-server.ts";
 import { ACCOUNT, HOST, NODES, type Power, REGION, type Vm, type VmAction } from "./layout.ts";
 
 const METADATA_PORT = 4570;

@@ -1,13 +1,11 @@
 /** DynamoDB, KMS and S3, whose tables, key and buckets outlive a stack. Adds the calls that dynalite lacks. */
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { DeleteTableCommand, PutItemCommand, paginateScan } from "@aws-sdk/client-dynamodb";
-import {
-  createTable,
-  EmulatedTables,
-} from "../../../../demo/cloud-emulator/testing/aws/dynamodb/emulated-tables.ts";
-import { EmulatedKey } from "../../../../demo/cloud-emulator/testing/aws/kms/emulated-key.ts";
-import { waitFor } from "../../../lab/command.ts";
+import { until } from "#model/testing/until.ts";
+import { createTable, EmulatedTables } from "../aws/dynamodb/emulated-tables.ts";
+import { EmulatedKey } from "../aws/kms/emulated-key.ts";
 import { type Actions, HOST, type Json, S3_PORT, S3_URL } from "./layout.ts";
 
 export const dynamoDb = await EmulatedTables.start();
@@ -22,8 +20,8 @@ export async function addBucket(name: string): Promise<void> {
   if (buckets.size === 0)
     spawn("moto_server", ["-H", HOST, "-p", String(S3_PORT)], { stdio: "ignore" });
   buckets.add(name);
-  const create = async () => (await fetch(`${S3_URL}/${name}`, { method: "PUT" })).ok;
-  await waitFor("moto", create, 120_000, 500);
+  const create = () => fetch(`${S3_URL}/${name}`, { method: "PUT" }).catch(() => sleep(500, null));
+  await until(async () => (await create())?.ok === true, "moto", 120_000);
 }
 
 export async function addTable(
