@@ -1,5 +1,4 @@
 import { Command, CommanderError } from "commander";
-import { addExecCommand } from "../node-agent/cli/module-exec.ts";
 import { host } from "../node-agent/platform/host.ts";
 import { addLoginCommands } from "./access/login-commands.ts";
 import { addProviderCommands } from "./access/provider-commands.ts";
@@ -10,6 +9,7 @@ import { addAddressCommands } from "./cluster/address-commands.ts";
 import { addClusterCommands } from "./cluster/cluster-commands.ts";
 import { addRecoverCommand } from "./cluster/recover-command.ts";
 import { addJobCommands } from "./job/job-commands.ts";
+import { addExecCommand } from "./local/module-exec.ts";
 import { addActionCommands } from "./module/action-commands.ts";
 import { addAuthoringCommands } from "./module/authoring-commands.ts";
 import { addCheckerCommands } from "./module/checker-commands.ts";

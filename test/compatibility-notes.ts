@@ -62,7 +62,7 @@ type Behaviour = {
   readonly tests: readonly (readonly [file: string, name: string])[];
 };
 
-const ONE_NODE = "node-agent/cli/safekit/safekit.test.ts";
+const ONE_NODE = "command/safekit/safekit.test.ts";
 const TWO_NODES = "test/system/systemd/safekit.test.ts";
 
 export const BEHAVIOURS: readonly Behaviour[] = [

@@ -6,7 +6,7 @@ import { CLUSTER } from "#model/module/elements/cluster.ts";
 import { type AnyAttribute, listElements } from "#model/module/elements/element.ts";
 import { SAFE } from "#model/module/elements/service.ts";
 import { IGNORED_VERBS } from "#model/module/ignored-verbs.ts";
-import { synopsis, VERB_GROUPS } from "../node-agent/cli/safekit/verb-table.ts";
+import { synopsis, VERB_GROUPS } from "../command/safekit/verb-table.ts";
 import { BEHAVIOURS, DIFFERENCES, SAFEKIT_VERBS, SCRIPTS } from "./compatibility-notes.ts";
 
 const ELEMENTS = [...listElements(SAFE), ...listElements(CLUSTER)];

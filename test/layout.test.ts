@@ -9,7 +9,7 @@ const MAY_IMPORT = {
   model: [],
   functions: [],
   console: [],
-  "node-agent": ["command"],
+  "node-agent": [],
   command: ["node-agent", "functions", "demo"],
   demo: ["node-agent", "functions", "command", "console"],
   packaging: ["node-agent", "functions", "command", "console", "demo"],
@@ -22,9 +22,12 @@ const LAYERS = {
   "node-agent": ["cli", "agent", "guard", "tasks", "modules", "cluster", "storage", "platform"],
 };
 
+/** Entry points of `command/` that installed nodes start by these paths. */
+const RELEASED_ENTRIES = ["node-agent/cli/cli-main.ts", "node-agent/cli/safekit/safekit-main.ts"];
+
 const imports = globSync(`{${Object.keys(MAY_IMPORT)}}/**/*.{ts,tsx}`, {
   cwd: ROOT,
-  exclude: ["**/*.test.ts", "**/dist/**"],
+  exclude: ["**/*.test.ts", "**/dist/**", ...RELEASED_ENTRIES],
 }).flatMap((from) =>
   [...readFileSync(join(ROOT, from), "utf8").matchAll(/(?:from |import[ (])"(\.[^"]+)"/g)].map(
     ([, path = ""]) => ({ from, to: join(dirname(from), path) }),
@@ -52,9 +55,9 @@ test.each(Object.entries(LAYERS))("no layer of %s imports a higher one", (folder
 test.each([
   [/^functions\/hosts\/lambda\//, /^functions\/hosts\/server\//],
   [/^functions\/hosts\/server\//, /^functions\/hosts\/lambda\//],
-  [/^node-agent\/(?!cli\/)/, /^command\//],
-  [/^command\/.*\//, /^(functions|demo|node-agent\/(?!cli\/|cluster\/))/],
-  [/^command\/shared\//, /^(command\/(?!shared\/)|node-agent\/cli\/)/],
+  [/^command\/.*\//, /^(functions|demo|node-agent\/cli)\//],
+  [/^command\/(?!local\/|safekit\/).*\//, /^node-agent\/(?!cluster\/)/],
+  [/^command\/shared\//, /^command\/(?!shared\/)/],
 ])("%s does not import %s", (from, to) => {
   expect(between(from, to)).toEqual([]);
 });

@@ -4,7 +4,7 @@ import { ModuleStateWord } from "#model/contract/agent/report.ts";
 import { MAINTENANCE_MS_DEFAULT, MAINTENANCE_MS_MAX } from "#model/quorum/maintenance.ts";
 import { dependsOnEpoch } from "#model/states/command-epoch.ts";
 import { HEALTHS } from "#model/states/module-health.ts";
-import { localAgent } from "../../node-agent/cli/local-agent.ts";
+import { localAgent } from "../local/local-agent.ts";
 import { type Confirmation, confirmDanger } from "../shared/confirm.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followOperation } from "../shared/follow-operation.ts";

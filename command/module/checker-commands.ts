@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
-import { localAgent } from "../../node-agent/cli/local-agent.ts";
+import { localAgent } from "../local/local-agent.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followOperation } from "../shared/follow-operation.ts";
 import { durationOption } from "../shared/options.ts";

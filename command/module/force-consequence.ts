@@ -1,7 +1,7 @@
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { localPossibleLoss } from "#model/quorum/possible-loss.ts";
 import { newerCopyText, stillServingText } from "#model/states/newer-copy.ts";
-import type { LocalStatus } from "../../node-agent/cli/local-agent.ts";
+import type { LocalStatus } from "../local/local-agent.ts";
 import { age, plain } from "../shared/terminal.ts";
 
 /** Describes the possible data loss of `force-primary`, for the confirmation prompt. */

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import type { AsideFacts, AsideRequest } from "#model/contract/status/aside.ts";
-import { localAsideSets } from "../../node-agent/cli/local-aside-sets.ts";
+import { localAsideSets } from "../local/local-aside-sets.ts";
 import { type ActionOptions, actLocally, confirmationOf } from "../module/action-commands.ts";
 import { confirmDanger } from "../shared/confirm.ts";
 import { CliError, EXIT } from "../shared/exit.ts";

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
-import { localAgent } from "../../node-agent/cli/local-agent.ts";
+import { localAgent } from "../local/local-agent.ts";
 import { CliError, EXIT, PREFLIGHT_EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, toned } from "../shared/terminal.ts";

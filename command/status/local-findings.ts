@@ -6,7 +6,7 @@ import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { problemsIn } from "#model/states/problems.ts";
 import { localHealth } from "#model/states/reported-health.ts";
-import type { LocalStatus } from "../../node-agent/cli/local-agent.ts";
+import type { LocalStatus } from "../local/local-agent.ts";
 import { localLossText } from "../module/force-consequence.ts";
 
 type Recovery = { readonly warnings: readonly string[]; readonly command: string };

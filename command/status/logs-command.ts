@@ -6,7 +6,7 @@ import {
   type Logs,
 } from "#model/contract/diagnostics/logs.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
-import { localLogReader } from "../../node-agent/cli/local-logs.ts";
+import { localLogReader } from "../local/local-logs.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { durationOption } from "../shared/options.ts";
 import { pause } from "../shared/pause.ts";

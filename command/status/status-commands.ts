@@ -8,7 +8,7 @@ import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { problemsIn } from "#model/states/problems.ts";
 import { localHealth } from "#model/states/reported-health.ts";
-import { localAgent } from "../../node-agent/cli/local-agent.ts";
+import { localAgent } from "../local/local-agent.ts";
 import type { Api } from "../shared/api.ts";
 import { CliError, EXIT, HEALTH_EXIT } from "../shared/exit.ts";
 import { pause } from "../shared/pause.ts";

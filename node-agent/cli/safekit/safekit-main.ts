@@ -1,6 +1,6 @@
 /** The `safekit` command. Its wrapper (command-directory.ts) passes the agent's socket first. */
 import { dirname } from "node:path";
-import { runSafekit } from "./run-safekit.ts";
+import { runSafekit } from "../../../command/safekit/run-safekit.ts";
 
 const [socketPath = "", ...args] = process.argv.slice(2);
 process.stdout.on("error", (cause) =>

@@ -1,6 +1,6 @@
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 
-/** A request from the `safekit` command (cli/safekit) to the agent. */
+/** A request from the `safekit` command (command/safekit) to the agent. */
 export type VerbRequest = {
   readonly verb: Verb;
   readonly moduleId: string;

@@ -1,6 +1,6 @@
 /** Fault scenario C23: two machines with one identity, as after a virtual machine was cloned. */
 import { expect } from "vitest";
-import { LocalAgent } from "../../../node-agent/cli/local-agent.ts";
+import { LocalAgent } from "../../../command/local/local-agent.ts";
 import { machineIdOf, other, startAgent } from "../../lab/cluster.ts";
 import { must } from "../../lab/command.ts";
 import type { Scenario } from "./scenario.ts";

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import type { EventRecord } from "#model/contract/status/events.ts";
 import type { TimerProfile } from "#model/quorum/timers.ts";
-import { LocalAgent, type LocalStatus } from "../../../node-agent/cli/local-agent.ts";
+import { LocalAgent, type LocalStatus } from "../../../command/local/local-agent.ts";
 import {
   type LabCluster,
   type NodeName,

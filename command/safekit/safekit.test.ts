@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { loadModule } from "#model/module-file/load-module.ts";
 import { STATE_EXIT_CODES } from "#model/states/node-state.ts";
-import { NodeSecrets } from "../../modules/installed/node-secrets.ts";
+import { NodeSecrets } from "../../node-agent/modules/installed/node-secrets.ts";
 import { runSafekit } from "./run-safekit.ts";
 import { eventually, MODULE, TestNode } from "./testing/test-node.ts";
 

@@ -1,5 +1,5 @@
-import { CliError, EXIT } from "../../command/shared/exit.ts";
-import { loadIdentity } from "../cluster/identity/identity-store.ts";
+import { loadIdentity } from "../../node-agent/cluster/identity/identity-store.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 
 /** This node's name, read without the agent. A damaged identity must not prevent a diagnosis. */
 export async function localNodeId(stateDirectory: string): Promise<string> {

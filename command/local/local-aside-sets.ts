@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import type { AsideFacts, AsideSet } from "#model/contract/status/aside.ts";
-import { CliError, EXIT } from "../../command/shared/exit.ts";
-import type { Session } from "../../command/shared/session.ts";
-import { describeSet, storedSets } from "../storage/resync/aside-sets.ts";
+import { describeSet, storedSets } from "../../node-agent/storage/resync/aside-sets.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
+import type { Session } from "../shared/session.ts";
 import { localAgent } from "./local-agent.ts";
 
 /** Reads the sets from disk, because the node's report lists only the newest. */

@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { EXIT } from "../../../command/shared/exit.ts";
-import { logDirectory, logFileNames } from "../../modules/installed/log-files.ts";
-import { writeSafely } from "../../platform/safe-path.ts";
+import { logDirectory, logFileNames } from "../../node-agent/modules/installed/log-files.ts";
+import { writeSafely } from "../../node-agent/platform/safe-path.ts";
+import { EXIT } from "../shared/exit.ts";
 import type { Invocation } from "./invocation.ts";
 import { SOME_WORDS, type Verb } from "./verb.ts";
 
@@ -78,7 +78,7 @@ export const SUPPORT_VERBS: readonly Verb[] = [
     name: "-p",
     run: (call) =>
       call.print([
-        `SAFE=${join(import.meta.dirname, "..", "..", "..")}`,
+        `SAFE=${join(import.meta.dirname, "..", "..")}`,
         `SAFEVAR=${call.ports.stateDirectory}`,
         `SAFEBIN=${join(call.ports.stateDirectory, "commands")}`,
       ]),

@@ -7,16 +7,16 @@ import { expect, vi } from "vitest";
 import type { ModuleEntry, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { err, ok } from "#model/shared/result.ts";
-import { Agent } from "../../../agent/agent.ts";
-import type { AgentClient } from "../../../agent/agent-parts.ts";
-import { EventOutbox } from "../../../agent/event-outbox.ts";
-import { openLocalApi } from "../../../agent/local-api.ts";
-import { runNodeVerb } from "../../../agent/node-verbs.ts";
-import { ModuleStore } from "../../../cluster/configuration/module-store.ts";
-import { writeCommandDirectory } from "../../../modules/lifecycle/command-directory.ts";
-import { IsolatedNode } from "../../../modules/mirror/testing/isolated-node.ts";
-import { ModuleLog } from "../../../platform/module-log.ts";
-import { sleep } from "../../../platform/sleep.ts";
+import { Agent } from "../../../node-agent/agent/agent.ts";
+import type { AgentClient } from "../../../node-agent/agent/agent-parts.ts";
+import { EventOutbox } from "../../../node-agent/agent/event-outbox.ts";
+import { openLocalApi } from "../../../node-agent/agent/local-api.ts";
+import { runNodeVerb } from "../../../node-agent/agent/node-verbs.ts";
+import { ModuleStore } from "../../../node-agent/cluster/configuration/module-store.ts";
+import { writeCommandDirectory } from "../../../node-agent/modules/lifecycle/command-directory.ts";
+import { IsolatedNode } from "../../../node-agent/modules/mirror/testing/isolated-node.ts";
+import { ModuleLog } from "../../../node-agent/platform/module-log.ts";
+import { sleep } from "../../../node-agent/platform/sleep.ts";
 
 const OFFLINE = err({ kind: "unknown", detail: "offline" } as const);
 /** Unique, because test files share the machine's cgroups. */
@@ -41,8 +41,8 @@ export class TestNode {
   async start(bootId = "boot1"): Promise<void> {
     await this.#stop();
     const { directory, ports, nowMs } = this.#node;
-    const productDirectory = join(import.meta.dirname, "../../../..");
-    const main = join(import.meta.dirname, "../safekit-main.ts");
+    const productDirectory = join(import.meta.dirname, "../../..");
+    const main = join(productDirectory, "node-agent/cli/safekit/safekit-main.ts");
     writeCommandDirectory(
       ports.commandsDirectory,
       process.execPath,

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CliError, EXIT } from "../../../command/shared/exit.ts";
-import { moduleLogFiles } from "../../platform/module-log.ts";
-import { writeSafely } from "../../platform/safe-path.ts";
+import { moduleLogFiles } from "../../node-agent/platform/module-log.ts";
+import { writeSafely } from "../../node-agent/platform/safe-path.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 import { type Invocation, usageError } from "./invocation.ts";
 import { ANY_WORDS, SOME_WORDS, type Verb } from "./verb.ts";
 

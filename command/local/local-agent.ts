@@ -3,10 +3,10 @@ import * as z from "zod/mini";
 import { type CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
 import { NodeReport } from "#model/contract/agent/report.ts";
 import { ClusterName, NodeName } from "#model/contract/common.ts";
-import { callJson, type Endpoint } from "../../command/shared/http-json.ts";
-import type { Session } from "../../command/shared/session.ts";
-import { Check } from "../cluster/checks/check.ts";
-import { host } from "../platform/host.ts";
+import { Check } from "../../node-agent/cluster/checks/check.ts";
+import { host } from "../../node-agent/platform/host.ts";
+import { callJson, type Endpoint } from "../shared/http-json.ts";
+import type { Session } from "../shared/session.ts";
 
 /**
  * The client for the local agent's Unix socket, used when the control plane is unreachable. The

@@ -1,7 +1,7 @@
 import { isIPv6 } from "node:net";
 import { STATE_EXIT_CODES } from "#model/states/node-state.ts";
-import { EXIT } from "../../../command/shared/exit.ts";
-import { programOutput } from "../../platform/exec-file.ts";
+import { programOutput } from "../../node-agent/platform/exec-file.ts";
+import { EXIT } from "../shared/exit.ts";
 import type { Invocation } from "./invocation.ts";
 import type { Verb } from "./verb.ts";
 

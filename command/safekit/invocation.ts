@@ -3,15 +3,15 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
-import type { Environment } from "../../../command/shared/context.ts";
-import { CliError, EXIT } from "../../../command/shared/exit.ts";
 import {
   type VerbRequest,
   type VerbResult,
   verbPath,
-} from "../../modules/lifecycle/safekit-verbs.ts";
-import { host } from "../../platform/host.ts";
-import type { LocalStatus } from "../local-agent.ts";
+} from "../../node-agent/modules/lifecycle/safekit-verbs.ts";
+import { host } from "../../node-agent/platform/host.ts";
+import type { LocalStatus } from "../local/local-agent.ts";
+import type { Environment } from "../shared/context.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 
 export type SafekitPorts = {
   readonly stateDirectory: string;
@@ -97,8 +97,8 @@ export class Invocation implements Arguments {
   }
 
   async snapshot(): Promise<ClusterSnapshot> {
-    const { Api } = await import("../../../command/shared/api.ts");
-    const { readContext } = await import("../../../command/shared/context.ts");
+    const { Api } = await import("../shared/api.ts");
+    const { readContext } = await import("../shared/context.ts");
     const context = readContext(this.ports.environment, (await this.status()).clusterId);
     return await new Api(context, AbortSignal.timeout(RESPONSE_MS_MAX)).snapshot();
   }
@@ -129,8 +129,8 @@ export class Invocation implements Arguments {
 
   /** Runs a `mirrorfarm` command on this node's cluster. */
   async mirrorfarm(...args: string[]): Promise<number> {
-    const { run } = await import("../../../command/command-tree.ts");
-    const { processTerminal } = await import("../../../command/shared/terminal.ts");
+    const { run } = await import("../command-tree.ts");
+    const { processTerminal } = await import("../shared/terminal.ts");
     const { clusterId } = await this.status();
     return await run(["--state", this.ports.stateDirectory, "--cluster", clusterId, ...args], {
       terminal: processTerminal(new AbortController().signal),

@@ -2,14 +2,18 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type Command, InvalidArgumentError } from "commander";
 import * as z from "zod/mini";
-import { confirmDanger } from "../../command/shared/confirm.ts";
-import { CliError, EXIT } from "../../command/shared/exit.ts";
-import type { Session } from "../../command/shared/session.ts";
-import type { Account } from "../platform/account.ts";
-import { systemAccounts } from "../platform/accounts.ts";
-import { runProgramSync } from "../platform/exec-file.ts";
-import { type AccountPorts, IdChangeError, setIds } from "../tasks/protect/account-ids.ts";
-import { JOURNAL_FILE, runTool, TOOL_OPTIONS } from "../tasks/protect/id-tools.ts";
+import type { Account } from "../../node-agent/platform/account.ts";
+import { systemAccounts } from "../../node-agent/platform/accounts.ts";
+import { runProgramSync } from "../../node-agent/platform/exec-file.ts";
+import {
+  type AccountPorts,
+  IdChangeError,
+  setIds,
+} from "../../node-agent/tasks/protect/account-ids.ts";
+import { JOURNAL_FILE, runTool, TOOL_OPTIONS } from "../../node-agent/tasks/protect/id-tools.ts";
+import { confirmDanger } from "../shared/confirm.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
+import type { Session } from "../shared/session.ts";
 import { localNodeId } from "./local-node.ts";
 
 type Options = {

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
 import { isServing } from "#model/states/lifecycle.ts";
-import { CliError, EXIT } from "../../command/shared/exit.ts";
-import type { Session } from "../../command/shared/session.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
+import type { Session } from "../shared/session.ts";
 import { localAgent } from "./local-agent.ts";
 
 /** Takes the module's identity directory as $0, and the command as its arguments. */
@@ -34,7 +34,9 @@ async function execute(session: Session, moduleId: string, command: string[]): P
     const remedy = `run the command on ${isStandby ? module.peer : "the node that serves"}`;
     throw new CliError(EXIT.conflict, text, remedy);
   }
-  const { identityDirectory } = await import("../modules/identity/identity-directory.ts");
+  const { identityDirectory } = await import(
+    "../../node-agent/modules/identity/identity-directory.ts"
+  );
   const directory = identityDirectory(moduleId);
   const prefix = existsSync(`${directory}/hostname`)
     ? ["unshare", "--uts", "--mount", "--propagation=slave", "/bin/sh", "-c", ENTER, directory]

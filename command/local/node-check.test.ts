@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { CliError, EXIT } from "../../command/shared/exit.ts";
-import { failed, passed } from "../cluster/checks/check.ts";
+import { failed, passed } from "../../node-agent/cluster/checks/check.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 import { checkNewAgent } from "./node-check.ts";
 
 test.each([

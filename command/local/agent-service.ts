@@ -1,12 +1,12 @@
 import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseEnv } from "node:util";
-import type { Environment } from "../../command/shared/context.ts";
-import { CliError, EXIT } from "../../command/shared/exit.ts";
-import { proxyVariables } from "../cluster/control-plane/proxy-settings.ts";
-import { runProgramSync } from "../platform/exec-file.ts";
-import { host } from "../platform/host.ts";
-import { SETTINGS_FILE } from "../platform/windows/installation.ts";
+import { proxyVariables } from "../../node-agent/cluster/control-plane/proxy-settings.ts";
+import { runProgramSync } from "../../node-agent/platform/exec-file.ts";
+import { host } from "../../node-agent/platform/host.ts";
+import { SETTINGS_FILE } from "../../node-agent/platform/windows/installation.ts";
+import type { Environment } from "../shared/context.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 import { requireWindowsService, restartWindowsService } from "./windows-agent-service.ts";
 
 const UNIT = "mirrorfarm.service";

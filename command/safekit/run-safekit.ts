@@ -1,6 +1,6 @@
 import { IGNORED_VERBS } from "#model/module/ignored-verbs.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { CliError, EXIT } from "../../../command/shared/exit.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 import { type Arguments, Invocation, type SafekitPorts, usageError } from "./invocation.ts";
 import { ANY_WORDS, type Verb } from "./verb.ts";
 import { synopsis, VERB_GROUPS } from "./verb-table.ts";

@@ -1,10 +1,10 @@
 import type { Logs } from "#model/contract/diagnostics/logs.ts";
-import { CliError, EXIT } from "../../command/shared/exit.ts";
-import type { Session } from "../../command/shared/session.ts";
-import { plain } from "../../command/shared/terminal.ts";
-import { moduleIds } from "../modules/installed/log-files.ts";
-import { NodeSecrets } from "../modules/installed/node-secrets.ts";
-import { readLogs } from "../tasks/diagnostics/read-logs.ts";
+import { moduleIds } from "../../node-agent/modules/installed/log-files.ts";
+import { NodeSecrets } from "../../node-agent/modules/installed/node-secrets.ts";
+import { readLogs } from "../../node-agent/tasks/diagnostics/read-logs.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
+import type { Session } from "../shared/session.ts";
+import { plain } from "../shared/terminal.ts";
 import { localNodeId } from "./local-node.ts";
 
 type LogFilter = { readonly node?: string; readonly since?: number; readonly severity: string };

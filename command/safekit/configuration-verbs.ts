@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { EXIT } from "../../../command/shared/exit.ts";
-import { writeSafely } from "../../platform/safe-path.ts";
+import { writeSafely } from "../../node-agent/platform/safe-path.ts";
+import { EXIT } from "../shared/exit.ts";
 import type { Invocation } from "./invocation.ts";
 import { SOME_WORDS, type Verb } from "./verb.ts";
 

@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import type { Node } from "@xmldom/xmldom";
-import { EXIT } from "../../../command/shared/exit.ts";
-import { host } from "../../platform/host.ts";
-import { signal } from "../../platform/proc/process-table.ts";
+import { host } from "../../node-agent/platform/host.ts";
+import { signal } from "../../node-agent/platform/proc/process-table.ts";
+import { EXIT } from "../shared/exit.ts";
 import { type Invocation, usageError } from "./invocation.ts";
 import type { Verb } from "./verb.ts";
 
@@ -53,7 +53,7 @@ async function findProcesses(
   name: string | null,
   argRegex: string | null,
 ): Promise<{ id: number; line: string }[]> {
-  const { processMatcher } = await import("../../modules/checkers/process-watch.ts");
+  const { processMatcher } = await import("../../node-agent/modules/checkers/process-watch.ts");
   const matches = processMatcher({
     name: name ?? "",
     nameRegex: name === null ? "." : null,

@@ -1,8 +1,16 @@
 import { describeError } from "#model/shared/describe-error.ts";
-import { CliError, EXIT } from "../../command/shared/exit.ts";
-import { isAdministrator } from "../platform/windows/files.ts";
-import { LOG_FILE, SERVICE_NAME, STOP_MS_MAX } from "../platform/windows/installation.ts";
-import { queryService, startService, stopService } from "../platform/windows/services.ts";
+import { isAdministrator } from "../../node-agent/platform/windows/files.ts";
+import {
+  LOG_FILE,
+  SERVICE_NAME,
+  STOP_MS_MAX,
+} from "../../node-agent/platform/windows/installation.ts";
+import {
+  queryService,
+  startService,
+  stopService,
+} from "../../node-agent/platform/windows/services.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 
 export function requireWindowsService(): void {
   if (!isAdministrator()) {

@@ -1,8 +1,8 @@
 import { writeSupportArchive } from "#model/module-file/support-archive.ts";
-import type { Session } from "../../command/shared/session.ts";
-import { NodeSecrets } from "../modules/installed/node-secrets.ts";
-import { readServiceLog } from "../platform/service-log.ts";
-import { collectSnapshot } from "../tasks/diagnostics/collect-snapshot.ts";
+import { NodeSecrets } from "../../node-agent/modules/installed/node-secrets.ts";
+import { readServiceLog } from "../../node-agent/platform/service-log.ts";
+import { collectSnapshot } from "../../node-agent/tasks/diagnostics/collect-snapshot.ts";
+import type { Session } from "../shared/session.ts";
 import { localAgent } from "./local-agent.ts";
 
 const LOCAL_LOG_BYTES_MAX = 256 * 1024 * 1024;

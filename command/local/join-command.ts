@@ -2,19 +2,22 @@ import { type Command, Option } from "commander";
 import { Sha256Hex } from "#model/contract/common.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { Result } from "#model/shared/result.ts";
-import { CliError, EXIT } from "../../command/shared/exit.ts";
-import { collectAddress, durationOption } from "../../command/shared/options.ts";
-import { pause } from "../../command/shared/pause.ts";
-import type { Session } from "../../command/shared/session.ts";
-import { hasFailure } from "../cluster/checks/check.ts";
-import { checkMachine } from "../cluster/checks/machine-checks.ts";
-import { findPlatform, parsePlatform } from "../cluster/cloud-events/find-cloud.ts";
-import { ConfigurationStore } from "../cluster/configuration/configuration-store.ts";
-import { checkStateFormat } from "../cluster/configuration/state-format.ts";
-import { enrol } from "../cluster/enrolment/enrol.ts";
-import type { EnrolError } from "../cluster/enrolment/first-contact.ts";
-import { joinAttested } from "../cluster/enrolment/join-attested.ts";
-import { loadIdentity, type NodeIdentity } from "../cluster/identity/identity-store.ts";
+import { hasFailure } from "../../node-agent/cluster/checks/check.ts";
+import { checkMachine } from "../../node-agent/cluster/checks/machine-checks.ts";
+import { findPlatform, parsePlatform } from "../../node-agent/cluster/cloud-events/find-cloud.ts";
+import { ConfigurationStore } from "../../node-agent/cluster/configuration/configuration-store.ts";
+import { checkStateFormat } from "../../node-agent/cluster/configuration/state-format.ts";
+import { enrol } from "../../node-agent/cluster/enrolment/enrol.ts";
+import type { EnrolError } from "../../node-agent/cluster/enrolment/first-contact.ts";
+import { joinAttested } from "../../node-agent/cluster/enrolment/join-attested.ts";
+import {
+  loadIdentity,
+  type NodeIdentity,
+} from "../../node-agent/cluster/identity/identity-store.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
+import { collectAddress, durationOption } from "../shared/options.ts";
+import { pause } from "../shared/pause.ts";
+import type { Session } from "../shared/session.ts";
 import { adoptAgentProxy, requireAgentService, startAgentService } from "./agent-service.ts";
 import { LocalAgent, localAgent } from "./local-agent.ts";
 import { checkNewAgent, formatChecks, selfTestChecks } from "./node-check.ts";
@@ -185,7 +188,7 @@ async function joinToRecover(session: Session, options: JoinOptions): Promise<vo
   }
   adoptAgentProxy(stateDirectory);
   // Loaded here, so that other commands start without the agent's client.
-  const { recover } = await import("../cluster/enrolment/recover.ts");
+  const { recover } = await import("../../node-agent/cluster/enrolment/recover.ts");
   const moved = await recover(identity.value, {
     stateDirectory,
     controlPlaneUrl: options.url,

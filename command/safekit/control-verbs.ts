@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { isRunning } from "#model/states/lifecycle.ts";
-import { CliError, EXIT } from "../../../command/shared/exit.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 import { type Invocation, usageError } from "./invocation.ts";
 import type { Verb } from "./verb.ts";
 
