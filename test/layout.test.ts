@@ -29,7 +29,7 @@ const imports = globSync(`{${Object.keys(MAY_IMPORT)}}/**/*.{ts,tsx}`, {
   cwd: ROOT,
   exclude: ["**/*.test.ts", "**/dist/**", ...RELEASED_ENTRIES],
 }).flatMap((from) =>
-  [...readFileSync(join(ROOT, from), "utf8").matchAll(/(?:from |import[ (])"(\.[^"]+)"/g)].map(
+  [...readFileSync(join(ROOT, from), "utf8").matchAll(/(?:from |import[ (]\s*)"(\.[^"]+)"/g)].map(
     ([, path = ""]) => ({ from, to: join(dirname(from), path) }),
   ),
 );
@@ -60,6 +60,18 @@ test.each([
   [/^command\/shared\//, /^command\/(?!shared\/)/],
 ])("%s does not import %s", (from, to) => {
   expect(between(from, to)).toEqual([]);
+});
+
+/** The linter's rule ignores imports of types. */
+test("the files of command/ form no import cycle", () => {
+  let edges = between(/^command\//, /^command\//);
+  for (let count = 0; count !== edges.length; ) {
+    count = edges.length;
+    const importers = new Set(edges.map(({ from }) => from));
+    const imported = new Set(edges.map(({ to }) => to));
+    edges = edges.filter(({ from, to }) => imported.has(from) && importers.has(to));
+  }
+  expect(edges).toEqual([]);
 });
 
 /** The folders of two files at the level where their paths diverge. */

@@ -9,6 +9,7 @@ import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { decodeText } from "#model/module-file/decode-text.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
+import { confirmPlan } from "../shared/confirm.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -347,21 +348,6 @@ function loginLines(directory: string, choices: Choices): string[] {
   return [...new Set(lines)];
 }
 
-export async function confirmPlan({ terminal }: Session): Promise<void> {
-  if (!terminal.isInteractive) {
-    throw new CliError(
-      EXIT.usage,
-      "confirmation required, but the terminal is not interactive",
-      "add --yes",
-    );
-  }
-  const answer = await terminal.ask(
-    "Apply this plan? The cloud bills you for these resources. (y/n) ",
-  );
-  if (!/^y(es)?$/i.test(answer.trim()))
-    throw new CliError(EXIT.failed, "not confirmed: nothing was applied");
-}
-
 export async function createInCloud(
   session: Session,
   name: string,
@@ -399,7 +385,7 @@ export async function createInCloud(
   await tool.plan();
   showEstimate();
   if (options.yes !== true) {
-    await confirmPlan(session);
+    await confirmPlan(session.terminal);
     await requireOwnStack(project, options);
   }
   // Another command may have created the cluster since `isNew` was read, as during the prompt.

@@ -26,6 +26,21 @@ export type SettingOptions = {
   readonly clients?: string;
 };
 
+export type StartOptions = RegisterOptions & { readonly directory?: string };
+export type StopOptions = StartOptions & { readonly yes?: boolean; readonly confirm?: string };
+export type DestroyOptions = StopOptions & {
+  readonly deleteData?: boolean;
+  readonly deleteBackups?: boolean;
+};
+export type UpdateOptions = StartOptions &
+  SettingOptions & {
+    readonly replace?: string;
+    readonly deleteData?: boolean;
+    readonly checks?: boolean;
+    readonly dryRun?: boolean;
+    readonly yes?: boolean;
+  };
+
 export type CloudOptions = RegisterOptions &
   ValueOptions &
   SettingOptions & {

@@ -3,6 +3,18 @@ import type { Terminal } from "./terminal.ts";
 
 export type Confirmation = { readonly yes: boolean; readonly confirm: string | null };
 
+async function ask(terminal: Terminal, question: string, remedy: string): Promise<string> {
+  if (terminal.isInteractive) return (await terminal.ask(question)).trim();
+  const problem = "confirmation required, but the terminal is not interactive";
+  throw new CliError(EXIT.usage, problem, remedy);
+}
+
+export async function confirmPlan(terminal: Terminal): Promise<void> {
+  const question = "Apply this plan? The cloud bills you for these resources. (y/n) ";
+  if (!/^y(es)?$/i.test(await ask(terminal, question, "add --yes")))
+    throw new CliError(EXIT.failed, "not confirmed: nothing was applied");
+}
+
 /**
  * Confirms an action that can lose data: prints the consequence and requires the user to type
  * `name`. Scripts pass `--yes --confirm NAME` instead.
@@ -18,14 +30,6 @@ export async function confirmDanger(
   }
   if (yes && confirm === name) return;
   for (const line of consequence) terminal.err(line);
-  if (!terminal.isInteractive) {
-    const remedy = `add --yes --confirm ${name}`;
-    throw new CliError(
-      EXIT.usage,
-      "confirmation required, but the terminal is not interactive",
-      remedy,
-    );
-  }
-  const typed = await terminal.ask(`Type ${name} to confirm: `);
-  if (typed.trim() !== name) throw new CliError(EXIT.failed, "not confirmed: no changes made");
+  const typed = await ask(terminal, `Type ${name} to confirm: `, `add --yes --confirm ${name}`);
+  if (typed !== name) throw new CliError(EXIT.failed, "not confirmed: no changes made");
 }

@@ -2,26 +2,13 @@
 import type { Command } from "commander";
 import type { Session } from "../../shared/session.ts";
 import {
-  type RegisterOptions,
-  type SettingOptions,
+  type DestroyOptions,
+  type StartOptions,
+  type StopOptions,
+  type UpdateOptions,
   withSettingOptions,
   withTimeout,
 } from "../options.ts";
-
-export type StartOptions = RegisterOptions & { readonly directory?: string };
-export type StopOptions = StartOptions & { readonly yes?: boolean; readonly confirm?: string };
-export type DestroyOptions = StopOptions & {
-  readonly deleteData?: boolean;
-  readonly deleteBackups?: boolean;
-};
-export type UpdateOptions = StartOptions &
-  SettingOptions & {
-    readonly replace?: string;
-    readonly deleteData?: boolean;
-    readonly checks?: boolean;
-    readonly dryRun?: boolean;
-    readonly yes?: boolean;
-  };
 
 export function addProjectCommands(cluster: Command, session: Session): void {
   const command = (name: string, description: string): Command =>

@@ -5,13 +5,14 @@ import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { updateApi } from "#model/contract/routes/job.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
 import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
+import { confirmPlan } from "../../shared/confirm.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import { showJob } from "../../shared/follow-job.ts";
 import type { Session } from "../../shared/session.ts";
 import { checkAccount } from "../checks/check-account.ts";
-import { confirmPlan } from "../create-cluster.ts";
 import { estimateText } from "../estimate.ts";
 import { retireNodes } from "../farm-nodes.ts";
+import type { UpdateOptions } from "../options.ts";
 import {
   CA_KEY_FILE,
   readProjectFile,
@@ -19,7 +20,6 @@ import {
   updateControlPlane,
 } from "../project-files.ts";
 import { admitNodes, refreshEndpoints, registerNodes } from "../register-cluster.ts";
-import type { UpdateOptions } from "./commands.ts";
 import { type Edit, editFor } from "./edit-settings.ts";
 import { type Cluster, openCluster, openProject } from "./open-cluster.ts";
 import type { Project } from "./project.ts";
@@ -165,7 +165,8 @@ async function confirmedPlan(update: Update): Promise<Plan | null> {
     project.write(edit.file, edit.after);
     const planned = await planUpdate(update, requested);
     project.session.terminal.err(describe(planned) + certificateNotice(update));
-    if (options.dryRun !== true && options.yes !== true) await confirmPlan(project.session);
+    if (options.dryRun !== true && options.yes !== true)
+      await confirmPlan(project.session.terminal);
     if (options.dryRun !== true) plan = planned;
   } finally {
     if (plan === null) {
