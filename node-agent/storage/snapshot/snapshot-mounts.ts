@@ -7,6 +7,7 @@ import * as file from "../../platform/linux/file.ts";
 import { effectiveGid, effectiveUid } from "../../platform/linux/identity.ts";
 import { cString } from "../../platform/linux/library.ts";
 import * as mounts from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 
 const SOURCE = "mirrorfarm-view";
 const TYPE = `fuse.${SOURCE}`;
@@ -37,7 +38,7 @@ export function mountSnapshot(path: string): number {
 export function unmountSnapshots(stateDirectory: string): void {
   try {
     const root = realpathSync(snapshotRoot(stateDirectory));
-    for (const { type, path } of mounts.readMounts()) {
+    for (const { type, path } of readMounts()) {
       if (type !== TYPE || !path.startsWith(`${root}/`)) continue;
       mounts.umount2(cString(path), mounts.MNT_FORCE | mounts.MNT_DETACH | mounts.UMOUNT_NOFOLLOW);
     }
