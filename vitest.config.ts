@@ -1,6 +1,6 @@
 import { availableParallelism } from "node:os";
 import { defaultExclude, defineConfig } from "vitest/config";
-import { bound, IS_LONG } from "#model/testing/length.ts";
+import { bound } from "#model/testing/length.ts";
 import { StageReporter } from "./test/setup/stage-report.ts";
 
 /** The system tests that `npm test` runs: the mount, and a real failover watched in the browser. */
@@ -24,7 +24,6 @@ const stage = (name: string, include: string[], testTimeout: number) => ({
     exclude: [
       ...defaultExclude,
       ...(IS_SUITE && name !== "smoke" ? SMOKE : []),
-      ...(IS_LONG ? [] : ["test/system/operations/backup-{faults,archive}.test.ts"]),
       ...(name === "unit" ? AGENT : []),
     ],
     ...(SHARING_MODULES.includes(name)
@@ -32,6 +31,7 @@ const stage = (name: string, include: string[], testTimeout: number) => ({
       : {}),
     // Vite's module runner turns every imported name into a getter, which slows simulations by a third.
     ...(name === "sim" ? { experimental: { viteModuleRunner: false } } : {}),
+    tags: ["extra", "part"].map((tag) => ({ name: tag, timeout: bound(1_800_000) })),
     testTimeout: bound(testTimeout),
     hookTimeout: bound(testTimeout),
     fileParallelism: name in FILES_AT_ONCE,
@@ -61,6 +61,11 @@ const FILES_AT_ONCE: Readonly<Record<string, number>> = {
 /** The file from which test/run.ts reads the test results. */
 const reportPath = process.env["MIRRORFARM_STAGE_REPORT"];
 
+if (!process.argv.some((arg) => /^(--tags|unit$)/.test(arg)))
+  console.error(
+    "Vitest runs whole matrices. For the core only, add --tags-filter '!extra && !part'; for one row, use -t.",
+  );
+
 export default defineConfig({
   test: {
     reporters: ["default", ...(reportPath === undefined ? [] : [new StageReporter(reportPath)])],
@@ -83,16 +88,12 @@ export default defineConfig({
       stage("lab", ["test/system/lab/**/*.test.ts"], 300_000),
       stage("faults", ["test/system/faults/**/*.test.ts"], 300_000),
       stage("operations", ["test/system/operations/**/*.test.ts"], 300_000),
-      stage(
-        "drivers",
-        [`test/system/drivers/${IS_LONG ? "*" : "{aws,anywhere}"}.test.ts`],
-        300_000,
-      ),
+      stage("drivers", ["test/system/drivers/*.test.ts"], 300_000),
       stage("outside", ["test/system/outside/**/*.test.ts"], 300_000),
       stage("install", ["test/system/install/**/*.test.ts"], 600_000),
       stage("systemd", ["test/system/systemd/**/*.test.ts"], 300_000),
       stage("platforms", ["test/system/platforms/**/*.test.ts"], 1_800_000),
-      stage("clouds", [`test/system/clouds/${IS_LONG ? "*" : "templates"}.test.ts`], 900_000),
+      stage("clouds", ["test/system/clouds/*.test.ts"], 900_000),
       stage("windows", ["test/system/windows/**/*.test.ts"], 300_000),
       stage("soak", ["test/system/soak/**/*.test.ts"], 1_200_000),
       stage("browser", ["test/system/browser/**/*.test.ts"], 120_000),

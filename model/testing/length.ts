@@ -1,13 +1,24 @@
 /**
- * Tests run a short form in `npm test` and a long form in `npm run test:long`, which `--rounds N`
- * multiplies by N. stages.ts defines the effect on each stage.
+ * Every run registers every test. Tags decide which tests run (docs/internals/testing.md), and
+ * `npm run test:long` only raises counts and durations.
  */
-export const IS_LONG = process.env["MIRRORFARM_LONG"] === "1";
+
+/** Options of a test outside the core. It runs in sequence with the core tests of its file. */
+export const EXTRA = { tags: ["extra"] };
+/** Options of a test or suite outside the core that runs without the rest of its file. Its title must be stable. */
+export const PART = { tags: ["part"] };
+export const extraUnless = (isCore: boolean): { tags?: string[] } => (isCore ? {} : EXTRA);
+export const partUnless = (isCore: boolean): { tags?: string[] } => (isCore ? {} : PART);
+
+const IS_LONG = process.env["MIRRORFARM_LONG"] === "1";
 export const ROUNDS = Number(process.env["MIRRORFARM_ROUNDS"] || 1);
 /** Multiplies the number of random cases in each round of a long run. */
 const LONG_FACTOR = 10;
 /** A Node timer with a longer delay fires at once. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** Selects a count, a duration or a seed. */
+export const shortOrLong = (short: number, long: number): number => (IS_LONG ? long : short);
 
 /** Scales the short form's number of random cases. */
 export const cases = (count: number): number => (IS_LONG ? count * LONG_FACTOR * ROUNDS : count);

@@ -3,8 +3,8 @@
  * test:long` draws a new seed and prints it.
  */
 import fc from "fast-check";
-import { IS_LONG } from "./length.ts";
+import { shortOrLong } from "./length.ts";
 
-if (!IS_LONG) fc.configureGlobal({ seed: 20_261_222 });
+fc.configureGlobal({ seed: shortOrLong(20_261_222, Math.floor(Math.random() * 2 ** 31)) });
 
 export { fc };

@@ -86,6 +86,7 @@ export async function runProject(
   const path = join(folder, "report");
   const fileArgs = files.length > 0 ? ["--no-file-parallelism", ...files] : [];
   const command = ["vitest", "run", "--project", name, "--passWithNoTests", ...fileArgs];
+  if (!environment["MIRRORFARM_LONG"]) command.push("--tags-filter=!extra && !part");
   const stageEnvironment = { ...environment, MIRRORFARM_STAGE_REPORT: path };
   const { code, hasTimedOut } = await runCommand(command, stageEnvironment, limits);
   const report = readReport(path);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA, extraUnless } from "#model/testing/length.ts";
 import { readRootXattr } from "../root-xattrs.ts";
 import { canMountDisks, DiskPair, FILE_SYSTEMS, shell } from "./testing/disk-pair.ts";
 
@@ -45,36 +45,37 @@ describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a full %s disk (needs root)"
     expect(await shell(pair.a.real(), "cksum image")).toBe(sum);
   });
 
-  test.each(IS_LONG ? [false, true] : [type === "xfs"])(
-    "fails calls, keeps the copies equal and needs no full resync (writeback cache: %s)",
-    async (cachesWrites) => {
-      const pair = await DiskPair.create(type, 12);
-      await pair.start({ options: { cachesWrites, syncMode: "disk", durablePointMs: 200 } });
-      await pair.run("head -c 2M /dev/urandom >data; truncate -s 1G sparse");
-      for (const call of IS_LONG ? CALLS : [CALLS.join("\n")]) {
-        const errors = await pair.run(`exec 2>&1; set +e; ${FILL}\n${call}; :`);
-        expect(errors).toContain(FULL);
-        expect(errors).not.toContain("Input/output error");
-        await pair.expectInSync();
-      }
-      await expectDelta(pair);
-    },
-  );
+  for (const cachesWrites of [false, true])
+    for (const calls of [[CALLS.join("\n")], CALLS])
+      test(
+        `fails calls ${calls === CALLS ? "one by one" : "in a row"}, keeps the copies equal and needs no full resync (writeback cache: ${cachesWrites})`,
+        extraUnless(calls !== CALLS && cachesWrites === (type === "xfs")),
+        async () => {
+          const pair = await DiskPair.create(type, 12);
+          await pair.start({ options: { cachesWrites, syncMode: "disk", durablePointMs: 200 } });
+          await pair.run("head -c 2M /dev/urandom >data; truncate -s 1G sparse");
+          for (const call of calls) {
+            const errors = await pair.run(`exec 2>&1; set +e; ${FILL}\n${call}; :`);
+            expect(errors).toContain(FULL);
+            expect(errors).not.toContain("Input/output error");
+            await pair.expectInSync();
+          }
+          await expectDelta(pair);
+        },
+      );
 
-  if (IS_LONG)
-    test("runs out of inodes without a full resync", async () => {
-      const pair = await DiskPair.create(type, 12);
-      for (const { folder } of [pair.a, pair.b]) {
-        const inodes = "$(($(stat -fc %d .) - 200))";
-        if (type === "ext4")
-          await shell(folder, `mkdir used; cd used; seq ${inodes} | xargs touch`);
-      }
-      await pair.start({ options: { syncMode: "disk", durablePointMs: 200 } });
-      await pair.run(`touch data; ${FILL}; truncate -s -200K large`);
-      await expect(pair.run("touch {1..4000}")).rejects.toThrow(FULL);
-      await pair.expectInSync();
-      await expectDelta(pair);
-    });
+  test("runs out of inodes without a full resync", EXTRA, async () => {
+    const pair = await DiskPair.create(type, 12);
+    for (const { folder } of [pair.a, pair.b]) {
+      const inodes = "$(($(stat -fc %d .) - 200))";
+      if (type === "ext4") await shell(folder, `mkdir used; cd used; seq ${inodes} | xargs touch`);
+    }
+    await pair.start({ options: { syncMode: "disk", durablePointMs: 200 } });
+    await pair.run(`touch data; ${FILL}; truncate -s -200K large`);
+    await expect(pair.run("touch {1..4000}")).rejects.toThrow(FULL);
+    await pair.expectInSync();
+    await expectDelta(pair);
+  });
 
   if (type !== "xfs") return;
 

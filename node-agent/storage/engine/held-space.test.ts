@@ -1,7 +1,8 @@
+// @module-tag extra
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { bound, IS_LONG } from "#model/testing/length.ts";
+import { bound } from "#model/testing/length.ts";
 import { O_PATH, setxattr } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { readRollbackState } from "../change-log/rollback-state.ts";
@@ -54,7 +55,7 @@ async function openSnapshot(node: TestNode) {
   return { path, close: () => node.engine.closeSnapshot(id) };
 }
 
-describe.skipIf(!canMountDisks).each(IS_LONG ? FILE_SYSTEMS : (["ext4"] as const))(
+describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)(
   "the space of deleted files on %s (needs root and mkfs.xfs)",
   { timeout: bound(180_000) },
   (type) => {
@@ -159,7 +160,7 @@ describe.skipIf(!canMountDisks).each(IS_LONG ? FILE_SYSTEMS : (["ext4"] as const
       await pair.expectInSync();
     });
 
-    test.each(IS_LONG ? [0, 5000] : [5000])(
+    test.each([0, 5000])(
       "lets a secondary's backup keep a file that is cut to %i bytes, without room for a copy",
       async (sizeBytes) => {
         const pair = await start();

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { cases, IS_LONG } from "#model/testing/length.ts";
+import { cases, EXTRA, extraUnless } from "#model/testing/length.ts";
 import { fullWantedMarker } from "../change-log/incomplete-marker.ts";
 import { changeRandomly } from "./testing/disk-changes.ts";
 import {
@@ -79,13 +79,10 @@ const SCENARIOS: readonly Scenario[] = [
 ];
 
 describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a nearly full %s disk (needs root)", (type) => {
-  const scenarios = SCENARIOS.filter(({ sample, needsReflinks }) =>
-    IS_LONG ? type === "xfs" || !needsReflinks : sample === type,
-  );
+  const scenarios = SCENARIOS.filter(({ needsReflinks }) => type === "xfs" || !needsReflinks);
 
-  test.each(scenarios)(
-    "can be resynced with $name",
-    async ({ before = "", inSync = "", alone = "" }) => {
+  for (const { name, sample, before = "", inSync = "", alone = "" } of scenarios)
+    test(`can be resynced with ${name}`, extraUnless(sample === type), async () => {
       const pair = await DiskPair.create(type, FREE_MIB);
       await pair.run(before);
       await pair.start();
@@ -95,8 +92,7 @@ describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a nearly full %s disk (needs
       await pair.run(alone);
       expect(await pair.resync()).toBe("delta");
       await pair.expectInSync();
-    },
-  );
+    });
 
   test("sets no outdated hard link aside in a full resync", async () => {
     const pair = await DiskPair.create(type, FREE_MIB);
@@ -112,8 +108,9 @@ describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a nearly full %s disk (needs
     expect(existsSync(join(state, "aside"))).toBe(false);
   });
 
-  test.each(Array.from({ length: IS_LONG ? cases(1) : 0 }, (_, seed) => seed))(
+  test.each(Array.from({ length: cases(1) }, (_, seed) => seed))(
     "follows random changes through an interrupted resync (seed %i)",
+    EXTRA,
     async (seed) => {
       const pair = await DiskPair.create(type, 100);
       const fill = `fallocate -l $(($(stat -fc '%a*%S' .) - ${FREE_MIB} * 2**20)) rest`;

@@ -19,6 +19,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { shortOrLong } from "#model/testing/length.ts";
 import { until } from "#model/testing/until.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import { readProcess, signal } from "../../platform/proc/process-table.ts";
@@ -34,7 +35,6 @@ const APPLICATION = join(import.meta.dirname, "testing", "application.ts");
 const EPOCH = 1;
 const STEP_MS_MAX = 20_000;
 const KILLS = 12;
-const isLong = process.env["MIRRORFARM_LONG"] === "1";
 
 class Child {
   readonly child: ChildProcess;
@@ -164,7 +164,7 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
     const { id } = await opened(current);
     await current.printed("ready");
     const app = application();
-    for (let kill = 0; kill < (isLong ? 10 : 1) * KILLS; kill += 1) {
+    for (let kill = 0; kill < shortOrLong(1, 10) * KILLS; kill += 1) {
       // The kill may fall before, during or after the adoption of the data process.
       await sleep(Math.random() * 300);
       await current.kill();

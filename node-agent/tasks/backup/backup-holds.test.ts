@@ -1,6 +1,6 @@
 /** The set of a restore in place needs its backup, which therefore must not expire. */
-import { expect, test, vi } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { describe, expect, test, vi } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import { addHold } from "./backup-holds.ts";
 import { BackupRepository } from "./backup-repository.ts";
@@ -48,7 +48,7 @@ test("a backup that cannot be held is copied, and fails the fetch if there is no
   expect(backups.differences(await rig.copySet(set), "-O")).toBe("*deleting   later");
 });
 
-if (IS_LONG && canMount) {
+describe.runIf(canMount)("sets that depend on a backup (needs root and FUSE)", EXTRA, () => {
   test("a set with a held backup is not at risk, and returns its whole files without it", async () => {
     const { backups, rig, job } = await createApp();
     const set = await rig.restore(job);
@@ -71,4 +71,4 @@ if (IS_LONG && canMount) {
     await rig.restore(copied);
     expect(await rig.restores.isSetAtRisk(copied)).toBe(false);
   });
-}
+});

@@ -13,7 +13,7 @@ import { nextStamp } from "#model/backup/timeline.ts";
 import type { Repository } from "#model/contract/jobs/backups.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { freePort } from "#model/testing/free-port.ts";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import { BackupRepository } from "./backup-repository.ts";
 import { expiredSnapshots } from "./expired-snapshots.ts";
 import { restoreToDirectory } from "./fetch-files.ts";
@@ -132,7 +132,7 @@ test("if restic is missing, the error names the package to install", async () =>
   await expect(open(`${folder}/none`).list()).rejects.toThrow("install the package restic");
 });
 
-if (IS_LONG) {
+describe("backup targets", EXTRA, () => {
   describe("a repository in a local directory", () => {
     const repository = open(`${folder}/local`);
 
@@ -222,4 +222,4 @@ if (IS_LONG) {
       expect(await restored(repository, (await backUp(repository)).id)).toBe("sent\n");
     },
   );
-}
+});

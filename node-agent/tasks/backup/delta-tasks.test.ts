@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { shortOrLong } from "#model/testing/length.ts";
 import {
   changeRandomly,
   digestAt,
@@ -15,7 +15,7 @@ import type { DeltaDirectory } from "./delta-folder.ts";
 import type { TreeSource } from "./delta-source.ts";
 import { runDeltaTask } from "./delta-tasks.ts";
 
-const SEEDS = IS_LONG ? [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12] : [1];
+const SEEDS = Array.from({ length: shortOrLong(1, 12) }, (_, at) => at + 1);
 const EXTRAS = `mkdir -p extra/d; cd extra; head -c 1100K /dev/urandom >large; ln large d/link
   truncate -s 3M sparse; echo x >>sparse; mkfifo fifo; ln fifo d/fifo; echo x >acl; chmod 4750 acl
   python3 -c 'import os, struct
@@ -61,11 +61,11 @@ async function createTrees(seed: number, kind: "tmpfs" | "overlay" | "ext4") {
     mount?.unmount();
     rmSync(base, { recursive: true });
   });
-  await changeRandomly(source, seed, IS_LONG ? 60 : 30);
+  await changeRandomly(source, seed, shortOrLong(30, 60));
   shell(EXTRAS, source);
   shell("cp -a source disk/live");
   shell(MISTAKES, root);
-  await changeRandomly(root, 100 + seed, IS_LONG ? 40 : 20);
+  await changeRandomly(root, 100 + seed, shortOrLong(20, 40));
   const bases: Record<string, string> = { source };
   const plan = async (name: string, from: TreeSource, onStep = () => {}) => {
     const folder = `${disk}/${name}`;
@@ -163,7 +163,7 @@ test.runIf(canMount).each(SEEDS.slice(0, 3))(
   async (seed) => {
     const { root, plan, mount, shell } = await createTrees(seed, "ext4");
     const previous = digestAt(root);
-    for (let step = IS_LONG ? 10 : 40; mount instanceof LoopDisk; step += IS_LONG ? 7 : 25) {
+    for (let step = shortOrLong(40, 10); mount instanceof LoopDisk; step += shortOrLong(25, 7)) {
       const restore = await plan("first", FROM_SOURCE);
       const wasInterrupted = await isInterrupted(() => restore.replace(interruptAt(step)));
       // Commits the file system's journal, but no content.

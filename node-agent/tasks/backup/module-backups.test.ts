@@ -1,9 +1,9 @@
 /** Tests wrong clocks and damaged repositories. `rig.restore` returns "" for an intact backup. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { err } from "#model/shared/result.ts";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA, extraUnless } from "#model/testing/length.ts";
 import { BackupRig, plainSource } from "./testing/backup-rig.ts";
 
 const HOUR_MS = 3_600_000;
@@ -19,62 +19,64 @@ const ALL_FAULTS: readonly Fault[] = ["corrupt", "missing", "truncated", "empty"
 
 const damage = (rig: BackupRig, fault: Fault, files: string): string =>
   rig.shell(`for file in ${files}; do chmod u+w $file; ${FAULTS[fault]}; done`);
-const firstUnlessLong = <T>(all: readonly T[]): readonly T[] => (IS_LONG ? all : all.slice(0, 1));
 
-test.each(firstUnlessLong([72, -72]))(
-  "a clock that is off by %i h changes neither expiry, order nor schedule",
-  async (hours) => {
-    const rig = await BackupRig.create({ keep: "48h" });
-    const first = await rig.backUp();
-    rig.clockErrorMs = hours * HOUR_MS;
-    expect([rig.restart().isDue(rig.settings), rig.status.state]).toEqual([false, "current"]);
-    rig.passedMs = 2 * HOUR_MS;
-    expect(rig.backups.isDue(rig.settings)).toBe(true);
-    const second = await rig.backUp();
-    expect(await rig.ids()).toEqual([second, first]);
-    rig.clockErrorMs = 0;
-    rig.passedMs = 49 * HOUR_MS;
-    expect(rig.status.state).toBe("late");
-    const third = await rig.backUp();
-    expect(await rig.ids()).toEqual([third, second]);
-  },
-);
+for (const hours of [72, -72])
+  test(
+    `a clock that is off by ${hours} h changes neither expiry, order nor schedule`,
+    extraUnless(hours > 0),
+    async () => {
+      const rig = await BackupRig.create({ keep: "48h" });
+      const first = await rig.backUp();
+      rig.clockErrorMs = hours * HOUR_MS;
+      expect([rig.restart().isDue(rig.settings), rig.status.state]).toEqual([false, "current"]);
+      rig.passedMs = 2 * HOUR_MS;
+      expect(rig.backups.isDue(rig.settings)).toBe(true);
+      const second = await rig.backUp();
+      expect(await rig.ids()).toEqual([second, first]);
+      rig.clockErrorMs = 0;
+      rig.passedMs = 49 * HOUR_MS;
+      expect(rig.status.state).toBe("late");
+      const third = await rig.backUp();
+      expect(await rig.ids()).toEqual([third, second]);
+    },
+  );
 
-test.each(firstUnlessLong(ALL_FAULTS))(
-  "with %s cache files, every backup is still listed and kept",
-  async (fault) => {
-    const rig = await BackupRig.create({ everyMs: 60_000 });
-    const first = await rig.backUp();
-    await rig.ids();
-    damage(rig, fault, "$(find state/cache -type f)");
-    // A small cache would be discarded anyway.
-    rig.shell("head -c 17M /dev/zero >state/cache/app/filler");
-    rig.passedMs = 60_000;
-    await rig.backups.runSchedule(rig.settings);
-    expect(await rig.ids()).toEqual([rig.status.last?.id, first]);
-    expect([rig.status.state, ...rig.events]).toEqual(["current"]);
-  },
-);
+for (const fault of ALL_FAULTS)
+  test(
+    `with ${fault} cache files, every backup is still listed and kept`,
+    extraUnless(fault === "corrupt"),
+    async () => {
+      const rig = await BackupRig.create({ everyMs: 60_000 });
+      const first = await rig.backUp();
+      await rig.ids();
+      damage(rig, fault, "$(find state/cache -type f)");
+      // A small cache would be discarded anyway.
+      rig.shell("head -c 17M /dev/zero >state/cache/app/filler");
+      rig.passedMs = 60_000;
+      await rig.backups.runSchedule(rig.settings);
+      expect(await rig.ids()).toEqual([rig.status.last?.id, first]);
+      expect([rig.status.state, ...rig.events]).toEqual(["current"]);
+    },
+  );
 
-test.each(
-  firstUnlessLong(
-    [DATA_PACK, "repo/data/*/*", "repo/index/*", "repo/snapshots/*"].flatMap((files) =>
-      ALL_FAULTS.map((fault) => [fault, files] as const),
-    ),
-  ),
-)(
-  "with %s files in %s, the next backup is intact, reports the damage and deletes nothing",
-  async (fault, files) => {
-    const rig = await BackupRig.create({ keep: "1" });
-    await rig.backUp();
-    damage(rig, fault, files);
-    const snapshots = rig.shell("find repo/snapshots").split("\n");
-    expect(await rig.restore(await rig.backUp())).toBe("");
-    expect(rig.events.join()).toContain("the repository is damaged");
-    expect(rig.status.error ?? rig.status.check?.warning).toContain("damage");
-    expect(rig.shell("find repo/snapshots").split("\n")).toEqual(expect.arrayContaining(snapshots));
-  },
-);
+for (const files of [DATA_PACK, "repo/data/*/*", "repo/index/*", "repo/snapshots/*"])
+  for (const fault of ALL_FAULTS)
+    test(
+      `with ${fault} files in ${files}, the next backup is intact, reports the damage and deletes nothing`,
+      extraUnless(files === DATA_PACK && fault === "corrupt"),
+      async () => {
+        const rig = await BackupRig.create({ keep: "1" });
+        await rig.backUp();
+        damage(rig, fault, files);
+        const snapshots = rig.shell("find repo/snapshots").split("\n");
+        expect(await rig.restore(await rig.backUp())).toBe("");
+        expect(rig.events.join()).toContain("the repository is damaged");
+        expect(rig.status.error ?? rig.status.check?.warning).toContain("damage");
+        expect(rig.shell("find repo/snapshots").split("\n")).toEqual(
+          expect.arrayContaining(snapshots),
+        );
+      },
+    );
 
 test("a backup with missing data is marked damaged, and later backups clear the failure", async () => {
   const rig = await BackupRig.create();
@@ -89,12 +91,10 @@ test("a backup with missing data is marked damaged, and later backups clear the 
   expect(backups.filter(({ isDamaged }) => isDamaged)).toMatchObject([{ id: lost }]);
 });
 
-test.each(
-  firstUnlessLong([
-    ["rm -r repo/*", "no repository at this URL"],
-    ["rm -r repo; restic init", "another repository is at this URL"],
-  ] as const),
-)("after `%s`, every command fails", async (script, text) => {
+test.each([
+  ["rm -r repo/*", "no repository at this URL"],
+  ["rm -r repo; restic init", "another repository is at this URL"],
+])("after `%s`, every command fails", async (script, text) => {
   const rig = await BackupRig.create();
   await rig.backups.connect(rig.settings, false);
   rig.shell(script);
@@ -131,7 +131,7 @@ test.runIf(process.geteuid?.() === 0)(
   },
 );
 
-if (IS_LONG) {
+describe("rarer faults", EXTRA, () => {
   test.each(["repo/index/*", "$(ls -S repo/data/*/* | tail -1)"])(
     "a repair of a remote target finds a corrupt pack behind a truncated %s",
     async (files) => {
@@ -319,4 +319,4 @@ if (IS_LONG) {
     const last = await rig.backUp();
     expect(await rig.ids()).toEqual([last, peerBackup, ownBackup]);
   });
-}
+});

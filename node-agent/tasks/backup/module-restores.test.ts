@@ -2,7 +2,7 @@ import { execSync, spawn } from "node:child_process";
 import { mkdtempSync, promises, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { extraUnless } from "#model/testing/length.ts";
 import { writeRecord } from "../../platform/atomic-file.ts";
 import { incompleteMarker } from "../../storage/change-log/incomplete-marker.ts";
 import { readRollbackState, writeRollbackState } from "../../storage/change-log/rollback-state.ts";
@@ -60,49 +60,46 @@ function crashAt(rig: RestoreRig, nth: number): Disposable {
 }
 
 const SEQUELS = ["the same job", "another job", "an undo"] as const;
-const CRASHES = IS_LONG
-  ? Array.from({ length: 18 }, (_, at) => SEQUELS.map((sequel) => [at + 2, sequel] as const)).flat()
-  : ([
-      [9, "the same job"],
-      [11, "an undo"],
-      [17, "another job"],
-    ] as const);
+const CORE_CRASHES = { "the same job": 9, "an undo": 11, "another job": 17 };
 
-test.each(CRASHES)(
-  "a crash at step %i blocks the start, and %s loses nothing",
-  async (nth, sequel) => {
-    const { base, rig, files } = createApp();
-    const first = rig.fromDirectory(`${base}/base`);
-    await rig.stage(first);
-    {
-      using _ = crashAt(rig, nth);
-      await expect(rig.swap(first)).rejects.toThrow("crashed");
-    }
-    if (files("app").join() !== [...PREVIOUS, LOCAL].join())
-      await expect(rig.check()).rejects.toThrow("a restore has not finished");
-    const job = {
-      "the same job": first,
-      "another job": rig.fromDirectory(`${base}/base`),
-      "an undo": rig.undo(first),
-    }[sequel];
-    if (sequel === "an undo" && !isInterrupted(rig.folder)) {
-      // A rollback without changes takes no step, and so has succeeded.
-      await expect(rig.stage(job)).rejects.toThrow("the restore changed nothing");
-      expect(files("app")).toEqual([...PREVIOUS, LOCAL]);
-      return;
-    }
-    if (job !== first) await rig.stage(job);
-    const result = await rig.swap(job);
-    expect(await rig.restart().swap(rig.target, job)).toBe(result);
-    await rig.check();
-    expect(files("app")).toEqual([...(sequel === "an undo" ? PREVIOUS : RESTORED), LOCAL]);
-    if (sequel === "an undo") return;
-    // The set does not depend on the source.
-    rmSync(`${base}/base`, { recursive: true });
-    const oldest = String(execSync(`ls -tr ${rig.folder}/aside | head -1`)).trim();
-    expect(files(await rig.copySet(oldest))).toEqual(PREVIOUS);
-  },
-);
+for (let nth = 2; nth < 20; nth += 1)
+  for (const sequel of SEQUELS)
+    test(
+      `a crash at step ${nth} blocks the start, and ${sequel} loses nothing`,
+      extraUnless(CORE_CRASHES[sequel] === nth),
+      async () => {
+        const { base, rig, files } = createApp();
+        const first = rig.fromDirectory(`${base}/base`);
+        await rig.stage(first);
+        {
+          using _ = crashAt(rig, nth);
+          await expect(rig.swap(first)).rejects.toThrow("crashed");
+        }
+        if (files("app").join() !== [...PREVIOUS, LOCAL].join())
+          await expect(rig.check()).rejects.toThrow("a restore has not finished");
+        const job = {
+          "the same job": first,
+          "another job": rig.fromDirectory(`${base}/base`),
+          "an undo": rig.undo(first),
+        }[sequel];
+        if (sequel === "an undo" && !isInterrupted(rig.folder)) {
+          // A rollback without changes takes no step, and so has succeeded.
+          await expect(rig.stage(job)).rejects.toThrow("the restore changed nothing");
+          expect(files("app")).toEqual([...PREVIOUS, LOCAL]);
+          return;
+        }
+        if (job !== first) await rig.stage(job);
+        const result = await rig.swap(job);
+        expect(await rig.restart().swap(rig.target, job)).toBe(result);
+        await rig.check();
+        expect(files("app")).toEqual([...(sequel === "an undo" ? PREVIOUS : RESTORED), LOCAL]);
+        if (sequel === "an undo") return;
+        // The set does not depend on the source.
+        rmSync(`${base}/base`, { recursive: true });
+        const oldest = String(execSync(`ls -tr ${rig.folder}/aside | head -1`)).trim();
+        expect(files(await rig.copySet(oldest))).toEqual(PREVIOUS);
+      },
+    );
 
 test("nothing changes while the module runs or a process uses the directory", async () => {
   const { base, rig, files } = createApp();

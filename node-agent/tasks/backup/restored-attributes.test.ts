@@ -1,7 +1,7 @@
 /** rsync compares a restored tree with the original. */
 import { mkdtempSync } from "node:fs";
-import { expect, onTestFinished, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { restoreToDirectory } from "./fetch-files.ts";
 import { backupOrigin } from "./restore-origins.ts";
 import { BackupRig } from "./testing/backup-rig.ts";
@@ -56,15 +56,12 @@ test.runIf(IS_ROOT)(
     rig.shell(`${destination(path)}\nmkdir plain; touch previous plain/local`);
     const inPlace = new RestoreRig(`${base}/state`, path, ["plain/local"]);
     inPlace.repository = rig.read();
-    const jobs = [inPlace.fromBackup(id)];
-    if (IS_LONG) jobs.push(inPlace.fromDirectory(to));
-    for (const job of jobs) {
+    for (const job of [inPlace.fromBackup(id), inPlace.fromDirectory(to)]) {
       await inPlace.restore(job);
       expect(rig.differences(path, "--exclude=/.mirrorfarm-aside")).toBe("*deleting   plain/local");
       expect(blocks(path)).toBe(blocks(rig.data));
     }
     expect(inPlace.tasks[0]).toBe("plan with backup");
-    if (!IS_LONG) return;
 
     // On other machines, the application has other ids.
     rig.shell(`chown 50:60 '${path}'; rm '${path}/plain/local'`);
@@ -88,11 +85,11 @@ test("--path restores one file or folder, and names a path that the backup lacks
     return rig.shell(`cd '${to}${rig.path}'; find . ! -type d | sort | xargs; cat sub/file`);
   };
   expect(await restore("sub/")).toBe("./sub/fifo ./sub/file\nx");
-  if (IS_LONG) expect(await restore("sub/file")).toBe("./sub/file\nx");
+  expect(await restore("sub/file")).toBe("./sub/file\nx");
   await expect(restore("su")).rejects.toThrow("is not in this backup");
 });
 
-if (IS_LONG) {
+describe("unusual sources and destinations", EXTRA, () => {
   test.each([
     ["chmod 1777 .; mkfifo fifo; ln -s quota symlink", "plan with backup"],
     ["ln quota link", "plan"],
@@ -174,4 +171,4 @@ if (IS_LONG) {
       "cannot store all attributes",
     );
   });
-}
+});

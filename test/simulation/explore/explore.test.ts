@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { shortOrLong } from "#model/testing/length.ts";
 import { DEFAULT_BOUNDS } from "./bounds.ts";
 import { counterexampleOf } from "./counterexample.ts";
 import { explore } from "./explore.ts";
@@ -7,16 +8,15 @@ import { explore } from "./explore.ts";
  * The short run explores two faults with a shared clock and `a` as primary, and one fault with free
  * clocks. `npm run test:long -- sim` adds the other start and one more fault.
  */
-const isLong = process.env["MIRRORFARM_LONG"] === "1";
-const MINUTES_MAX = isLong ? 240 : 5;
+const MINUTES_MAX = shortOrLong(5, 240);
 
 const search = (clocks: "together" | "free", depthMax = Number.POSITIVE_INFINITY) => {
   const { budget, epochsMax } = DEFAULT_BOUNDS[clocks];
-  const faults = budget.faults + (isLong ? 1 : 0);
+  const faults = budget.faults + shortOrLong(0, 1);
   const bounds = { epochsMax, budget: { ...budget, faults }, statesMax: 60_000_000, depthMax };
   const hasSharedClock = clocks === "together";
-  const starts = hasSharedClock && !isLong ? { primaries: ["a"] as const } : {};
-  return explore({ hasSharedClock, resetsWhenIdle: false, ...bounds, ...starts });
+  const primaries = (["a", "b"] as const).slice(0, hasSharedClock ? shortOrLong(1, 2) : 2);
+  return explore({ hasSharedClock, resetsWhenIdle: false, ...bounds, primaries });
 };
 
 describe("exhaustive exploration of a pair and its witness", () => {
@@ -69,7 +69,7 @@ describe("exhaustive exploration of a pair and its witness", () => {
         hasSharedClock: true,
         resetsWhenIdle: false,
         epochsMax,
-        budget: { ...budget, faults: isLong ? 2 : 1 },
+        budget: { ...budget, faults: shortOrLong(1, 2) },
         statesMax: 60_000_000,
         depthMax: Number.POSITIVE_INFINITY,
       });

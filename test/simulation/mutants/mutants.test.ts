@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { partUnless } from "#model/testing/length.ts";
 import { mutate } from "./mutant.ts";
-import { runMutants } from "./run-mutants.ts";
+import { runMutant } from "./run-mutants.ts";
 import { MUTANTS } from "./table.ts";
 
 const EXPECTED_VIOLATIONS: Readonly<Record<string, string>> = {
@@ -15,9 +16,7 @@ const EXPECTED_VIOLATIONS: Readonly<Record<string, string>> = {
   M33: "S10",
   M35: "S4",
 };
-/** The others take minutes, and run with `npm run sim -- --mutants` or in the long test run. */
-const IN_CI = ["M06", "M09", "M35"];
-const isLong = process.env["MIRRORFARM_LONG"] === "1";
+const CORE = ["M06", "M09", "M35"];
 
 const sourceOf = (file: string): string =>
   readFileSync(fileURLToPath(new URL(`../../../${file}`, import.meta.url)), "utf8");
@@ -37,18 +36,11 @@ test("a missing or ambiguous pattern throws", () => {
   expect(() => mutate({ ...mutant, find: "x" }, "x and x")).toThrow("2 times");
 });
 
-test(
-  "each mutant is detected, as a violation of the expected guarantee",
-  async () => {
-    const results = await runMutants(
-      MUTANTS.filter((m) => isLong || IN_CI.includes(m.id)),
-      () => {},
-    );
-    const missed = results.filter((v) => v.caughtBy === null);
-    expect(missed).toEqual([]);
-    for (const { id, invariant } of results.filter((v) => v.id in EXPECTED_VIOLATIONS)) {
-      expect(invariant?.split(":")[0], id).toBe(EXPECTED_VIOLATIONS[id]);
-    }
-  },
-  isLong ? 120 * 60_000 : 300_000,
-);
+for (const mutant of MUTANTS) {
+  const { id } = mutant;
+  test(`${id} is detected`, { ...partUnless(CORE.includes(id)), timeout: 4_500_000 }, async () => {
+    const { invariant, runError } = await runMutant(mutant);
+    expect(invariant, runError ?? mutant.description).not.toBeNull();
+    if (id in EXPECTED_VIOLATIONS) expect(invariant?.split(":")[0]).toBe(EXPECTED_VIOLATIONS[id]);
+  });
+}

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { extraUnless } from "#model/testing/length.ts";
 import { SimHeartbeats } from "../sim/sim-heartbeats.ts";
 import { Scenario, type ScenarioOptions } from "../sim/testing/scenario.ts";
 import type { ScenarioNode } from "../sim/testing/scenario-node.ts";
@@ -41,17 +41,19 @@ describe.each([
   ["default", 22_000],
   ["tolerant", 40_000],
 ] as const)("with %s timers", (profile, outageMs) => {
-  test.each(IS_LONG ? [0, 22_000, 40_000] : [outageMs])(
-    "each primary in turn reboots, %i ms into the outage",
-    async (ms) => {
-      const w = await withoutWitness(ms, { profile });
-      await reboot(w, w.a, w.b);
-      await reboot(w, w.b, w.a);
-      w.heal();
-      await w.runUntilInSync();
-      expect(w.record?.primary).toBe("a");
-    },
-  );
+  for (const ms of [0, 22_000, 40_000])
+    test(
+      `each primary in turn reboots, ${ms} ms into the outage`,
+      extraUnless(ms === outageMs),
+      async () => {
+        const w = await withoutWitness(ms, { profile });
+        await reboot(w, w.a, w.b);
+        await reboot(w, w.b, w.a);
+        w.heal();
+        await w.runUntilInSync();
+        expect(w.record?.primary).toBe("a");
+      },
+    );
 
   test("the secondary reboots, then the primary", async () => {
     const w = await withoutWitness(0, { profile });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { extraUnless } from "#model/testing/length.ts";
 import { Scenario } from "../sim/testing/scenario.ts";
 
 /**
@@ -62,29 +62,33 @@ function mayServe(w: Scenario): boolean {
 }
 
 describe.each(Object.keys(CUTS) as (keyof typeof CUTS)[])("cut: %s", (cut) => {
-  // The short form pairs each cut with two faults, so that every fault occurs at least twice.
+  // The core pairs each cut with two faults, so that every fault occurs at least twice.
   const row = Object.keys(CUTS).indexOf(cut);
-  const faults = Object.keys(FAULTS).filter((_, column) => IS_LONG || (row + column) % 5 === 4);
 
-  test.each(faults)("a node serves after this fault: %s", async (fault) => {
-    for (const isCutFirst of [true, false]) {
-      const w = await Scenario.inSync();
-      await w.runFor(2000);
-      if (isCutFirst) {
-        w.cut(...CUTS[cut]);
-        await w.runFor(10_000);
-      }
-      await FAULTS[fault]?.(w);
-      w.cut(...CUTS[cut]);
-      if (!mayServe(w)) continue;
-      await w.runUntil(
-        `a node serves, cut first: ${isCutFirst}`,
-        () => w.leader() !== null,
-        90_000,
-      );
-      w.heal();
-      await w.runUntilInSync(90_000);
-      expect(w.acknowledgedCount).toBeGreaterThan(0);
-    }
-  });
+  for (const [column, fault] of Object.keys(FAULTS).entries())
+    test(
+      `a node serves after this fault: ${fault}`,
+      extraUnless((row + column) % 5 === 4),
+      async () => {
+        for (const isCutFirst of [true, false]) {
+          const w = await Scenario.inSync();
+          await w.runFor(2000);
+          if (isCutFirst) {
+            w.cut(...CUTS[cut]);
+            await w.runFor(10_000);
+          }
+          await FAULTS[fault]?.(w);
+          w.cut(...CUTS[cut]);
+          if (!mayServe(w)) continue;
+          await w.runUntil(
+            `a node serves, cut first: ${isCutFirst}`,
+            () => w.leader() !== null,
+            90_000,
+          );
+          w.heal();
+          await w.runUntilInSync(90_000);
+          expect(w.acknowledgedCount).toBeGreaterThan(0);
+        }
+      },
+    );
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { stallThresholds, TIMER_PROFILES, type TimerProfile } from "#model/quorum/timers.ts";
-import { IS_LONG } from "#model/testing/length.ts";
+import { extraUnless } from "#model/testing/length.ts";
 import { Client } from "../sim/client.ts";
 import { cutLinks } from "../sim/faults/fault.ts";
 import type { Thread } from "../sim/machine.ts";
@@ -90,21 +90,20 @@ describe.each(PROFILES)("with the %s profile", (profile) => {
     ["a blocked data thread", hang("data"), diskPauseMs],
     ["a blocked fsync", hang("helper"), diskPauseMs],
   ] as const;
-  // The short form runs each stall with one profile.
-  const chosen = stalls.filter((_, at) => IS_LONG || PROFILES[at % PROFILES.length] === profile);
+  // The core runs each stall with one profile.
+  for (const [at, [name, stall, durationMs]] of stalls.entries())
+    describe(name, extraUnless(PROFILES[at % PROFILES.length] === profile), () => {
+      test.each(["up", "down"])("only delays a pair while the witness is %s", async (witness) => {
+        const setup = await pair(profile);
+        setup.world.controlPlane.faults.isDown = witness === "down";
+        for (const node of setup.world.both()) await expectHarmless(setup, node, stall, durationMs);
+      });
 
-  describe.each(chosen)("%s", (_, stall, durationMs) => {
-    test.each(["up", "down"])("only delays a pair while the witness is %s", async (witness) => {
-      const setup = await pair(profile);
-      setup.world.controlPlane.faults.isDown = witness === "down";
-      for (const node of setup.world.both()) await expectHarmless(setup, node, stall, durationMs);
+      test("only delays a lone primary", async () => {
+        const setup = await lonePrimary(profile);
+        await expectHarmless(setup, setup.world.a, stall, durationMs);
+      });
     });
-
-    test("only delays a lone primary", async () => {
-      const setup = await lonePrimary(profile);
-      await expectHarmless(setup, setup.world.a, stall, durationMs);
-    });
-  });
 });
 
 test("a main thread that waits for the state disk does not act on old heartbeats", async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { PART, shortOrLong } from "#model/testing/length.ts";
 import { runBatch } from "./batch.ts";
 import { SWARM } from "./faults/all.ts";
 import { planOf } from "./swarm.ts";
@@ -8,7 +8,7 @@ import { SHORT_BATCH } from "./testing/short-batch.ts";
 /** The seeds are fixed, so that the result depends on the code alone. */
 const FIRST_SEED = 1000;
 const SEEDS_PER_ROUND = 220;
-const ROUNDS = Number(process.env["MIRRORFARM_ROUNDS"] || 5);
+const ROUNDS = Number(process.env["MIRRORFARM_ROUNDS"] || shortOrLong(1, 5));
 
 /** The seeds of the first round that inject a kind of fault that no earlier seed does. */
 function representatives(): readonly number[] {
@@ -70,17 +70,13 @@ test.each([
   await expectNoViolation(seed, 1, kinds.split(" "));
 });
 
-if (IS_LONG) {
-  const seeds = SEEDS_PER_ROUND * ROUNDS;
-  test(
-    `${seeds} fixed seeds break no invariant, and cover every required case`,
-    async () => {
-      expect(await expectNoViolation(FIRST_SEED, seeds)).toEqual([]);
-    },
-    2_700_000 * ROUNDS,
-  );
-} else {
-  test.each(representatives())("seed %i breaks no invariant", async (seed) => {
-    await expectNoViolation(seed, 1);
-  });
-}
+test.each(representatives())("seed %i breaks no invariant", async (seed) => {
+  await expectNoViolation(seed, 1);
+});
+
+test("consecutive seeds break no invariant, and cover every required case", {
+  ...PART,
+  timeout: 2_700_000 * ROUNDS,
+}, async () => {
+  expect(await expectNoViolation(FIRST_SEED, SEEDS_PER_ROUND * ROUNDS)).toEqual([]);
+});

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { shortOrLong } from "#model/testing/length.ts";
 import { Client } from "./client.ts";
 import { cutWitness } from "./faults/fault.ts";
 import { pairInSync } from "./testing/pair.ts";
 
-const SEEDS = Array.from({ length: IS_LONG ? 5 : 2 }, (_, index) => 4_500_000 + index);
+const SEEDS = Array.from({ length: shortOrLong(2, 5) }, (_, index) => 4_500_000 + index);
 
 test.each(SEEDS)(
   "without the witness, each primary hands over at its reboot (seed %i)",

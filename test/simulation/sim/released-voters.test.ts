@@ -1,7 +1,7 @@
 import { execFile, spawnSync } from "node:child_process";
 import { promisify } from "node:util";
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { partUnless, shortOrLong } from "#model/testing/length.ts";
 import { LAST_RELEASE } from "../../setup/last-release.ts";
 
 const cwd = import.meta.dirname;
@@ -16,19 +16,20 @@ async function run(voters: string, command: string): Promise<unknown> {
   return JSON.parse(stdout);
 }
 
-describe.skipIf(!hasRelease).each(IS_LONG ? ["a", "b", "witness", "b,witness"] : ["b,witness"])(
-  "with the last release as %s (needs the git history)",
-  { timeout: IS_LONG ? 1_800_000 : 180_000 },
-  (voters) => {
-    test("exploration finds no violation", async () => {
-      const result = await run(voters, `../explore/cli.ts --faults ${IS_LONG ? 2 : 1}`);
-      expect(result).toMatchObject({ violation: null, isComplete: true });
-    });
+for (const voters of ["a", "b", "witness", "b,witness"])
+  describe.skipIf(!hasRelease)(
+    `with the last release as ${voters} (needs the git history)`,
+    { ...partUnless(voters === "b,witness"), timeout: shortOrLong(180_000, 1_800_000) },
+    () => {
+      test("exploration finds no violation", async () => {
+        const result = await run(voters, `../explore/cli.ts --faults ${shortOrLong(1, 2)}`);
+        expect(result).toMatchObject({ violation: null, isComplete: true });
+      });
 
-    test("simulation finds no violation", async () => {
-      const seeds = IS_LONG ? 100 : 3;
-      const result = await run(voters, `cli.ts --seeds ${seeds} --kinds ${KINDS} --tie-breaker`);
-      expect(result).toMatchObject({ seeds, violations: [] });
-    });
-  },
-);
+      test("simulation finds no violation", async () => {
+        const seeds = shortOrLong(3, 100);
+        const result = await run(voters, `cli.ts --seeds ${seeds} --kinds ${KINDS} --tie-breaker`);
+        expect(result).toMatchObject({ seeds, violations: [] });
+      });
+    },
+  );

@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { runBatch } from "./batch.ts";
 import { runPlan } from "./run.ts";
 import { planOf } from "./swarm.ts";
@@ -9,8 +8,8 @@ import { SHORT_BATCH } from "./testing/short-batch.ts";
 const SEED_WITH_IDLE_TIME = 2;
 
 describe("determinism", () => {
-  test.each(IS_LONG ? [7, 8] : [7])("seed %i gives the same trace twice", async (seed) => {
-    const plan = planOf(seed, 120 / 3600);
+  test("a seed gives the same trace twice", async () => {
+    const plan = planOf(7, 120 / 3600);
     const [first, second] = [await runPlan(plan), await runPlan(plan)];
     expect(second.hash).toBe(first.hash);
     expect(second.steps).toBe(first.steps);

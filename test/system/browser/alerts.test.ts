@@ -1,4 +1,5 @@
 /** The alert and access pages in front of a real control plane. */
+// @module-tag extra
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { signatureHeaders } from "../../../functions/operations/alerts/send-webhook.ts";

@@ -1,4 +1,5 @@
 /** Tests the fleet table, drills, drains and rollouts against the real API, with fake agents. */
+// @module-tag extra
 import { readFileSync } from "node:fs";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag extra
 import { expect, onTestFinished, test } from "vitest";
 import { TestServer } from "../../../functions/testing/test-server.ts";
 import { HAS_CHROMIUM, problemsOn, SKIP_NOTE } from "./browser.ts";

@@ -1,4 +1,5 @@
 /** A cluster on AWS with its own bucket, under a self-hosted control plane. */
+// @module-tag extra
 import { expect, test } from "vitest";
 import { eventually } from "../../site/use-site.ts";
 import { Guide } from "./guide.ts";

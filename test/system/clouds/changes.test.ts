@@ -1,4 +1,5 @@
 /** Runs the commands of the guide to changing a cluster, while a client commits. */
+// @module-tag part
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { BALANCER, PUBLIC_BALANCER } from "../../../demo/cloud-emulator/testing/provider/layout.ts";

@@ -1,4 +1,5 @@
 /** A first `cluster create` fails, and is repeated with other options. No machine boots. */
+// @module-tag extra
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { registrationsIn } from "../../../command/cloud/stack-outputs.ts";

@@ -1,4 +1,5 @@
 /** Runs the cloud guides' commands: creates clusters in empty accounts, fails over, and deletes them. */
+// @module-tag part
 import { describe, expect, test } from "vitest";
 import { HOST } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { ROOT } from "../../../packaging/sources.ts";

@@ -1,4 +1,5 @@
 /** A vendor's module and an nginx farm in one project, with a private and a public endpoint. */
+// @module-tag part
 import { describe, expect, test } from "vitest";
 import { BALANCER, PUBLIC_BALANCER } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { eventually } from "../../site/use-site.ts";

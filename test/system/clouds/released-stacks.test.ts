@@ -1,4 +1,5 @@
 /** Updates the stacks of earlier releases, and recreates a deleted one. No machine boots. */
+// @module-tag extra
 import { beforeEach, describe, expect, test } from "vitest";
 import {
   ACCOUNT,

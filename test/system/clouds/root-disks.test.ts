@@ -1,4 +1,5 @@
 /** Debian's own layout, where only PostgreSQL's data is on the data disk. */
+// @module-tag extra
 import { test } from "vitest";
 import { postgresVersion, psql } from "../../site/databases.ts";
 import { SqlClient } from "../../site/sql-client.ts";

@@ -1,4 +1,5 @@
 /** A mirror on AWS without a load balancer. The control machine acts as the VPC's router. */
+// @module-tag extra
 import { expect, test } from "vitest";
 import { HOST } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { eventually } from "../../site/use-site.ts";

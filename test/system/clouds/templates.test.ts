@@ -1,6 +1,6 @@
 /** One command creates each template's cluster, with the .deb's CLI and a self-hosted control plane. */
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { partUnless } from "#model/testing/length.ts";
 import { CLOUD_TEMPLATES } from "../../../command/cloud/applications.ts";
 import { BALANCER } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { eventually } from "../../site/use-site.ts";
@@ -65,24 +65,26 @@ const CHECKS: Readonly<Record<(typeof CLOUD_TEMPLATES)[number], Check>> = {
   apache: web,
 };
 
-describe.skipIf(LACKING !== "").each(IS_LONG ? CLOUD_TEMPLATES : CLOUD_TEMPLATES.slice(0, 1))(
-  `template %s${LACKING}`,
-  (template) => {
-    const cloud = useCloud("deb");
+for (const template of CLOUD_TEMPLATES)
+  describe.skipIf(LACKING !== "")(
+    `template ${template}${LACKING}`,
+    partUnless(template === CLOUD_TEMPLATES[0]),
+    () => {
+      const cloud = useCloud("deb");
 
-    test("serves its clients after the loss of a VM", async () => {
-      await cloud.startServer();
-      const output = await cloud.workstation.type(
-        `mirrorfarm cluster create shop --cloud gcp --region europe-west1 --subnets default --template ${template} --timeout 3m`,
-      );
-      expect(output).toContain("is Protected");
-      expect(output).toMatch(/^checked the zones.*^Estimate: about \d+ USD/ms);
-      expect(await cloud.workstation.type("mirrorfarm status")).toContain(`${BALANCER}:`);
-      // Below the shortest idle timeout, which is Azure's.
-      expect(
-        Number(await cloud.site.on("node2", "cat /proc/sys/net/ipv4/tcp_keepalive_time")),
-      ).toBeLessThan(240);
-      await CHECKS[template](cloud, output);
-    });
-  },
-);
+      test("serves its clients after the loss of a VM", async () => {
+        await cloud.startServer();
+        const output = await cloud.workstation.type(
+          `mirrorfarm cluster create shop --cloud gcp --region europe-west1 --subnets default --template ${template} --timeout 3m`,
+        );
+        expect(output).toContain("is Protected");
+        expect(output).toMatch(/^checked the zones.*^Estimate: about \d+ USD/ms);
+        expect(await cloud.workstation.type("mirrorfarm status")).toContain(`${BALANCER}:`);
+        // Below the shortest idle timeout, which is Azure's.
+        expect(
+          Number(await cloud.site.on("node2", "cat /proc/sys/net/ipv4/tcp_keepalive_time")),
+        ).toBeLessThan(240);
+        await CHECKS[template](cloud, output);
+      });
+    },
+  );

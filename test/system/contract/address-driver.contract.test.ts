@@ -5,10 +5,10 @@
  */
 // Preloaded, because the import takes seconds on a busy machine and would count towards a move.
 import "@aws-sdk/client-ec2";
+import { extraUnless } from "#model/testing/length.ts";
 import "@aws-sdk/client-elastic-load-balancing-v2";
 import "@aws-sdk/client-route-53";
 import { afterAll, describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import type { CloudServer } from "../../../demo/cloud-emulator/core/cloud-server.ts";
 import type { FaultKind } from "../../../demo/cloud-emulator/core/faults.ts";
 import { type CloudTime, SteppedTime } from "../../../demo/cloud-emulator/core/time.ts";
@@ -47,9 +47,8 @@ const RIGS = [
 /** The tests mostly wait, so they run concurrently, each with its own cloud and control plane. */
 describe.concurrent.each(RIGS)("$name", (rig) => {
   const called = new Set<string>();
-  /** A short run tests a different quarter of the faults on each driver, so each fault still reaches every cloud. */
-  const faultsFor = (faults: readonly FaultKind[]) =>
-    faults.filter((_, at) => IS_LONG || (at + RIGS.indexOf(rig)) % 4 === 0);
+  /** The core tests a different quarter of the faults on each driver, so each fault still reaches every cloud. */
+  const sample = (at: number) => extraUnless((at + RIGS.indexOf(rig)) % 4 === 0);
 
   async function withCloud(run: (fixture: Fixture) => Promise<void>): Promise<void> {
     const time = new SteppedTime(TIME_FACTOR);
@@ -86,29 +85,31 @@ describe.concurrent.each(RIGS)("$name", (rig) => {
       ]);
     }));
 
-  test.each(faultsFor(READ_FAULTS))("converges despite the read fault %s", (kind) =>
-    withCloud(async ({ mover, cloud }) => {
-      mover.setPrimary(1, "node1");
-      await mover.settled();
-      for (const operation of rig.reads) {
-        cloud.faults.plan({ kind, operation, times: 2, delayMs: 5_000 });
-      }
-      mover.setPrimary(2, "node2");
-      await mover.settled();
-    }),
-  );
+  for (const [at, kind] of READ_FAULTS.entries())
+    test(`converges despite the read fault ${kind}`, sample(at), () =>
+      withCloud(async ({ mover, cloud }) => {
+        mover.setPrimary(1, "node1");
+        await mover.settled();
+        for (const operation of rig.reads) {
+          cloud.faults.plan({ kind, operation, times: 2, delayMs: 5_000 });
+        }
+        mover.setPrimary(2, "node2");
+        await mover.settled();
+      }),
+    );
 
   const moveFaults =
     rig.isLongRunning === true ? [...MOVE_FAULTS, "failLater" as const] : MOVE_FAULTS;
-  test.each(faultsFor(moveFaults))("converges despite the write fault %s", (kind) =>
-    withCloud(async ({ mover, cloud }) => {
-      for (const operation of rig.moves) {
-        cloud.faults.plan({ kind, operation, times: 2, delayMs: CALL_DELAY_MS });
-      }
-      mover.setPrimary(2, "node2");
-      await mover.settled();
-    }),
-  );
+  for (const [at, kind] of moveFaults.entries())
+    test(`converges despite the write fault ${kind}`, sample(at), () =>
+      withCloud(async ({ mover, cloud }) => {
+        for (const operation of rig.moves) {
+          cloud.faults.plan({ kind, operation, times: 2, delayMs: CALL_DELAY_MS });
+        }
+        mover.setPrimary(2, "node2");
+        await mover.settled();
+      }),
+    );
 
   test("restores an address that was deleted externally", () =>
     withCloud(async ({ mover, world }) => {

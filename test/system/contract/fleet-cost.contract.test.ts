@@ -1,4 +1,5 @@
 /** Counts the store reads and writes of the fleet table and its index. */
+// @module-tag extra
 import { BatchWriteItemCommand } from "@aws-sdk/client-dynamodb";
 import { afterAll, describe, expect, test } from "vitest";
 import { EmulatedTables } from "../../../demo/cloud-emulator/testing/aws/dynamodb/emulated-tables.ts";

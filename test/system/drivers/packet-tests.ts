@@ -2,12 +2,9 @@
  * End-to-end tests of a platform's address drivers, with one module per driver. After the primary
  * is killed, client packets must reach the other node, even if an older epoch's call completes
  * late.
- *
- * The short form kills once, with accelerated cloud time. The long form uses typical cloud delays
- * and random faults, and prints the clients' downtime.
  */
-import { afterAll, beforeAll, expect, onTestFailed, test } from "vitest";
-import { IS_LONG, ROUNDS } from "#model/testing/length.ts";
+import { expect, onTestFinished, test } from "vitest";
+import { PART, ROUNDS, shortOrLong } from "#model/testing/length.ts";
 import { other } from "../../lab/cluster.ts";
 import { Prng } from "../../simulation/sim/prng.ts";
 import { FailoverMetrics } from "./measures.ts";
@@ -15,46 +12,46 @@ import { planRandomFaults } from "./random-faults.ts";
 import type { Platform } from "./rigs.ts";
 import { DriversWorld } from "./world.ts";
 
-const KILLS = 20 * ROUNDS;
+const KILLS = shortOrLong(2, 20 * ROUNDS);
 const KILL_MS_MAX = 600_000;
 
-/** Each test file calls this once and gets its own cluster. */
+async function createWorld(
+  options: Parameters<typeof DriversWorld.create>[0],
+): Promise<DriversWorld> {
+  const world = await DriversWorld.create(options);
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === "fail") console.log(world.cluster.logs());
+    expect(await world.end()).toEqual([]);
+  });
+  return world;
+}
+
 export function definePacketTests(platform: Platform): void {
-  let world: DriversWorld;
-
-  beforeAll(async () => {
-    world = await DriversWorld.create({
+  test("every address moves to the new primary and is restored after an older epoch's delayed call", async () => {
+    const world = await createWorld({
       platform,
-      timeFactor: IS_LONG ? 1 : 5,
-      delaysFirstMoves: !IS_LONG,
-      hasTypicalDelays: IS_LONG,
+      timeFactor: 5,
+      delaysFirstMoves: true,
+      hasTypicalDelays: false,
       // Addresses start on node1, so preferring node2 makes each move once before the kill.
-      defaultPrimary: IS_LONG ? "alone" : "node2",
+      defaultPrimary: "node2",
     });
-  }, 180_000);
+    const reverted = await oneKill(world);
+    // The other platforms reject a call that is based on stale state.
+    if (platform === "aws") expect(reverted).not.toEqual([]);
+  });
 
-  afterAll(async () => {
-    expect(await world?.end()).toEqual([]);
-  }, 60_000);
-
-  if (IS_LONG) {
-    test(
-      "every address follows repeated failovers under random cloud faults",
-      () => manyKills(world),
-      KILLS * KILL_MS_MAX,
-    );
-  } else {
-    test("every address moves to the new primary and is restored after an older epoch's delayed call", async () => {
-      const reverted = await oneKill(world);
-      // The other platforms reject a call that is based on stale state.
-      if (platform === "aws") expect(reverted).not.toEqual([]);
-    });
-  }
+  test("every address follows repeated failovers under random cloud faults", {
+    ...PART,
+    timeout: KILLS * KILL_MS_MAX,
+  }, async () => {
+    const delays = { timeFactor: 1, delaysFirstMoves: false, hasTypicalDelays: true };
+    await manyKills(await createWorld({ platform, ...delays, defaultPrimary: "alone" }));
+  });
 }
 
 /** Returns the modules whose address a delayed call briefly moved back. */
 async function oneKill(world: DriversWorld): Promise<readonly string[]> {
-  onTestFailed(() => console.log(world.cluster.logs()));
   const primary = await world.waitUntilPaired();
   await Promise.all(world.modules.map(({ module }) => world.waitUntilConverged(module, null)));
   await world.kill(primary);
@@ -84,7 +81,6 @@ async function oneKill(world: DriversWorld): Promise<readonly string[]> {
 async function manyKills(world: DriversWorld): Promise<void> {
   const seed = Date.now() % 1_000_000;
   console.log(`faults of seed ${seed}`);
-  onTestFailed(() => console.log(`seed ${seed}\n${world.cluster.logs()}`));
   const measures = new FailoverMetrics(world);
   for (let kill = 1; kill <= KILLS; kill += 1) {
     const primary = await world.waitUntilPaired();

@@ -1,12 +1,13 @@
 /** Fault scenarios C01, C35 and C44: Mirrorfarm's own processes are killed or upgraded. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
+import { shortOrLong } from "#model/testing/length.ts";
 import { agentProcessId, dataProcessId, guardProcessId } from "../../lab/agent-process.ts";
 import { type NodeName, other } from "../../lab/cluster.ts";
 import { waitFor } from "../../lab/command.ts";
 import { installRelease } from "../../lab/release.ts";
 import { stableProcesses } from "./observe-node.ts";
-import { type Scenario, shortOrLong } from "./scenario.ts";
+import type { Scenario } from "./scenario.ts";
 import { LONG_WAIT_MS, SHORT_WAIT_MS, type World } from "./world.ts";
 
 function sendSignal(id: number | null, name: NodeJS.Signals): void {
@@ -77,8 +78,8 @@ const upgraded: Scenario = {
   id: "C35",
   title: "upgrading the agents to the next release, secondary first, stops nothing",
   async run(world, primary) {
-    // The long form also downgrades again, because the next scenario expects the original release.
-    for (const releasesAhead of shortOrLong([1], [1, 0])) {
+    // Downgrades again, because the next scenario expects the original release.
+    for (const releasesAhead of [1, 0]) {
       for (const node of [other(primary), primary]) {
         installRelease(world.machine(node), releasesAhead);
         await expectSurvival(world, "C35", node, () =>

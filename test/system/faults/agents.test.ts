@@ -1,17 +1,17 @@
 /** Agents that stay down, cannot start, or run twice with one identity. */
+import { describe } from "vitest";
+import { PART } from "#model/testing/length.ts";
 import { agentDownScenarios, agentRestartScenarios } from "./agent-scenarios.ts";
 import { cloneScenarios, slowCloneScenarios } from "./clone-scenarios.ts";
 import { runScenarios } from "./run-scenarios.ts";
-import { shortOrLong } from "./scenario.ts";
+import { asExtra } from "./scenario.ts";
 
-runScenarios(
-  [
-    ...shortOrLong([], agentRestartScenarios),
-    ...agentDownScenarios,
-    ...cloneScenarios,
-    ...shortOrLong([], slowCloneScenarios),
-  ],
-  {
+describe("missing and cloned agents", () =>
+  runScenarios([...agentDownScenarios, ...cloneScenarios, ...slowCloneScenarios.map(asExtra)], {
     fromSources: true,
-  },
+  }));
+
+// On a busy host, an agent's start outlasts these leases.
+describe("restarts within a short lease (runs alone)", PART, () =>
+  runScenarios(agentRestartScenarios, { fromSources: true }),
 );

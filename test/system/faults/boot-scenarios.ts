@@ -1,9 +1,10 @@
 /** Fault scenarios C24 to C27: both machines lose power, and boot in different orders. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
+import { shortOrLong } from "#model/testing/length.ts";
 import { type NodeName, other } from "../../lab/cluster.ts";
 import { stableProcesses } from "./observe-node.ts";
-import { type Scenario, shortOrLong } from "./scenario.ts";
+import type { Scenario } from "./scenario.ts";
 import { LONG_WAIT_MS, SHORT_WAIT_MS, type World } from "./world.ts";
 
 /** Longer than a booting node waits for a preferred one (bootWait). */

@@ -1,8 +1,9 @@
 /** Fault scenarios C14 to C18: the data disk is full, fails, becomes read-only, hangs or is slow. */
 import { expect } from "vitest";
+import { shortOrLong } from "#model/testing/length.ts";
 import { type NodeName, other } from "../../lab/cluster.ts";
 import { type DataDiskFault, injectDiskFault } from "../../lab/faulty-disk/inject-fault.ts";
-import { type Scenario, shortOrLong } from "./scenario.ts";
+import type { Scenario } from "./scenario.ts";
 import { LONG_WAIT_MS, SHORT_WAIT_MS, type World } from "./world.ts";
 
 /** A node retries a failed disk after a minute, or when an operator starts the module. */
@@ -62,7 +63,7 @@ const slow: Scenario = {
   async run(world, primary) {
     await inject(world, other(primary), "slow", 20);
     // Each entry takes several disk operations.
-    const [lines, limitMs] = shortOrLong([20, LONG_WAIT_MS], [500, 5 * LONG_WAIT_MS]);
+    const [lines, limitMs] = [shortOrLong(20, 500), shortOrLong(1, 5) * LONG_WAIT_MS];
     await world.expectNoFailover(primary, () => world.clients.waitForAcks(lines, limitMs));
     await inject(world, other(primary), "ok");
     expect((await world.cluster.view()).witness?.inSync).toHaveLength(2);

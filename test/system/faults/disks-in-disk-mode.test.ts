@@ -1,9 +1,9 @@
 /** With `sync="disk"` a write returns before the disk rejects it, so fsync must report the error. */
 import { failedWriteScenarios, otherDiskScenarios } from "./disk-scenarios.ts";
 import { runScenarios } from "./run-scenarios.ts";
-import { shortOrLong } from "./scenario.ts";
+import { asExtra } from "./scenario.ts";
 
-runScenarios([...failedWriteScenarios, ...shortOrLong([], otherDiskScenarios)], {
+runScenarios([...failedWriteScenarios, ...otherDiskScenarios.map(asExtra)], {
   dataDiskMiB: 96,
   sync: "disk",
 });

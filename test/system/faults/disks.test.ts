@@ -1,7 +1,7 @@
 import { failedWriteScenarios, otherDiskScenarios } from "./disk-scenarios.ts";
 import { runScenarios } from "./run-scenarios.ts";
-import { shortOrLong } from "./scenario.ts";
+import { asExtra } from "./scenario.ts";
 
-runScenarios([...shortOrLong([], failedWriteScenarios), ...otherDiskScenarios], {
+runScenarios([...failedWriteScenarios.map(asExtra), ...otherDiskScenarios], {
   dataDiskMiB: 96,
 });

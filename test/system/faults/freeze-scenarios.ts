@@ -3,10 +3,11 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
+import { shortOrLong } from "#model/testing/length.ts";
 import { type AgentThread, stallThread } from "../../lab/agent-process.ts";
 import { type NodeName, other } from "../../lab/cluster.ts";
 import { stepClock } from "../../lab/wall-clock.ts";
-import { type Scenario, shortOrLong } from "./scenario.ts";
+import type { Scenario } from "./scenario.ts";
 import { SHORT_WAIT_MS, type World } from "./world.ts";
 
 const HOUR_SECONDS = 3600;
@@ -91,7 +92,7 @@ const stalled = (thread: AgentThread, durationMs: number): Scenario => ({
 const BUSY_PROGRAMS = 4;
 
 /** The lab's nodes share the host's CPUs, so both are overloaded. */
-const busy: Scenario = {
+export const busy: Scenario = {
   id: "busy",
   title: "saturating every CPU changes no role",
   async run(world, primary) {
@@ -212,17 +213,14 @@ async function stepClockEverySecond(world: World, node: NodeName, seconds: numbe
   stepClock(world.machine(node), 0);
 }
 
-const FREEZES_MS = shortOrLong([4_000], [1_000, 10_000, 30_000, 60_000, 120_000]);
+export const freezesOf = (ms: number): readonly Scenario[] =>
+  ms > 3_000 ? [frozenPrimary(ms), frozenSecondary(ms), frozenBoth(ms)] : [frozenBoth(ms)];
 
 export const freezeScenarios: readonly Scenario[] = [
   shortFreezes,
   expiredWhileFrozen,
   stalled("main", shortOrLong(3_000, 8_000)),
   stalled("data", shortOrLong(3_000, 8_000)),
-  // Only in the long run, because saturated CPUs would starve concurrent tests.
-  ...shortOrLong([], [busy]),
   clockSteps,
-  ...FREEZES_MS.filter((ms) => ms > 3_000).map(frozenPrimary),
-  ...FREEZES_MS.filter((ms) => ms > 3_000).map(frozenSecondary),
-  ...FREEZES_MS.map(frozenBoth),
+  ...freezesOf(4_000),
 ];

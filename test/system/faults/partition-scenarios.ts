@@ -1,10 +1,11 @@
 /** Fault scenarios C05 to C10: network partitions in one or both directions, and an unreachable control plane. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
+import { shortOrLong } from "#model/testing/length.ts";
 import { other } from "../../lab/cluster.ts";
 import { canStepClocks, stepClock } from "../../lab/wall-clock.ts";
 import { stableProcesses } from "./observe-node.ts";
-import { type Scenario, shortOrLong } from "./scenario.ts";
+import { asExtra, type Scenario } from "./scenario.ts";
 import { SHORT_WAIT_MS } from "./world.ts";
 
 const IN_FLIGHT_MS = 300;
@@ -86,9 +87,9 @@ const witnessThenPeer: Scenario = {
   },
 };
 
-const isolatedPrimary: Scenario = {
+const isolatedPrimary = (outcome: "is replaced" | "gives up"): Scenario => ({
   id: "C08",
-  title: "an isolated primary fences itself despite a clock step, and is replaced",
+  title: `an isolated primary fences itself despite a clock step, and ${outcome}`,
   async run(world, primary) {
     const epoch = await world.epoch();
     const cutAtMs = Date.now();
@@ -100,7 +101,7 @@ const isolatedPrimary: Scenario = {
     await world.timeUntil(`${other(primary)} to take over`, hasFailedOver);
     await world.clients.waitForAcks(5, SHORT_WAIT_MS);
     world.recordMetric("C08", "silence of the address", world.clients.longestSilenceMs(cutAtMs));
-    if (shortOrLong(false, true)) {
+    if (outcome === "gives up") {
       // After giveUpAfter, the fenced node kills the application.
       const isGone = async () => stableProcesses(world.lab, primary).length === 0;
       const limitMs = 45_000;
@@ -115,7 +116,7 @@ const isolatedPrimary: Scenario = {
       if (call.name.includes("write")) expect(code, call.name).not.toBe(0);
     }
   },
-};
+});
 
 const isolatedSecondary: Scenario = {
   id: "C09",
@@ -137,18 +138,16 @@ const isolatedSecondary: Scenario = {
 };
 
 /** A one-way cut must have the same effect as a cut in both directions. */
-const oneWay: Scenario = {
+const oneWay = (isReversed: boolean): Scenario => ({
   id: "C10",
-  title: "a link that is cut in one direction counts as cut, without flapping",
+  title: `a link that is cut in ${isReversed ? "the other" : "one"} direction counts as cut, without flapping`,
   async run(world, primary) {
     const secondary = other(primary);
-    const directions = [
-      [primary, secondary],
-      [secondary, primary],
-      [primary, "control"],
-      ["control", primary],
-    ] as const;
-    for (const [from, to] of shortOrLong(directions.slice(1, 3), [...directions])) {
+    const [first, last] = isReversed ? ["control", secondary] : [secondary, "control"];
+    for (const [from, to] of [
+      [first, primary],
+      [primary, last],
+    ] as const) {
       await world.waitUntilInSync();
       const isBetweenNodes = from !== "control" && to !== "control";
       const mark = await world.mark();
@@ -171,13 +170,15 @@ const oneWay: Scenario = {
       );
     }
   },
-};
+});
 
 export const partitionScenarios: readonly Scenario[] = [
   fullCut,
   withoutWitness,
   witnessThenPeer,
-  isolatedPrimary,
+  isolatedPrimary("is replaced"),
+  asExtra(isolatedPrimary("gives up")),
   isolatedSecondary,
-  oneWay,
+  oneWay(false),
+  asExtra(oneWay(true)),
 ];

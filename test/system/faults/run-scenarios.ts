@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from "vitest";
+import { extraUnless, shortOrLong } from "#model/testing/length.ts";
 import { canStepClocks } from "../../lab/wall-clock.ts";
-import { type Scenario, shortOrLong } from "./scenario.ts";
+import type { Scenario } from "./scenario.ts";
 import { LONG_WAIT_MS, World } from "./world.ts";
 
 const ROUNDS = Number(process.env["MIRRORFARM_ROUNDS"] || 1);
@@ -12,7 +13,7 @@ const SCENARIO_MS_MAX = shortOrLong(300_000, 4_500_000);
  * pair and clients that append continuously. After each, no acknowledged entry may be missing, the
  * pair must be in sync again, and exactly one node may serve. Times are printed, not asserted.
  *
- * `npm test` runs each scenario once in a short form; `npm run test:long -- faults` with the durations
+ * `npm run test:long -- faults` runs each scenario with the durations
  * and counts of the matrix, `--rounds N` times.
  */
 export function runScenarios(
@@ -35,6 +36,7 @@ export function runScenarios(
     for (const scenario of scenarios) {
       test.skipIf(scenario.needsClock === true && !canStepClocks)(
         `${scenario.id}: ${scenario.title}`,
+        { ...extraUnless(!scenario.isExtra), timeout: SCENARIO_MS_MAX },
         async () => {
           onTestFailed(async ({ task }) => {
             const errors = task.result?.errors?.map(({ stack }) => stack).join();
@@ -45,7 +47,6 @@ export function runScenarios(
           await scenario.run(world, primary);
           await world.expectHealthy();
         },
-        SCENARIO_MS_MAX,
       );
     }
 

@@ -1,11 +1,12 @@
 /** Fault scenarios C28 to C31: the witness is slow, sends invalid responses, gets duplicate votes or loses its store. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
+import { shortOrLong } from "#model/testing/length.ts";
 import { other, startControlPlane, stopControlPlane } from "../../lab/cluster.ts";
 import { waitFor } from "../../lab/command.ts";
 import { stepClock } from "../../lab/wall-clock.ts";
 import { WITNESS_FAILURES } from "../../lab/witness-fault.ts";
-import { type Scenario, shortOrLong } from "./scenario.ts";
+import type { Scenario } from "./scenario.ts";
 import { LONG_WAIT_MS, SHORT_WAIT_MS, type World } from "./world.ts";
 
 const slowControlPlane: Scenario = {
@@ -14,7 +15,7 @@ const slowControlPlane: Scenario = {
   async run(world, primary) {
     const fromMs = Date.now();
     await world.expectNoFailover(primary, async () => {
-      for (const delayMs of shortOrLong([500, 5_000], [500, 2_000, 5_000, 20_000])) {
+      for (const delayMs of [500, 5_000, 2_000, 20_000].slice(0, shortOrLong(2, 4))) {
         world.proxy.fault({ kind: "slow", delayMs });
         await sleep(shortOrLong(1_000, 30_000));
       }

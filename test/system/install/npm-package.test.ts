@@ -13,7 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import { whyNoFuse } from "../../../demo/fuse-check.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { hashFile } from "../../../packaging/agent/files.ts";
@@ -22,7 +22,6 @@ import { must, waitFor } from "../../lab/command.ts";
 import { lacking } from "../../setup/needs.ts";
 
 const NO_FUSE = lacking("FUSE", whyNoFuse());
-const LONG_ONLY = IS_LONG ? "" : " (optional: npm run test:long)";
 const INSTALL = "npm install --no-audit --no-fund --prefer-offline";
 /** Without a network, the CDK CLI cannot look for credentials. */
 const OFFLINE = "AWS_EC2_METADATA_DISABLED=true unshare --map-root-user --net";
@@ -95,10 +94,10 @@ test.skipIf(NO_FUSE)(`the demo reaches Protected${NO_FUSE}`, () =>
   expectProtectedDemo("mirrorfarm"),
 );
 
-test.skipIf(NO_FUSE || LONG_ONLY).each([
+test.skipIf(NO_FUSE).each([
   ["global", "--global", "bin"],
   ["local", "", "node_modules/.bin"],
-])(`a %s install from git runs the demo${NO_FUSE || LONG_ONLY}`, async (name, flag, bin) => {
+])(`a %s install from git runs the demo${NO_FUSE}`, EXTRA, async (name, flag, bin) => {
   const prefix = join(folder, `git-${name}`);
   await shell(`git clone --quiet --bare "${ROOT}" ${prefix}.git
     ${INSTALL} ${flag} --prefix ${prefix} git+file://${prefix}.git`);

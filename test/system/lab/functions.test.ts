@@ -4,9 +4,9 @@
  */
 
 import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { ReplicationHistory } from "#model/contract/diagnostics/replication-history.ts";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import { addAlertChannel, receivedAlerts } from "../../lab/alert-receiver.ts";
 import { BareSite } from "../../lab/bare-site.ts";
 import { CLI_ON_NODE, startAgent, startNodes } from "../../lab/cluster.ts";
@@ -143,7 +143,7 @@ test("when the primary loses power, the functions promote the secondary and move
   expect(site.journal("control")).not.toContain("AWS would have refused");
 });
 
-if (IS_LONG) {
+describe("backups", EXTRA, () => {
   test("the functions schedule, list, verify and restore backups", async () => {
     await site.waitForHealth("shop", "Protected");
     await site.on("node1", "echo saved >/srv/shop/file");
@@ -159,4 +159,4 @@ if (IS_LONG) {
     await eventually(() => receivedAlerts(site.lab).join()).toMatch(/backup/i);
     expect(site.journal("control")).not.toContain("AWS would have refused");
   });
-}
+});

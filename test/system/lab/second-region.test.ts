@@ -1,6 +1,6 @@
 /** Runs the Lambda bundles of two Regions over one table. Each test impairs a Region and then powers off a node. */
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { extraUnless } from "#model/testing/length.ts";
 import { addAlertChannel, receivedAlerts } from "../../lab/alert-receiver.ts";
 import { BareSite } from "../../lab/bare-site.ts";
 import { FUNCTIONS_SETTINGS, startAgent, startNodes } from "../../lab/cluster.ts";
@@ -52,46 +52,48 @@ async function impair(region: Case[0], fault: Case[1]): Promise<void> {
   );
 }
 
-test.each(IS_LONG ? CASES : CASES.slice(0, 1))(
-  "with the %s Region %s, the service survives the loss of the %s",
-  async (region, fault, role) => {
-    if (lost !== null) {
-      // The node boots and rejoins during the previous case's outage.
-      await site.boot(lost);
-      startAgent(site.lab, lost);
-      await ledger.expectServing(primary, "PRIM");
-      await impair("first", "healthy");
-      await site.module("shop").command({ kind: "start" });
-      await eventually(async () =>
-        JSON.stringify(await site.waitForView("shop", () => true)),
-      ).not.toContain("regionUnreachable");
-    }
-    const secondary = primary === "node1" ? "node2" : "node1";
-    const starts = await ledger.starts(primary);
-    const alerted = receivedAlerts(site.lab).length;
-    [lost, primary] = role === "primary" ? [primary, secondary] : [secondary, primary];
+for (const [at, [region, fault, role]] of CASES.entries())
+  test(
+    `with the ${region} Region ${fault}, the service survives the loss of the ${role}`,
+    extraUnless(at === 0),
+    async () => {
+      if (lost !== null) {
+        // The node boots and rejoins during the previous case's outage.
+        await site.boot(lost);
+        startAgent(site.lab, lost);
+        await ledger.expectServing(primary, "PRIM");
+        await impair("first", "healthy");
+        await site.module("shop").command({ kind: "start" });
+        await eventually(async () =>
+          JSON.stringify(await site.waitForView("shop", () => true)),
+        ).not.toContain("regionUnreachable");
+      }
+      const secondary = primary === "node1" ? "node2" : "node1";
+      const starts = await ledger.starts(primary);
+      const alerted = receivedAlerts(site.lab).length;
+      [lost, primary] = role === "primary" ? [primary, secondary] : [secondary, primary];
 
-    await impair(region, fault);
-    const failedAtMs = Date.now();
-    await site.powerOff(lost);
-    await ledger.expectServing(primary, "ALONE");
-    console.log(
-      `${region} Region ${fault}, ${role} lost: no write for ${ledger.longestSilenceMs(failedAtMs)} ms`,
-    );
-
-    expect(await ledger.starts(primary)).toEqual(
-      role === "primary" ? [...starts, primary] : starts,
-    );
-    await site.waitForView(
-      "shop",
-      ({ address }) => address.state === "confirmed" && address.wantedNode === primary,
-    );
-    if (role === "primary") {
-      await eventually(() => receivedAlerts(site.lab).slice(alerted)).toContain(
-        `shop failed over from ${lost} to ${primary}`,
+      await impair(region, fault);
+      const failedAtMs = Date.now();
+      await site.powerOff(lost);
+      await ledger.expectServing(primary, "ALONE");
+      console.log(
+        `${region} Region ${fault}, ${role} lost: no write for ${ledger.longestSilenceMs(failedAtMs)} ms`,
       );
-    }
-    expect(site.journal(primary)).not.toContain("quorum now requires the peer");
-    expect(site.journal("control")).not.toContain("AWS would have refused");
-  },
-);
+
+      expect(await ledger.starts(primary)).toEqual(
+        role === "primary" ? [...starts, primary] : starts,
+      );
+      await site.waitForView(
+        "shop",
+        ({ address }) => address.state === "confirmed" && address.wantedNode === primary,
+      );
+      if (role === "primary") {
+        await eventually(() => receivedAlerts(site.lab).slice(alerted)).toContain(
+          `shop failed over from ${lost} to ${primary}`,
+        );
+      }
+      expect(site.journal(primary)).not.toContain("quorum now requires the peer");
+      expect(site.journal("control")).not.toContain("AWS would have refused");
+    },
+  );

@@ -2,6 +2,7 @@
  * Continuous backups in a cluster. Only in `npm run test:long`. MIRRORFARM_RESTORES sets the number
  * of random restores, and SEAWEEDFS names a `weed` program that replaces the S3 emulator.
  */
+// @module-tag part
 import { setTimeout as sleep } from "node:timers/promises";
 import { assert, describe, expect, test } from "vitest";
 import type { Period } from "#model/backup/restore-point.ts";

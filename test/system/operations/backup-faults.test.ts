@@ -1,4 +1,5 @@
 /** Backups and restores of both databases under load, with power cuts. Only in `npm run test:long`. */
+// @module-tag extra
 import { assert, expect, test } from "vitest";
 import { dataProcessId } from "../../lab/agent-process.ts";
 import { readIfThere } from "../../lab/read-if-there.ts";

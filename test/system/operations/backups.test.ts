@@ -1,6 +1,6 @@
 /** The commands of docs/guides/backups.md, with PostgreSQL and an S3 server outside the cluster. */
 import { assert, describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import { addAlertChannel, receivedAlerts } from "../../lab/alert-receiver.ts";
 import { protectDatabase, serveOnClient } from "../../site/backups.ts";
 import { installedDatabases } from "../../site/databases.ts";
@@ -43,7 +43,7 @@ describe.skipIf(LACKING !== "")(`the backup guide${LACKING}`, () => {
     expect(await site.cli("status")).toMatch(/db: Current, last backup .* ago, last check .* ago/);
     const before = new Date().toISOString();
     await site.lab.machine("client").mustExec([...database.client, "-c", "DROP TABLE commits"]);
-    if (IS_LONG) await site.cli("backup now db");
+    await site.cli("backup now db");
     expect(await sql.verify()).toBe(false);
     const joinedAt = () =>
       site.on("node2", "stat -c %z /var/lib/mirrorfarm/modules/db/copy-joined");
@@ -51,55 +51,55 @@ describe.skipIf(LACKING !== "")(`the backup guide${LACKING}`, () => {
     await follow("Undo a mistake", before);
     await expectRestored(saved);
     // The full resync into another history would have replaced this marker.
-    if (IS_LONG) expect(await joinedAt()).toBe(joined);
+    expect(await joinedAt()).toBe(joined);
     expect(await site.cli("replication aside ls db")).toContain(`${database.dataDirectory}/`);
     await eventually(() => receivedAlerts(site.lab)).toContain("db was restored to earlier data");
     await eventually(() => receivedAlerts(site.lab)).toContain("db is Protected after its restore");
   });
 
-  if (!IS_LONG) return;
+  describe("after that restore", EXTRA, () => {
+    test("undoes the restore, and then that undo", async () => {
+      saved = sql.acknowledged;
+      await follow("Undo a restore");
+      expect(await sql.verify()).toBe(false);
+      await follow("Undo a restore");
+      await expectRestored(saved);
+    });
 
-  test("undoes the restore, and then that undo", async () => {
-    saved = sql.acknowledged;
-    await follow("Undo a restore");
-    expect(await sql.verify()).toBe(false);
-    await follow("Undo a restore");
-    await expectRestored(saved);
-  });
+    test("restores to a directory, adopts it, verifies, and works with plain restic", async () => {
+      saved = sql.acknowledged;
+      await site.cli("backup now db");
+      await follow("Restore to a directory");
+      await follow("Adopt your own base backup");
+      await expectRestored(saved);
+      await follow("Verify the repository");
+      await follow("Restore with plain restic");
+      await site.on(
+        "control",
+        `cd; mirrorfarm module validate db.safe; test -s restored${database.dataDirectory}/global/pg_control`,
+      );
+    });
 
-  test("restores to a directory, adopts it, verifies, and works with plain restic", async () => {
-    saved = sql.acknowledged;
-    await site.cli("backup now db");
-    await follow("Restore to a directory");
-    await follow("Adopt your own base backup");
-    await expectRestored(saved);
-    await follow("Verify the repository");
-    await follow("Restore with plain restic");
-    await site.on(
-      "control",
-      `cd; mirrorfarm module validate db.safe; test -s restored${database.dataDirectory}/global/pg_control`,
-    );
-  });
-
-  test("rebuilds the service after all three machines are destroyed", async () => {
-    const kept = await site.on("control", "cd; tar -c db.key backup.env | base64 -w0");
-    const machines = ["control", "node1", "node2"];
-    await site.powerOff(...machines);
-    await Promise.all(machines.map((name) => site.replaceMachine(name)));
-    // A new installation runs an empty database, possibly under another user id.
-    await site.onNodes(`old=$(id -u postgres); sed -i "s/^postgres:x:$old:/postgres:x:777:/" /etc/passwd
+    test("rebuilds the service after all three machines are destroyed", async () => {
+      const kept = await site.on("control", "cd; tar -c db.key backup.env | base64 -w0");
+      const machines = ["control", "node1", "node2"];
+      await site.powerOff(...machines);
+      await Promise.all(machines.map((name) => site.replaceMachine(name)));
+      // A new installation runs an empty database, possibly under another user id.
+      await site.onNodes(`old=$(id -u postgres); sed -i "s/^postgres:x:$old:/postgres:x:777:/" /etc/passwd
       chown -R --from=$old postgres /etc/postgresql /run/postgresql /var/log/postgresql
       ${database.install}\nsystemctl start ${database.unit}`);
-    await site.installCluster();
-    await site.on(
-      "control",
-      `cd; base64 -d <<<${kept} | tar -x; mv db.key right.key; echo wrong-key >db.key`,
-    );
-    await expect(follow("Rebuild a lost site")).rejects.toThrow("wrong recovery key");
-    await site.on("control", "cd; mv right.key db.key");
-    await follow("Rebuild a lost site");
-    await expectRestored(saved);
-    await site.powerOff("node1");
-    await eventually(() => sql.verify()).toBe(true);
+      await site.installCluster();
+      await site.on(
+        "control",
+        `cd; base64 -d <<<${kept} | tar -x; mv db.key right.key; echo wrong-key >db.key`,
+      );
+      await expect(follow("Rebuild a lost site")).rejects.toThrow("wrong recovery key");
+      await site.on("control", "cd; mv right.key db.key");
+      await follow("Rebuild a lost site");
+      await expectRestored(saved);
+      await site.powerOff("node1");
+      await eventually(() => sql.verify()).toBe(true);
+    });
   });
 });

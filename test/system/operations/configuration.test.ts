@@ -1,5 +1,6 @@
 /** New versions, rollbacks, agent reloads, and the kernel state that belongs to a module. */
 
+// @module-tag extra
 import { expect, test } from "vitest";
 import { dataProcessIds } from "../../lab/agent-process.ts";
 import { LAB_VIP } from "../../lab/lab.ts";

@@ -1,5 +1,6 @@
 /** Operations on a mirror's two copies: hold, verify, repair, restore a disk and replace a node. */
 
+// @module-tag extra
 import { expect, test } from "vitest";
 import type { LastComparison } from "#model/contract/status/comparison.ts";
 import { agentProcessId } from "../../lab/agent-process.ts";

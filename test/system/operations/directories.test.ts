@@ -1,5 +1,6 @@
 /** A missing, replaced, emptied or added directory never destroys the up-to-date copy. */
 
+// @module-tag extra
 import { beforeAll, expect, test } from "vitest";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { LOOP_DEVICES } from "../../site/site.ts";

@@ -1,7 +1,7 @@
 /** A farm of three nodes behind one address, as an outside client sees it. */
 
 import { beforeAll, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import type { Transport } from "../../../demo/operator-client.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { NamespaceFetch } from "../../lab/namespace-fetch.ts";
@@ -67,16 +67,13 @@ test("a drained node gets no new clients until it is started again", async () =>
   await expectServedBy("node1,node2,node3");
 });
 
-test.runIf(IS_LONG)(
-  "a node that is added to the running farm serves without a start (optional: npm run test:long)",
-  async () => {
-    await site.cli("module install /srv/web.safe --nodes node1,node2");
-    await eventually(async () => (await site.snapshot()).nodes[2]?.modules).toEqual([]);
-    await expectServedBy("node1,node2");
-    await site.cli("module install /srv/web.safe --nodes node1,node2,node3");
-    await expectServedBy("node1,node2,node3");
-  },
-);
+test("a node that is added to the running farm serves without a start", EXTRA, async () => {
+  await site.cli("module install /srv/web.safe --nodes node1,node2");
+  await eventually(async () => (await site.snapshot()).nodes[2]?.modules).toEqual([]);
+  await expectServedBy("node1,node2");
+  await site.cli("module install /srv/web.safe --nodes node1,node2,node3");
+  await expectServedBy("node1,node2,node3");
+});
 
 test("clients are served while a firewall drops one node's heartbeats, and status names the port", async () => {
   const chain = "type filter hook input priority 0; udp dport 7403 drop;";

@@ -1,13 +1,12 @@
 /** Drills, drains and rollouts through the CLI, with real agents and a client that keeps writing. */
 
-import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { Ledger } from "../../site/ledger.ts";
 import { farmArchive, mirrorArchive } from "../../site/module-source.ts";
 import { NODE } from "../../site/site.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
-const LONG_ONLY = IS_LONG ? "" : " (optional: npm run test:long)";
 const site = useSite();
 const orders = new Ledger(site, "orders", "10.77.0.51");
 
@@ -68,61 +67,65 @@ test("a rollout rolls a broken version back; a drill returns from a broken node"
   expect(output).toContain(`The application is running on ${witness?.primary}.`);
 });
 
-test("a drill and the list of outages include the application's warm-up", async () => {
-  const listen = `setTimeout(() => net.createServer((socket) => socket.on("error", () => {}).resume()).listen(8090), 3000)`;
-  await site.protect("warm", {
-    elements: `<user starttimeout="2m"><var name="SERVICE_PORTS" value="8090"/><var name="PROBE_SWITCHOVER" value="on"/></user>
+describe("client probes", EXTRA, () => {
+  test("a drill and the list of outages include the application's warm-up", async () => {
+    const listen = `setTimeout(() => net.createServer((socket) => socket.on("error", () => {}).resume()).listen(8090), 3000)`;
+    await site.protect("warm", {
+      elements: `<user starttimeout="2m"><var name="SERVICE_PORTS" value="8090"/><var name="PROBE_SWITCHOVER" value="on"/></user>
       <check><tcp ident="web" when="prim"><to addr="127.0.0.1" port="8090"/></tcp></check>`,
-    scripts: {
-      start_prim: `${NODE} -e '${listen}' >/dev/null 2>&1 & echo $! >/run/warm.pid`,
-      stop_prim: "kill $(cat /run/warm.pid); rm -f /run/warm.pid",
-    },
+      scripts: {
+        start_prim: `${NODE} -e '${listen}' >/dev/null 2>&1 & echo $! >/run/warm.pid`,
+        stop_prim: "kill $(cat /run/warm.pid); rm -f /run/warm.pid",
+      },
+    });
+    const drilled = [...(await run("drill warm")).matchAll(/Interruption: ([\d.]+) s/g)];
+    const listed = [
+      ...(await run("availability warm")).matchAll(/([\d.]+)s +the service is down/g),
+    ];
+    expect([drilled.length >= 2, listed.length]).toEqual([true, 2]);
+    // Load can only lengthen an outage. The margin is for the nodes' clocks and the probe interval.
+    for (const [, seconds] of [...drilled, ...listed]) expect(Number(seconds)).toBeGreaterThan(2);
+    await eventually(() => run("status")).toMatch(/warm@node1: node2 connects to \S+ port 8090/);
   });
-  const drilled = [...(await run("drill warm")).matchAll(/Interruption: ([\d.]+) s/g)];
-  const listed = [...(await run("availability warm")).matchAll(/([\d.]+)s +the service is down/g)];
-  expect([drilled.length >= 2, listed.length]).toEqual([true, 2]);
-  // Load can only lengthen an outage. The margin is for the nodes' clocks and the probe interval.
-  for (const [, seconds] of [...drilled, ...listed]) expect(Number(seconds)).toBeGreaterThan(2);
-  await eventually(() => run("status")).toMatch(/warm@node1: node2 connects to \S+ port 8090/);
-});
 
-test("a blocked probe beside an established connection is a warning, and no outage", async () => {
-  const client = await site.on(
-    "control",
-    "bash -c 'exec 3<>/dev/tcp/10.77.0.11/8090; sleep 300 >/dev/null 2>&1 & echo $!'",
-  );
-  const chain = "type filter hook input priority 0; ip saddr 10.77.0.12 tcp dport 8090 drop;";
-  await site.on("node1", `nft 'table inet harden { chain input { ${chain} }; }'`);
-  try {
-    await eventually(() => run("status")).toMatch(/ETIMEDOUT.*but clients reach the service/);
-    await site.waitForHealth("warm", "Protected");
-    await eventually(() => run("availability warm")).not.toContain("node2 cannot connect");
-  } finally {
-    await site.on("node1", "nft delete table inet harden");
-    await site.on("control", `kill ${client}`);
-  }
-  await eventually(() => run("status")).toContain("warm@node1: switches over if the probe fails");
-});
-
-test("a primary that clients cannot reach switches over once", async () => {
-  const block = (node: string): Promise<string> =>
-    site.on(
-      node,
-      "nft 'table inet typo { chain input { type filter hook input priority 0; iif != lo tcp dport 8090 drop; }; }'",
+  test("a blocked probe beside an established connection is a warning, and no outage", async () => {
+    const client = await site.on(
+      "control",
+      "bash -c 'exec 3<>/dev/tcp/10.77.0.11/8090; sleep 300 >/dev/null 2>&1 & echo $!'",
     );
-  await block("node1");
-  const connect = "timeout 2 bash -c ': </dev/tcp/10.77.0.12/8090' && echo connected";
-  await eventually(() => site.on("control", connect)).toBe("connected");
-  await site.waitForHealth("warm", "Protected");
-  expect(await run("failover show warm")).toMatch(/node2 cannot connect to \S+ port 8090/);
+    const chain = "type filter hook input priority 0; ip saddr 10.77.0.12 tcp dport 8090 drop;";
+    await site.on("node1", `nft 'table inet harden { chain input { ${chain} }; }'`);
+    try {
+      await eventually(() => run("status")).toMatch(/ETIMEDOUT.*but clients reach the service/);
+      await site.waitForHealth("warm", "Protected");
+      await eventually(() => run("availability warm")).not.toContain("node2 cannot connect");
+    } finally {
+      await site.on("node1", "nft delete table inet harden");
+      await site.on("control", `kill ${client}`);
+    }
+    await eventually(() => run("status")).toContain("warm@node1: switches over if the probe fails");
+  });
 
-  await block("node2");
-  await eventually(() => run("status")).toMatch(/ETIMEDOUT.*already switched over once/);
-  await site.onNodes("nft delete table inet typo");
-});
+  test("a primary that clients cannot reach switches over once", async () => {
+    const block = (node: string): Promise<string> =>
+      site.on(
+        node,
+        "nft 'table inet typo { chain input { type filter hook input priority 0; iif != lo tcp dport 8090 drop; }; }'",
+      );
+    await block("node1");
+    const connect = "timeout 2 bash -c ': </dev/tcp/10.77.0.12/8090' && echo connected";
+    await eventually(() => site.on("control", connect)).toBe("connected");
+    await site.waitForHealth("warm", "Protected");
+    expect(await run("failover show warm")).toMatch(/node2 cannot connect to \S+ port 8090/);
 
-test.runIf(IS_LONG)(`a drill re-arms the probe switchover${LONG_ONLY}`, async () => {
-  await site.waitForHealth("warm", "Protected");
-  await run("drill warm");
-  await eventually(() => run("status")).toContain("warm@node2: switches over if the probe fails");
+    await block("node2");
+    await eventually(() => run("status")).toMatch(/ETIMEDOUT.*already switched over once/);
+    await site.onNodes("nft delete table inet typo");
+  });
+
+  test("a drill re-arms the probe switchover", async () => {
+    await site.waitForHealth("warm", "Protected");
+    await run("drill warm");
+    await eventually(() => run("status")).toContain("warm@node2: switches over if the probe fails");
+  });
 });

@@ -1,5 +1,6 @@
 /** A cluster outlives its control plane, addresses and certificates. Each test continues the last. */
 
+// @module-tag extra
 import { readdirSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
 import { agentProcessId } from "../../lab/agent-process.ts";

@@ -1,12 +1,12 @@
 /** An enabled service whose mirror changes its nodes or their machines. The tests build on each other. */
+// @module-tag extra
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 const CREATE = "module create app --template mirror --set services=app --set directories=/srv/app";
 const PAIR = ["node1", "node2"];
 
-describe.runIf(IS_LONG)("moved nodes (optional: the long form)", { timeout: 600_000 }, () => {
+describe("moved nodes", { timeout: 600_000 }, () => {
   const site = useSite({ nodes: 3 });
   const starts = async (node: string): Promise<boolean> =>
     (await site.on(node, "systemctl start app; systemctl is-active app || true")) === "active";

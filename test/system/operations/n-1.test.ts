@@ -1,7 +1,7 @@
 /** N-1: node3 is the secondary of three mirrors. It accepts the links of node1 and node2, and connects to node4. */
 
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import { Guide } from "../../site/guide.ts";
 import { Ledger } from "../../site/ledger.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
@@ -82,19 +82,17 @@ test("moving a secondary keeps the application, its connections and all existing
   await billing.expectServing("node4", "PRIM");
 });
 
-test.runIf(IS_LONG)(
-  "moving a primary to a node with an old copy costs one switchover (optional: npm run test:long)",
-  async () => {
-    await site.cli("module move stock --from node2 --to node3");
-    await stock.expectServing("node1", "PRIM");
-    await stock.expectComplete(BACKUP);
-    expect(await stock.starts(BACKUP)).toEqual(["node2", "node1"]);
-    expect(site.journal(BACKUP)).not.toMatch(/stock resync .* may hold acknowledged writes/);
-  },
-);
+test("moving a primary to a node with an old copy costs one switchover", EXTRA, async () => {
+  await site.cli("module move stock --from node2 --to node3");
+  await stock.expectServing("node1", "PRIM");
+  await stock.expectComplete(BACKUP);
+  expect(await stock.starts(BACKUP)).toEqual(["node2", "node1"]);
+  expect(site.journal(BACKUP)).not.toMatch(/stock resync .* may hold acknowledged writes/);
+});
 
-test.runIf(IS_LONG)(
-  "a dead primary that returns after its move uninstalls the module without starting it (optional: npm run test:long)",
+test(
+  "a dead primary that returns after its move uninstalls the module without starting it",
+  EXTRA,
   async () => {
     await site.powerOff("node1");
     await stock.expectServing(BACKUP, "ALONE");

@@ -1,12 +1,11 @@
 /** The steps of docs/guides/upgrade.md with real packages, checked by PostgreSQL's own client. */
+// @module-tag extra
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { LAST_VERSION } from "../../setup/last-release.ts";
 import { postgresVersion, psql } from "../../site/databases.ts";
 import {
   installLastRelease,
-  PREVIOUS_DEB,
   replaceAgent,
   upgradeControlPlane,
   upgradeNode,
@@ -25,50 +24,45 @@ async function installRelease(site: Site): Promise<void> {
   await site.waitForHealth("db", "Protected");
 }
 
-describe.runIf(IS_LONG || PREVIOUS_DEB)(
-  `an upgrade of the ${LAST_VERSION} package (optional: the long form or PREVIOUS_DEB)`,
-  () => {
-    const site = useSite({ disks: ["/var/lib/postgresql"] }, installRelease);
+describe(`an upgrade of the ${LAST_VERSION} package`, () => {
+  const site = useSite({ disks: ["/var/lib/postgresql"] }, installRelease);
 
-    const database = { name: "db", client: psql(`postgresql://postgres@${LAB_VIP}/postgres`) };
-    let client: SqlClient;
+  const database = { name: "db", client: psql(`postgresql://postgres@${LAB_VIP}/postgres`) };
+  let client: SqlClient;
 
-    /** Each client commits through one connection, and records the loss of it. */
-    async function expectNoInterruption(steps: () => Promise<void>): Promise<void> {
-      client ??= new SqlClient(database, site.lab.network.namespacePath("client"));
-      await client.underLoad(async () => {
-        client.record.take();
-        await steps();
-      });
-      const { interruptions, pauseMs } = client.record.take();
-      console.log(`${client.commits} commits, longest pause ${Math.round(pauseMs)} ms`);
-      expect(interruptions).toEqual([]);
-    }
-
-    test("breaks no connection and loses no commit", async () => {
-      await expectNoInterruption(async () => {
-        await upgradeControlPlane(site);
-        for (const node of ["node2", "node1"]) await upgradeNode(site, node);
-      });
+  /** Each client commits through one connection, and records the loss of it. */
+  async function expectNoInterruption(steps: () => Promise<void>): Promise<void> {
+    client ??= new SqlClient(database, site.lab.network.namespacePath("client"));
+    await client.underLoad(async () => {
+      client.record.take();
+      await steps();
     });
+    const { interruptions, pauseMs } = client.record.take();
+    console.log(`${client.commits} commits, longest pause ${Math.round(pauseMs)} ms`);
+    expect(interruptions).toEqual([]);
+  }
 
-    test("gives CPU priority to the agent and the old guard, and to nothing else", async () => {
-      const prioritized = await site.on("node1", "ps -eo ni=,args= | grep '^ *-20 '");
-      expect(prioritized.split("\n")).toEqual([
-        expect.stringContaining("guard-main"),
-        expect.stringContaining("node-agent/main"),
-      ]);
+  test("breaks no connection and loses no commit", async () => {
+    await expectNoInterruption(async () => {
+      await upgradeControlPlane(site);
+      for (const node of ["node2", "node1"]) await upgradeNode(site, node);
     });
+  });
 
-    test("is followed by reloads that neither fence the primary nor drop the secondary", async () => {
-      const offset = site.journal("node1").length;
-      await expectNoInterruption(async () => {
-        for (const node of ["node2", "node1"])
-          await replaceAgent(site, node, () => site.on(node, "systemctl reload mirrorfarm"));
-      });
-      expect(site.journal("node1").slice(offset)).not.toMatch(
-        /lease expired|fence lifted|to ALONE/,
-      );
+  test("gives CPU priority to the agent and the old guard, and to nothing else", async () => {
+    const prioritized = await site.on("node1", "ps -eo ni=,args= | grep '^ *-20 '");
+    expect(prioritized.split("\n")).toEqual([
+      expect.stringContaining("guard-main"),
+      expect.stringContaining("node-agent/main"),
+    ]);
+  });
+
+  test("is followed by reloads that neither fence the primary nor drop the secondary", async () => {
+    const offset = site.journal("node1").length;
+    await expectNoInterruption(async () => {
+      for (const node of ["node2", "node1"])
+        await replaceAgent(site, node, () => site.on(node, "systemctl reload mirrorfarm"));
     });
-  },
-);
+    expect(site.journal("node1").slice(offset)).not.toMatch(/lease expired|fence lifted|to ALONE/);
+  });
+});

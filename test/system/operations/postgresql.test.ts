@@ -1,13 +1,13 @@
 /**
- * PostgreSQL's clients commit through the virtual IP while a machine, the application or a link dies,
- * and no acknowledged commit is lost. The long form adds faults that test/system/faults covers in every run.
+ * PostgreSQL's clients commit through the virtual IP while a machine or the application dies,
+ * and no acknowledged commit is lost. test/system/faults covers partitions.
  */
 
+// @module-tag extra
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
-import { IS_LONG } from "#model/testing/length.ts";
 import { other } from "../../lab/cluster.ts";
 import { run, waitFor } from "../../lab/command.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
@@ -120,8 +120,6 @@ const testUnderLoad = (title: string, fault: (primary: NodeName) => Promise<void
     }),
   );
 
-const addresses = (node: string): Promise<string> => site.on(node, "ip -brief address");
-
 testUnderLoad(
   "a primary that loses power is replaced, resyncs, and becomes primary again by a switchover",
   async (primary) => {
@@ -149,46 +147,15 @@ testUnderLoad("a killed application is restarted on the same node", async (prima
   expect((await db.view()).witness).toMatchObject({ epoch, primary });
 });
 
-testUnderLoad("after a partition between the nodes, exactly one serves", async (primary) => {
-  await site.lab.network.cut(primary, other(primary));
-  await db.waitForStates({ [primary]: "ALONE" });
-  await sql.waitForCommits();
-  expect((await db.report(other(primary)))?.state).not.toBe("ALONE");
-  await site.lab.network.heal();
+testUnderLoad("a killed agent restarts and adopts the running PostgreSQL", async (primary) => {
+  const before = await running(primary);
+  await site.killAgent(primary);
+  await eventually(() => site.on(primary, "mirrorfarm --local status")).toMatch(/PRIM|SECOND/);
+  await waitUntilProtected();
+  const after = await running(primary);
+  // On a slow host the lease can expire, and a failover is then correct.
+  if (after.epoch === before.epoch) expect(after).toEqual(before);
 });
-
-if (IS_LONG) {
-  testUnderLoad("a killed agent restarts and adopts the running PostgreSQL", async (primary) => {
-    const before = await running(primary);
-    await site.killAgent(primary);
-    await eventually(() => site.on(primary, "mirrorfarm --local status")).toMatch(/PRIM|SECOND/);
-    await waitUntilProtected();
-    const after = await running(primary);
-    // On a slow host the lease can expire, and a failover is then correct.
-    if (after.epoch === before.epoch) expect(after).toEqual(before);
-  });
-
-  testUnderLoad("an isolated primary fences itself and is replaced", async (primary) => {
-    for (const voter of [other(primary), "control"]) await site.lab.network.cut(primary, voter);
-    await db.waitForStates({ [other(primary)]: "ALONE" });
-    expect(await addresses(primary)).not.toContain(LAB_VIP);
-    await sql.waitForCommits();
-    await site.lab.network.heal();
-  });
-
-  testUnderLoad(
-    "a primary serves with one voter, fences without any, and thaws",
-    async (primary) => {
-      await site.powerOff("control");
-      await sql.waitForCommits(100);
-      await site.powerOff(other(primary));
-      await eventually(() => addresses(primary)).not.toContain(LAB_VIP);
-      await site.boot("control");
-      await sql.waitForCommits();
-      await site.boot(other(primary));
-    },
-  );
-}
 
 test("both copies are equal in the end, and PostgreSQL's checksums are valid", async () => {
   const primary = await waitUntilProtected();

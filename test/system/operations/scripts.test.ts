@@ -1,5 +1,6 @@
 /** Tests start and stop scripts that fail. */
 
+// @module-tag extra
 import { expect, test } from "vitest";
 import { useSite } from "../../site/use-site.ts";
 

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { Ledger } from "../../site/ledger.ts";
 import { mirrorArchive, virtualIp } from "../../site/module-source.ts";
@@ -74,15 +74,17 @@ describe("without the peer and the control plane", () => {
     await expectHealing("node1", "node2");
   });
 
+  test("set-aside writes stay in status while their node is off", EXTRA, async () => {
+    await eventually(() => site.cli("status")).toContain(`node2 ${SET_ASIDE}`);
+    await site.powerOff("node2");
+    await orders.expectServing("node1", "ALONE");
+    await site.on("control", "systemctl restart mirrorfarm-server");
+    await eventually(() => site.cli("status")).toContain(SET_ASIDE);
+    await expectHealing("node1", "node2");
+  });
+
   test("set-aside writes stay in status and doctor until the printed commands have run", async () => {
     await eventually(() => site.cli("status")).toContain(`node2 ${SET_ASIDE}`);
-    if (IS_LONG) {
-      await site.powerOff("node2");
-      await orders.expectServing("node1", "ALONE");
-      await site.on("control", "systemctl restart mirrorfarm-server");
-      await eventually(() => site.cli("status")).toContain(SET_ASIDE);
-      await expectHealing("node1", "node2");
-    }
     expect(await status("node2")).toContain(SET_ASIDE);
     const { stdout } = await site.tryCli("doctor --quiet");
     const [restore, purge] = stdout.match(/mirrorfarm replication aside [^`]*/g) ?? [];
@@ -91,20 +93,17 @@ describe("without the peer and the control plane", () => {
     await eventually(() => site.cli("status")).not.toContain(SET_ASIDE);
   });
 
-  test.runIf(IS_LONG)(
-    "a primary serves after it gave up, and after a reboot (optional: the long form)",
-    async () => {
-      await loseLinkAnd("node2");
-      await eventually(() => status("node1")).toContain("resuming as primary");
-      await runPrintedCommand("node1", "node2");
-      await site.machine("node1").shutDown();
-      await site.boot("node1");
-      await runPrintedCommand("node1", "node2");
-      await expectHealing("node1", "node2");
-    },
-  );
+  test("a primary serves after it gave up, and after a reboot", EXTRA, async () => {
+    await loseLinkAnd("node2");
+    await eventually(() => status("node1")).toContain("resuming as primary");
+    await runPrintedCommand("node1", "node2");
+    await site.machine("node1").shutDown();
+    await site.boot("node1");
+    await runPrintedCommand("node1", "node2");
+    await expectHealing("node1", "node2");
+  });
 
-  test.runIf(IS_LONG)("a surviving secondary serves (optional: the long form)", async () => {
+  test("a surviving secondary serves", EXTRA, async () => {
     await loseLinkAnd("node1");
     await runPrintedCommand("node2", "node1");
     await expectHealing("node2", "node1");

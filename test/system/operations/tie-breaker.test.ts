@@ -1,11 +1,11 @@
 /** A site with default settings loses its link to the control plane, and then a node. */
+// @module-tag extra
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { Ledger } from "../../site/ledger.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
-describe.runIf(IS_LONG)("the tie-breaker (optional: the long form)", { timeout: 400_000 }, () => {
+describe("the tie-breaker", { timeout: 400_000 }, () => {
   const site = useSite();
   const ledger = new Ledger(site, "shop", LAB_VIP);
 

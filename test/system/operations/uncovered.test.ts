@@ -1,7 +1,7 @@
 /** Tests changes to a replicated directory while it is not mounted. A resync saves ("sets aside") the files that it would overwrite. */
 
+// @module-tag extra
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 const DATA = "/srv/data";
@@ -117,12 +117,11 @@ test("without room on either disk, the resync stops until a purge or --discard",
 });
 
 // A secondary whose disk was full waits a minute before it tries again.
-if (IS_LONG)
-  test("set-aside files move to the state disk when the replicated data needs their space", async () => {
-    await editStoppedSecondary(`rm /srv/filler; echo kept > old-dump; ${fill("old-dump", 10)}`);
-    await expectRepaired();
-    await on("node1", "yes | head -c 100M > grown");
-    await eventually(() => on("node2", "du -m --apparent-size grown")).toMatch(/^100/);
-    await expectRepaired();
-    expect(await readSetAside("old-dump")).toBe("kept");
-  });
+test("set-aside files move to the state disk when the replicated data needs their space", async () => {
+  await editStoppedSecondary(`rm /srv/filler; echo kept > old-dump; ${fill("old-dump", 10)}`);
+  await expectRepaired();
+  await on("node1", "yes | head -c 100M > grown");
+  await eventually(() => on("node2", "du -m --apparent-size grown")).toMatch(/^100/);
+  await expectRepaired();
+  expect(await readSetAside("old-dump")).toBe("kept");
+});

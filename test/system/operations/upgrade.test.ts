@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA, partUnless } from "#model/testing/length.ts";
 import { dataProcessIds } from "../../lab/agent-process.ts";
 import { BareSite } from "../../lab/bare-site.ts";
 import { LabCluster, machineIdOf, startControlPlane, stopControlPlane } from "../../lab/cluster.ts";
@@ -23,7 +23,7 @@ const UPGRADES = [
   { version: "0.3.0", route: "with both nodes stopped" } as const,
   { version: "0.3.0", route: "through each release" } as const,
   { version: LAST_VERSION, route: "node by node" } as const,
-].slice(IS_LONG ? 0 : -1);
+];
 const ROOT = join(import.meta.dirname, "../../..");
 const FILES = "package.json model node-agent functions command modules";
 const NODES = ["node1", "node2"];
@@ -175,78 +175,81 @@ const storedRecords = async (): Promise<object[]> => [
   ...(await list("/v1/clusters/lab/events?limit=500", "events")),
 ];
 
-describe.skipIf(!hasReleases).each(UPGRADES)(
-  "an upgrade from $version $route (optional: Git history)",
-  ({ version, route }) => {
-    const ownSite: BareSite = new BareSite(() => {
-      site = ownSite;
-      restarts = 0;
-      return startRelease(RELEASES[version]);
-    });
-    useSite(ownSite);
-    const laterVersions = VERSIONS.slice(VERSIONS.indexOf(version) + 1);
-    const lacksBackups = laterVersions.includes("0.3.0");
-    const lacksRepairs = laterVersions.includes("0.4.0");
-    const keepsDataProcesses = route !== "with both nodes stopped";
-
-    test("upgrading the control plane keeps users, keys, history and running modules", async () => {
-      const [password, key] = await Promise.all([
-        previousCli("user create oncall --role operator"),
-        previousCli("key create monitor --role viewer"),
-        startModules(),
-      ]);
-      const before = await storedRecords();
-
-      await stopControlPlane(site.lab);
-      startControlPlane(site.lab, "default");
-      await expectUndisturbed();
-
-      if (lacksBackups)
-        await expect(site.cli(ENABLE_BACKUPS)).rejects.toThrow("does not support backups");
-      const after = await storedRecords();
-      for (const record of before) expect(after).toContainEqual(expect.objectContaining(record));
-      expect(await previousCli("status", key)).toContain("shop");
-      await expect(previousCli("module stop shop", key)).rejects.toThrow(/operator/);
-      const signIn = await site.api.call("POST", "/v1/session", { name: "oncall", password });
-      expect(signIn, JSON.stringify(signIn)).toMatchObject({ ok: true });
-    });
-
-    if (keepsDataProcesses) {
-      test("upgrading each node restarts no application", async () => {
-        const before = dataProcessIds(site.lab.machine("node1"));
-        for (const later of laterVersions) await upgradeNodeByNode(RELEASES[later]);
-        await upgradeNodeByNode();
-        expect(dataProcessIds(site.lab.machine("node1"))).toEqual(before);
+for (const { version, route } of UPGRADES)
+  describe.skipIf(!hasReleases)(
+    `an upgrade from ${version} ${route} (optional: Git history)`,
+    partUnless(version === LAST_VERSION),
+    () => {
+      const ownSite: BareSite = new BareSite(() => {
+        site = ownSite;
+        restarts = 0;
+        return startRelease(RELEASES[version]);
       });
-    } else {
-      test("upgrading both stopped nodes loads their stored state, and keeps the primary", async () => {
-        await upgradeStoppedNodes();
+      useSite(ownSite);
+      const laterVersions = VERSIONS.slice(VERSIONS.indexOf(version) + 1);
+      const lacksBackups = laterVersions.includes("0.3.0");
+      const lacksRepairs = laterVersions.includes("0.4.0");
+      const keepsDataProcesses = route !== "with both nodes stopped";
+
+      test("upgrading the control plane keeps users, keys, history and running modules", async () => {
+        const [password, key] = await Promise.all([
+          previousCli("user create oncall --role operator"),
+          previousCli("key create monitor --role viewer"),
+          startModules(),
+        ]);
+        const before = await storedRecords();
+
+        await stopControlPlane(site.lab);
+        startControlPlane(site.lab, "default");
+        await expectUndisturbed();
+
+        if (lacksBackups)
+          await expect(site.cli(ENABLE_BACKUPS)).rejects.toThrow("does not support backups");
+        const after = await storedRecords();
+        for (const record of before) expect(after).toContainEqual(expect.objectContaining(record));
+        expect(await previousCli("status", key)).toContain("shop");
+        await expect(previousCli("module stop shop", key)).rejects.toThrow(/operator/);
+        const signIn = await site.api.call("POST", "/v1/session", { name: "oncall", password });
+        expect(signIn, JSON.stringify(signIn)).toMatchObject({ ok: true });
+      });
+
+      if (keepsDataProcesses) {
+        test("upgrading each node restarts no application", async () => {
+          const before = dataProcessIds(site.lab.machine("node1"));
+          for (const later of laterVersions) await upgradeNodeByNode(RELEASES[later]);
+          await upgradeNodeByNode();
+          expect(dataProcessIds(site.lab.machine("node1"))).toEqual(before);
+        });
+      } else {
+        test("upgrading both stopped nodes loads their stored state, and keeps the primary", async () => {
+          await upgradeStoppedNodes();
+          await expectUndisturbed();
+        });
+      }
+
+      test("the upgraded cluster verifies the mirror, and can repair a file", async () => {
+        // A mirror of a release before 0.4.0 is verified without a command.
+        if (!lacksRepairs) await site.cli("replication verify shop");
+        await site.waitForView("shop", ({ nodes }) =>
+          nodes.every(({ report }) => report?.replication?.comparison?.last?.result?.unkept === 0),
+        );
+        await site.on("node1", "echo good >/srv/shop/damaged; sync /srv/shop/damaged");
+        await site.on(
+          "node2",
+          "unshare -m sh -ec 'umount -l /srv/shop; echo evil >/srv/shop/damaged'",
+        );
+        const repair = "replication repair shop /srv/shop/damaged --from";
+        if (keepsDataProcesses && lacksRepairs)
+          await expect(site.cli(`${repair} node2`)).rejects.toThrow(
+            "still of the previous release",
+          );
+        await site.cli(`${repair} node1`);
+        expect(await site.on("node2", "cat /srv/shop/damaged")).toBe("good");
+        expect(await previousCli("status")).toContain("shop");
         await expectUndisturbed();
       });
-    }
 
-    test("the upgraded cluster verifies the mirror, and can repair a file", async () => {
-      // A mirror of a release before 0.4.0 is verified without a command.
-      if (!lacksRepairs) await site.cli("replication verify shop");
-      await site.waitForView("shop", ({ nodes }) =>
-        nodes.every(({ report }) => report?.replication?.comparison?.last?.result?.unkept === 0),
-      );
-      await site.on("node1", "echo good >/srv/shop/damaged; sync /srv/shop/damaged");
-      await site.on(
-        "node2",
-        "unshare -m sh -ec 'umount -l /srv/shop; echo evil >/srv/shop/damaged'",
-      );
-      const repair = "replication repair shop /srv/shop/damaged --from";
-      if (keepsDataProcesses && lacksRepairs)
-        await expect(site.cli(`${repair} node2`)).rejects.toThrow("still of the previous release");
-      await site.cli(`${repair} node1`);
-      expect(await site.on("node2", "cat /srv/shop/damaged")).toBe("good");
-      expect(await previousCli("status")).toContain("shop");
-      await expectUndisturbed();
-    });
-
-    if (IS_LONG) {
-      test("backups work once the secondary's module has restarted", async () => {
+      test("backups work once the secondary's module has restarted", EXTRA, async () => {
         await site.cli(ENABLE_BACKUPS);
         const first = site.cli("backup now shop");
         const lacksSnapshots = lacksBackups && keepsDataProcesses;
@@ -260,23 +263,22 @@ describe.skipIf(!hasReleases).each(UPGRADES)(
         expect(await previousCli("status")).toContain("shop");
         expect(await previousCli("events")).toContain("shop");
       });
-    }
 
-    test("the upgraded cluster keeps every commit through a resync and a switchover", async () => {
-      const shop = site.module("shop");
-      // If the primary's data process is still the old one, it loads the new resync thread.
-      await shop.command({ kind: "stop", node: "node2" });
-      await site.on("node1", "echo kept >/srv/shop/file");
-      await shop.command({ kind: "start", node: "node2" });
-      await expectUndisturbed();
-      await shop.command({ kind: "switchover" });
-      await site.waitForHealth("shop", "Protected");
-      await shop.command({ kind: "stop" });
-      const commits = await site.on("node1", "seq $(tail -n 1 /srv/acknowledged)");
-      const expected = `${startsOnNode1()}\nnode2\nkept\n${commits}`;
-      const read = "mountpoint -q /srv/shop; cat /srv/shop/{starts,file,ledger-node1}";
-      for (const copy of await site.onNodes(read))
-        expect(copy.slice(0, expected.length)).toBe(expected);
-    });
-  },
-);
+      test("the upgraded cluster keeps every commit through a resync and a switchover", async () => {
+        const shop = site.module("shop");
+        // If the primary's data process is still the old one, it loads the new resync thread.
+        await shop.command({ kind: "stop", node: "node2" });
+        await site.on("node1", "echo kept >/srv/shop/file");
+        await shop.command({ kind: "start", node: "node2" });
+        await expectUndisturbed();
+        await shop.command({ kind: "switchover" });
+        await site.waitForHealth("shop", "Protected");
+        await shop.command({ kind: "stop" });
+        const commits = await site.on("node1", "seq $(tail -n 1 /srv/acknowledged)");
+        const expected = `${startsOnNode1()}\nnode2\nkept\n${commits}`;
+        const read = "mountpoint -q /srv/shop; cat /srv/shop/{starts,file,ledger-node1}";
+        for (const copy of await site.onNodes(read))
+          expect(copy.slice(0, expected.length)).toBe(expected);
+      });
+    },
+  );

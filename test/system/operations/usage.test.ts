@@ -1,11 +1,11 @@
 /** The CPU, memory and disk figures of real nodes, and the alert before a disk is full. */
+// @module-tag extra
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { dataProcessId } from "../../lab/agent-process.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
-describe.runIf(IS_LONG)("usage (optional: npm run test:long)", () => {
+describe("usage", () => {
   const site = useSite({ disks: ["/srv/app"], server: "--alert-allow 10.77.0.0/24" });
   const nodeOf = async (name: string) =>
     (await site.snapshot()).nodes.find(({ id }) => id === name);

@@ -1,8 +1,8 @@
 /** Runs the system-call tests with the packaged arm64 Node and koffi under qemu-user. */
+// @module-tag extra
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { addRuntime } from "../../../packaging/agent/runtime.ts";
 import { run } from "../../lab/command.ts";
 import { unpackDebianPackages } from "../../setup/debian-packages.ts";
@@ -11,7 +11,8 @@ import { folderForTest } from "../../setup/temporary-folder.ts";
 const ROOT = join(import.meta.dirname, "../../..");
 const QEMU = "/usr/bin/qemu-aarch64";
 const LIBRARIES = ["libc6-arm64-cross", "libstdc++6-arm64-cross", "libgcc-s1-arm64-cross"];
-const SLOW_TESTS = [
+const TESTS = [
+  "node-agent/platform/linux/*.test.ts",
   "node-agent/storage/transport/acceptor.test.ts",
   "node-agent/storage/fuse/{blocking-pool,server/server}.test.ts",
 ];
@@ -30,7 +31,7 @@ test.skipIf(!existsSync(QEMU))("system calls work on arm64 (needs qemu-user)", a
     `require("fs").writeFileSync("${folder}/arch", process.arch)`,
   );
   const options = {
-    include: ["node-agent/platform/linux/*.test.ts", ...(IS_LONG ? SLOW_TESTS : [])],
+    include: TESTS,
     // QEMU 7.2 does not implement openat2(2), and the emulated Node cannot start another one.
     testNamePattern: "^(?!.*(a path beneath a directory|a larger write returns))",
     pool: "forks",
@@ -51,7 +52,7 @@ test.skipIf(!existsSync(QEMU))("system calls work on arm64 (needs qemu-user)", a
     "--config",
     config,
   ];
-  const { code, stdout, stderr } = await run(process.execPath, vitest, { limitMs: 240_000 });
+  const { code, stdout, stderr } = await run(process.execPath, vitest, { limitMs: 900_000 });
   expect(code, stdout + stderr).toBe(0);
   expect(readFileSync(join(folder, "arch"), "utf8")).toBe("arm64");
 });

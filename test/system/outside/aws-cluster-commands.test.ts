@@ -1,7 +1,7 @@
 /** The AWS requests of `cluster update`, `stop` and `destroy`, against moto. */
+// @module-tag extra
 import { Command } from "commander";
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { AwsApi, textAt } from "../../../command/cloud/operate/aws-api.ts";
 import { NodeGroup } from "../../../command/cloud/operate/aws-instances.ts";
 import {
@@ -12,9 +12,7 @@ import {
 import { Session } from "../../../command/shared/session.ts";
 import { LACKING, type Moto, startMoto } from "./tools.ts";
 
-const NEEDS = IS_LONG ? LACKING : " (optional: npm run test:long)";
-
-describe.runIf(NEEDS === "")(`the cluster commands on moto${NEEDS}`, () => {
+describe.runIf(LACKING === "")(`the cluster commands on moto${LACKING}`, () => {
   let moto: Moto;
   let api: AwsApi;
 

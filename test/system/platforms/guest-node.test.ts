@@ -1,4 +1,5 @@
 /** A PostgreSQL mirror whose primary is a 1 GB VM with Linux 6.1, checked by an outside client. */
+// @module-tag extra
 import { beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
 import { waitFor } from "../../lab/command.ts";
 import { LAB_VIP } from "../../lab/lab.ts";

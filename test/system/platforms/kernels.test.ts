@@ -1,4 +1,5 @@
 /** The file system and its durability on Debian's kernels, with one boot of each. */
+// @module-tag part
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";

@@ -2,6 +2,7 @@
  * Follows docs/guides/postgresql-upgrade.md on nodes that resemble Debian 12 after its upgrade to
  * 13: they run PostgreSQL 15, and apt offers 17. The tests build on each other.
  */
+// @module-tag extra
 import { readFileSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
 import { must } from "../../lab/command.ts";
@@ -17,16 +18,18 @@ const COPY_VERSION_15 = `cd "$0"
   tar -c usr/{lib,share}/postgresql/15 usr/lib/*/lib{icu*,ldap-*,lber-*,unistring}.so.* | tar -x -C "$1"`;
 const CLIENT = psql("postgresql://postgres@10.77.0.50");
 
-const oldRoot = await debianRoot(12, "full");
-const site = useSite({
-  root: await debianRoot(13, "full"),
-  disks: ["/var/lib/postgresql"],
+const root = { node1: "", node2: "" };
+beforeAll(async () => {
+  root.node1 = await debianRoot(13, "full");
+  root.node2 = root.node1;
 });
+const site = useSite({ root, disks: ["/var/lib/postgresql"] });
 const guide = new Guide(site, "postgresql-upgrade");
 const serverVersion = () => site.on("client", `${CLIENT.join(" ")} -c 'SHOW server_version'`);
 let sql: SqlClient;
 
 beforeAll(async () => {
+  const oldRoot = await debianRoot(12, "full");
   for (const node of site.nodes) {
     await must("bash", ["-ec", COPY_VERSION_15, oldRoot, node.path("/")]);
     site.write(node.name, "/srv/publish-upgrade", readFileSync(PUBLISH_UPGRADE));

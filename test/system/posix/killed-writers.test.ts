@@ -7,13 +7,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { IS_LONG, ROUNDS } from "#model/testing/length.ts";
+import { ROUNDS, shortOrLong } from "#model/testing/length.ts";
 import { KillablePair } from "./differential/killable-pair.ts";
 import { copyDifferences } from "./differential/run.ts";
 import { temporaryFolder, whyNotRun } from "./served-directory.ts";
 
 const skipReason = whyNotRun();
-const KILLS = IS_LONG ? 10_000 * ROUNDS : 200;
+const KILLS = shortOrLong(200, 10_000 * ROUNDS);
 const WRITERS = 4;
 const KILLS_PER_COMPARISON = 40;
 /** The most calls before a writer is killed: two iterations of its loop. */

@@ -2,8 +2,8 @@
  * Runs the cases with the FUSE_INIT features limited to those of Debian 11, Ubuntu 22.04 and Debian
  * 12. `npm test` covers the oldest kernel, `npm run test:long -- posix` all three.
  */
+// @module-tag extra
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import type { KernelLimit } from "../../../node-agent/storage/fuse/protocol/negotiation.ts";
 import { Actors } from "./calls/actors.ts";
 import { FAMILIES } from "./families.ts";
@@ -42,12 +42,9 @@ const KERNELS: readonly Kernel[] = [
   },
 ];
 
-/** `npm test` runs every fourth case. */
-const STRIDE = IS_LONG ? 1 : 4;
-
 const cases = FAMILIES.filter(({ diskKinds }) => diskKinds.includes("ordinary"))
   .flatMap((family) => family.cases)
-  .filter((testCase, at) => !testCase.isLong && at % STRIDE === 0);
+  .filter(({ isLong }) => !isLong);
 
 describe.skipIf(skipReason !== null)(
   `with an older kernel's FUSE features ${skipReason ?? ""}`,
@@ -59,7 +56,7 @@ describe.skipIf(skipReason !== null)(
     });
     afterAll(() => actors?.kill());
 
-    test.each(IS_LONG ? KERNELS : KERNELS.slice(0, 1))(
+    test.each(KERNELS)(
       "$name: every call matches a bare directory, and the replica is equal",
       async ({ limit, differs }) => {
         if (actors === null) throw new Error("the actors have not started");

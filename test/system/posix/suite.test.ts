@@ -1,6 +1,6 @@
 /** Runs every case of cases/ on its disk setup. */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { afterAll, beforeAll, describe, expect, TestRunner, test } from "vitest";
+import { EXTRA, extraUnless } from "#model/testing/length.ts";
 import { Actors } from "./calls/actors.ts";
 import { DISK_SETUPS, type DiskKind } from "./disks.ts";
 import { FAMILIES } from "./families.ts";
@@ -8,14 +8,14 @@ import { whyNotRun } from "./served-directory.ts";
 import { type Findings, runSuite } from "./suite.ts";
 
 const skipReason = whyNotRun();
-const SUITE_MS_MAX = 300_000;
+const SUITE_MS_MAX = 900_000;
 const KINDS = Object.keys(DISK_SETUPS) as DiskKind[];
 
 describe.each(KINDS)(`on %s ${skipReason ?? ""}`, (diskKind) => {
   const families = FAMILIES.filter((family) => family.diskKinds.includes(diskKind));
   const cases = families
     .flatMap((family) => family.cases)
-    .filter((testCase) => IS_LONG || !testCase.isLong);
+    .filter((testCase) => !testCase.isLong || TestRunner.matchesTags(EXTRA.tags));
   let actors: Actors | null = null;
   let findings: Findings = { byCase: [], faults: [] };
 
@@ -28,12 +28,10 @@ describe.each(KINDS)(`on %s ${skipReason ?? ""}`, (diskKind) => {
 
   for (const family of families) {
     describe.skipIf(skipReason !== null)(family.title, () => {
-      test.each(family.cases.filter((testCase) => cases.includes(testCase)))(
-        "$name",
-        (testCase) => {
+      for (const testCase of family.cases)
+        test(testCase.name, extraUnless(!testCase.isLong), () => {
           expect(findings.byCase[cases.indexOf(testCase)]).toEqual([]);
-        },
-      );
+        });
     });
   }
 

@@ -1,6 +1,6 @@
 /** Compares a mount that uses the kernel's writeback cache with bare ext4. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { extraUnless } from "#model/testing/length.ts";
 import { Actors } from "./calls/actors.ts";
 import type { DiskKind } from "./disks.ts";
 import { FAMILIES } from "./families.ts";
@@ -120,18 +120,25 @@ describe.skipIf(whyNotRun() !== null)("cached writes", { timeout: 300_000 }, () 
     return [...failed, ...faults];
   }
 
-  test.each(IS_LONG ? (["ordinary", "secondary", "failing"] as const) : (["ordinary"] as const))(
-    "calls behave as on ext4: %s (every fifth case, all in a long run)",
-    async (diskKind) => {
-      const cases = FAMILIES.filter(({ diskKinds }) => diskKinds.includes(diskKind))
-        .flatMap((family) => family.cases)
-        .filter(({ isLong }, at) => !isLong && (IS_LONG || at % 5 === 1))
-        .filter(({ name }) => !KNOWN_DIFFERENCES.has(name));
-      expect(
-        await failures(diskKind, diskKind === "ordinary" ? [...cases, ...ORDINARY] : cases),
-      ).toEqual([]);
-    },
-  );
+  for (const [diskKind, share] of [
+    ["ordinary", "a fifth"],
+    ["ordinary", "all"],
+    ["secondary", "all"],
+    ["failing", "all"],
+  ] as const)
+    test(
+      `calls behave as on ext4: ${diskKind}, ${share} of the cases`,
+      extraUnless(share !== "all"),
+      async () => {
+        const cases = FAMILIES.filter(({ diskKinds }) => diskKinds.includes(diskKind))
+          .flatMap((family) => family.cases)
+          .filter(({ isLong }, at) => !isLong && (share === "all" || at % 5 === 1))
+          .filter(({ name }) => !KNOWN_DIFFERENCES.has(name));
+        expect(
+          await failures(diskKind, diskKind === "ordinary" ? [...cases, ...ORDINARY] : cases),
+        ).toEqual([]);
+      },
+    );
 
   test("a full disk fails fsync and close", async () => {
     expect(await failures("small", FULL_DISK)).toEqual([]);

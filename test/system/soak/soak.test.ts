@@ -1,5 +1,6 @@
+// @module-tag extra
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { PART } from "#model/testing/length.ts";
 import { lacking } from "../../setup/needs.ts";
 import { whyNoSite } from "../../site/site.ts";
 import { ACTIONS } from "./actions.ts";
@@ -7,24 +8,27 @@ import { Soak } from "./soak.ts";
 
 const LACKING = lacking("a site", whyNoSite());
 /** A fixed list of steps rather than a duration, so that every machine runs the same ones. */
-const STEPS = IS_LONG
-  ? ACTIONS.map(({ name }) => name)
-  : ["enabled-at-boot", "fsfreeze", "vm-pause-alone"];
+const RUNS = [
+  ["three actions", ["enabled-at-boot", "fsfreeze", "vm-pause-alone"], {}],
+  ["all actions", ACTIONS.map(({ name }) => name), PART],
+] satisfies [string, string[], object][];
 
-test.skipIf(LACKING !== "")(
-  `an operator's work loses no commit and causes no needless outage${LACKING}`,
-  async ({ signal }) => {
-    const soak = new Soak({
-      seed: 1,
-      minutes: Number.POSITIVE_INFINITY,
-      steps: STEPS.length,
-      actions: ACTIONS.filter(({ name }) => STEPS.includes(name)),
-      failover: "power-cut",
-    });
-    signal.addEventListener("abort", () => soak.interrupt());
-    const { steps, commits, rotations } = await soak.run();
-    expect(steps.toSorted()).toEqual(STEPS.toSorted());
-    expect(Math.min(...Object.values(commits))).toBeGreaterThan(100);
-    expect(rotations).toBeGreaterThan(10);
-  },
-);
+for (const [title, names, options] of RUNS)
+  test.skipIf(LACKING !== "")(
+    `${title} of an operator lose no commit and cause no needless outage${LACKING}`,
+    options,
+    async ({ signal }) => {
+      const soak = new Soak({
+        seed: 1,
+        minutes: Number.POSITIVE_INFINITY,
+        steps: names.length,
+        actions: ACTIONS.filter(({ name }) => names.includes(name)),
+        failover: "power-cut",
+      });
+      signal.addEventListener("abort", () => soak.interrupt());
+      const { steps, commits, rotations } = await soak.run();
+      expect(steps.toSorted()).toEqual(names.toSorted());
+      expect(Math.min(...Object.values(commits))).toBeGreaterThan(100);
+      expect(rotations).toBeGreaterThan(10);
+    },
+  );

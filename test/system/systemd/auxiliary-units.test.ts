@@ -1,7 +1,7 @@
 /** The units around a protected service behave as on a plain machine. The tests build on each other. */
+// @module-tag extra
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 const UNITS = `cd /etc/systemd/system
@@ -15,7 +15,7 @@ const UNITS = `cd /etc/systemd/system
   unit notes-tick.timer [Timer] OnCalendar=*:*:* AccuracySec=1ms $ENABLED
   systemctl daemon-reload; systemctl enable notes viewer warm-up notes-tick.timer`;
 
-describe.runIf(IS_LONG)("auxiliary units (optional: npm run test:long)", () => {
+describe("auxiliary units", () => {
   const site = useSite();
   const problems = async (): Promise<string[]> =>
     (await site.snapshot()).modules

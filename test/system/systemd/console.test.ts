@@ -3,6 +3,7 @@
  * through a broken version and its rollback, to a power cut and its alert.
  */
 
+// @module-tag extra
 import { closeSync, openSync } from "node:fs";
 import type { Locator, Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";

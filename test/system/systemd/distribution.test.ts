@@ -1,5 +1,6 @@
 /** The installed agent beside a distribution's own tools, on a machine that boots and shuts down. */
 
+// @module-tag extra
 import { beforeAll, expect, test } from "vitest";
 import {
   REPLICATION_PORTS_MAX,

@@ -1,12 +1,10 @@
 /** Follows the guides on one site, as an operator of the example module. The tests build on each other. */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { Guide, joinLines } from "../../site/guide.ts";
 import { installPackages } from "../../site/packages.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
-const LONG_ONLY = IS_LONG ? "" : " (optional: npm run test:long)";
 const PUBLISH_UPGRADE = readFileSync(new URL("ready-modules/publish-upgrade.sh", import.meta.url));
 const NOTE = "written on node1";
 
@@ -15,7 +13,7 @@ const confirming = (command: string, name: string) => ({
   [command]: `${command} --yes --confirm ${name}`,
 });
 
-describe.runIf(IS_LONG)(`the guides${LONG_ONLY}`, () => {
+describe("the guides", () => {
   const site = useSite();
   const guide = (name: string, replacements = {}) => new Guide(site, name, replacements);
   const get = (address: string) => site.on("client", `curl -fsS --max-time 2 http://${address}/`);

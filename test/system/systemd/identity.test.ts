@@ -1,6 +1,5 @@
 /** An application keeps its host name and source address on whichever node serves. */
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { NODE } from "../../site/site.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
@@ -141,11 +140,9 @@ test("a new generic module keeps node1's name and sends from its virtual IP afte
 
   const status = async (): Promise<string> => (await site.tryCli("status")).stdout;
   await eventually(status).toMatch(/password of partner .* on node1/);
-  if (IS_LONG) {
-    const entry = await site.on("node2", "getent shadow partner | cut -d: -f1,2");
-    await site.on("node1", `echo '${entry}' | chpasswd -e`);
-    await eventually(status).not.toContain("password");
-  }
+  const entry = await site.on("node2", "getent shadow partner | cut -d: -f1,2");
+  await site.on("node1", `echo '${entry}' | chpasswd -e`);
+  await eventually(status).not.toContain("password");
 
   const traces = "nft list tables | grep mirrorfarm_app; find /run -name '*mirrorfarm*identity*'";
   expect(await site.on("node1", `set +e; ${traces}`)).toBe("");

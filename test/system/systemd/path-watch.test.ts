@@ -1,6 +1,6 @@
 /** The agent names what an application keeps outside its mirror, and one command resolves it. */
+// @module-tag extra
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { addAlertChannel } from "../../lab/alert-receiver.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
@@ -54,8 +54,7 @@ test("state outside the mirror and differing configuration are reported until th
   await site.on("node1", "systemctl reload mirrorfarm");
   await eventually(findings).toEqual(onNode1.slice(1));
   // The alert waits for a minute.
-  if (IS_LONG)
-    await eventually(() => site.cli("alert ls")).toContain("/var/lib/app is not replicated");
+  await eventually(() => site.cli("alert ls")).toContain("/var/lib/app is not replicated");
 
   await site.cli("module switch app");
   await eventually(findings).toEqual([

@@ -1,10 +1,9 @@
 /** Follows docs/guides/protect.md with a small service, and makes the job fail. The tests build on each other. */
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import { Guide } from "../../site/guide.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
-const LONG_ONLY = IS_LONG ? "" : " (optional: npm run test:long)";
 const NOTE = "/var/lib/notes/index.html";
 const PROTECT = "protect notes --vip 10.77.0.50 --yes";
 const STATE = "echo $(systemctl is-active notes) $(systemctl is-enabled notes)";
@@ -100,8 +99,9 @@ test("a job that is cancelled during the resync keeps the writes made meanwhile"
   await site.on("node2", "nft delete table inet test");
 });
 
-test.runIf(IS_LONG)(
-  `a node that loses the control plane during the removal starts the service by itself${LONG_ONLY}`,
+test(
+  "a node that loses the control plane during the removal starts the service by itself",
+  EXTRA,
   async () => {
     const hook = "/run/systemd/system/notes.service.d/cut.conf";
     await site.on("node2", BLOCK_RESYNC);
@@ -136,16 +136,13 @@ test("a repetition protects the data that was written since the rollback", async
   expect((await site.tryCli(PROTECT)).stderr).toContain("already controls notes.service");
 });
 
-test.runIf(IS_LONG)(
-  `the running service's data wins over an earlier module's last primary${LONG_ONLY}`,
-  async () => {
-    await site.cli("module uninstall notes --yes --confirm notes");
-    await site.on(
-      "node1",
-      `rm /etc/mirrorfarm/notes.retired; systemctl start notes; echo newest >${NOTE}`,
-    );
-    await eventually(() => get("10.77.0.11")).toBe("newest");
-    await site.cli(PROTECT);
-    await expectOnBothNodes("newest");
-  },
-);
+test("the running service's data wins over an earlier module's last primary", EXTRA, async () => {
+  await site.cli("module uninstall notes --yes --confirm notes");
+  await site.on(
+    "node1",
+    `rm /etc/mirrorfarm/notes.retired; systemctl start notes; echo newest >${NOTE}`,
+  );
+  await eventually(() => get("10.77.0.11")).toBe("newest");
+  await site.cli(PROTECT);
+  await expectOnBothNodes("newest");
+});

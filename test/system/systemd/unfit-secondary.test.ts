@@ -1,4 +1,5 @@
 /** A secondary that is in sync but could not run the application, and its repair. */
+// @module-tag extra
 import { expect, test } from "vitest";
 import { DEFAULT_ROOT } from "../../site/site.ts";
 import { useSite } from "../../site/use-site.ts";

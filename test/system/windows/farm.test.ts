@@ -1,4 +1,5 @@
 /** The Windows package under Wine, used as docs/guides/windows.md describes. The tests build on each other. */
+// @module-tag extra
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";

@@ -5,7 +5,7 @@ import { App, CloudFormationValidatePlugin } from "aws-cdk-lib";
 import { Template } from "aws-cdk-lib/assertions";
 import { RegionInfo } from "aws-cdk-lib/region-info";
 import { expect, test, vi } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { extraUnless } from "#model/testing/length.ts";
 import { FUNCTIONS } from "../../../../functions/hosts/lambda/environment.ts";
 import { ControlPlaneStack } from "../../../../infra/control-plane-stack.ts";
 import { judgeDeployment } from "../../../../infra/deployment.ts";
@@ -61,12 +61,10 @@ test.each(REGIONS)("the stack omits or refuses the resource types that %s lacks"
   }
 });
 
-test.each(IS_LONG ? REGIONS.filter((name) => regionRefusal(name) === null) : ["eu-north-1"])(
-  "%s accepts the template",
-  (region) => {
+for (const region of REGIONS.filter((name) => regionRefusal(name) === null))
+  test(`${region} accepts the template`, extraUnless(region === "eu-north-1"), () => {
     expect(errorsIn(region, templateFor(region))).toEqual([]);
-  },
-);
+  });
 
 test("both stacks of a replicated control plane pass cdk-nag and their Regions' schemas", () => {
   const outdir = join(folder, "replicated");

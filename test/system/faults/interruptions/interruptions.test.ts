@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, test } from "vitest";
-import { cases } from "#model/testing/length.ts";
+import { cases, EXTRA, extraUnless } from "#model/testing/length.ts";
 import { RESYNC } from "../../../simulation/mutants/resync.ts";
 import { STARTS } from "./workload.ts";
 
@@ -22,25 +22,28 @@ const passed = (sequences: number) =>
   new RegExp(`^\\S+ ${sequences} sequences, .* [1-9]\\d* retries\n$`);
 
 describe.skipIf(process.getuid?.() !== 0)("interrupted resyncs (needs root)", () => {
-  test.each(Object.keys(STARTS).map((start, at) => ({ start, seed: at + 1 })))(
-    "starting from $start, each retry gives equal copies and the fallback stays valid",
-    async ({ start, seed }) => {
-      const sample = Math.min(cases(2), 50);
-      expect(await enumerate(`--start ${start} --sample ${sample} --seed ${seed}`)).toMatch(
-        passed(sample),
-      );
-    },
-  );
+  for (const [at, start] of Object.keys(STARTS).entries())
+    test(
+      `starting from ${start}, each retry gives equal copies and the fallback stays valid`,
+      extraUnless(start === "outdated"),
+      async () => {
+        const sample = Math.min(cases(2), 50);
+        expect(await enumerate(`--start ${start} --sample ${sample} --seed ${at + 1}`)).toMatch(
+          passed(sample),
+        );
+      },
+    );
 
   test.each([
     ...new Set(RESYNC.map(({ caughtBy }) => caughtBy.interruptions)),
     "--start nearly-full --sequence rotate --next snapshot",
-  ])("the enumeration finds no violation with %s", async (options) => {
+  ])("the enumeration finds no violation with %s", EXTRA, async (options) => {
     expect(await enumerate(options)).toMatch(passed(1));
   });
 
   test.each(RESYNC)(
-    "the enumeration detects this planted bug: $wrong",
+    "the enumeration detects this planted bug: $description",
+    EXTRA,
     async ({ id, caughtBy }) => {
       expect(await enumerate(caughtBy.interruptions, id)).toMatch(/the (copies|fallback) differ/);
     },

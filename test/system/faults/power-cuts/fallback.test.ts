@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { shortOrLong } from "#model/testing/length.ts";
 import { DATA, installMirror, pathOnDisk, protectedPrimary } from "../../../lab/bare-mirror.ts";
 import { startAgent, startNodes } from "../../../lab/cluster.ts";
 import { waitFor } from "../../../lab/command.ts";
@@ -11,7 +11,7 @@ import { DATA_DISK } from "../../../lab/virtual-machine.ts";
 
 const MODULE = "shop";
 const WAIT_MS_MAX = 120_000;
-const CUTS = IS_LONG ? 5 : 1;
+const CUTS = shortOrLong(1, 5);
 const LISTING = `cd ${DATA}; find . -printf '%p %y %m %n %T@\\n' -type f -exec md5sum {} + | sort`;
 
 test("force-primary returns to the state before an unfinished resync", async () => {

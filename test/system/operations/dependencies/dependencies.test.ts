@@ -4,7 +4,7 @@
  */
 
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { PART } from "#model/testing/length.ts";
 import { canStepClocks } from "../../../lab/wall-clock.ts";
 import { lacking } from "../../../setup/needs.ts";
 import { eventually, useSite } from "../../../site/use-site.ts";
@@ -22,14 +22,6 @@ import { MACHINE_FAULTS } from "./machine-faults.ts";
 import { NETWORK_FAULTS } from "./network-faults.ts";
 import { OVERLOAD_FAULTS } from "./overload-faults.ts";
 import { STATE_DISK_FAULTS } from "./state-disk-faults.ts";
-
-const FAULTS: readonly DependencyFault[] = [
-  // One file for each kind of dependency.
-  ...MACHINE_FAULTS,
-  ...NETWORK_FAULTS,
-  ...OVERLOAD_FAULTS,
-  ...STATE_DISK_FAULTS,
-];
 
 // This process would reject a console certificate from the future.
 const site = useSite({ disks: [DATA_DISK], server: "--no-tls" });
@@ -90,15 +82,26 @@ async function runCase(fault: DependencyFault, event: Event): Promise<void> {
     await eventually(() => status(fault, testCase)).not.toMatch(fault.statusMessage);
 }
 
-function addTests(fault: DependencyFault): void {
-  for (const event of fault.events ?? EVENTS) {
-    if (IS_LONG || event === fault.shortRunEvent)
-      test(`${fault.name}, ${event}`, () => runCase(fault, event));
-  }
-}
-
-FAULTS.forEach(addTests);
+const needs = lacking("libfaketime", canStepClocks ? null : "sudo apt-get install libfaketime");
 
 // The clock faults run last, because they leave the site years in the future.
-const needs = lacking("libfaketime", canStepClocks ? null : "sudo apt-get install libfaketime");
-describe.skipIf(!canStepClocks)(`time${needs}`, () => CLOCK_FAULTS.forEach(addTests));
+for (const [kind, faults] of Object.entries({
+  machine: MACHINE_FAULTS,
+  network: NETWORK_FAULTS,
+  overload: OVERLOAD_FAULTS,
+  "state disk": STATE_DISK_FAULTS,
+  [`time${needs}`]: CLOCK_FAULTS,
+})) {
+  describe.runIf(faults !== CLOCK_FAULTS || canStepClocks)(kind, () => {
+    for (const fault of faults) {
+      const { name, coreEvent } = fault;
+      if (coreEvent) test(`${name}, ${coreEvent}`, () => runCase(fault, coreEvent));
+    }
+    describe("matrix", PART, () => {
+      for (const fault of faults)
+        for (const event of fault.events ?? EVENTS)
+          if (event !== fault.coreEvent)
+            test(`${fault.name}, ${event}`, () => runCase(fault, event));
+    });
+  });
+}

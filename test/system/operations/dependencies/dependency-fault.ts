@@ -37,6 +37,6 @@ export type DependencyFault = {
   readonly events?: readonly Event[];
   /** After these events, service may wait for the repair. State the reason beside each use. */
   readonly waitsForRepair?: readonly Event[];
-  /** The only event that the short test run uses. Without one, the fault is tested only in the long run. */
-  readonly shortRunEvent?: Event;
+  /** The event whose test belongs to the core. */
+  readonly coreEvent?: Event;
 };

@@ -55,7 +55,7 @@ export const MACHINE_FAULTS: readonly DependencyFault[] = [
     name: "journald stalled",
     ...stalled("systemd-journald", FILL_LOG),
     statusMessage: /journald/,
-    shortRunEvent: "agent reloaded",
+    coreEvent: "agent reloaded",
   },
   // This must follow the stall, which needs the original log socket that all processes share.
   {

@@ -108,7 +108,7 @@ export const NETWORK_FAULTS: readonly DependencyFault[] = [
     ...dnsFault(firewall("udp dport 53 drop")),
     statusMessage: /cannot resolve .*\.test/,
     events: [...EVENTS, "secondary rebooted"],
-    shortRunEvent: "primary lost",
+    coreEvent: "primary lost",
   },
   {
     name: "DNS without the names",

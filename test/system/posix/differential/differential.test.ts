@@ -1,6 +1,6 @@
 /** Random programs must behave alike on a bare directory and on a replicating pair with faults. */
 import { describe, expect, test } from "vitest";
-import { bound, cases, IS_LONG } from "#model/testing/length.ts";
+import { bound, cases, shortOrLong } from "#model/testing/length.ts";
 import { whyNotRun } from "../served-directory.ts";
 import { generate } from "./program.ts";
 import { runSeeds } from "./seeds.ts";
@@ -21,8 +21,8 @@ describe.skipIf(skipReason !== null)(`a replicating pair ${skipReason ?? ""}`, (
   ] as const)(
     "in %s mode matches a bare directory despite cut links, killed peers and killed agents",
     async (syncMode, fixed, count) => {
-      const first = IS_LONG ? FIRST_OF_LONG + Math.floor(Math.random() * FIRST_OF_LONG) : fixed;
-      const seeds = Array.from({ length: IS_LONG ? cases(count) : 1 }, (_, at) => first + at);
+      const first = shortOrLong(fixed, FIRST_OF_LONG + Math.floor(Math.random() * FIRST_OF_LONG));
+      const seeds = Array.from({ length: shortOrLong(1, cases(count)) }, (_, at) => first + at);
       const failure = await runSeeds(seeds, () => undefined, syncMode);
       const replayCommand = `node test/system/posix/differential/main.ts ${failure?.seed} 1 ${syncMode}`;
       expect(

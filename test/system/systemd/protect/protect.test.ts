@@ -1,9 +1,9 @@
 /** `mirrorfarm protect` takes over Debian's applications, given only unit names and an address. */
+// @module-tag part
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { Preflight } from "#model/contract/diagnostics/preflight.ts";
 import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
-import { IS_LONG } from "#model/testing/length.ts";
 import { waitFor } from "../../../lab/command.ts";
 import { LAB_VIP } from "../../../lab/lab.ts";
 import type { Site } from "../../../site/site.ts";
@@ -11,9 +11,6 @@ import { eventually, useSite } from "../../../site/use-site.ts";
 import { APPLICATIONS } from "./applications.ts";
 import { Deployment, siteOptions } from "./deployment.ts";
 
-const ROWS =
-  process.env["MIRRORFARM_APPLICATIONS"]?.split(",") ??
-  (IS_LONG ? Object.keys(APPLICATIONS) : ["rabbitmq"]);
 const TEST_MS_MAX = 900_000;
 const DOCTOR_MS_MAX = 90_000;
 const POLL_MS = 1_000;
@@ -60,7 +57,7 @@ async function doctorFindings(site: Site, module: string): Promise<Preflight["fi
   return findings;
 }
 
-describe.each(ROWS)("%s", (name) => {
+describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
   const application = APPLICATIONS[name];
   if (application === undefined)
     throw new Error(`no application "${name}"; there are ${Object.keys(APPLICATIONS).join(", ")}`);

@@ -1,7 +1,7 @@
+// @module-tag extra
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { folderForTest } from "../../../setup/temporary-folder.ts";
 
 const CHECKER = join(import.meta.dirname, "../../../../modules/qemu/bin/checker.sh");
@@ -15,20 +15,17 @@ const SCRIPT = `ip link set lo up
   for attempt in 1 2 3 4 5; do PORTS=7001 ${CHECKER} monitor >/dev/null && echo answered && break; done
   PORTS=7001,7002 ${CHECKER} monitor`;
 
-test.skipIf(!IS_LONG)(
-  "a forwarded port counts only if the guest accepts the connection (optional: npm run test:long)",
-  () => {
-    const cwd = folderForTest("mirrorfarm-guest-");
-    execFileSync("mkfifo", ["monitor.in", "monitor.out"], { cwd });
-    const namespaces = ["--net", "--pid", "--fork", "--kill-child"];
-    const result = spawnSync("unshare", [...namespaces, "sh", "-c", SCRIPT], {
-      cwd,
-      encoding: "utf8",
-      timeout: 60_000,
-    });
-    expect([result.status, result.stdout], result.stderr).toEqual([
-      1,
-      "answered\nthe guest does not accept connections on port 7002\n",
-    ]);
-  },
-);
+test("a forwarded port counts only if the guest accepts the connection", () => {
+  const cwd = folderForTest("mirrorfarm-guest-");
+  execFileSync("mkfifo", ["monitor.in", "monitor.out"], { cwd });
+  const namespaces = ["--net", "--pid", "--fork", "--kill-child"];
+  const result = spawnSync("unshare", [...namespaces, "sh", "-c", SCRIPT], {
+    cwd,
+    encoding: "utf8",
+    timeout: 60_000,
+  });
+  expect([result.status, result.stdout], result.stderr).toEqual([
+    1,
+    "answered\nthe guest does not accept connections on port 7002\n",
+  ]);
+});

@@ -1,15 +1,13 @@
 /** Each module template takes over an application with one command, and survives a power cut. */
 
+// @module-tag part
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { shortOrLong } from "#model/testing/length.ts";
 import type { Site } from "../../../site/site.ts";
 import type { Application } from "./applications.ts";
 import { createCommand, read, request, TEMPLATES, useApplication } from "./use-application.ts";
 
-/** The short run skips this file, because getting-started.test.ts has a power cut under PostgreSQL. */
-const IS_SELECTED = IS_LONG || process.env["MIRRORFARM_MODULES"] !== undefined;
-const LONG_ONLY = IS_SELECTED ? "" : " (optional: npm run test:long)";
-const WRITES = IS_LONG ? 10 : 3;
+const WRITES = shortOrLong(3, 10);
 
 async function checkMirror(site: Site, application: Application, write: string): Promise<void> {
   const acknowledged = ["0"];
@@ -55,7 +53,7 @@ async function checkFarm(site: Site, application: Application): Promise<void> {
   expect(await read(site, application)).toBe(serving);
 }
 
-describe.runIf(IS_SELECTED).each(TEMPLATES)(`the %s module${LONG_ONLY}`, (template) => {
+describe.each(TEMPLATES)("the %s module", (template) => {
   const { site, application } = useApplication(template);
   const { write } = application;
 

@@ -1,9 +1,10 @@
 /** Takes each module template through routine events, and checks their effect on an outside client. */
+// @module-tag part
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { shortOrLong } from "#model/testing/length.ts";
 import { waitFor } from "../../../lab/command.ts";
 import type { Site } from "../../../site/site.ts";
 import { eventually } from "../../../site/use-site.ts";
@@ -13,7 +14,7 @@ import { idleConnection, ROUTINES, type Routine } from "./routines.ts";
 import { createCommand, request, TEMPLATES, useApplication } from "./use-application.ts";
 
 /** How long a slow start and an overload last. */
-const FAULT_SECONDS = IS_LONG ? 45 : 15;
+const FAULT_SECONDS = shortOrLong(15, 45);
 const PATCH_MS_MAX = 280_000;
 const UPGRADE = "apt-get update; apt-get upgrade -y -o Dpkg::Options::=--force-confold";
 
@@ -130,7 +131,7 @@ async function deliberateRestarts(fixture: Fixture): Promise<void> {
   const [serving] = await roles(fixture);
   const stops = countStopScripts(fixture, serving);
   // One more than `maxloop` allows.
-  for (let count = 0; count < (IS_LONG ? 4 : 1); count += 1) {
+  for (let count = 0; count < 4; count += 1) {
     await site.on(serving, `systemctl restart ${unit}`);
     await site.waitForHealth("app", "Protected");
     await client.verify();
@@ -249,7 +250,7 @@ describe.each(TEMPLATES)("the %s module", (template) => {
   test("its package can be upgraded on each node", () => packageUpgrade(fixture));
   test("systemctl restart triggers no recovery, but a stopped unit does", () =>
     deliberateRestarts(fixture));
-  if (IS_LONG) test("a patch that fails leaves the service up", () => failedPatch(fixture));
+  test("a patch that fails leaves the service up", () => failedPatch(fixture));
   test("a patch interrupts a mirror at most once, and does not interrupt a farm", () =>
     patch(fixture));
   test("after an uninstall the application starts as a plain service, and can be protected without a vip", () =>

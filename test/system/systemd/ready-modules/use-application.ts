@@ -1,5 +1,4 @@
 /** Sets up a test cluster with a module template's application, installed as a plain service. */
-import { IS_LONG } from "#model/testing/length.ts";
 import { waitFor } from "../../../lab/command.ts";
 import { installPackages } from "../../../site/packages.ts";
 import type { Site } from "../../../site/site.ts";
@@ -7,10 +6,7 @@ import { useSite } from "../../../site/use-site.ts";
 import { APPLICATIONS, type Application, VIP } from "./applications.ts";
 
 const WAIT_MS_MAX = 120_000;
-/** `MIRRORFARM_MODULES=postgresql,mariadb` overrides the default selection. */
-export const TEMPLATES =
-  process.env["MIRRORFARM_MODULES"]?.split(",") ??
-  (IS_LONG ? Object.keys(APPLICATIONS) : ["postgresql"]);
+export const TEMPLATES = Object.keys(APPLICATIONS);
 /** JSON: a root directory for each node, where they differ. */
 const ROOTS = process.env["MIRRORFARM_NODE_ROOTS"];
 
