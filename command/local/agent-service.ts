@@ -2,8 +2,8 @@ import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync } from "
 import { dirname } from "node:path";
 import { parseEnv } from "node:util";
 import { proxyVariables } from "../../node-agent/cluster/control-plane/proxy-settings.ts";
-import { runProgramSync } from "../../node-agent/platform/exec-file.ts";
 import { host } from "../../node-agent/platform/host.ts";
+import { systemctl } from "../../node-agent/platform/systemd/tools.ts";
 import { SETTINGS_FILE } from "../../node-agent/platform/windows/installation.ts";
 import type { Environment } from "../shared/context.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
@@ -37,7 +37,7 @@ export function requireAgentService(stateDirectory: string): void {
 function requireUnit(): void {
   if (process.getuid?.() !== 0)
     throw new CliError(EXIT.notAllowed, "--start needs root", "use sudo");
-  systemctl("cat", "install the .deb, .rpm or tarball first");
+  controlUnit("cat", "install the .deb, .rpm or tarball first");
 }
 
 export async function startAgentService(environment: Environment): Promise<void> {
@@ -46,7 +46,7 @@ export async function startAgentService(environment: Environment): Promise<void>
 }
 
 function restartUnit(): void {
-  for (const verb of ["enable", "restart"]) systemctl(verb, "see journalctl -u mirrorfarm");
+  for (const verb of ["enable", "restart"]) controlUnit(verb, "see journalctl -u mirrorfarm");
 }
 
 /** A service does not inherit the shell's variables. In its settings, the last assignment wins. */
@@ -70,10 +70,8 @@ export function adoptAgentProxy(stateDirectory: string): void {
   process.env["no_proxy"] = exceptions;
 }
 
-function systemctl(verb: string, remedy: string): void {
-  const { status, stderr, error } = runProgramSync("systemctl", [verb, UNIT], {
-    timeout: SYSTEMCTL_MS_MAX,
-  });
+function controlUnit(verb: string, remedy: string): void {
+  const { status, stderr, error } = systemctl.runSync([verb, UNIT], { timeout: SYSTEMCTL_MS_MAX });
   if (status === 0) return;
   throw new CliError(
     EXIT.failed,

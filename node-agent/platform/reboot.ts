@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { programOutput } from "./exec-file.ts";
 import type { AgentHost } from "./ports/host.ts";
+import { systemctl } from "./systemd/tools.ts";
 import { GUARD_VARIABLE, systemProgram } from "./windows/installation.ts";
 
 const CGROUP = "/proc/self/cgroup";
@@ -10,7 +11,7 @@ const timeout = 30_000;
 export const linuxReboot: AgentHost["systemReboot"] = () => {
   const cgroup = existsSync(CGROUP) ? readFileSync(CGROUP, "utf8") : "";
   if (!/:\/system\.slice\/mirrorfarm\.service(\/|$)/m.test(cgroup)) return undefined;
-  return () => programOutput("systemctl", ["reboot"], { timeout });
+  return () => systemctl.output(["reboot"], { timeout });
 };
 
 export const windowsReboot: AgentHost["systemReboot"] = () => {

@@ -1,6 +1,6 @@
-import { programOutput } from "./exec-file.ts";
 import { readTail } from "./file-tail.ts";
 import { host } from "./host.ts";
+import { journalctl } from "./systemd/tools.ts";
 import { LOG_FILE } from "./windows/installation.ts";
 
 const LINES_MAX = 2_000;
@@ -21,6 +21,5 @@ async function readJournal(): Promise<string> {
     "--output=short-iso-precise",
     "--no-pager",
   ];
-  const limits = { timeout: READ_MS_MAX, maxBuffer: BYTES_MAX };
-  return await programOutput("journalctl", options, limits);
+  return await journalctl.output(options, { timeout: READ_MS_MAX, maxBuffer: BYTES_MAX });
 }

@@ -8,6 +8,7 @@ import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
 import { MINIMUM_VERSIONS } from "#model/shared/minimum-versions.ts";
 import { runProgramSync } from "../../platform/exec-file.ts";
 import { host } from "../../platform/host.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
 import { isAdministrator } from "../../platform/windows/files.ts";
 import { ProxyAwareAgent } from "../control-plane/proxy-agent.ts";
 import { type Check, failed, passed, warning } from "./check.ts";
@@ -59,15 +60,15 @@ function checkLinux(): Check[] {
     ["nft", "ip"].every(isInstalled)
       ? passed("nft and ip")
       : failed("nft or ip is missing", "install nftables and iproute2"),
-    ...(isInstalled("nft") ? [checkVersion("nftables", versionOutput("nft"))] : []),
-    ...(isInstalled("systemctl") ? [checkVersion("systemd", versionOutput("systemctl"))] : []),
+    ...(isInstalled("nft") ? [checkVersion("nftables", versionOutput(nft))] : []),
+    ...(isInstalled("systemctl") ? [checkVersion("systemd", versionOutput(systemctl))] : []),
   ];
 }
 
-function versionOutput(program: string): string {
-  const options = { env: withSystemPath(), timeout: REQUEST_MS_MAX };
-  return runProgramSync(program, ["--version"], options).stdout ?? "";
-}
+const nft = { runSync: runProgramSync.bind(null, "nft") };
+
+const versionOutput = (tool: typeof nft): string =>
+  tool.runSync(["--version"], { env: withSystemPath(), timeout: REQUEST_MS_MAX }).stdout ?? "";
 
 const numberIn = (text: string): string => /\d+(\.\d+)*/.exec(text)?.[0] ?? "";
 

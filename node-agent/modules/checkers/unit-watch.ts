@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { runProgram } from "../../platform/exec-file.ts";
 import { readProcess } from "../../platform/proc/process-table.ts";
+import { journalctl } from "../../platform/systemd/tools.ts";
 import { isOneshot, isRunning, type ReadUnits, type UnitFacts } from "../processes/unit-facts.ts";
 import type { ClaimedUnit } from "../processes/unit-list.ts";
 import { unitProcessIds } from "../processes/unit-processes.ts";
@@ -174,7 +175,7 @@ export async function startedContainers(units: readonly UnitFacts[]): Promise<re
   if (runs.length === 0 || !existsSync("/run/libpod")) return [];
   const events = ["PODMAN_TYPE=container", "PODMAN_EVENT=start", ...runs];
   const args = ["--boot", "--output=export", "--output-fields=PODMAN_ID", ...events];
-  const { stdout } = await runProgram("journalctl", args, { timeout: CALL_MS_MAX });
+  const { stdout } = await journalctl.run(args);
   const starts = [...stdout.matchAll(/^__MONOTONIC_TIMESTAMP=(\d+)$.*?^PODMAN_ID=(\w+)$/gms)];
   return starts
     .filter(([, micros]) => (Number(micros) - Number(starts[0]?.[1])) / 1_000 < CONTAINER_START_MS)

@@ -3,10 +3,10 @@ import { createHash } from "node:crypto";
 import { closeSync, existsSync, readFileSync, statSync } from "node:fs";
 import { hostname, networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
-import { programOutput } from "../../platform/exec-file.ts";
 import { compileFilter } from "../../platform/linux/seccomp.ts";
 import { O_PATH, through } from "../../platform/path-walk.ts";
 import { openSafelySync } from "../../platform/safe-path.ts";
+import { systemctl, systemdAnalyze } from "../../platform/systemd/tools.ts";
 import { getsHostName, type HostNameContext, TOOLS } from "./host-name-settings.ts";
 import type { NodeNames } from "./hosts-file.ts";
 import { denialsOf, parseCallGroups, relaxedOptions } from "./relaxed-sandbox.ts";
@@ -76,9 +76,9 @@ export async function readHostNameContext(
   if (missing !== undefined) throw new Error(`the program ${missing} is not installed`);
   const limit = { timeout: SYSTEMCTL_MS_MAX };
   const [version, groups] = await Promise.all([
-    programOutput("systemctl", ["--version"], limit),
+    systemctl.output(["--version"], limit),
     // Only a sandboxed service depends on this.
-    programOutput("systemd-analyze", ["syscall-filter"], limit).catch((error: Error) => error),
+    systemdAnalyze.output(["syscall-filter"], limit).catch((error: Error) => error),
   ]);
   const path = /\/\S+\/ld-[^/\s]+$/m.exec(readText("/proc/self/maps"))?.[0] ?? "";
   // Without a merged /usr, libraries are in two directories.

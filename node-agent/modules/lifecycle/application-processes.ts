@@ -12,6 +12,7 @@ import {
   signal,
 } from "../../platform/proc/process-table.ts";
 import type { Systemd } from "../../platform/systemd/unit-control.ts";
+import { readUnitStatus } from "../../platform/systemd/unit-properties.ts";
 import { processMatcher, snapshotProcesses } from "../checkers/process-watch.ts";
 import type { Containment } from "../processes/containment.ts";
 import { unitsOf } from "../processes/fence.ts";
@@ -25,7 +26,7 @@ import { unitProcessIds } from "../processes/unit-processes.ts";
 import { expandUnits } from "../processes/unit-scopes.ts";
 import { reinstateUnits } from "../retirement/application-units.ts";
 import { SCRIPT_VARIABLE } from "../scripts/script-runner.ts";
-import { readUnitStatus, unitsInScripts } from "../scripts/script-units.ts";
+import { unitsInScripts } from "../scripts/script-units.ts";
 import type { ApplicationStore } from "./application-store.ts";
 
 /** A process or systemd unit that outlived its stop script. */

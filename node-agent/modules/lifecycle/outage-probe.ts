@@ -1,12 +1,10 @@
 import { isDeliberateRestart, type UnitActivity } from "#model/checking/planned-outage.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
-import { runProgram } from "../../platform/exec-file.ts";
+import { showUnit } from "../../platform/systemd/unit-properties.ts";
 import { activeMarkers } from "../processes/package-transactions.ts";
 import type { OutageProbe } from "./planned-outages.ts";
 
-const CALL_MS_MAX = 5_000;
-const PROPERTIES =
-  "ActiveState,SubState,Job,NRestarts,StateChangeTimestampMonotonic,ActiveEnterTimestampMonotonic";
+const TIMES = ["StateChangeTimestampMonotonic", "ActiveEnterTimestampMonotonic"];
 
 /** CLOCK_MONOTONIC, as in systemd's timestamps. */
 const nowMs = (): number => Number(process.hrtime.bigint() / 1_000_000n);
@@ -28,9 +26,7 @@ export const systemOutageProbe = (
 
 /** A unit that cannot be read counts as inactive. */
 async function readActivity(unit: string): Promise<UnitActivity> {
-  const args = ["show", `--property=${PROPERTIES}`, "--", unit];
-  const { stdout: output } = await runProgram("systemctl", args, { timeout: CALL_MS_MAX });
-  const value = (name: string): string => new RegExp(`^${name}=(.*)$`, "m").exec(output)?.[1] ?? "";
+  const value = await showUnit(unit, ["ActiveState", "SubState", "Job", "NRestarts", ...TIMES]);
   const state = value("ActiveState");
   // NRestarts keeps the count of earlier crashes until the deliberate start has begun.
   const wasAutoRestarted = Number(value("NRestarts")) > 0 && state !== "deactivating";

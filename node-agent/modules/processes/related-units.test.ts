@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
+import { parseUnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { findRelatedUnits } from "./related-units.ts";
 import { fakeUnits } from "./testing/fake-units.ts";
-import { parseUnitFacts } from "./unit-facts.ts";
+import { unitFactsOf } from "./unit-facts.ts";
 import { whyUnitIsRefused } from "./unit-refusal.ts";
 
 const GROUP = "Type=oneshot; RemainAfterExit=yes; ExecStart={ path=/bin/true }";
@@ -135,7 +136,7 @@ test("a template without an instance is an error", async () => {
 });
 
 test("an escaped unit name in a list is unquoted", () => {
-  expect(parseUnitFacts('Wants=a.service "b@x\\\\x2dy.service"').Wants).toEqual([
+  expect(unitFactsOf(parseUnitSettings('Wants=a.service "b@x\\\\x2dy.service"')).Wants).toEqual([
     "a.service",
     "b@x\\x2dy.service",
   ]);

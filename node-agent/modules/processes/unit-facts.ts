@@ -1,10 +1,7 @@
 /** Reads the properties of systemd units that decide how a module controls them. */
 import { globSync } from "node:fs";
-import { runProgram } from "../../platform/exec-file.ts";
+import { itemsOf, showUnits, type UnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { UNIT_DIRECTORIES } from "./unit-cgroups.ts";
-
-const CALL_MS_MAX = 15_000;
-const OUTPUT_BYTES_MAX = 16 * 2 ** 20;
 
 const LISTS = [
   "Names",
@@ -59,14 +56,8 @@ export type ReadUnits = (units: readonly string[]) => Promise<readonly UnitFacts
 
 export const readUnits: ReadUnits = async (names) => {
   const units = names.flatMap((name) => (name.includes("*") ? unitFilesMatching(name) : name));
-  if (units.length === 0) return [];
-  const args = ["show", `--property=${[...LISTS, ...TEXTS].join()}`, "--", ...units];
-  const options = { timeout: CALL_MS_MAX, maxBuffer: OUTPUT_BYTES_MAX };
-  const { error, stdout, stderr } = await runProgram("systemctl", args, options);
-  if (error !== null) throw new Error(`systemctl show failed: ${stderr.trim() || error.message}`);
-  return stdout
-    .split("\n\n")
-    .map(parseUnitFacts)
+  return (await showUnits(units, [...LISTS, ...TEXTS]))
+    .map(unitFactsOf)
     .filter(({ Id }) => Id !== "");
 };
 
@@ -79,22 +70,10 @@ const unitFilesMatching = (pattern: string): string[] => [
   ),
 ];
 
-/** Parses one unit's output of `systemctl show`. */
-export function parseUnitFacts(output: string): UnitFacts {
-  const lines = output.split("\n");
-  const text = (name: string): string =>
-    lines
-      .filter((line) => line.startsWith(`${name}=`))
-      .map((line) => line.slice(name.length + 1))
-      .join(" ");
-  // systemctl quotes an item that contains a backslash or a space.
-  const list = (name: string): string[] =>
-    [...text(name).matchAll(/"((?:[^"\\]|\\.)*)"|\S+/g)].map(
-      ([word, quoted]) => quoted?.replace(/\\(.)/g, "$1") ?? word,
-    );
+export function unitFactsOf(settings: UnitSettings): UnitFacts {
   return Object.fromEntries([
-    ...LISTS.map((name) => [name, list(name)]),
-    ...TEXTS.map((name) => [name, text(name)]),
+    ...LISTS.map((name) => [name, itemsOf(settings(name))]),
+    ...TEXTS.map((name) => [name, settings(name).join(" ")]),
   ]);
 }
 

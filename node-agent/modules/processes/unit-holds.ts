@@ -5,27 +5,26 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { runProgram } from "../../platform/exec-file.ts";
 import { commandLineOf, listProcesses } from "../../platform/proc/process-table.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
 import { unitName } from "./unit-facts.ts";
 
-const CALL_MS_MAX = 5_000;
 const POLL_MS = 200;
 const STALLED_POLLS_MAX = 10;
 
 const holdOf = (unit: string): string => `mirrorfarm-hold@${unit}.service`;
 
 /** Errors are ignored: only a packaged agent has the template, and holds expire by themselves. */
-const systemctl = async (...args: readonly string[]): Promise<string> =>
-  (await runProgram("systemctl", ["--no-ask-password", ...args], { timeout: CALL_MS_MAX })).stdout;
+const run = async (...args: readonly string[]): Promise<string> =>
+  (await systemctl.run(["--no-ask-password", ...args])).stdout;
 
 export async function holdUnits(units: readonly string[]): Promise<void> {
-  if (units.length > 0) await systemctl("start", "--no-block", ...units.map(holdOf));
+  if (units.length > 0) await run("start", "--no-block", ...units.map(holdOf));
 }
 
 /** Has no effect outside a shutdown, when a hold has no process. */
 export async function releaseUnits(units: readonly string[]): Promise<void> {
-  if (units.length > 0) await systemctl("kill", ...units.map(holdOf));
+  if (units.length > 0) await run("kill", ...units.map(holdOf));
 }
 
 /** The units of each running `systemctl stop`, by process id. `service` runs one too. */
@@ -48,7 +47,7 @@ export async function releaseUnitsOnRequest(): Promise<never> {
     stalledPolls = new Map();
     for (const [processId, units] of stopCommands()) {
       await releaseUnits(units);
-      if (/ running\s*$/m.test(await systemctl("list-jobs", "--no-legend", ...units))) continue;
+      if (/ running\s*$/m.test(await run("list-jobs", "--no-legend", ...units))) continue;
       const polls = (previous.get(processId) ?? 0) + 1;
       stalledPolls.set(processId, polls);
       // The command names an alias, or its unit is ordered behind another held unit.

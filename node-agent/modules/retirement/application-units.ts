@@ -3,6 +3,7 @@ import { existsSync, realpathSync } from "node:fs";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { runProgram } from "../../platform/exec-file.ts";
+import { hasSystemd, systemctl } from "../../platform/systemd/tools.ts";
 import { unitsOf } from "../processes/fence.ts";
 import { nodeNeed } from "../processes/node-units.ts";
 import { findRelatedUnits } from "../processes/related-units.ts";
@@ -23,7 +24,7 @@ export function namedUnits(config: ModuleConfig, binDirectory: string): readonly
 
 /** For a stopped module that claims no units. A unit that still runs is shared with the machine. */
 export async function stoppedUnits(named: readonly string[]): Promise<readonly string[]> {
-  if (!existsSync("/run/systemd/system")) return named;
+  if (!hasSystemd()) return named;
   const all = await findRelatedUnits(named);
   const shared = all
     .filter(({ relation, facts }) => relation === "listed" && isRunning(facts))
@@ -64,7 +65,7 @@ export async function bootContainers(config: ModuleConfig): Promise<readonly str
 
 /** Fails without a running systemd, which then reads the drop-ins at boot. */
 export async function reloadUnits(): Promise<void> {
-  await runProgram("systemctl", ["daemon-reload"], CALL);
+  await systemctl.run(["daemon-reload"], CALL);
 }
 
 /** Call it after `prestart`, whose claims then hold the units back on a node that does not serve. */

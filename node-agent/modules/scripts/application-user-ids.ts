@@ -3,12 +3,11 @@ import { join } from "node:path";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { applicationUsers } from "#model/module-file/application-users.ts";
 import { systemAccounts } from "../../platform/accounts.ts";
-import { runProgram } from "../../platform/exec-file.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
 import { unitsInScripts } from "./script-units.ts";
 
 const FILES_MAX = 200;
 const FILE_BYTES_MAX = 128 * 1024;
-const CALL_MS_MAX = 5_000;
 const START_SCRIPTS = ["prestart", "start_prim", "start_second", "start_both"];
 
 /** The accounts of this node that an unpacked module's scripts and units run programs as. */
@@ -45,7 +44,7 @@ async function readTexts(folder: string): Promise<readonly string[]> {
 async function usersOf(units: readonly string[]): Promise<readonly string[]> {
   if (units.length === 0) return [];
   const args = ["show", "--property=User", "--value", "--", ...units];
-  const { error, stdout } = await runProgram("systemctl", args, { timeout: CALL_MS_MAX });
+  const { error, stdout } = await systemctl.run(args);
   // After a timeout, the users of the last lookup must keep their access.
   if (error?.killed) throw error;
   return stdout.match(/\S+/g) ?? [];

@@ -2,12 +2,10 @@
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { runProgram } from "../../platform/exec-file.ts";
 import { unitName } from "../processes/unit-facts.ts";
 
 const SCRIPT_BYTES_MAX = 256 * 1024;
 const UNITS_MAX = 32;
-const CALL_MS_MAX = 5_000;
 const START_COMMAND =
   /\bsystemctl(?: +-\S+)* +(?:re)?start +([^\n;&|<>)]+)|\bservice +(\S+) +(?:re)?start\b/g;
 
@@ -48,19 +46,4 @@ export function unitsInScripts(
     // Scripts that cannot be read start nothing.
     return [];
   }
-}
-
-export type UnitStatus = {
-  /** `ActiveState`; a unit that waits for `Restart=` is `activating`. Empty if systemctl failed. */
-  readonly state: string;
-  readonly mainProcessId: number;
-};
-
-export async function readUnitStatus(unit: string): Promise<UnitStatus> {
-  const args = ["show", "--property=ActiveState,MainPID", "--", unit];
-  const { stdout: output } = await runProgram("systemctl", args, { timeout: CALL_MS_MAX });
-  return {
-    state: /^ActiveState=(.*)$/m.exec(output)?.[1] ?? "",
-    mainProcessId: Number(/^MainPID=(\d+)$/m.exec(output)?.[1] ?? 0),
-  };
 }

@@ -1,11 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { systemctl, systemdRun } from "../../platform/systemd/tools.ts";
 import type { Systemd } from "../../platform/systemd/unit-control.ts";
+import { readUnitStatus } from "../../platform/systemd/unit-properties.ts";
 import { ModuleFence } from "../processes/fence.ts";
 import { openMarkedProcesses } from "../processes/marked-processes.ts";
-import { readUnitStatus } from "../scripts/script-units.ts";
-import { runTool } from "../vip/network-tool.ts";
-import { runOrThrow } from "./run-or-throw.ts";
 
 const WAIT_MS_MAX = 10_000;
 const POLL_MS = 50;
@@ -31,22 +30,22 @@ export async function testUnit(systemd: Systemd): Promise<void> {
   });
   const properties = PROPERTIES.map((property) => `--property=${property}`);
   try {
-    await runOrThrow("systemd-run", "--quiet", `--unit=${unit}`, ...properties, "sleep", "100");
+    await systemdRun.output(["--quiet", `--unit=${unit}`, ...properties, "sleep", "100"]);
     const { problems } = await fence.freeze(WAIT_MS_MAX);
     if (problems.length > 0) throw new Error(problems.join("; "));
     await fence.kill(WAIT_MS_MAX);
     await fence.thaw();
     // A failed unit stays loaded, with whatever state the fence has left in systemd.
     await waitForState(unit, "failed");
-    await runOrThrow("systemctl", "start", unit);
+    await systemctl.output(["start", unit]);
     await waitForState(unit, "active");
     // The fence does not report systemctl's error text.
-    await runOrThrow("systemctl", "kill", "--signal=SIGCONT", unit);
-    await runOrThrow("systemctl", "stop", unit);
+    await systemctl.output(["kill", "--signal=SIGCONT", unit]);
+    await systemctl.output(["stop", unit]);
   } catch (cause) {
     await fence.thaw();
-    await runTool("systemctl", ["stop", unit]);
-    await runTool("systemctl", ["reset-failed", unit]);
+    await systemctl.run(["stop", unit]);
+    await systemctl.run(["reset-failed", unit]);
     throw cause;
   }
 }

@@ -1,5 +1,4 @@
-import { existsSync } from "node:fs";
-import { runProgram } from "../../platform/exec-file.ts";
+import { hasSystemd, SystemdTool } from "./tools.ts";
 
 export interface Systemd {
   isActive(unit: string): Promise<boolean | null>;
@@ -11,19 +10,17 @@ export interface Systemd {
   kill(unit: string): Promise<boolean>;
 }
 
-const CALL_MS_MAX = 5_000;
-
-/** Null on a machine that was not booted with systemd (sd_booted(3)). */
-export function openSystemd(runDirectory = "/run/systemd/system"): Systemd | null {
-  return existsSync(runDirectory) ? new SystemctlCommand("systemctl") : null;
+/** Null on a machine that was not booted with systemd. */
+export function openSystemd(): Systemd | null {
+  return hasSystemd() ? new SystemctlCommand("systemctl") : null;
 }
 
 /** Calls `systemctl`. Tests pass a stub as `program`. */
 export class SystemctlCommand implements Systemd {
-  readonly #program: string;
+  readonly #tool: SystemdTool;
 
   constructor(program: string) {
-    this.#program = program;
+    this.#tool = new SystemdTool(program);
   }
 
   async isActive(unit: string): Promise<boolean | null> {
@@ -35,7 +32,7 @@ export class SystemctlCommand implements Systemd {
 
   async hasCgroup(unit: string): Promise<boolean | null> {
     const args = ["show", "--property=ControlGroup", "--value", "--", unit];
-    const { error, stdout } = await runProgram(this.#program, args, { timeout: CALL_MS_MAX });
+    const { error, stdout } = await this.#tool.run(args);
     return error === null ? stdout.trim() !== "" : null;
   }
 
@@ -51,7 +48,7 @@ export class SystemctlCommand implements Systemd {
   }
 
   async #run(args: readonly string[]): Promise<number | null> {
-    const { error } = await runProgram(this.#program, args, { timeout: CALL_MS_MAX });
+    const { error } = await this.#tool.run(args);
     if (error === null) return 0;
     return typeof error.code === "number" ? error.code : null;
   }

@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { DiscoverableTemplate } from "#model/contract/protect/installations.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
+import { parseUnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { findInstallations, type InspectedMachine } from "./find-installations.ts";
 
 type Texts = Record<string, string>;
@@ -27,12 +28,11 @@ function machine(units: Texts, files: Texts = {}, outputs: Texts = {}): Inspecte
   const show = (name: string): string =>
     units[name.replace(".service", "")] ?? `Id=${name}\nLoadState=not-found\n`;
   const run: InspectedMachine["run"] = async (command, args) => {
-    if (command === "systemctl") return args.slice(2).map(show).join("\n");
     const output = Object.entries(outputs).find(([end]) => args.join(" ").endsWith(end));
     if (output === undefined) throw new Error(`${command} failed`);
     return `${output[1]}\n`;
   };
-  return { root, run };
+  return { root, run, show: async (names) => names.map((name) => parseUnitSettings(show(name))) };
 }
 
 test.each(DiscoverableTemplate.options)("%s is not found on an empty machine", async (template) => {

@@ -9,9 +9,11 @@ import {
 } from "#model/contract/protect/installations.ts";
 import { programOutput } from "../../platform/exec-file.ts";
 import { readRegularFile } from "../../platform/safe-path.ts";
+import { itemsOf, showUnits } from "../../platform/systemd/unit-properties.ts";
 
 export type InspectedMachine = {
   readonly root: string;
+  readonly show: typeof showUnits;
   /** Returns the standard output. Rejects if the command fails. */
   run(command: string, args: readonly string[]): Promise<string>;
 };
@@ -37,6 +39,7 @@ const AS_POSTGRES = ["--reuid=postgres", "--regid=postgres", "--init-groups"];
 
 const LOCAL_MACHINE: InspectedMachine = {
   root: "/",
+  show: showUnits,
   run: (command, args) => programOutput(command, args, { cwd: "/", timeout: COMMAND_MS_MAX }),
 };
 
@@ -66,7 +69,7 @@ export async function findInstallations(
 ): Promise<Installation[]> {
   const { units, inspect } = APPLICATIONS[template];
   const found: Installation[] = [];
-  for (const unit of await showUnits(machine, await units(machine))) {
+  for (const unit of await loadedUnits(machine, await units(machine))) {
     const values = await inspect(machine, unit);
     if (values === null) continue;
     found.push({ isRunning: unit.isRunning, values: { service: unit.name, ...values } });
@@ -75,22 +78,20 @@ export async function findInstallations(
 }
 
 /** The units that exist, each once and by its own name instead of an alias. */
-async function showUnits(machine: InspectedMachine, names: readonly string[]): Promise<Unit[]> {
-  const output = await machine.run("systemctl", [
-    "show",
-    "--property=Id,LoadState,ActiveState,ExecStart,Environment,User",
-    ...names.map((name) => `${name}.service`),
-  ]);
+async function loadedUnits(machine: InspectedMachine, names: readonly string[]): Promise<Unit[]> {
+  const properties = ["Id", "LoadState", "ActiveState", "ExecStart", "Environment", "User"];
+  const services = names.map((name) => `${name}.service`);
   const units = new Map<string, Unit>();
-  for (const block of output.split("\n\n")) {
-    const name = /^Id=(.+)\.service$/mu.exec(block)?.[1];
-    if (name === undefined || !/^LoadState=loaded$/mu.test(block)) continue;
+  for (const settings of await machine.show(services, properties, COMMAND_MS_MAX)) {
+    const value = (property: string): string => settings(property)[0] ?? "";
+    if (value("LoadState") !== "loaded") continue;
+    const name = basename(value("Id"), ".service");
     units.set(name, {
       name,
-      isRunning: /^ActiveState=(active|activating|reloading)$/mu.test(block),
-      argv: /^ExecStart=.*?argv\[\]=(.*?) ;/mu.exec(block)?.[1]?.split(" ") ?? [],
-      environment: /^Environment=(.*)$/mu.exec(block)?.[1] ?? "",
-      user: /^User=(.+)$/mu.exec(block)?.[1],
+      isRunning: ["active", "activating", "reloading"].includes(value("ActiveState")),
+      argv: /argv\[\]=(.*?) ;/u.exec(value("ExecStart"))?.[1]?.split(" ") ?? [],
+      environment: value("Environment"),
+      user: settings("User")[0],
     });
   }
   return [...units.values()].slice(0, INSTALLATIONS_MAX);
@@ -99,10 +100,8 @@ async function showUnits(machine: InspectedMachine, names: readonly string[]): P
 const lastMatch = (text: string, pattern: RegExp): string | undefined =>
   [...text.matchAll(pattern)].at(-1)?.[1];
 
-/** systemd quotes an assignment that has special characters. */
 const variableOf = (environment: string, name: string): string | undefined =>
-  [...environment.matchAll(/"((?:[^"\\]|\\.)*)"|\S+/gu)]
-    .map(([plain, quoted]) => quoted?.replace(/\\(.)/gu, "$1") ?? plain)
+  itemsOf([environment])
     .find((assignment) => assignment.startsWith(`${name}=`))
     ?.slice(name.length + 1) || undefined;
 

@@ -12,6 +12,7 @@ import { absolutePathsIn, mentions } from "#model/protect/named-paths.ts";
 import { selectPaths } from "#model/protect/select-paths.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
+import { type UnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { findInstallations } from "../diagnostics/find-installations.ts";
 import {
   type ApplicationUnits,
@@ -34,7 +35,7 @@ import { type InstalledPackage, type PackageIndex, readPackages } from "./packag
 import { inspectProcesses, observe } from "./process-evidence.ts";
 import { listNodeProcesses, type NodeProcess, processesOf } from "./process-list.ts";
 import { Sightings } from "./sightings.ts";
-import { argumentsOf, pathsOfUnit, programsOf, type UnitSettings } from "./unit-settings.ts";
+import { argumentsOf, pathsOfUnit, programsOf } from "./unit-settings.ts";
 
 /** SMTP, POP3 and IMAP. Their servers use the system's mailboxes without naming them. */
 const MAIL_PORTS = [25, 110, 143, 993, 995];

@@ -5,16 +5,18 @@ import { UnitName } from "#model/contract/protect/protect-terms.ts";
 import { isRunning, readUnits } from "../../modules/processes/unit-facts.ts";
 import { describeRefusal, whyUnitIsRefused } from "../../modules/processes/unit-refusal.ts";
 import { redact } from "../../platform/redaction.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
 import { listSockets } from "./listeners.ts";
 import { listNodeProcesses, processesOf } from "./process-list.ts";
-import { linesOf, query } from "./tools.ts";
+import { linesOf } from "./tools.ts";
 
 const LIST = ["list-units", "--type=service", "--state=active", "--plain", "--no-legend", "--full"];
+const LIST_MS_MAX = 15_000;
 const PORTS_MAX = 64;
 
 export async function listServices(): Promise<NodeService[]> {
   const [listing, sockets, processes] = await Promise.all([
-    query("systemctl", LIST),
+    systemctl.output(LIST, { timeout: LIST_MS_MAX }),
     listSockets(),
     listNodeProcesses(),
   ]);

@@ -1,9 +1,7 @@
 /** The settings of systemd units that name paths, accounts and ports. */
 import type { SightingSource } from "#model/contract/protect/inspection.ts";
-import { linesOf, query } from "./tools.ts";
+import { itemsOf, showUnits, type UnitSettings } from "../../platform/systemd/unit-properties.ts";
 
-/** A property may occur several times. */
-export type UnitSettings = (property: string) => readonly string[];
 export type UnitPath = {
   readonly path: string;
   readonly source: SightingSource;
@@ -27,25 +25,8 @@ const PROPERTIES = [
   ...["WorkingDirectory", "RootDirectory", "User", "Group", "DynamicUser", "Listen"],
 ];
 
-export async function readUnitSettings(units: readonly string[]): Promise<UnitSettings[]> {
-  if (units.length === 0) return [];
-  const output = await query("systemctl", ["show", `--property=${PROPERTIES}`, "--", ...units]);
-  return output.split("\n\n").map(parseUnitSettings);
-}
-
-export function parseUnitSettings(block: string): UnitSettings {
-  const lines = linesOf(block);
-  return (property) =>
-    lines
-      .filter((line) => line.startsWith(`${property}=`) && line.length > property.length + 1)
-      .map((line) => line.slice(property.length + 1));
-}
-
-/** systemctl quotes an item that contains a space. */
-const itemsOf = (values: readonly string[]): string[] =>
-  [...values.join(" ").matchAll(/"((?:[^"\\]|\\.)*)"|\S+/gu)].map(
-    ([word, quoted]) => quoted?.replace(/\\(.)/gu, "$1") ?? word,
-  );
+export const readUnitSettings = (units: readonly string[]): Promise<UnitSettings[]> =>
+  showUnits(units, PROPERTIES);
 
 /** The items of a list such as `StateDirectory=` or `BindPaths=`, without their `:DESTINATION`. */
 export const sourcesOf = (settings: UnitSettings, property: string): string[] =>

@@ -11,11 +11,11 @@ import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { NodeReport } from "#model/contract/agent/report.ts";
 import type { PatchOrder, PatchRun } from "#model/contract/jobs/patching.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { readUnitStatus } from "../../modules/scripts/script-units.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 import { programOutput } from "../../platform/exec-file.ts";
 import { redact } from "../../platform/redaction.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
+import { readUnitStatus } from "../../platform/systemd/unit-properties.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
 
 const SCRIPT = "/usr/lib/mirrorfarm/patch-node";

@@ -7,7 +7,7 @@ import {
 } from "../../modules/processes/unit-facts.ts";
 import { reloadUnits } from "../../modules/retirement/application-units.ts";
 import { RetiredUnits } from "../../modules/retirement/retired-units.ts";
-import { runProgram } from "../../platform/exec-file.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
 
 const JOB_MS_MAX = 10 * 60_000;
 
@@ -25,10 +25,9 @@ export type Units = {
   disable(units: readonly string[]): Promise<string[]>;
 };
 
-async function systemctl(verb: string, units: readonly string[]): Promise<string | null> {
+async function runJob(verb: string, units: readonly string[]): Promise<string | null> {
   if (units.length === 0) return null;
-  const args = [verb, "--", ...units];
-  const { error, stderr } = await runProgram("systemctl", args, { timeout: JOB_MS_MAX });
+  const { error, stderr } = await systemctl.run([verb, "--", ...units], { timeout: JOB_MS_MAX });
   return error === null ? null : stderr.trim().replaceAll("\n", " ") || error.message;
 }
 
@@ -65,10 +64,10 @@ export const systemdUnits: Units = {
     return found.map(({ Id }) => Id).filter((unit) => !units.includes(unit));
   },
   async start(units) {
-    await systemctl("reset-failed", units);
+    await runJob("reset-failed", units);
     const errors: string[] = [];
     for (const unit of triggersFirst(units)) {
-      const error = await systemctl("start", [unit]);
+      const error = await runJob("start", [unit]);
       if (error !== null) errors.push(error);
     }
     if (errors.length > 0) throw new Error(errors.join(" "));
@@ -80,7 +79,7 @@ export const systemdUnits: Units = {
   },
   async stop(units) {
     const loaded = (await readUnits(units)).filter(({ ActiveState }) => ActiveState !== "inactive");
-    const error = await systemctl("stop", triggersFirst(loaded.map(({ Id }) => Id)));
+    const error = await runJob("stop", triggersFirst(loaded.map(({ Id }) => Id)));
     if (error !== null) throw new Error(error);
   },
   async reinstate(moduleId) {
@@ -89,7 +88,7 @@ export const systemdUnits: Units = {
   async disable(units) {
     const found = (await readUnits(units)).filter((unit) => unit.UnitFileState === "enabled");
     const enabled = found.map(({ Id }) => Id);
-    const error = await systemctl("disable", enabled);
+    const error = await runJob("disable", enabled);
     if (error !== null) throw new Error(error);
     return enabled;
   },

@@ -7,7 +7,7 @@ import { PROGRAM_FOLDERS, withSystemPath } from "../../cluster/checks/machine-ch
 import { resultOfError, SelfTestResult, STEPS } from "../../modules/self-test/results.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { host } from "../../platform/host.ts";
-import { openSystemd } from "../../platform/systemd/unit-control.ts";
+import { hasSystemd } from "../../platform/systemd/tools.ts";
 
 const PROGRAM = join(import.meta.dirname, "../../modules/self-test/self-test-main.ts");
 const RECORD_FILE = "self-test.json";
@@ -21,7 +21,7 @@ export type SelfTestRecord = z.infer<typeof SelfTestRecord>;
 
 /** False on Windows, and for agents that are not the system service, such as the playground's. */
 export const isSystemNode = (stateDirectory: string): boolean =>
-  process.getuid?.() === 0 && stateDirectory === host.stateDirectory && openSystemd() !== null;
+  process.getuid?.() === 0 && stateDirectory === host.stateDirectory && hasSystemd();
 
 /** Changes with the kernel, systemd and nft. It starts no program, because the agent polls it. */
 export async function systemFingerprint(): Promise<string> {

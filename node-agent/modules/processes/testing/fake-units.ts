@@ -1,5 +1,6 @@
 import { matchesGlob } from "node:path";
-import { parseUnitFacts, type ReadUnits } from "../unit-facts.ts";
+import { parseUnitSettings } from "../../../platform/systemd/unit-properties.ts";
+import { type ReadUnits, unitFactsOf } from "../unit-facts.ts";
 
 const INVERSES = {
   Wants: "WantedBy",
@@ -24,7 +25,9 @@ export function fakeUnits(units: Readonly<Record<string, string>>): ReadUnits {
         `${inverse}=${loaded.filter((other) => refersTo(other, property, unit)).join(" ")}`,
     );
     const state = `LoadState=${linesOf(unit) === undefined ? "not-found" : "loaded"}`;
-    return parseUnitFacts([`Id=${unit}`, state, ...(linesOf(unit) ?? []), ...inverses].join("\n"));
+    return unitFactsOf(
+      parseUnitSettings([`Id=${unit}`, state, ...(linesOf(unit) ?? []), ...inverses].join("\n")),
+    );
   };
   return async (names) =>
     names

@@ -1,0 +1,45 @@
+/** Runs systemd's command-line tools. */
+import { existsSync } from "node:fs";
+import { runProgram, runProgramSync } from "../exec-file.ts";
+
+const DEFAULTS = { cwd: "/", timeout: 5_000, maxBuffer: 32 * 2 ** 20 };
+const ERROR_LENGTH_MAX = 300;
+
+export type ToolLimits = { readonly timeout?: number; readonly maxBuffer?: number };
+
+/** sd_booted(3). */
+export const hasSystemd = (): boolean => existsSync("/run/systemd/system");
+
+export class SystemdTool {
+  readonly #program: string;
+
+  constructor(program: string) {
+    this.#program = program;
+  }
+
+  /** Never rejects. */
+  run(args: readonly string[], limits: ToolLimits = {}): ReturnType<typeof runProgram> {
+    return runProgram(this.#program, args, { ...DEFAULTS, ...limits });
+  }
+
+  /** Returns the standard output, or rejects with the tool's error text in one line. */
+  async output(args: readonly string[], limits: ToolLimits = {}): Promise<string> {
+    const { error, stdout, stderr } = await this.run(args, limits);
+    if (error === null) return stdout;
+    if (error.killed) throw new Error(`${this.#program} timed out`);
+    const reason = (stderr.trim() || error.message.trim()).replaceAll("\n", " ");
+    throw new Error(`${this.#program}: ${reason.slice(0, ERROR_LENGTH_MAX)}`);
+  }
+
+  runSync(
+    args: readonly string[],
+    options: Parameters<typeof runProgramSync>[2],
+  ): ReturnType<typeof runProgramSync> {
+    return runProgramSync(this.#program, args, options);
+  }
+}
+
+export const systemctl = new SystemdTool("systemctl");
+export const journalctl = new SystemdTool("journalctl");
+export const systemdRun = new SystemdTool("systemd-run");
+export const systemdAnalyze = new SystemdTool("systemd-analyze");
