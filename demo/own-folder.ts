@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { readProcess } from "../node-agent/platform/proc/process-table.ts";
 
 const OWNER_FILE = "playground.json";
 /** The path of a Unix socket below the folder must fit in 107 bytes. */
@@ -60,12 +61,5 @@ export const removeFolder = (folder: string): void =>
 
 type Owner = { readonly id: number; readonly start: string };
 
-/** The process's start time (field 22 of stat, proc(5)), which detects PID reuse. */
-function startTimeOf(id: number): string | null {
-  try {
-    const stat = readFileSync(`/proc/${id}/stat`, "utf8");
-    return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19] ?? null;
-  } catch {
-    return null;
-  }
-}
+/** Detects PID reuse. */
+const startTimeOf = (id: number): string | undefined => readProcess(id)?.startTicks.toString();

@@ -7,6 +7,7 @@ import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { readMounts } from "../node-agent/platform/proc/mounts.ts";
 import type { PlaygroundModule } from "./applications.ts";
 import { Balancer } from "./balancer.ts";
 import type { CloudName } from "./clouds.ts";
@@ -430,10 +431,8 @@ const hostPortOf = (url: string): string => new URL(url).host;
 
 /** Unlike a real crash, killing the processes leaves dead FUSE mounts behind. */
 function detachMounts(folder: string): void {
-  const mounts = readFileSync("/proc/self/mountinfo", "utf8")
-    .split("\n")
-    // The fifth field is the mount point, with spaces escaped as \040 (proc(5)).
-    .map((line) => (line.split(" ")[4] ?? "").replaceAll("\\040", " "))
+  const mounts = readMounts()
+    .map(({ path }) => path)
     .filter((mountPoint) => mountPoint === folder || mountPoint.startsWith(`${folder}/`));
   const isRoot = process.getuid?.() === 0;
   for (const mountPoint of mounts.reverse()) {

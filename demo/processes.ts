@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { openSync, readdirSync, readFileSync } from "node:fs";
+import { openSync } from "node:fs";
+import { environmentOf, listProcesses, signal } from "../node-agent/platform/proc/process-table.ts";
 
 export type StartOptions = {
   readonly args: readonly string[];
@@ -85,33 +86,16 @@ export class ManagedProcess {
  * parent, because PostgreSQL's children overwrite their environment with their title.
  */
 function processesWith(environmentEntry: string): readonly number[] {
-  const others = readdirSync("/proc")
-    .map(Number)
-    .filter((id) => Number.isInteger(id) && id !== process.pid);
+  const others = listProcesses().filter(({ processId }) => processId !== process.pid);
+  const parents = new Map(others.map(({ processId, parentId }) => [processId, parentId]));
   const found = new Set(
-    others.filter((id) => readProcFile(id, "environ").includes(environmentEntry)),
+    parents.keys().filter((id) => environmentOf(id).includes(environmentEntry)),
   );
-  if (found.size === 0) return [];
-  const parents = new Map(others.map((id) => [id, parentOf(id)]));
   for (let before = -1; before !== found.size; ) {
     before = found.size;
     for (const [id, parent] of parents) if (found.has(parent)) found.add(id);
   }
   return [...found];
-}
-
-function readProcFile(id: number, file: string): string {
-  try {
-    return readFileSync(`/proc/${id}/${file}`, "utf8");
-  } catch {
-    return "";
-  }
-}
-
-/** Field 4 of stat (proc(5)), counted from the end of the name, which can contain any character. */
-function parentOf(id: number): number {
-  const stat = readProcFile(id, "stat");
-  return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[1]);
 }
 
 const KILL_ROUNDS_MAX = 20;
@@ -124,16 +108,8 @@ export async function killAll(environmentEntry: string): Promise<void> {
   for (let round = 0; round < KILL_ROUNDS_MAX; round += 1) {
     const ids = processesWith(environmentEntry);
     if (ids.length === 0) return;
-    for (const id of ids) send(id, "SIGSTOP");
-    for (const id of ids) send(id, "SIGKILL");
+    for (const id of ids) signal(id, "SIGSTOP");
+    for (const id of ids) signal(id, "SIGKILL");
     await new Promise((resolve) => setTimeout(resolve, 25));
-  }
-}
-
-function send(id: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(id, signal);
-  } catch {
-    // The process has already exited.
   }
 }

@@ -1,7 +1,7 @@
-import { ownCgroupDirectory, readCgroupFiles } from "../modules/processes/cgroup.ts";
 import { lockCode } from "../platform/overload/lock-code.ts";
 import { prioritize } from "../platform/overload/priority.ts";
 import { keepServiceWeight } from "../platform/overload/service-weight.ts";
+import { ownCgroupDirectory, readCgroupFiles } from "../platform/proc/cgroups.ts";
 
 /** Keeps an overloaded machine from delaying the installed service's leases and heartbeats. */
 export function protectAgent(hasGuard: boolean, log: (text: string) => void): void {

@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import { findSocket } from "./local-socket.ts";
 import type { Host } from "./ports/host.ts";
+import { bootId } from "./proc/machine.ts";
 import { commandLineOf, killTree, listProcesses, readProcess } from "./proc/process-table.ts";
 
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -33,7 +34,7 @@ export const linuxHost: Host = {
     isNamed: (command, name) => command === name.slice(0, COMMAND_LENGTH_MAX),
     killTree,
   },
-  bootId: () => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim(),
+  bootId,
   readFirmware(field) {
     try {
       return readFileSync(`/sys/class/dmi/id/${field}`, "utf8").trim();

@@ -5,7 +5,7 @@
 import { close as closeInBackground } from "node:fs";
 import { memoryAt, numberedSystemCall, systemCall } from "./linux/library.ts";
 import { MAP_SHARED, mmapCall } from "./linux/shared-memory.ts";
-import { readProcFile } from "./proc/process-files.ts";
+import { onlineCpus } from "./proc/machine.ts";
 
 /** `atMs` is CLOCK_MONOTONIC. */
 export type ProcessEvent = { readonly atMs: number; readonly processId: number } & (
@@ -57,9 +57,7 @@ type Ring = {
 
 export class ProcessEvents {
   /** Empty without CAP_SYS_ADMIN. */
-  #rings = [...readProcFile("/proc/stat").matchAll(/^cpu(\d+)/gmu)].flatMap(
-    ([, cpu]) => openRing(Number(cpu)) ?? [],
-  );
+  #rings = onlineCpus().flatMap((cpu) => openRing(cpu) ?? []);
 
   /** The events since the last call, oldest first, of the processes in this PID namespace. */
   take(): { events: ProcessEvent[]; isComplete: boolean } {

@@ -1,15 +1,14 @@
 /** Only the installed service can reboot: a demo or a test must never reboot its host. */
-import { existsSync, readFileSync } from "node:fs";
 import { programOutput } from "./exec-file.ts";
 import type { AgentHost } from "./ports/host.ts";
+import { readCgroups } from "./proc/cgroups.ts";
 import { systemctl } from "./systemd/tools.ts";
 import { GUARD_VARIABLE, systemProgram } from "./windows/installation.ts";
 
-const CGROUP = "/proc/self/cgroup";
 const timeout = 30_000;
 
 export const linuxReboot: AgentHost["systemReboot"] = () => {
-  const cgroup = existsSync(CGROUP) ? readFileSync(CGROUP, "utf8") : "";
+  const cgroup = readCgroups("self");
   if (!/:\/system\.slice\/mirrorfarm\.service(\/|$)/m.test(cgroup)) return undefined;
   return () => systemctl.output(["reboot"], { timeout });
 };

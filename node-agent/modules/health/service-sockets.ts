@@ -4,6 +4,7 @@ import type { ServiceSockets } from "#model/health/client-evidence.ts";
 import { ALL_ADDRESSES, type PortScope } from "#model/module/port-scope.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { runProgram } from "../../platform/exec-file.ts";
+import { CONNTRACK_TABLE } from "../../platform/proc/network.ts";
 import { socketFilter } from "../vip/port-filters.ts";
 
 const LIMITS = { timeout: 5_000, maxBuffer: 2 ** 20 };
@@ -84,7 +85,7 @@ export async function readServiceSockets(
 /** A container's sockets are in another namespace, but the node tracks the connections for NAT. */
 async function forwardedClients(ports: readonly number[], scope: PortScope): Promise<string[]> {
   const pattern = `ESTABLISHED .* dport=(${ports.join("|")}) .*src=`;
-  let listing = await runProgram("grep", ["-E", pattern, "/proc/net/nf_conntrack"], LIMITS);
+  let listing = await runProgram("grep", ["-E", pattern, CONNTRACK_TABLE], LIMITS);
   // The kernel was built without CONFIG_NF_CONNTRACK_PROCFS.
   if (listing.error?.code === 2)
     listing = await runProgram(

@@ -5,6 +5,7 @@ import { hostname, networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
 import { compileFilter } from "../../platform/linux/seccomp.ts";
 import { O_PATH, through } from "../../platform/path-walk.ts";
+import { ownMappings } from "../../platform/proc/process-files.ts";
 import { openSafelySync } from "../../platform/safe-path.ts";
 import { systemctl, systemdAnalyze } from "../../platform/systemd/tools.ts";
 import { getsHostName, type HostNameContext, TOOLS } from "./host-name-settings.ts";
@@ -80,7 +81,7 @@ export async function readHostNameContext(
     // Only a sandboxed service depends on this.
     systemdAnalyze.output(["syscall-filter"], limit).catch((error: Error) => error),
   ]);
-  const path = /\/\S+\/ld-[^/\s]+$/m.exec(readText("/proc/self/maps"))?.[0] ?? "";
+  const path = ownMappings().find((file) => /\/ld-[^/\s]+$/.test(file.path))?.path ?? "";
   // Without a merged /usr, libraries are in two directories.
   const libraries = [dirname(path), join("/usr", dirname(path))].filter(existsSync);
   return {

@@ -2,8 +2,10 @@ import { isActive } from "#model/checking/watches.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { isServing, type ModuleState, rolesOf } from "#model/states/lifecycle.ts";
-import { readProcFile } from "../../platform/proc/process-files.ts";
+import { readCgroups, systemServiceOf } from "../../platform/proc/cgroups.ts";
+import { uptimeTicks } from "../../platform/proc/machine.ts";
 import { type ProcessIo, readProcessIo } from "../../platform/proc/process-io.ts";
+import { canHandleSignals, readStatus } from "../../platform/proc/process-status.ts";
 import {
   commandLineOf,
   hasEnvironmentEntry,
@@ -68,11 +70,6 @@ type Options = {
 const SCAN_MS_MAX = 10_000;
 const INACTIVE = ["inactive", "failed"];
 const ANCESTORS_MAX = 64;
-const SIGKILL_BIT = 1n << 8n;
-/** USER_HZ, and the numbers of two fields in proc_pid_stat(5). */
-const TICKS_PER_SECOND = 100;
-const STAT_TERMINAL = 7;
-const STAT_START_TIME = 22;
 
 /**
  * The application is what the start scripts left in the module's containment, its systemd units,
@@ -182,7 +179,7 @@ export class LinuxApplicationProcesses implements ApplicationProcesses {
   }
 
   #predatesRole(processId: number): boolean {
-    return statField(processId, STAT_START_TIME) < this.#options.store.record.startedAtTicks;
+    return Number(readProcess(processId)?.startTicks) < this.#options.store.record.startedAtTicks;
   }
 
   async #activeUnits(from: ModuleState, next: ModuleState): Promise<readonly Leftover[]> {
@@ -218,7 +215,7 @@ export class LinuxApplicationProcesses implements ApplicationProcesses {
     const spared = new Set([1, process.pid, ...sparedProcessIds(), ...contained]);
     return users.flatMap(({ processId, how }) => {
       // An operator's shell, perhaps the one that runs this very command.
-      const isInteractive = how === "working directory" && statField(processId, STAT_TERMINAL) > 0;
+      const isInteractive = how === "working directory" && readProcess(processId)?.hasTerminal;
       return isInteractive || spared.has(processId) ? [] : [processId];
     });
   }
@@ -235,7 +232,7 @@ export class LinuxApplicationProcesses implements ApplicationProcesses {
       return signal(processId, "SIGKILL");
     };
     // Other users of the mount, such as a copy job, were not asked to stop and must not delay it.
-    const canFinish = isContained && canHandleSignals(readProc(`${processId}/status`));
+    const canFinish = isContained && canHandleSignals(readStatus(processId));
     const io = canFinish ? readProcessIo(processId) : undefined;
     // A parent shuts its children down in its own order.
     const canTerminate = canFinish && !leftoverIds.has(entry.parentId);
@@ -265,29 +262,4 @@ async function isInactive(unit: string): Promise<boolean> {
   return INACTIVE.includes((await readUnitStatus(unit)).state);
 }
 
-function unitOfProcess(processId: number): string | null {
-  const cgroups = readProc(`${processId}/cgroup`);
-  return /\/system\.slice\/(?:[^/\n]+\.slice\/)*([^/\n]+\.service)$/m.exec(cgroups)?.[1] ?? null;
-}
-
-/**
- * Takes the text of /proc/PID/status. False for a suspended process, and for a killed one that is
- * stuck in the kernel, as on a hung disk. Waiting for either would only delay a failover.
- */
-export function canHandleSignals(status: string): boolean {
-  const pending = [...status.matchAll(/^(?:Sig|Shd)Pnd:\s+(\w+)$/gm)];
-  const isKilled = pending.some(([, mask]) => (BigInt(`0x${mask}`) & SIGKILL_BIT) !== 0n);
-  return !isKilled && !/^State:\s+T/m.test(status);
-}
-
-function uptimeTicks(): number {
-  return Math.round((Number.parseFloat(readProc("uptime")) || 0) * TICKS_PER_SECOND);
-}
-
-/** NaN if the process has exited. */
-function statField(processId: number, field: number): number {
-  const stat = readProc(`${processId}/stat`);
-  return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[field - 3]);
-}
-
-const readProc = (name: string): string => readProcFile(`/proc/${name}`, "latin1");
+const unitOfProcess = (id: number): string | null => systemServiceOf(readCgroups(id), "direct");

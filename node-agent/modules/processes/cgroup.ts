@@ -2,44 +2,11 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "n
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { err, ok, type Result } from "#model/shared/result.ts";
-import { readProcess } from "../../platform/proc/process-table.ts";
+import { processIds, readProcess } from "../../platform/proc/process-table.ts";
 import type { Containment, ContainmentOutcome } from "./containment.ts";
 import { killCgroup } from "./kill-cgroup.ts";
 
-/** The contents of /proc/self/mountinfo and /proc/self/cgroup. */
-export type CgroupFiles = { readonly mountinfo: string; readonly cgroup: string };
-
 const POLL_MS = 5;
-
-/**
- * The directory of the agent's cgroup, which is the parent of the modules' cgroups. Under systemd it
- * is the delegated subtree (systemd.resource-control(5), Delegate=). Null without a cgroup v2 mount.
- * The mount point is looked up, so that the hybrid layout ("unified" beside v1) works too
- * (cgroups(7), proc_pid_mountinfo(5)).
- */
-export function ownCgroupDirectory(files: CgroupFiles): string | null {
-  const own = /^0::(\/.*)$/m.exec(files.cgroup)?.[1];
-  if (own === undefined) return null;
-  for (const line of files.mountinfo.split("\n")) {
-    const [before, after] = line.split(" - ");
-    const fields = before?.split(" ") ?? [];
-    const [root, mountPoint] = [fields[3], fields[4]];
-    if (after?.split(" ")[0] !== "cgroup2" || root === undefined || mountPoint === undefined) {
-      continue;
-    }
-    // A container may mount only a subtree, and the path is then relative to that subtree.
-    const below = root !== "/" && own.startsWith(root) ? own.slice(root.length) : own;
-    return `${mountPoint}${below}`.replace(/\/+$/, "");
-  }
-  return null;
-}
-
-export function readCgroupFiles(): CgroupFiles {
-  return {
-    mountinfo: readFileSync("/proc/self/mountinfo", "utf8"),
-    cgroup: readFileSync("/proc/self/cgroup", "utf8"),
-  };
-}
 
 /**
  * Creates or adopts the cgroup of a module. `instance` separates agents that share a kernel. An

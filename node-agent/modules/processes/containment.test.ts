@@ -1,9 +1,9 @@
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { afterEach, describe, expect, test } from "vitest";
+import { ownCgroupDirectory, readCgroupFiles } from "../../platform/proc/cgroups.ts";
 import { commandLineOf, readProcess } from "../../platform/proc/process-table.ts";
 import { until } from "../lifecycle/testing/test-module.ts";
-import { ownCgroupDirectory, readCgroupFiles } from "./cgroup.ts";
 import type { Containment } from "./containment.ts";
 import { openMarkedProcesses } from "./marked-processes.ts";
 import { openContainment } from "./open-containment.ts";

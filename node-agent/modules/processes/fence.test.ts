@@ -3,6 +3,7 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
+import { parseMounts } from "../../platform/proc/mounts.ts";
 import { readProcess } from "../../platform/proc/process-table.ts";
 import { SystemctlCommand } from "../../platform/systemd/unit-control.ts";
 import { TestModule, until } from "../lifecycle/testing/test-module.ts";
@@ -120,7 +121,7 @@ test("a search that times out is reported as incomplete", async () => {
 test("a mount point with a space matches its escaped form in mountinfo", () => {
   const mountinfo =
     "52 30 0:45 / /srv/my\\040data rw - tmpfs x rw\n31 1 0:9 / /srv rw - tmpfs x rw";
-  expect([...devicesOf(["/srv/my data"], mountinfo)]).toEqual(["0:45"]);
+  expect([...devicesOf(["/srv/my data"], parseMounts(mountinfo))]).toEqual(["0:45"]);
 });
 
 describe("systemd units", () => {

@@ -1,5 +1,5 @@
-import { parseMounts } from "../../platform/proc/mounts.ts";
-import { type HeldFile, heldFiles, readProcFile } from "../../platform/proc/process-files.ts";
+import { type Mount, mountsOf } from "../../platform/proc/mounts.ts";
+import { type HeldFile, heldFiles } from "../../platform/proc/process-files.ts";
 import { processIds } from "../../platform/proc/process-table.ts";
 import { findOwnMount } from "../../storage/fuse/mount-table.ts";
 
@@ -17,8 +17,7 @@ export function findMountUsers(
   found: (user: MountUser) => void,
   scope: MountScope = "any",
 ): void {
-  const mounted = (): ReadonlySet<string> =>
-    devicesOf(mountPoints, readProcFile("/proc/self/mountinfo"), scope);
+  const mounted = (): ReadonlySet<string> => devicesOf(mountPoints, mountsOf("self"), scope);
   const devices = mounted();
   if (devices.size === 0) return;
   for (const processId of processIds()) {
@@ -34,10 +33,9 @@ export function findMountUsers(
 /** `major:minor` of the mount at each path: Mirrorfarm's if there is one, otherwise the newest. */
 export function devicesOf(
   mountPoints: readonly string[],
-  mountinfo: string,
+  table: readonly Mount[],
   scope: MountScope = "any",
 ): ReadonlySet<string> {
-  const table = parseMounts(mountinfo);
   const others = scope === "any" ? table : [];
   const mounts = mountPoints.flatMap(
     (path) => findOwnMount(table, path) ?? others.findLast((mount) => mount.path === path) ?? [],

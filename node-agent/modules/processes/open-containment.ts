@@ -1,4 +1,5 @@
-import { type CgroupFiles, openCgroup, ownCgroupDirectory } from "./cgroup.ts";
+import { type CgroupFiles, ownCgroupDirectory } from "../../platform/proc/cgroups.ts";
+import { openCgroup } from "./cgroup.ts";
 import type { Containment } from "./containment.ts";
 import { openMarkedProcesses } from "./marked-processes.ts";
 

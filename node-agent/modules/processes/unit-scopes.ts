@@ -1,14 +1,11 @@
 /** Finds the processes that a unit has started in other cgroups: containers and login sessions. */
 import { basename } from "node:path";
-import { readProcFile } from "../../platform/proc/process-files.ts";
+import { readCgroups } from "../../platform/proc/cgroups.ts";
 import { readProcess } from "../../platform/proc/process-table.ts";
 import { needByName } from "./node-units.ts";
 import { scopeCgroups, unitCgroups } from "./unit-cgroups.ts";
 import { isPattern } from "./unit-facts.ts";
 import { processIdsBelow, unitProcessIds } from "./unit-processes.ts";
-
-/** The index of `starttime` in /proc/PID/stat, counted from the state. */
-const STAT_START_TIME = 19;
 
 /** The first process of each scope, which saves reading all of its processes at each check. */
 let founders = new Map<string, number>();
@@ -57,11 +54,10 @@ export function scopesOf(units: readonly string[]): string[] {
 
 function founderOf(scope: string): number {
   const known = founders.get(scope) ?? 0;
-  if (readProcFile(`/proc/${known}/cgroup`).includes(`/${basename(scope)}`)) return known;
-  const started = processIdsBelow(scope).map((id) => {
-    const stat = readProcFile(`/proc/${id}/stat`);
-    const ticks = stat.slice(stat.lastIndexOf(")") + 2).split(" ")[STAT_START_TIME];
-    return { id, ticks: Number(ticks ?? Number.MAX_SAFE_INTEGER) };
-  });
+  if (readCgroups(known).includes(`/${basename(scope)}`)) return known;
+  const started = processIdsBelow(scope).map((id) => ({
+    id,
+    ticks: readProcess(id)?.startTicks ?? Number.MAX_SAFE_INTEGER,
+  }));
   return started.sort((a, b) => a.ticks - b.ticks || a.id - b.id)[0]?.id ?? 0;
 }

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { O_PATH } from "../../platform/linux/file.ts";
 import { POLLIN, PollSet } from "../../platform/linux/poll.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import { BlockingPool } from "../../storage/fuse/blocking-pool.ts";
 import { describeMountError, type MountedTree, mountTree } from "../../storage/fuse/mount-tree.ts";
 import { FileIdAllocator } from "../../storage/fuse/ports.ts";
@@ -44,7 +45,7 @@ export async function testMount(parent: string): Promise<void> {
 
 /** A separate process, because one that is killed while awaiting its own FUSE reply never exits. */
 async function runClient(mountFd: number, directory: string): Promise<void> {
-  const client = spawn(process.execPath, [CLIENT, "/proc/self/fd/3", directory], {
+  const client = spawn(process.execPath, [CLIENT, pathThrough(3), directory], {
     stdio: ["ignore", "ignore", "pipe", mountFd],
     signal: AbortSignal.timeout(RUN_MS_MAX),
   });

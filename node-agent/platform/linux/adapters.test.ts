@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import koffi from "koffi";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { parseMountInfo } from "../proc/mounts.ts";
+import { parseMounts } from "../proc/mounts.ts";
 import { AesGcm } from "./aes-gcm.ts";
 import { CachedReader } from "./cached-reader.ts";
 import { bootMs } from "./clock.ts";
@@ -184,7 +184,7 @@ describe("mounts and passed descriptors", () => {
     const text =
       "36 35 0:39 / /srv/a\\040b\\134c rw,relatime shared:1 - fuse.mirrorfarm mirrorfarm rw\n" +
       "25 1 254:1 / /caf\u00c3\u00a9 rw - ext4 /dev/vda rw\nnonsense\n";
-    expect(parseMountInfo(text)).toEqual([
+    expect(parseMounts(text)).toMatchObject([
       { path: "/srv/a b\\c", type: "fuse.mirrorfarm", source: "mirrorfarm", device: "0:39" },
       { path: "/caf\u00c3\u00a9", type: "ext4", source: "/dev/vda", device: "254:1" },
     ]);

@@ -20,16 +20,14 @@ const markCall = systemCall<
   [group: number, flags: number, mask: number, directory: number, path: Uint8Array]
 >("int fanotify_mark(int, uint, ulong, int, const void *)");
 
-/**
- * A non-blocking group whose events carry descriptors, or -errno. File handles would be cheaper,
- * but overlayfs and btrfs subvolumes cannot report them.
- */
-export const openFanotify = (): number =>
-  initCall(FAN_CLOEXEC_NONBLOCK, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOATIME);
+/** How an event identifies its file. overlayfs and btrfs subvolumes cannot report handles. */
+export type Reporting = "descriptors" | "handles";
 
-/** A non-blocking group whose events carry file handles, or -errno. */
-export const openHandleFanotify = (): number =>
-  initCall(FAN_CLOEXEC_NONBLOCK | FAN_REPORT_FID, O_RDONLY | O_CLOEXEC);
+/** A non-blocking group, or -errno. */
+export const openFanotify = (reporting: Reporting): number =>
+  reporting === "handles"
+    ? initCall(FAN_CLOEXEC_NONBLOCK | FAN_REPORT_FID, O_RDONLY | O_CLOEXEC)
+    : initCall(FAN_CLOEXEC_NONBLOCK, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOATIME);
 
 /** Subscribes to the file system at `path` in all mount namespaces; before Linux 4.20, in ours. */
 export function markFileSystem(group: number, path: string, mask: number): number {
@@ -40,26 +38,11 @@ export function markFileSystem(group: number, path: string, mask: number): numbe
 
 export type FanotifyEvent = {
   readonly mask: number;
-  /** The reader must close it. Negative for an overflow. */
+  /** The reader must close it. Negative for an overflow, and in a group that reports handles. */
   readonly fd: number;
   /** 0 for a process outside the reader's PID namespace. */
   readonly processId: number;
-};
-
-export function parseEvents(bytes: Buffer): FanotifyEvent[] {
-  const events: FanotifyEvent[] = [];
-  for (let at = 0; at + EVENT_BYTES <= bytes.length; at += bytes.readUInt32LE(at)) {
-    events.push({
-      mask: bytes.readUInt32LE(at + 8),
-      fd: bytes.readInt32LE(at + 16),
-      processId: bytes.readInt32LE(at + 20),
-    });
-  }
-  return events;
-}
-
-export type HandleEvent = Omit<FanotifyEvent, "fd"> & {
-  /** Equal for the events of one file. Valid until the buffer is reused. */
+  /** Equal for the events with one handle. Valid until the buffer is reused. */
   key(): string;
   /** The handle has the form that `openHandle` takes. Valid until the buffer is reused. */
   file(): { readonly fsid: bigint; readonly handle: Uint8Array } | null;
@@ -68,10 +51,10 @@ export type HandleEvent = Omit<FanotifyEvent, "fd"> & {
 /** Offsets in struct fanotify_event_info_fid, which follows the metadata. */
 const FID = { fsid: 4, handleBytes: 12, handleType: 16, handle: 20 } as const;
 
-export function parseHandleEvents(bytes: Buffer): HandleEvent[] {
-  const events: HandleEvent[] = [];
+export function parseEvents(bytes: Buffer): FanotifyEvent[] {
+  const events: FanotifyEvent[] = [];
   for (let at = 0; at + EVENT_BYTES <= bytes.length; at += bytes.readUInt32LE(at)) {
-    const file: HandleEvent["file"] = () => {
+    const file: FanotifyEvent["file"] = () => {
       const info = bytes.subarray(at + EVENT_BYTES, at + bytes.readUInt32LE(at));
       if (info.length <= FID.handle) return null;
       const own = info.subarray(FID.handle, FID.handle + info.readUInt32LE(FID.handleBytes));
@@ -82,6 +65,7 @@ export function parseHandleEvents(bytes: Buffer): HandleEvent[] {
       bytes.toString("latin1", at + EVENT_BYTES, at + bytes.readUInt32LE(at));
     events.push({
       mask: bytes.readUInt32LE(at + 8),
+      fd: bytes.readInt32LE(at + 16),
       processId: bytes.readInt32LE(at + 20),
       key,
       file,

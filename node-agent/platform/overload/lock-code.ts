@@ -1,6 +1,6 @@
-import { readFileSync } from "node:fs";
 import { errnoName } from "../linux/errno.ts";
 import { systemCall } from "../linux/library.ts";
+import { ownMappings } from "../proc/process-files.ts";
 
 /** mlock2(2): locks resident pages now and the others on first access, without reading ahead. */
 const MLOCK_ONFAULT = 1;
@@ -15,10 +15,9 @@ const mlock2 = systemCall<[address: bigint, length: bigint, flags: number]>(
  * Returns null, or the name of the error.
  */
 export function lockCode(): string | null {
-  const ranges = readFileSync("/proc/self/maps", "utf8").matchAll(
-    /^([0-9a-f]+)-([0-9a-f]+) r-[x-]p \S+ \S+ \S+ +\/.*$/gm,
-  );
-  for (const [, from, to] of ranges) {
+  for (const { range, permissions } of ownMappings()) {
+    if (!/^r-.p$/.test(permissions)) continue;
+    const [from, to] = range.split("-");
     const [start, end] = [BigInt(`0x${from}`), BigInt(`0x${to}`)];
     const result = mlock2(start, end - start, MLOCK_ONFAULT);
     if (result < 0) return errnoName(result);

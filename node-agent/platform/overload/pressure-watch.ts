@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { readCounter } from "../proc/machine.ts";
 import { readMemory } from "../proc/machine-load.ts";
 import type { ProblemList } from "../reports/problem-list.ts";
-import { readCounter } from "./counter.ts";
 
 const INTERVAL_MS = 2_000;
 const WINDOW_SAMPLES = 5;

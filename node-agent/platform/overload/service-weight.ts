@@ -1,5 +1,5 @@
 import { writeFileSync } from "node:fs";
-import { readCounter } from "./counter.ts";
+import { readCounter } from "../proc/machine.ts";
 
 const DEFAULT_WEIGHT = 100;
 const WEIGHT_MAX = 2000;

@@ -1,7 +1,7 @@
-import { readFileSync } from "node:fs";
 import { cpus, freemem, totalmem } from "node:os";
 import type { NodeUsage } from "#model/contract/status/usage.ts";
-import { readCounter } from "../overload/counter.ts";
+import { readCounter } from "./machine.ts";
+import { readProc } from "./read.ts";
 
 /** Cumulative over all CPUs, in any one unit. */
 export type CpuTimes = { readonly idle: number; readonly total: number };
@@ -15,11 +15,8 @@ export function readCpuTimes(): CpuTimes | null {
     const idle = sum(all.map((times) => times.idle));
     return { idle, total: idle + sum(all.map(({ user, sys }) => user + sys)) };
   }
-  try {
-    return parseCpuTimes(readFileSync("/proc/stat", "latin1"));
-  } catch {
-    return null;
-  }
+  const stat = readProc("stat");
+  return stat === "" ? null : parseCpuTimes(stat);
 }
 
 /** Waiting for a disk counts as idle, and time that the hypervisor has withheld as busy (proc_stat(5)). */

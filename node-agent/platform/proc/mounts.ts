@@ -1,34 +1,13 @@
 /** What is mounted where (proc_pid_mountinfo(5)). */
 import { readFileSync } from "node:fs";
+import { readProc } from "./read.ts";
 
-/** The commonly used fields of a mountinfo line. */
-export type MountPoint = {
-  /** Absolute, as bytes in a latin1 string: one character a byte. */
+export type Mount = {
   readonly path: string;
   readonly type: string;
   readonly source: string;
   /** `major:minor`; a FUSE connection's directory in /sys/fs/fuse is named after the minor. */
   readonly device: string;
-};
-
-/** All mounts of this namespace. A later one covers an earlier one on the same path. */
-export function mountPoints(): MountPoint[] {
-  const text = readFileSync("/proc/self/mountinfo", "latin1");
-  return parseMountInfo(text);
-}
-
-/** The text of mountinfo, read as latin1 so that names keep their bytes. */
-export function parseMountInfo(text: string): MountPoint[] {
-  return parseMounts(text).map(({ path, type, source, device }) => ({
-    path,
-    type,
-    source,
-    device,
-  }));
-}
-
-/** A mount with its position in the mount tree. Paths are decoded like the parsed text. */
-export type Mount = MountPoint & {
   readonly id: number;
   readonly parentId: number;
   /** The directory of the file system that appears at `path`; not `/` for most bind mounts. */
@@ -36,15 +15,20 @@ export type Mount = MountPoint & {
   readonly isReadOnly: boolean;
 };
 
-/** The mount table of this process, with paths decoded as UTF-8. */
+/** The mount table of this process. A later mount covers an earlier one on the same path. */
 export function readMounts(): Mount[] {
   return parseMounts(readFileSync("/proc/self/mountinfo", "utf8"));
 }
 
-/** The id of the mount that a descriptor refers to (proc_pid_fdinfo(5)). */
-export function mountIdOf(fd: number): number {
-  return Number(/^mnt_id:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${fd}`, "latin1"))?.[1]);
-}
+/** Relative to the process's root directory. Empty if the table cannot be read. */
+export const mountsOf = (processId: number | "self"): Mount[] =>
+  parseMounts(readProc(`${processId}/mountinfo`));
+
+const OVERLAY_ROOT = /^\S+ \S+ \S+ \/ \/ .* - overlay .*\bupperdir=([^,\n]+),workdir=([^,\n]+)/mu;
+
+/** The upper and the work directory, if the process's root is an overlay. */
+export const overlayRootOf = (processId: number): string[] =>
+  OVERLAY_ROOT.exec(readProc(`${processId}/mountinfo`))?.slice(1) ?? [];
 
 export function parseMounts(text: string): Mount[] {
   const found: Mount[] = [];

@@ -1,31 +1,65 @@
-import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+/** The sockets and routes of this network namespace (proc_net(5)). */
+import { isIPv6 } from "node:net";
+import { descriptorLinks } from "./descriptors.ts";
+import { readLink } from "./links.ts";
+import { readProc, readProcAsync } from "./read.ts";
 
-const LISTEN = "0A";
+export const CONNTRACK_TABLE = "/proc/net/nf_conntrack";
+const TCP_TABLES = ["net/tcp", "net/tcp6"];
+export const TCP_ESTABLISHED = "01";
+export const TCP_LISTEN = "0A";
 
-/** The TCP port on which a process of this network namespace listens (proc_net(5)), if any. */
+/** A connection's inode is 0 until it is accepted. */
+type TcpSocket = { port: number; state: string; hasInput: boolean; inode: number };
+
+/** Parses only the lines that contain `text`, because a busy server has many. */
+function parseSockets(tables: readonly string[], text: string): TcpSocket[] {
+  const lines = tables.join("").split("\n");
+  return lines
+    .filter((line) => line.includes(text))
+    .map((line) => {
+      const [, local = "", , state = "", queues = "", , , , , inode] = line.trim().split(/\s+/);
+      const port = Number.parseInt(local.slice(-4), 16);
+      return { port, state, hasInput: !queues.endsWith(":00000000"), inode: Number(inode) };
+    });
+}
+
+export async function socketsOnPort(localPort: number): Promise<TcpSocket[]> {
+  const suffix = `:${localPort.toString(16).toUpperCase().padStart(4, "0")}`;
+  const tables = await Promise.all(TCP_TABLES.map((name) => readProcAsync(name)));
+  return parseSockets(tables, suffix).filter(({ port }) => port === localPort);
+}
+
+/** The TCP port on which a process listens, if any. */
 export function listeningPort(processId: number): number | null {
-  const ports = new Map<string, number>();
-  for (const table of ["tcp", "tcp6"]) {
-    const text = attempt(() => readFileSync(`/proc/net/${table}`, "utf8")) ?? "";
-    for (const line of text.split("\n")) {
-      const fields = line.trim().split(/\s+/);
-      if (fields[3] !== LISTEN) continue;
-      ports.set(`socket:[${fields[9]}]`, Number.parseInt(fields[1]?.split(":")[1] ?? "", 16));
-    }
-  }
-  const folder = `/proc/${processId}/fd`;
-  for (const name of attempt(() => readdirSync(folder)) ?? []) {
-    const port = ports.get(attempt(() => readlinkSync(`${folder}/${name}`)) ?? "");
+  const tables = TCP_TABLES.map((name) => readProc(name));
+  const listeners = parseSockets(tables, ` ${TCP_LISTEN} `);
+  const ports = new Map(listeners.map(({ inode, port }) => [`socket:[${inode}]`, port]));
+  for (const link of descriptorLinks(processId)) {
+    const port = ports.get(readLink(link));
     if (port !== undefined) return port;
   }
   return null;
 }
 
-/** Processes and descriptors disappear while /proc is read. */
-function attempt<T>(read: () => T): T | null {
-  try {
-    return read();
-  } catch {
-    return null;
-  }
+/** Default routes in /proc/net, by destination and mask; IPv6 prints its metric in hexadecimal. */
+const IPV4_DEFAULT = /^(?<name>\S+)\t0{8}(?:\t\w+){4}\t(?<metric>\d+)\t0{8}\t/gm;
+const IPV6_DEFAULT = /^0{32} 00(?: \w+){3} (?<metric>\w+)(?: \w+){3} +(?<name>\S+)$/gm;
+
+/** Lowest metric first. */
+export function defaultRouteInterfaces(address: string): readonly string[] {
+  const routes = isIPv6(address)
+    ? readProc("net/ipv6_route").matchAll(IPV6_DEFAULT)
+    : readProc("net/route").matchAll(IPV4_DEFAULT);
+  return (
+    [...routes]
+      .map(({ groups }) => ({
+        name: groups?.["name"] ?? "",
+        metric: Number.parseInt(groups?.["metric"] ?? "", isIPv6(address) ? 16 : 10),
+      }))
+      .sort((one, other) => one.metric - other.metric)
+      .map(({ name }) => name)
+      // The kernel lists unreachable IPv6 routes under the loopback interface.
+      .filter((name) => name !== "lo")
+  );
 }

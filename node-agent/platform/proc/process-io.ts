@@ -1,6 +1,7 @@
 /** A process's I/O counters (proc_pid_io(5)), and whether it is waiting for a disk. */
-import { readdirSync } from "node:fs";
-import { readProcFile } from "./process-files.ts";
+import { parseStatus } from "./process-status.ts";
+import { parseStat, threadsOf } from "./process-table.ts";
+import { readProc, readProcAsync } from "./read.ts";
 
 export type Writes = { readonly bytes: number; readonly calls: number };
 
@@ -28,27 +29,28 @@ const writesOf = (texts: readonly string[]): Writes => ({
 });
 
 export function readProcessIo(processId: number): ProcessIo {
-  const total = readProcFile(`/proc/${processId}/io`);
-  const threads = threadsOf(processId).map((id) => `/proc/${processId}/task/${id}`);
+  const total = readProc(`${processId}/io`);
+  const threads = threadsOf(processId)
+    .slice(0, THREADS_MAX)
+    .map((id) => `${processId}/task/${id}`);
   return {
     writes: writesOf([total]),
-    ownWrites: writesOf(threads.map((thread) => readProcFile(`${thread}/io`))),
+    ownWrites: writesOf(threads.map((thread) => readProc(`${thread}/io`))),
     diskBytes: counterOf(total, "read_bytes") + counterOf(total, "write_bytes"),
     isBlocked: threads.some(isWaitingForDisk),
   };
 }
 
 function isWaitingForDisk(thread: string): boolean {
-  const waitsIn = readProcFile(`${thread}/wchan`);
+  const waitsIn = readProc(`${thread}/wchan`);
   // A parent's wait in vfork is uninterruptible too.
   if (/fork|kernel_clone/.test(waitsIn)) return false;
-  return FUSE_WAIT.test(waitsIn) || /^State:\s+D/m.test(readProcFile(`${thread}/status`));
+  return FUSE_WAIT.test(waitsIn) || parseStatus(readProc(`${thread}/status`))("State")[0] === "D";
 }
 
-function threadsOf(processId: number): readonly string[] {
-  try {
-    return readdirSync(`/proc/${processId}/task`).slice(0, THREADS_MAX);
-  } catch {
-    return [];
-  }
+/** The bytes read and the CPU ticks used so far; NaN if the process has exited. */
+export async function readProgress(processId: number): Promise<{ bytes: number; ticks: number }> {
+  const io = await readProcAsync(`${processId}/io`);
+  const ticks = parseStat(await readProcAsync(`${processId}/stat`))?.userTicks ?? Number.NaN;
+  return { bytes: io === "" ? Number.NaN : counterOf(io, "rchar"), ticks };
 }

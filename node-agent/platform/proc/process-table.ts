@@ -1,4 +1,6 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { listProc, readProc, readProcAsync } from "./read.ts";
 
 /** One process as /proc shows it (proc(5)). */
 export type ProcessEntry = {
@@ -9,6 +11,13 @@ export type ProcessEntry = {
   readonly state: string;
   /** At most 15 bytes: the kernel truncates the name (TASK_COMM_LEN). */
   readonly command: string;
+  readonly hasTerminal: boolean;
+  /** CPU time in user mode. A tick is 10 ms. */
+  readonly userTicks: number;
+  /** Since boot. Distinguishes the process from a later one with its ID. */
+  readonly startTicks: number;
+  /** False while the process exits or executes a program, when its environment also reads as empty. */
+  readonly hasEmptyEnvironment: boolean;
 };
 
 /** The IDs of all processes that are visible in this PID namespace. */
@@ -18,42 +27,71 @@ export function processIds(): readonly number[] {
     .map(Number);
 }
 
+export const hasProcess = (processId: number | "self"): boolean => existsSync(`/proc/${processId}`);
+
 /** Omits processes that exit during the scan. */
 export function listProcesses(): readonly ProcessEntry[] {
   return processIds().flatMap((id) => readProcess(id) ?? []);
 }
 
 /** Null if the process has exited. */
-export function readProcess(processId: number): ProcessEntry | null {
-  const text = readOr(`/proc/${processId}/stat`, "");
+export const readProcess = (processId: number): ProcessEntry | null =>
+  parseStat(readProc(`${processId}/stat`, "latin1"));
+
+export function parseStat(text: string): ProcessEntry | null {
   // The command is in parentheses and may contain some itself, so the last one ends it.
   const [opening, closing] = [text.indexOf("("), text.lastIndexOf(")")];
   if (opening < 0 || closing < opening) return null;
-  const [state, parent, , session] = text.slice(closing + 2).split(" ");
-  if (state === undefined || session === undefined) return null;
+  const fields = text.slice(closing + 2).split(" ");
+  // Numbered as in proc_pid_stat(5).
+  const field = (number: number): number => Number(fields[number - 3]);
   return {
-    processId,
-    parentId: Number(parent),
-    sessionId: Number(session),
-    state,
+    processId: Number(text.slice(0, opening)),
+    parentId: field(4),
+    sessionId: field(6),
+    state: fields[0] ?? "",
     command: text.slice(opening + 1, closing),
+    hasTerminal: field(7) > 0,
+    userTicks: field(14),
+    startTicks: field(22),
+    hasEmptyEnvironment: field(50) > 0 && field(50) === field(51),
   };
 }
 
-/** The process that a thread belongs to, for kernel interfaces that report thread IDs. */
-export function processOfThread(threadId: number): number {
-  const group = /^Tgid:\t(\d+)$/m.exec(readOr(`/proc/${threadId}/status`, ""))?.[1];
-  return group === undefined ? threadId : Number(group);
-}
+export const threadsOf = (processId: number): number[] => listProc(`${processId}/task`).map(Number);
+
+/** Empty if the process has exited. */
+export const commandOf = (processId: number): string => readProc(`${processId}/comm`).trim();
+
+/** Unlike `process.argv`, also complete in a worker thread. */
+export const ownArguments = (): string[] =>
+  readFileSync("/proc/self/cmdline", "utf8").split("\0").slice(0, -1);
+
+export const readArguments = async (processId: number): Promise<string[]> =>
+  (await readProcAsync(`${processId}/cmdline`)).split("\0");
+
+/** The entries at the time of exec, separated by NUL. Null if they are unreadable. */
+export const readEnvironment = (processId: number): Promise<string | null> =>
+  readFile(`/proc/${processId}/environ`, "latin1").catch(() => null);
 
 /** The arguments joined by spaces; empty for kernel threads and exited processes. */
 export function commandLineOf(processId: number): string {
-  return readOr(`/proc/${processId}/cmdline`, "").replaceAll("\0", " ").trimEnd();
+  return readProc(`${processId}/cmdline`, "latin1").replaceAll("\0", " ").trimEnd();
 }
 
-/** Searches the environment at the time of exec. False if it is unreadable. */
-export function hasEnvironmentEntry(processId: number, entry: string): boolean {
-  return readOr(`/proc/${processId}/environ`, "").split("\0").includes(entry);
+/** Like `readEnvironment`, but blocks. Empty if it is unreadable. */
+export const environmentOf = (processId: number): string => readProc(`${processId}/environ`);
+
+export const hasEnvironmentEntry = (processId: number, entry: string): boolean =>
+  environmentOf(processId).split("\0").includes(entry);
+
+/** Does nothing if the process has exited, or the privilege is missing, as in a container. */
+export function tuneProcess(id: number, name: "autogroup" | "oom_score_adj", value: number): void {
+  try {
+    if (process.platform === "linux") writeFileSync(`/proc/${id}/${name}`, `${value}`);
+  } catch {
+    // Neither setting affects correctness.
+  }
 }
 
 /** `root`, its descendants, and the members of the session that it leads. */
@@ -109,12 +147,4 @@ export function killTree(root: number): void {
     tree = rescanned;
   }
   for (const id of tree) signal(id, "SIGKILL");
-}
-
-function readOr(path: string, otherwise: string): string {
-  try {
-    return readFileSync(path, "latin1");
-  } catch {
-    return otherwise;
-  }
 }

@@ -15,6 +15,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { programOutput } from "../../platform/exec-file.ts";
+import { pathForChild } from "../../platform/proc/links.ts";
 import { done, failed, type Outcome, refused } from "../../platform/reports/outcome.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 import { discardMarker } from "../change-log/incomplete-marker.ts";
@@ -179,8 +180,7 @@ export class AsideStore {
 
 /** Unlike Node's `rm`, rm(1) is not diverted if an owner swaps a directory for a symlink meanwhile. */
 async function removeAll(path: string): Promise<void> {
-  const inChild = path.replace(/^\/proc\/self\//, `/proc/${process.pid}/`);
-  await programOutput("rm", ["-rf", "--", inChild], { timeout: PURGE_MS_MAX });
+  await programOutput("rm", ["-rf", "--", pathForChild(path)], { timeout: PURGE_MS_MAX });
 }
 
 /** Opens each part that is on a data disk, then copies all parts. */

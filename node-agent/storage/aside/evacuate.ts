@@ -3,9 +3,10 @@ import { existsSync, globSync, readlinkSync, renameSync, rmSync } from "node:fs"
 import { basename, dirname, join } from "node:path";
 import { syncDirectory } from "../../platform/atomic-file.ts";
 import { spareBytes } from "../../platform/linux/disk-space.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { copyDurably, removePartialCopy, requireRoom } from "../resync/aside.ts";
-import { pathThrough, withDirectory, withDiskRoot } from "../resync/aside-disk.ts";
+import { withDirectory, withDiskRoot } from "../resync/aside-disk.ts";
 import { EVACUATED, ON_DATA_DISK } from "../resync/aside-sets.ts";
 import { copyEntry } from "../resync/local-copy.ts";
 import { check, Tree } from "../resync/tree.ts";

@@ -24,6 +24,7 @@ import { syncDirectory, writeFileDurably } from "../../platform/atomic-file.ts";
 import { kernelUnixMs } from "../../platform/linux/clock.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import { fsync } from "../../platform/linux/file.ts";
+import { bootId } from "../../platform/proc/machine.ts";
 import type { BlockingCalls } from "../fuse/ports.ts";
 import { Headroom } from "../headroom.ts";
 import { syncPointOfRoots, writeRootXattr } from "../root-xattrs.ts";
@@ -48,7 +49,6 @@ const NEW_FILE = "changes.new";
 const AHEAD_BYTES = 128 * 1024;
 const ZEROS = Buffer.alloc(AHEAD_BYTES);
 const NO_POINT = "none";
-const BOOT_ID = "/proc/sys/kernel/random/boot_id";
 
 export type FoundRecord =
   | {
@@ -81,8 +81,6 @@ export interface ChangeStore {
 }
 
 export const changeLogPath = (stateDirectory: string): string => join(stateDirectory, FILE);
-
-export const bootId = (): string => readFileSync(BOOT_ID, "utf8").trim();
 
 /** Records that the copy equals its source at `point`. Blocks on the disk. */
 export function notePointNow(

@@ -10,6 +10,7 @@ import {
   fstabMountPoints,
 } from "#model/directories/identity.ts";
 import { UnsafePath } from "../../platform/path-walk.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
 import { recordWrittenMs } from "../change-log/change-store.ts";
 import { joinedMarker, restoreJournalPath } from "../change-log/incomplete-marker.ts";
@@ -126,7 +127,7 @@ async function factsOf(
     await using directory = await openSafely(path, DIRECTORY);
     const moved = movedLinkProblem(stateDirectory, path, directory.fd);
     if (moved !== null) throw new UnsafePath(moved);
-    return await readFacts(`/proc/self/fd/${directory.fd}`, tree);
+    return await readFacts(pathThrough(directory.fd), tree);
   } catch (error) {
     if (error instanceof Error && "code" in error && error.code === "ENOENT") return null;
     throw error;

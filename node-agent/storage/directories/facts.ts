@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { opendir, stat } from "node:fs/promises";
 import { type Content, type DirectoryFacts, isWithin } from "#model/directories/identity.ts";
-import { mountPoints } from "../../platform/proc/mounts.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import type { ReplicatedTree } from "../engine-port.ts";
 import { Exclusions } from "../exclusions.ts";
 import { readIdentityMark } from "../root-xattrs.ts";
@@ -53,9 +53,9 @@ async function readContent(root: string, tree: ReplicatedTree): Promise<Content>
 
 /** Mount points, without replication mounts and automount triggers. */
 export const diskMountPoints = (): string[] =>
-  mountPoints()
+  readMounts()
     .filter(({ type }) => !type.endsWith(".mirrorfarm") && type !== "autofs")
-    .map(({ path }) => Buffer.from(path, "latin1").toString());
+    .map(({ path }) => path);
 
 export const mountPointOf = (resolvedPath: string): string =>
   diskMountPoints()

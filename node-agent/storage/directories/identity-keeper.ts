@@ -9,6 +9,7 @@ import {
   isSameDirectory,
 } from "#model/directories/identity.ts";
 import { areEqual } from "#model/shared/equal.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import type { EngineMetrics, ReplicatedTree } from "../engine-port.ts";
 import { writeIdentityMark } from "../root-xattrs.ts";
 import { writeRecordWithSpare } from "../spare-file.ts";
@@ -169,7 +170,7 @@ export class IdentityKeeper {
   /** Throws once closed, when the descriptor's number may belong to another file. */
   #root(index: number): string {
     if (this.#state === "closed") throw new Error("the directories are closed");
-    return `/proc/self/fd/${this.#rootFds[index]}`;
+    return pathThrough(this.#rootFds[index]);
   }
 }
 

@@ -1,11 +1,11 @@
 /** Entry point of a verification thread, which compares both copies as source or target. */
 
-import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { EVERYTHING } from "#model/replication/dirty-set.ts";
 import type { Result } from "#model/shared/result.ts";
 import { bootMs } from "../../platform/linux/clock.ts";
+import { ownArguments } from "../../platform/proc/process-table.ts";
 import type { ResyncError } from "../resync/resync.ts";
 import { SealedChannel } from "../transport/sealed-channel.ts";
 import type { ComparisonCalls } from "../verify/comparison.ts";
@@ -54,9 +54,7 @@ function compareAsTarget(spec: TargetSpec, link: DataThreadLink): ResyncFailure 
 
 /** A data process before 0.4.0 omits the directory, but its last argument is a socket in it. */
 function stateDirectoryOf({ stateDirectory }: SourceSpec | TargetSpec): string {
-  return (
-    stateDirectory ?? dirname(readFileSync("/proc/self/cmdline", "utf8").split("\0").at(-2) ?? "")
-  );
+  return stateDirectory ?? dirname(ownArguments().at(-1) ?? "");
 }
 
 function reportResult(

@@ -1,5 +1,6 @@
 import type { BootMs } from "#model/shared/ids.ts";
-import { processOfThread, readProcess } from "../../platform/proc/process-table.ts";
+import { processOfThread } from "../../platform/proc/process-status.ts";
+import { readProcess } from "../../platform/proc/process-table.ts";
 import type { EngineEvent } from "../engine-port.ts";
 
 /** A process that keeps retrying must not fill the log. */

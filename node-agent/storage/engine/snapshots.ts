@@ -14,7 +14,7 @@ import { RESERVE_TEXT } from "../../platform/linux/disk-space.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { openBeneath } from "../../platform/linux/open-beneath.ts";
-import { bootId } from "../change-log/change-store.ts";
+import { bootId } from "../../platform/proc/machine.ts";
 import type { MountedSnapshot, OpenOptions } from "../engine-port.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { CREATE } from "../resync/local-copy.ts";

@@ -6,6 +6,7 @@ import { basename, dirname } from "node:path";
 import { type Digest, FILE_BYTES_MAX } from "#model/directories/single-file.ts";
 import { getxattr, setxattr } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
 
 const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants;
@@ -26,7 +27,7 @@ export class UnsuitableFile extends Error {}
 export const digestOf = (version: FileVersion | null): Digest => version?.digest ?? null;
 
 export const pathIn = (directory: FileHandle, name: string): string =>
-  `/proc/self/fd/${directory.fd}/${name}`;
+  `${pathThrough(directory.fd)}/${name}`;
 
 export function nullIfMissing(error: NodeJS.ErrnoException): null {
   if (error.code === "ENOENT") return null;
@@ -144,7 +145,7 @@ async function create(
 ): Promise<void> {
   await using file = await open(path, "wx", 0o600);
   await file.writeFile(content);
-  if (labelFrom !== null) copyLabel(labelFrom, `/proc/self/fd/${file.fd}`);
+  if (labelFrom !== null) copyLabel(labelFrom, pathThrough(file.fd));
   await file.chown(Number(stats.uid), Number(stats.gid));
   await file.chmod(Number(stats.mode) & 0o7777);
   await file.utimes(stats.atime, stats.mtime);

@@ -1,23 +1,12 @@
 /** Finds the processes that can write to a replicated directory without going through its mount. */
-import {
-  close,
-  O_ACCMODE,
-  O_CLOEXEC,
-  O_PATH,
-  O_RDONLY,
-  S_IFDIR,
-  S_IFREG,
-} from "../../platform/linux/file.ts";
+import { close, O_CLOEXEC, O_PATH, S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { openBeneath } from "../../platform/linux/open-beneath.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { mountIdOf, parseMounts, readMounts } from "../../platform/proc/mounts.ts";
-import {
-  type HeldFile,
-  heldFiles,
-  readProcFile,
-  readProcLink,
-} from "../../platform/proc/process-files.ts";
+import { isOpenForWriting, mountIdOf } from "../../platform/proc/descriptors.ts";
+import { mountNamespaceOf, readLink } from "../../platform/proc/links.ts";
+import { mountsOf, readMounts } from "../../platform/proc/mounts.ts";
+import { type HeldFile, heldFiles } from "../../platform/proc/process-files.ts";
 import { processIds, readProcess } from "../../platform/proc/process-table.ts";
 import { type Location, uncoveredPaths } from "./mount-table.ts";
 
@@ -41,7 +30,7 @@ export function findHolders(rootFd: number): Bypass[] {
   for (const processId of otherProcesses()) {
     for (const file of heldFiles(processId)) {
       if (!devices.includes(file.device) || !allowsWrites(file)) continue;
-      const path = file.how === "mapped file" ? file.path : readProcLink(file.link);
+      const path = file.how === "mapped file" ? file.path : readLink(file.link, "latin1");
       const isRoot = file.inode === root.inode && file.device === root.deviceNumbers;
       if (!isRoot && !isBeneath(rootFd, path, file.inode)) continue;
       holders.push({ processId, how: file.how, path: Buffer.from(path, "latin1").toString() });
@@ -57,8 +46,7 @@ export function findUncoveredNamespaces(location: Location): Bypass[] {
   for (const processId of otherProcesses()) {
     if (!isInOtherNamespace(processId)) continue;
     // Read per process: the table is relative to the process's root.
-    const table = parseMounts(readProcFile(`/proc/${processId}/mountinfo`));
-    const [uncovered] = uncoveredPaths(table, location);
+    const [uncovered] = uncoveredPaths(mountsOf(processId), location);
     if (uncovered !== undefined)
       found.push({ processId, how: "mount namespace", path: uncovered.path });
   }
@@ -88,18 +76,15 @@ function* otherProcesses(): Generator<number> {
 }
 
 function isInOtherNamespace(processId: number): boolean {
-  const namespace = readProcLink(`/proc/${processId}/ns/mnt`);
-  return namespace !== "" && namespace !== readProcLink("/proc/self/ns/mnt");
+  const namespace = mountNamespaceOf(processId);
+  return namespace !== "" && namespace !== mountNamespaceOf("self");
 }
 
 /** Any directory descriptor allows openat(2); mprotect(2) can make a shared mapping writable. */
 function allowsWrites(file: HeldFile): boolean {
   if (file.how === "mapped file") return file.isShared;
   if (file.type === S_IFDIR) return true;
-  if (file.how !== "open file" || file.type !== S_IFREG) return false;
-  const info = readProcFile(file.link.replace("/fd/", "/fdinfo/"));
-  const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? "0", 8);
-  return (flags & O_ACCMODE) !== O_RDONLY;
+  return file.how === "open file" && file.type === S_IFREG && isOpenForWriting(file.link);
 }
 
 /**

@@ -3,7 +3,6 @@
  * platform/linux/identity.ts explains why a later chown is not enough.
  */
 
-import { readFileSync } from "node:fs";
 import { assert } from "#model/shared/assert.ts";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import {
@@ -16,6 +15,7 @@ import {
   setUmask,
   unshareFileSystemState,
 } from "../../platform/linux/identity.ts";
+import { hasBit, readStatus } from "../../platform/proc/process-status.ts";
 
 const DESCRIPTOR_LIMIT = 1_048_576;
 const CAP_FSETID = 4n;
@@ -92,16 +92,7 @@ export function mayKeepSetuid(caller: {
   return caller.uid === 0 && statusOf(caller.processId)?.hasFsetid !== false;
 }
 
-function statusOf(processId: number): { hasFsetid: boolean; groups: string[] } | null {
-  try {
-    const status = readFileSync(`/proc/${processId}/status`, "latin1");
-    const field = (name: string) =>
-      new RegExp(`^${name}:[ \\t]*(.*)$`, "m").exec(status)?.[1] ?? "";
-    return {
-      hasFsetid: ((BigInt(`0x${field("CapEff") || 0}`) >> CAP_FSETID) & 1n) === 1n,
-      groups: field("Groups").split(" "),
-    };
-  } catch {
-    return null;
-  }
+function statusOf(processId: number): { hasFsetid: boolean; groups: readonly string[] } | null {
+  const status = readStatus(processId);
+  return status && { hasFsetid: hasBit(status, "CapEff", CAP_FSETID), groups: status("Groups") };
 }

@@ -14,7 +14,9 @@ import {
 import { effectiveUid } from "../../platform/linux/identity.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { MS_BIND, mount } from "../../platform/linux/mount.ts";
-import { type Mount, mountIdOf, readMounts } from "../../platform/proc/mounts.ts";
+import { mountIdOf } from "../../platform/proc/descriptors.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { describeBypasses, findHolders, findUncoveredNamespaces } from "./bypass.ts";
 import {
   coveredLocation,
@@ -102,7 +104,7 @@ function bindOver(tree: MountedTree, alias: UncoveredPath): void {
   const hold = (path: string, { id }: Mount): string | null => {
     const fd = openat(AT_FDCWD, cString(path), O_PATH | O_CLOEXEC, 0);
     if (fd < 0) return null;
-    const held = `/proc/self/fd/${handles.adopt(fd, close)}`;
+    const held = pathThrough(handles.adopt(fd, close));
     return mountIdOf(fd) === id && readlinkSync(held) === path ? held : null;
   };
   const [from, to] = [hold(tree.mount.path, tree.mount), hold(alias.path, alias.mount)];

@@ -17,7 +17,8 @@ import {
 } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { MNT_DETACH, MNT_FORCE, UMOUNT_NOFOLLOW, umount2 } from "../../platform/linux/mount.ts";
-import { type Mount, mountIdOf, readMounts } from "../../platform/proc/mounts.ts";
+import { mountIdOf } from "../../platform/proc/descriptors.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
 import { coveredLocation, MOUNT_TYPE } from "./mount-table.ts";
 

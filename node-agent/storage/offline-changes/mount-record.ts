@@ -12,8 +12,9 @@ import {
 } from "#model/replication/mount-period.ts";
 import { writeFileDurably } from "../../platform/atomic-file.ts";
 import { bootMs, kernelUnixMs } from "../../platform/linux/clock.ts";
+import { bootId } from "../../platform/proc/machine.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
-import { bootId } from "../change-log/change-store.ts";
+import { readProcess } from "../../platform/proc/process-table.ts";
 import type { OwnMount } from "../fuse/unmount.ts";
 
 const FILE = "coverage";
@@ -40,15 +41,7 @@ export function currentBoot(): CurrentBoot {
 }
 
 /** On the boot clock. A container boots when its process 1 starts, not when the kernel does. */
-function initStartedMs(): number {
-  try {
-    const stat = readFileSync("/proc/1/stat", "latin1");
-    // Field 22 of proc_pid_stat(5), in ticks of 10 ms.
-    return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19]) * 10;
-  } catch {
-    return 0;
-  }
-}
+const initStartedMs = (): number => (readProcess(1)?.startTicks ?? 0) * 10;
 
 /** Preemption between the two readings can only lower a sample, so the highest one is right. */
 const clockOffsetMs = (): number =>

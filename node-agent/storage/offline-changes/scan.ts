@@ -13,6 +13,7 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import { entriesOf } from "../resync/read-directory.ts";
 import type { FileLocation } from "../resync/resync.ts";
 import { check, isGone, joinPath, OPEN_DIRECTORY, type Tree } from "../resync/tree.ts";
@@ -62,7 +63,7 @@ export class Scan {
    */
   *walk(tree: Tree, period: MountPeriod | null): Generator<void> {
     const root = new Uint8Array();
-    this.#isOverlay = statfsSync(`/proc/self/fd/${tree.rootFd}`).type === OVERLAYFS_MAGIC;
+    this.#isOverlay = statfsSync(pathThrough(tree.rootFd)).type === OVERLAYFS_MAGIC;
     check(stat.of(tree.rootFd), "statx", tree.location(root));
     const pending = [{ path: root, change: this.#visit(tree, root, period, "replicated") }];
     for (let next = pending.pop(); next !== undefined; next = pending.pop()) {

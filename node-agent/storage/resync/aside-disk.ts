@@ -12,12 +12,14 @@ import { effectiveGid, effectiveUid } from "../../platform/linux/identity.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
 import { isShared } from "../../platform/path-walk.ts";
-import { mountIdOf, readMounts } from "../../platform/proc/mounts.ts";
+import { mountIdOf, scanDescriptors } from "../../platform/proc/descriptors.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
+import { readStatus } from "../../platform/proc/process-status.ts";
+import { processIds } from "../../platform/proc/process-table.ts";
 import { inDirectory, openSafely } from "../../platform/safe-path.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { OPEN_DIRECTORY } from "./tree.ts";
-
-export const pathThrough = (fd: number): string => `/proc/self/fd/${fd}`;
 
 /** Calls `use` with the mount point of a replicated directory's disk. */
 export function withDiskRoot<T>(rootFd: number, use: (diskFd: number) => T): T {
@@ -105,12 +107,8 @@ export async function withPart<T>(
 
 /** Any account can give its process our command line, or pass a descriptor to a setuid program. */
 export function isOwnProcess(id: number): boolean {
-  try {
-    const own = effectiveUid();
-    return fs.readFileSync(`/proc/${id}/status`, "latin1").includes(`\nUid:\t${own}\t${own}\t`);
-  } catch {
-    return false;
-  }
+  const [real, effective] = readStatus(id)?.("Uid").map(Number) ?? [];
+  return real === effectiveUid() && effective === real;
 }
 
 /**
@@ -119,11 +117,8 @@ export function isOwnProcess(id: number): boolean {
  */
 export async function* pathsTo(mountPoint: string): AsyncGenerator<string> {
   yield mountPoint;
-  for (const pid of (await readdir("/proc")).filter((name) => /^\d+$/.test(name))) {
-    if (!isOwnProcess(Number(pid))) continue;
-    for (const fd of await readdir(`/proc/${pid}/fd`).catch(() => [])) {
-      const path = `/proc/${pid}/fd/${fd}`;
-      if ((await readlink(path).catch(() => null)) === mountPoint) yield path;
-    }
+  for (const id of processIds()) {
+    if (!isOwnProcess(id)) continue;
+    for await (const { link, target } of scanDescriptors(id)) if (target === mountPoint) yield link;
   }
 }

@@ -4,6 +4,8 @@ import * as fs from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { type ReadRecord, readRecord, recordText } from "../../platform/atomic-file.ts";
 import { isShared } from "../../platform/path-walk.ts";
+import { descriptorLinks, mountIdOf } from "../../platform/proc/descriptors.ts";
+import { pathThrough, readLink } from "../../platform/proc/links.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { commandLineOf, processIds } from "../../platform/proc/process-table.ts";
 import { DIRECTORY, inDirectory, openSafelySync } from "../../platform/safe-path.ts";
@@ -12,7 +14,7 @@ import { readDirectoryRecords } from "../directories/records.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { type FlushSteps, flushed } from "../flush-steps.ts";
 import { MOUNT_TYPE } from "../fuse/mount-table.ts";
-import { isOwnProcess, openAsideFolder, pathThrough, withDirectory } from "../resync/aside-disk.ts";
+import { isOwnProcess, openAsideFolder, withDirectory } from "../resync/aside-disk.ts";
 import { OPEN_ENTRY } from "../resync/tree.ts";
 import { readRootXattr, writeRootXattr } from "../root-xattrs.ts";
 
@@ -107,12 +109,9 @@ function diskRoots(folder: string): string[] {
 function beneathMount(folder: string, mountPoint: string, mountId: number): string[] {
   const holders = processIds().filter((id) => commandLineOf(id).includes(`${folder}/`));
   for (const id of [...holders.filter(isOwnProcess), process.pid]) {
-    for (const fd of unlessFailed(() => fs.readdirSync(`/proc/${id}/fd`))) {
-      const [isRoot] = unlessFailed(() => [
-        fs.readlinkSync(`/proc/${id}/fd/${fd}`) === mountPoint &&
-          fs.readFileSync(`/proc/${id}/fdinfo/${fd}`, "latin1").includes(`mnt_id:\t${mountId}\n`),
-      ]);
-      if (isRoot) return [`/proc/${id}/fd/${fd}/.`];
+    for (const link of descriptorLinks(id)) {
+      if (readLink(link) !== mountPoint) continue;
+      if (unlessFailed(() => [mountIdOf(link)]).includes(mountId)) return [`${link}/.`];
     }
   }
   return [];

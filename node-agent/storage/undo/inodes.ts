@@ -6,6 +6,7 @@ import * as file from "../../platform/linux/file.ts";
 import { AT_HANDLE_FID, handleOf, openHandle } from "../../platform/linux/file-handle.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import { symlinkTarget, xattrsOf } from "../resync/metadata.ts";
 import type { FileLocation } from "../resync/resync.ts";
 import { check, FileFailure, OPEN_ENTRY, pathKey } from "../resync/tree.ts";
@@ -79,7 +80,7 @@ export function requireHandles(rootFd: number): void {
   const id = idOf(rootFd);
   if (!opensHandles(rootFd)) {
     // Elsewhere such a handle may be a bare inode number, which is reused.
-    if (statfsSync(`/proc/self/fd/${rootFd}`).type === OVERLAYFS_MAGIC) return;
+    if (statfsSync(pathThrough(rootFd)).type === OVERLAYFS_MAGIC) return;
     throw new Error(NO_HANDLES);
   }
   const fd = openInode(rootFd, id);

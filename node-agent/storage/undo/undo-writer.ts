@@ -11,7 +11,7 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { mountIdOf } from "../../platform/proc/mounts.ts";
+import { mountIdOf } from "../../platform/proc/descriptors.ts";
 import { addRollbackAsideSet } from "../change-log/rollback-state.ts";
 import { pathKey } from "../resync/tree.ts";
 import { type SavedSlice, SaveInterrupted, type TreeUndo } from "../undo-port.ts";

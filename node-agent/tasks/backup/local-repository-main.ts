@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { AT_FDCWD, O_PATH, openat } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
 
 function checkLinks(directory: string): void {
@@ -15,8 +16,7 @@ try {
   const options = command.includes("init") ? { mkdir: 0o700 } : {};
   inDirectory(process.env["RESTIC_REPOSITORY"] ?? "", options, (held) => {
     // Node's own descriptors do not survive execve(2).
-    process.env["RESTIC_REPOSITORY"] =
-      `/proc/self/fd/${openat(AT_FDCWD, cString(held), O_PATH, 0)}`;
+    process.env["RESTIC_REPOSITORY"] = pathThrough(openat(AT_FDCWD, cString(held), O_PATH, 0));
     checkLinks(held);
     if (existsSync(`${held}data`)) inDirectory(`${held}data`, {}, checkLinks);
   });

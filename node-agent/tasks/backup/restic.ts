@@ -1,12 +1,14 @@
 /** Runs the distribution's restic, version 0.11 or later, at a low priority and within bounds. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, mkdtempDisposable, readFile, writeFile } from "node:fs/promises";
+import { mkdir, mkdtempDisposable, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import * as z from "zod/mini";
 import type { Repository } from "#model/contract/jobs/backups.ts";
+import { readProgress } from "../../platform/proc/process-io.ts";
+import { commandOf, tuneProcess } from "../../platform/proc/process-table.ts";
 import { addSecrets } from "../../platform/redaction.ts";
 import { repositoryPrefix } from "./local-repository.ts";
 import { resticAccess } from "./restic-access.ts";
@@ -129,8 +131,7 @@ export class Restic {
         .then((text) => Lock.parse(JSON.parse(text)))
         .catch(() => null);
       if (lock?.hostname !== hostname()) continue;
-      const program = await readFile(`/proc/${lock.pid}/comm`, "utf8").catch(() => "");
-      if (program.startsWith("restic")) return false;
+      if (commandOf(lock.pid).startsWith("restic")) return false;
     }
     const wrapper = ["unshare", "--pid", "--kill-child"];
     return await this.#runOnce(["unlock"], { wrapper, stallMs: 30_000 }).then(
@@ -192,7 +193,7 @@ async function execute(
   // `env` changes the directory, because `spawn` would block this thread on a hung mount.
   const child = spawn("env", ["-C", cwd, "nice", ...IN_BACKGROUND, ...command], { env });
   // The agent's own exemption from the OOM killer is inherited.
-  writeFile(`/proc/${child.pid}/oom_score_adj`, "500").catch(() => undefined);
+  tuneProcess(child.pid ?? 0, "oom_score_adj", 500);
   child.stdin.on("error", () => undefined).end();
   let errors = "";
   let isStopped = false;
@@ -251,11 +252,9 @@ function watchProgress(
   everyMs: number,
   onStalled: () => void,
 ): Disposable {
-  const read = (name: string) => readFile(`/proc/${processId}/${name}`, "utf8").catch(() => "");
   let before = { bytes: 0, ticks: 0 };
   return setInterval(async () => {
-    const bytes = Number(/rchar: (\d+)/.exec(await read("io"))?.[1]);
-    const ticks = Number((await read("stat")).split(" ")[13]);
+    const { bytes, ticks } = await readProgress(processId ?? 0);
     const seconds = everyMs / 1000;
     if (
       bytes - before.bytes < IDLE_BYTES_PER_SECOND * seconds &&

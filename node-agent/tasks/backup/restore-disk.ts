@@ -8,6 +8,7 @@ import { bytesText } from "#model/shared/quantity-text.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { runSteps } from "../../platform/file-steps.ts";
 import { RESERVE_TEXT, spareOf } from "../../platform/linux/disk-space.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { DIRECTORY, openSafely, requirePrivate } from "../../platform/safe-path.ts";
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
@@ -31,7 +32,7 @@ export type OpenDirectory = {
   readonly hidden: string;
 };
 
-export const pathOf = ({ fd }: FileHandle): string => `/proc/${process.pid}/fd/${fd}/`;
+export const pathOf = ({ fd }: FileHandle): string => `${pathThrough(fd, process.pid)}/`;
 
 export const resolved = (path: string): string => resolveDirectory(path, readMounts());
 

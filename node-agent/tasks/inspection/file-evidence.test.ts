@@ -3,13 +3,13 @@ import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
+import { unitOfCgroup } from "../../platform/proc/cgroups.ts";
 import { parseMounts, readMounts } from "../../platform/proc/mounts.ts";
 import { FileObserver } from "./file-observer.ts";
 import { toHostPath } from "./host-paths.ts";
 import { parseListen, parseSockets } from "./listeners.ts";
 import { openFilesOf } from "./open-files.ts";
 import { PackageIndex } from "./package-index.ts";
-import { unitOfCgroup } from "./process-list.ts";
 
 const IS_ROOT = process.getuid?.() === 0;
 
@@ -84,12 +84,12 @@ describe.skipIf(!IS_ROOT)(
 
     test("is observed writing a file that it has closed, and other processes are not", async () => {
       const folder = folderForTest("inspection");
-      const opened = FileObserver.open("closed-writes");
-      if (!opened.ok) throw new Error(opened.error);
-      onTestFinished(() => opened.value.close());
+      const observer = new FileObserver("closed-writes", "descriptors");
+      expect(observer.failure).toBeNull();
+      onTestFinished(() => observer.close());
       const processId = await run(folder, "echo 1 >accounts; : <settings");
       execFileSync("touch", [`${folder}/other`]);
-      const { accesses } = opened.value.drain((id) => (id === processId ? "app" : null), 20_000);
+      const { accesses } = observer.drain((id) => (id === processId ? "app" : null), 20_000);
       expect(accesses).toEqual([
         { owner: "app", path: `${folder}/volume/accounts`, isWrite: true },
       ]);

@@ -9,11 +9,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { FAN_CLOSE_WRITE } from "../../platform/linux/fanotify.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { MNT_DETACH, mount, umount2 } from "../../platform/linux/mount.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
-import { HandleObserver } from "../path-watch/handle-observer.ts";
+import { FileObserver } from "./file-observer.ts";
 
 const IS_ROOT = process.getuid?.() === 0;
 
@@ -24,13 +23,13 @@ function run(program: string, ...args: string[]): void {
 test.runIf(IS_ROOT)(
   `written files get their current names, and their events neither enter a covering mount nor keep the disk busy${IS_ROOT ? "" : " (needs root)"}`,
   async () => {
-    using folder = mkdtempDisposableSync("/var/tmp/handle-observer-");
+    using folder = mkdtempDisposableSync("/var/tmp/file-observer-");
     const [image, disk] = [`${folder.path}/image`, `${folder.path}/disk`];
     run("mkfs.ext4", "-q", image, "4M");
     run("mount", "-o", "loop,X-mount.mkdir", image, disk);
     try {
       const mounts = readMounts().filter(({ path }) => path === disk);
-      const observer = new HandleObserver(FAN_CLOSE_WRITE, true, mounts);
+      const observer = new FileObserver("closed-writes", "handles", mounts);
       onTestFinished(() => observer.close());
       for (const name of ["new", "gone"]) writeFileSync(`${disk}/${name}`, "x");
       renameSync(`${disk}/new`, `${disk}/café 1`);

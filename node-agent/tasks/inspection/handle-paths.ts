@@ -2,6 +2,7 @@
 import {
   AT_FDCWD,
   close,
+  fstatfs,
   O_CLOEXEC,
   O_DIRECTORY,
   O_PATH,
@@ -10,13 +11,18 @@ import {
 import { handleOf, openHandle } from "../../platform/linux/file-handle.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { type Mount, mountIdOf } from "../../platform/proc/mounts.ts";
-import { readLink } from "./host-paths.ts";
+import { mountIdOf } from "../../platform/proc/descriptors.ts";
+import { pathThrough, readLink } from "../../platform/proc/links.ts";
+import { type Mount } from "../../platform/proc/mounts.ts";
+
+/** struct statfs on 64-bit systems, and its f_fsid. */
+const STATFS_BYTES = 120;
+const FSID_OFFSET = 56;
 
 const stat = new Stat();
 
 function deviceOf(fd: number): string {
-  return stat.cached(AT_FDCWD, cString(`/proc/self/fd/${fd}`)) < 0 ? "" : stat.deviceNumbers;
+  return stat.cached(AT_FDCWD, cString(pathThrough(fd))) < 0 ? "" : stat.deviceNumbers;
 }
 
 /** Negative if another mount covers this one: opening a FUSE mount could block the agent. */
@@ -30,12 +36,22 @@ export function openRoot({ path, device, type, id }: Mount): number {
   return fd;
 }
 
+/** Null unless every handle of the file system has a path in this mount. */
+export function fsidOf(mount: Mount): bigint | null {
+  if (mount.root !== "/" || mount.type === "overlay" || mount.type === "btrfs") return null;
+  const fd = openRoot(mount);
+  if (fd < 0) return null;
+  const result = Buffer.alloc(STATFS_BYTES);
+  const status = fstatfs(fd, result);
+  close(fd);
+  return status < 0 ? null : result.readBigUInt64LE(FSID_OFFSET);
+}
+
 /** Null if the file is deleted, is outside the mount of `root`, or is not on `device`. */
 export function pathOfHandle(root: number, handle: Uint8Array, device?: string): string | null {
   const fd = root < 0 ? root : openHandle(root, handle, O_PATH | O_CLOEXEC);
   if (fd < 0) return null;
-  const path =
-    device === undefined || deviceOf(fd) === device ? readLink(`/proc/self/fd/${fd}`) : "";
+  const path = device === undefined || deviceOf(fd) === device ? readLink(pathThrough(fd)) : "";
   close(fd);
   return /^\/./u.test(path) && !path.endsWith(" (deleted)") ? path : null;
 }

@@ -1,8 +1,8 @@
 /** Translates the paths of a process in another mount namespace or a chroot to paths of the host. */
 import { posix } from "node:path";
 import { isInside } from "#model/module/directory.ts";
-import { type Mount, parseMounts } from "../../platform/proc/mounts.ts";
-import { readProcFile, readProcLink } from "../../platform/proc/process-files.ts";
+import { mountNamespaceOf, processLink, readLink } from "../../platform/proc/links.ts";
+import { type Mount, mountsOf } from "../../platform/proc/mounts.ts";
 
 export type MountView = {
   /** The process's root directory, as its links in /proc show it. */
@@ -11,16 +11,11 @@ export type MountView = {
   readonly mounts: readonly Mount[];
 };
 
-export const readLink = (path: string): string =>
-  Buffer.from(readProcLink(path), "latin1").toString();
-
 export function mountViewOf(processId: number): MountView {
-  const root = readLink(`/proc/${processId}/root`) || "/";
-  if (readLink(`/proc/${processId}/ns/mnt`) === readLink("/proc/self/ns/mnt")) {
-    return { root, mounts: [] };
-  }
+  const root = readLink(processLink(processId, "root")) || "/";
+  if (mountNamespaceOf(processId) === mountNamespaceOf("self")) return { root, mounts: [] };
   // mountinfo is relative to a chroot, but the links are not.
-  const mounts = parseMounts(readProcFile(`/proc/${processId}/mountinfo`));
+  const mounts = mountsOf(processId);
   return { root, mounts: mounts.map((mount) => ({ ...mount, path: join(root, mount.path) })) };
 }
 

@@ -1,14 +1,14 @@
 /** What an application's processes hold, are given, and touch during a short observation. */
-import { readFile } from "node:fs/promises";
 import { posix } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CONTAINER_LAYER, classifyPath } from "#model/protect/classify-path.ts";
 import { absolutePathsIn } from "#model/protect/named-paths.ts";
-import { readProcFile } from "../../platform/proc/process-files.ts";
+import { readCgroups, unitOfCgroup } from "../../platform/proc/cgroups.ts";
+import { commandOf, readArguments } from "../../platform/proc/process-table.ts";
 import { FileObserver } from "./file-observer.ts";
 import { mountViewOf, toHostPath } from "./host-paths.ts";
 import { openFilesOf } from "./open-files.ts";
-import { isAmong, type NodeProcess, unitOfCgroup } from "./process-list.ts";
+import { isAmong, type NodeProcess } from "./process-list.ts";
 import type { Sightings } from "./sightings.ts";
 
 export type ProcessEvidence = {
@@ -47,9 +47,8 @@ export async function inspectProcesses(
     }
     if (isContained) await addVolumes(id, name, sightings);
     else {
-      const text = await readFile(`/proc/${id}/cmdline`, "utf8").catch(() => "");
       // A server that sets its title puts all arguments into the first.
-      const [first = "", ...rest] = text.split("\0");
+      const [first = "", ...rest] = await readArguments(id);
       const args = [...first.split(" ").slice(1), ...rest].filter((word) => word !== "");
       commandLines.set(name, args.join("\n"));
       const directory = files.find(({ use }) => use === "working-directory")?.path;
@@ -85,22 +84,21 @@ async function addVolumes(processId: number, name: string, sightings: Sightings)
 
 /** Adds the files that the processes open or write meanwhile. Returns the gaps in that evidence. */
 export async function observe(units: readonly string[], sightings: Sightings): Promise<string[]> {
-  const opened = FileObserver.open("all");
-  if (!opened.ok) return [`${opened.error}, so files that are open only briefly were not observed`];
+  const observer = new FileObserver("all", "descriptors");
+  if (observer.failure !== null)
+    return [`${observer.failure}, so files that are open only briefly were not observed`];
   const nameOf = (id: number): string | null =>
-    isAmong(unitOfCgroup(readProcFile(`/proc/${id}/cgroup`)), units)
-      ? readProcFile(`/proc/${id}/comm`).trim() || null
-      : null;
+    isAmong(unitOfCgroup(readCgroups(id)), units) ? commandOf(id) || null : null;
   const seen = new Map<string, { path: string; isWrite: boolean; owner: string }>();
   try {
     for (const endMs = performance.now() + OBSERVATION_MS; performance.now() < endMs; ) {
       await sleep(POLL_MS);
-      for (const access of opened.value.drain(nameOf, EVENTS_PER_POLL_MAX).accesses) {
+      for (const access of observer.drain(nameOf, EVENTS_PER_POLL_MAX).accesses) {
         if (seen.size < ACCESSES_MAX) seen.set(`${access.isWrite} ${access.path}`, access);
       }
     }
   } finally {
-    opened.value.close();
+    observer.close();
   }
   for (const { path, isWrite, owner } of seen.values()) {
     await sightings.add(path, isWrite ? "written" : "read", owner);

@@ -1,6 +1,7 @@
 /** The node's processes with their systemd units. */
 import { setImmediate } from "node:timers/promises";
-import { readProcFile } from "../../platform/proc/process-files.ts";
+import { readCgroups, unitOfCgroup } from "../../platform/proc/cgroups.ts";
+import { readStatus } from "../../platform/proc/process-status.ts";
 import { processIds } from "../../platform/proc/process-table.ts";
 
 export type NodeProcess = {
@@ -16,10 +17,6 @@ export type NodeProcess = {
   readonly isContained: boolean;
 };
 
-/** The outermost unit in the text of /proc/PID/cgroup, for both versions of cgroups. */
-export const unitOfCgroup = (text: string): string =>
-  /^\d+:(?:name=systemd)?:.*?\/([^/\n]+\.(?:service|scope))(?:\/|$)/mu.exec(text)?.[1] ?? "";
-
 /** The reads are synchronous, and must not delay heartbeats. */
 const PROCESSES_PER_TURN = 32;
 
@@ -27,17 +24,15 @@ export async function listNodeProcesses(): Promise<NodeProcess[]> {
   const found: NodeProcess[] = [];
   for (const id of processIds()) {
     if (found.length % PROCESSES_PER_TURN === 0) await setImmediate();
-    const status = readProcFile(`/proc/${id}/status`);
-    const field = (name: string): string[] =>
-      new RegExp(`^${name}:\\t(.*)$`, "mu").exec(status)?.[1]?.split("\t") ?? [];
-    if (status === "") continue;
+    const field = readStatus(id);
+    if (field === null) continue;
     found.push({
       id,
       parentId: Number(field("PPid")[0]),
       name: field("Name").join(" "),
       uid: Number(field("Uid")[1]),
       gid: Number(field("Gid")[1]),
-      unit: unitOfCgroup(readProcFile(`/proc/${id}/cgroup`)),
+      unit: unitOfCgroup(readCgroups(id)),
       isContained: field("NSpid").length > 1,
     });
   }

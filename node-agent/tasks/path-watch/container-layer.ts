@@ -4,18 +4,17 @@
  */
 import { lstat, opendir } from "node:fs/promises";
 import { classifyAccess, pathInContainer } from "#model/protect/watched-paths.ts";
-import { readProcFile } from "../../platform/proc/process-files.ts";
+import { overlayRootOf } from "../../platform/proc/mounts.ts";
 
 /** An entry point generates its files again at each start. */
 const START_MS = 30_000;
 const ENTRIES_MAX = 1_000;
 const ENTRIES_PER_DIRECTORY_MAX = 64;
-const OVERLAY_ROOT = /^\S+ \S+ \S+ \/ \/ .* - overlay .*\bupperdir=([^,\n]+),workdir=([^,\n]+)/mu;
 
 export type Layer = { readonly upper: string; readonly work: string };
 
 export function layerOf(processId: number): Layer | null {
-  const [, upper, work] = OVERLAY_ROOT.exec(readProcFile(`/proc/${processId}/mountinfo`)) ?? [];
+  const [upper, work] = overlayRootOf(processId);
   const isContainer = upper !== undefined && pathInContainer(`${upper}/file`) !== null;
   return isContainer && work !== undefined ? { upper, work } : null;
 }

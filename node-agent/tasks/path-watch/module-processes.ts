@@ -1,5 +1,4 @@
 /** Identifies a module's processes, and the paths that its units declare. */
-import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { isInside } from "#model/module/directory.ts";
 import { absolutePathsIn } from "#model/protect/named-paths.ts";
@@ -9,7 +8,7 @@ import { unitCgroups } from "../../modules/processes/unit-cgroups.ts";
 import { unitProcessIds } from "../../modules/processes/unit-processes.ts";
 import { scopesOf } from "../../modules/processes/unit-scopes.ts";
 import { SCRIPT_VARIABLE } from "../../modules/scripts/script-runner.ts";
-import { readProcFile } from "../../platform/proc/process-files.ts";
+import { processIds, readEnvironment, readProcess } from "../../platform/proc/process-table.ts";
 import { isAmong } from "../inspection/process-list.ts";
 import {
   argumentsOf,
@@ -24,8 +23,6 @@ const OTHER_SCRIPT = new RegExp(`(?:^|\\0)${SCRIPT_VARIABLE}=(?!start_|prestart)
 const FOREIGN_MAX = 1_024;
 const WAITING_READS_MAX = 16;
 const VERDICTS_MAX = 1_024;
-/** The index of `env_start` in /proc/PID/stat, counted from the state. */
-const STAT_ENVIRONMENT = 47;
 
 type Source = { readonly units: readonly string[]; readonly containment: Containment };
 type OwnDirectory = UsedFile & { readonly isWritten: boolean };
@@ -123,12 +120,12 @@ export class ModuleProcesses {
 
   async #readEnvironment(processId: number): Promise<boolean> {
     this.#waitingReads += 1;
-    const path = `/proc/${processId}/environ`;
-    const read = this.#lastRead.then(() => readFile(path, "latin1").catch(() => null));
+    const read = this.#lastRead.then(() => readEnvironment(processId));
     this.#lastRead = read;
     const text = await read;
     this.#waitingReads -= 1;
-    if (text === null || (text === "" && !hasEmptyEnvironment(processId))) return false;
+    if (text === null || (text === "" && !readProcess(processId)?.hasEmptyEnvironment))
+      return false;
     const verdict = !OTHER_SCRIPT.test(text);
     if (this.#verdicts.size < VERDICTS_MAX) this.#verdicts.set(processId, verdict);
     return verdict;
@@ -144,14 +141,4 @@ export class ModuleProcesses {
       own.isWritten === isWrite && isInside(path, own.path);
     return this.#directories.find(matches)?.by ?? null;
   }
-}
-
-/** The environment also reads as empty while a process exits or executes a program. */
-function hasEmptyEnvironment(processId: number): boolean {
-  const stat = readProcFile(`/proc/${processId}/stat`);
-  const [start = "0", end] = stat
-    .slice(stat.lastIndexOf(")") + 2)
-    .split(" ")
-    .slice(STAT_ENVIRONMENT);
-  return start !== "0" && start === end;
 }

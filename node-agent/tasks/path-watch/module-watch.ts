@@ -10,13 +10,15 @@ import { classifyAccess, pathInContainer } from "#model/protect/watched-paths.ts
 import { isServing } from "#model/states/lifecycle.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
+import { cgroupOf } from "../../platform/proc/cgroups.ts";
+import { pathThrough, readLink } from "../../platform/proc/links.ts";
 import type { Mount } from "../../platform/proc/mounts.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
-import { mountOf, readLink } from "../inspection/host-paths.ts";
+import { mountOf } from "../inspection/host-paths.ts";
 import { openFilesOf } from "../inspection/open-files.ts";
 import { type Layer, layerOf, writtenFilesIn } from "./container-layer.ts";
 import { ModuleProcesses } from "./module-processes.ts";
-import { cgroupOf, nameOf, type ProcessHistory } from "./process-history.ts";
+import { nameOf, type ProcessHistory } from "./process-history.ts";
 import { UsedFiles, UsedFilesRecord } from "./used-files.ts";
 
 /** How long after its start scripts an application may still read its configuration. */
@@ -123,7 +125,7 @@ export class ModuleWatch {
       if (part === "scripts" && !(await this.processes.isFromStartScript(id))) continue;
       const by = nameOf(id);
       history.remember(id, cgroup, by);
-      const logs = [1, 2].map((fd) => readLink(`/proc/${id}/fd/${fd}`));
+      const logs = [1, 2].map((fd) => readLink(pathThrough(fd, id)));
       for (const { path, use } of await openFilesOf(id, this.#mounts)) {
         if ((use !== "written" && use !== "read") || logs.includes(path)) continue;
         if (isOnLocalDisk(path, this.#mounts))

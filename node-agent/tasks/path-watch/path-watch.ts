@@ -12,6 +12,7 @@ import { areEqual } from "#model/shared/equal.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
+import { cgroupOf } from "../../platform/proc/cgroups.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { ProcessEvents } from "../../platform/process-events.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
@@ -20,7 +21,7 @@ import type { NodeTask } from "../node-task.ts";
 import { AccessSampler } from "./access-sampler.ts";
 import { CpuBudget, processCpuMs } from "./cpu-budget.ts";
 import { ModuleWatch, type NodeFacts } from "./module-watch.ts";
-import { cgroupOf, ProcessHistory } from "./process-history.ts";
+import { ProcessHistory } from "./process-history.ts";
 
 const POLL_MS = 250;
 /** A daemon's first process reads the configuration, forks and exits. */

@@ -1,7 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
+import { cgroupOf } from "../../platform/proc/cgroups.ts";
 import { type ProcessEvent, ProcessEvents } from "../../platform/process-events.ts";
-import { cgroupOf, ProcessHistory } from "./process-history.ts";
+import { ProcessHistory } from "./process-history.ts";
 
 const IS_ROOT = process.getuid?.() === 0;
 

@@ -1,6 +1,6 @@
 /** Finds the cgroup of a process that has exited before its file events are read. */
-import { existsSync } from "node:fs";
-import { readProcFile } from "../../platform/proc/process-files.ts";
+
+import { commandOf } from "../../platform/proc/process-table.ts";
 import type { ProcessEvents } from "../../platform/process-events.ts";
 
 const PROCESSES_PER_GENERATION = 4_096;
@@ -24,15 +24,7 @@ type Entry = {
   readonly seenAtMs?: number;
 };
 
-/** The path in the unified hierarchy; empty if the process has exited. */
-export const cgroupOf = (processId: number): string =>
-  // The test is cheaper than the exception of a failed read.
-  existsSync(`/proc/${processId}`)
-    ? (/^0::(.*)$/mu.exec(readProcFile(`/proc/${processId}/cgroup`))?.[1] ?? "")
-    : "";
-
-export const nameOf = (processId: number): string =>
-  readProcFile(`/proc/${processId}/comm`).trim() || "the application";
+export const nameOf = (processId: number): string => commandOf(processId) || "the application";
 
 export class ProcessHistory {
   readonly #events: Pick<ProcessEvents, "take" | "close">;

@@ -8,6 +8,7 @@ import type { Accounts } from "../../platform/accounts.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
 import { O_PATH, through, UnsafePath } from "../../platform/path-walk.ts";
 import type { Mount } from "../../platform/proc/mounts.ts";
+import { parseStatus } from "../../platform/proc/process-status.ts";
 import { openSafely } from "../../platform/safe-path.ts";
 import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 
@@ -162,12 +163,14 @@ export async function processesWith(
   root: string,
   kind: Account["kind"],
   id: number,
-): Promise<{ readonly pid: string; readonly program: string }[]> {
-  const uses = new RegExp(`^(${kind === "uid" ? "Uid" : "Gid|Groups"}):.*\\b${id}\\b`, "mu");
+): Promise<{ readonly pid: number; readonly program: string }[]> {
+  const fields = kind === "uid" ? ["Uid"] : ["Gid", "Groups"];
   const found = [];
   for (const pid of globSync("[0-9]*", { cwd: join(root, "proc") })) {
-    const status = await readFile(join(root, "proc", pid, "status"), "utf8").catch(() => "");
-    if (uses.test(status)) found.push({ pid, program: /^Name:\s*(.*)/u.exec(status)?.[1] ?? "" });
+    const text = await readFile(join(root, "proc", pid, "status"), "utf8").catch(() => "");
+    const status = parseStatus(text);
+    if (fields.flatMap(status).includes(`${id}`))
+      found.push({ pid: Number(pid), program: status("Name").join(" ") });
   }
   return found;
 }

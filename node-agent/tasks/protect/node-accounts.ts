@@ -1,10 +1,10 @@
 /** Changes this node's accounts while its other services and modules keep working. */
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { nodeNeed } from "../../modules/processes/node-units.ts";
 import { readUnits } from "../../modules/processes/unit-facts.ts";
 import type { Account } from "../../platform/account.ts";
 import { systemAccounts } from "../../platform/accounts.ts";
+import { readCgroups, systemServiceOf } from "../../platform/proc/cgroups.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import {
@@ -69,11 +69,11 @@ function refuse({ kind, name }: Account, reason: string): never {
 async function servicesOf(account: Account): Promise<string[]> {
   const names = new Set<string>();
   for (const { pid, program } of await processesWith("/", account.kind, account.id)) {
-    const cgroup = await readFile(`/proc/${pid}/cgroup`, "utf8").catch(() => null);
-    if (cgroup === null) continue;
-    const unit = /\/system\.slice\/(?:[^/\n]+\.slice\/)*([^/\n]+\.service)(?:\/|$)/mu.exec(cgroup);
-    if (unit?.[1] === undefined) refuse(account, `process ${pid} (${program}) uses it`);
-    names.add(unit[1]);
+    const cgroup = readCgroups(pid);
+    if (cgroup === "") continue;
+    const unit = systemServiceOf(cgroup, "nested");
+    if (unit === null) refuse(account, `process ${pid} (${program}) uses it`);
+    names.add(unit);
   }
   const triggers = (await readUnits([...names])).flatMap(({ TriggeredBy }) => TriggeredBy);
   const units = await withDependents([...names, ...triggers]);

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { UserConfig } from "#model/module/config.ts";
-import { readCgroupFiles } from "../../processes/cgroup.ts";
+import { readCgroupFiles } from "../../../platform/proc/cgroups.ts";
 import type { Containment } from "../../processes/containment.ts";
 import { openContainment } from "../../processes/open-containment.ts";
 import { scriptEnvironment } from "../../scripts/script-environment.ts";

@@ -1,6 +1,6 @@
 import { cString } from "../../../../node-agent/platform/linux/library.ts";
 import { MNT_DETACH, umount2 } from "../../../../node-agent/platform/linux/mount.ts";
-import { mountPoints } from "../../../../node-agent/platform/proc/mounts.ts";
+import { readMounts } from "../../../../node-agent/platform/proc/mounts.ts";
 
 const IS_PRIVATE = "MIRRORFARM_PRIVATE_MOUNTS";
 
@@ -18,7 +18,7 @@ export function usePrivateMounts(): void {
     throw new Error("cannot create a mount namespace");
   }
   // This namespace must not keep the mounts of other tests alive either.
-  for (const { path } of mountPoints()) {
+  for (const { path } of readMounts()) {
     const isForeign = /^(\/var)?\/tmp\//.test(path) && !import.meta.dirname.startsWith(path);
     if (isForeign) umount2(cString(path), MNT_DETACH);
   }
