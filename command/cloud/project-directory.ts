@@ -1,8 +1,9 @@
 /** The files in which a project records its control plane, its stack and the progress of its commands. */
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { parseJson } from "#model/shared/parse-json.ts";
+import { replaceFile } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { findRegistrations } from "./stack-outputs.ts";
 
@@ -76,8 +77,6 @@ export class ProjectDirectory {
   }
 
   write(name: string, text: string): void {
-    const file = join(this.directory, name);
-    writeFileSync(`${file}.new`, text, { flush: true });
-    renameSync(`${file}.new`, file);
+    replaceFile(join(this.directory, name), text, { flush: true });
   }
 }

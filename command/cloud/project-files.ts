@@ -13,6 +13,7 @@ import { dirname, join } from "node:path";
 import type { Provisioning } from "#model/contract/cluster/provisioning.ts";
 import { decodeText } from "#model/module-file/decode-text.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
+import { replaceFile } from "../../node-agent/cluster/operator-files.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { CliError, EXIT } from "../shared/exit.ts";
 import { createAuthority } from "./certificates.ts";
@@ -74,9 +75,7 @@ export function readSettings(directory: string): Settings | null {
 }
 
 export function writeSettings(directory: string, settings: Settings): void {
-  const file = join(directory, SETTINGS_FILE);
-  writeFileSync(`${file}.new`, toJson(settings), { flush: true });
-  renameSync(`${file}.new`, file);
+  replaceFile(join(directory, SETTINGS_FILE), toJson(settings), { flush: true });
 }
 
 /**

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import * as z from "zod/mini";
@@ -8,7 +8,7 @@ import {
   USER_SERVER_STATE,
 } from "#model/contract/local-server.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
-import { inDirectory } from "../../node-agent/cluster/operator-files.ts";
+import { inDirectory, replaceFile } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "./exit.ts";
 
 export type Context = {
@@ -64,10 +64,7 @@ export function saveContext(
   const text = JSON.stringify({ url, secret, ca, ...(cluster === null ? {} : { cluster }) });
   // Under `sudo -E`, the home directory is another account's.
   inDirectory(dirname(path), { mkdir: 0o700 }, (held) => {
-    const file = held + basename(path);
-    rmSync(`${file}.new`, { force: true });
-    writeFileSync(`${file}.new`, text, { mode: 0o600, flag: "wx" });
-    renameSync(`${file}.new`, file);
+    replaceFile(held + basename(path), text, { mode: 0o600 });
   });
   return path;
 }

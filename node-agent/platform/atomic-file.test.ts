@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { linkSync, lstatSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { folderForTest } from "../../test/setup/temporary-folder.ts";
@@ -18,6 +18,17 @@ test("a record is read back as it was last written", () => {
     value: { epoch: 8, inSync: ["node1", "node2"] },
   });
 });
+
+test.each([symlinkSync, linkSync])(
+  "a link at the temporary name is not written through (%#)",
+  (link) => {
+    const [path, other] = [join(folder, "record"), join(folder, "other")];
+    writeFileSync(other, "kept");
+    link(other, `${path}.new`);
+    writeRecord(path, 1);
+    expect([readFileSync(other, "utf8"), lstatSync(path).mode]).toEqual(["kept", 0o100600]);
+  },
+);
 
 test("a missing file is distinguished from a modified, truncated or empty one", () => {
   const path = join(folder, "record");

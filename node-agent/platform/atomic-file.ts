@@ -5,25 +5,14 @@
  */
 
 import { createHash } from "node:crypto";
-import { closeSync, fchmodSync, fsyncSync, openSync, readFileSync, writeSync } from "node:fs";
-import { open, rename } from "node:fs/promises";
+import { readFileSync } from "node:fs";
+import { open, rename, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { host } from "./host.ts";
+import { replaceFile } from "./replace-file.ts";
 
 export function writeFileDurably(path: string, content: string | Uint8Array, mode = 0o600): void {
-  const temporary = `${path}.new`;
-  const descriptor = openSync(temporary, "w", mode);
-  try {
-    // The umask narrows the mode of open(2), and an existing file keeps its own mode.
-    fchmodSync(descriptor, mode);
-    const bytes = typeof content === "string" ? Buffer.from(content) : content;
-    let written = 0;
-    while (written < bytes.length) written += writeSync(descriptor, bytes, written);
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
-  host.replaceFile(temporary, path);
+  replaceFile(path, content, { mode, ignoresUmask: true, flush: true, rename: host.replaceFile });
   syncDirectory(dirname(path));
 }
 
@@ -49,14 +38,17 @@ export async function writeRecordAsync(path: string, value: unknown): Promise<vo
   await writeFileDurablyAsync(path, recordText(value));
 }
 
+/** For a private directory, on any system. Flushes the file but not the rename. */
+export async function replaceFileAsync(path: string, content: string | Uint8Array): Promise<void> {
+  await writeFile(`${path}.new`, content, { mode: 0o600, flush: true });
+  await rename(`${path}.new`, path);
+}
+
 export async function writeFileDurablyAsync(
   path: string,
   content: string | Uint8Array,
 ): Promise<void> {
-  await using file = await open(`${path}.new`, "w", 0o600);
-  await file.writeFile(content);
-  await file.sync();
-  await rename(`${path}.new`, path);
+  await replaceFileAsync(path, content);
   await using directory = await open(dirname(path), "r");
   await directory.sync();
 }

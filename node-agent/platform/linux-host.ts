@@ -1,5 +1,4 @@
 import {
-  chmodSync,
   closeSync,
   existsSync,
   fsyncSync,
@@ -9,12 +8,12 @@ import {
   readFileSync,
   renameSync,
   statSync,
-  writeFileSync,
 } from "node:fs";
 import { findSocket } from "./local-socket.ts";
 import type { Host } from "./ports/host.ts";
 import { bootId } from "./proc/machine.ts";
 import { commandLineOf, killTree, listProcesses, readProcess } from "./proc/process-table.ts";
+import { replaceFile } from "./replace-file.ts";
 
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /** Linux keeps 15 bytes of a command's name (TASK_COMM_LEN in linux/sched.h, with the NUL). */
@@ -67,9 +66,7 @@ export const linuxHost: Host = {
     // An unchanged command is not rewritten, because the disk may be full or read-only.
     if (existsSync(path) && linuxHost.hasMode(path, 0o755) && readFileSync(path, "utf8") === text)
       return;
-    writeFileSync(`${path}.new`, text);
-    chmodSync(`${path}.new`, 0o755);
-    renameSync(`${path}.new`, path);
+    replaceFile(path, text, { mode: 0o755, ignoresUmask: true });
   },
   invocation: ([program = "", ...args], options) => [program, args, options],
 };

@@ -1,8 +1,9 @@
-import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { moduleSecrets } from "#model/diagnostics/module-secrets.ts";
 import { type Redact, redactor } from "#model/diagnostics/redact.ts";
+import { replaceFileAsync } from "../../platform/atomic-file.ts";
 import { addSecrets, SECRETS_PER_MODULE_MAX } from "../../platform/redaction.ts";
 import { moduleFolder, moduleIds } from "./log-files.ts";
 import { installedFiles, readInstalled } from "./module-files.ts";
@@ -36,8 +37,7 @@ export class NodeSecrets {
     addSecrets(moduleId, secrets);
     await mkdir(moduleFolder(this.#stateDirectory, moduleId), { recursive: true, mode: 0o755 });
     const path = join(moduleFolder(this.#stateDirectory, moduleId), FILE);
-    await writeFile(`${path}.new`, JSON.stringify(secrets), { mode: 0o600, flush: true });
-    await rename(`${path}.new`, path);
+    await replaceFileAsync(path, JSON.stringify(secrets));
   }
 
   /** Newest first. */

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "n
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { err, ok, type Result } from "#model/shared/result.ts";
-import { processIds, readProcess } from "../../platform/proc/process-table.ts";
+import { readProcess } from "../../platform/proc/process-table.ts";
 import type { Containment, ContainmentOutcome } from "./containment.ts";
 import { killCgroup } from "./kill-cgroup.ts";
 

@@ -5,7 +5,7 @@ import { findRelatedUnits, type RelatedUnit } from "../../modules/processes/rela
 import { isRunning, readUnits } from "../../modules/processes/unit-facts.ts";
 import { whyUnitIsRefused } from "../../modules/processes/unit-refusal.ts";
 import { auxiliaryUnits } from "../../modules/processes/unit-roles.ts";
-import { type UnitSettings } from "../../platform/systemd/unit-properties.ts";
+import type { UnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { servicesOf } from "./package-evidence.ts";
 import type { InstalledPackage, PackageIndex } from "./package-index.ts";
 import { isAmong, type NodeProcess, processesOf } from "./process-list.ts";

@@ -13,7 +13,7 @@ import { cString } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { mountIdOf } from "../../platform/proc/descriptors.ts";
 import { pathThrough, readLink } from "../../platform/proc/links.ts";
-import { type Mount } from "../../platform/proc/mounts.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 
 /** struct statfs on 64-bit systems, and its f_fsid. */
 const STATFS_BYTES = 120;

@@ -12,7 +12,7 @@ import { absolutePathsIn, mentions } from "#model/protect/named-paths.ts";
 import { selectPaths } from "#model/protect/select-paths.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
-import { type UnitSettings } from "../../platform/systemd/unit-properties.ts";
+import type { UnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { findInstallations } from "../diagnostics/find-installations.ts";
 import {
   type ApplicationUnits,

@@ -8,7 +8,7 @@ import { unitCgroups } from "../../modules/processes/unit-cgroups.ts";
 import { unitProcessIds } from "../../modules/processes/unit-processes.ts";
 import { scopesOf } from "../../modules/processes/unit-scopes.ts";
 import { SCRIPT_VARIABLE } from "../../modules/scripts/script-runner.ts";
-import { processIds, readEnvironment, readProcess } from "../../platform/proc/process-table.ts";
+import { readEnvironment, readProcess } from "../../platform/proc/process-table.ts";
 import { isAmong } from "../inspection/process-list.ts";
 import {
   argumentsOf,
