@@ -1,6 +1,6 @@
 import { writeSupportArchive } from "#model/module-file/support-archive.ts";
 import { NodeSecrets } from "../../node-agent/modules/installed/node-secrets.ts";
-import { readServiceLog } from "../../node-agent/platform/service-log.ts";
+import { readServiceLog } from "../../node-agent/platform/service/service-log.ts";
 import { collectSnapshot } from "../../node-agent/tasks/diagnostics/collect-snapshot.ts";
 import type { Session } from "../shared/session.ts";
 import { localAgent } from "./local-agent.ts";

@@ -1,5 +1,5 @@
 /** The CLI's access to the files that an operator names. These functions are portable, and load no native code. */
-export { replaceFile } from "../platform/replace-file.ts";
+export { replaceFile } from "../platform/files/replace-file.ts";
 export {
   inDirectory,
   NEW_FILE,

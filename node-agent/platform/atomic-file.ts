@@ -8,8 +8,8 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { open, rename, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
+import { replaceFile } from "./files/replace-file.ts";
 import { host } from "./host.ts";
-import { replaceFile } from "./replace-file.ts";
 
 export function writeFileDurably(path: string, content: string | Uint8Array, mode = 0o600): void {
   replaceFile(path, content, { mode, ignoresUmask: true, flush: true, rename: host.replaceFile });

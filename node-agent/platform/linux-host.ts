@@ -9,11 +9,11 @@ import {
   renameSync,
   statSync,
 } from "node:fs";
+import { replaceFile } from "./files/replace-file.ts";
 import { findSocket } from "./local-socket.ts";
 import type { Host } from "./ports/host.ts";
 import { bootId } from "./proc/machine.ts";
 import { commandLineOf, killTree, listProcesses, readProcess } from "./proc/process-table.ts";
-import { replaceFile } from "./replace-file.ts";
 
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /** Linux keeps 15 bytes of a command's name (TASK_COMM_LEN in linux/sched.h, with the NUL). */

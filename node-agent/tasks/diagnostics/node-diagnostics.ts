@@ -1,7 +1,7 @@
 import { ANSWER_TEXT_BYTES_MAX } from "#model/contract/agent/node-queries.ts";
 import type { NodeSnapshot } from "#model/contract/diagnostics/support-archive.ts";
 import { NodeSecrets } from "../../modules/installed/node-secrets.ts";
-import { readServiceLog } from "../../platform/service-log.ts";
+import { readServiceLog } from "../../platform/service/service-log.ts";
 import type { NodeTask } from "../node-task.ts";
 import { compress } from "../query-dispatcher.ts";
 import { collectSnapshot, type SnapshotSource } from "./collect-snapshot.ts";

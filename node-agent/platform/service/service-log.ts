@@ -1,7 +1,7 @@
-import { readTail } from "./file-tail.ts";
-import { host } from "./host.ts";
-import { journalctl } from "./systemd/tools.ts";
-import { LOG_FILE } from "./windows/installation.ts";
+import { readTail } from "../file-tail.ts";
+import { host } from "../host.ts";
+import { journalctl } from "../systemd/tools.ts";
+import { LOG_FILE } from "../windows/installation.ts";
 
 const LINES_MAX = 2_000;
 const BYTES_MAX = 4 * 1024 * 1024;
