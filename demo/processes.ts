@@ -89,7 +89,7 @@ function processesWith(environmentEntry: string): readonly number[] {
   const others = listProcesses().filter(({ processId }) => processId !== process.pid);
   const parents = new Map(others.map(({ processId, parentId }) => [processId, parentId]));
   const found = new Set(
-    parents.keys().filter((id) => environmentOf(id).includes(environmentEntry)),
+    [...parents.keys()].filter((id) => environmentOf(id).includes(environmentEntry)),
   );
   for (let before = -1; before !== found.size; ) {
     before = found.size;

@@ -8,7 +8,7 @@ import { isPattern, readUnits, type UnitFacts } from "../modules/processes/unit-
 import { formatUnitList, readUnitList } from "../modules/processes/unit-list.ts";
 import { describeRefusal, whyUnitIsRefused } from "../modules/processes/unit-refusal.ts";
 import { containerOf, scopesOf } from "../modules/processes/unit-scopes.ts";
-import { readProcFile } from "../platform/proc/process-files.ts";
+import { readProcFile } from "../platform/files/read-or-empty.ts";
 
 const REFUSALS_MAX = 3;
 

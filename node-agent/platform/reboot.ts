@@ -2,7 +2,6 @@
 import { programOutput } from "./exec-file.ts";
 import type { AgentHost } from "./ports/host.ts";
 import { readCgroups } from "./proc/cgroups.ts";
-import { systemctl } from "./systemd/tools.ts";
 import { GUARD_VARIABLE, systemProgram } from "./windows/installation.ts";
 
 const timeout = 30_000;
@@ -10,7 +9,7 @@ const timeout = 30_000;
 export const linuxReboot: AgentHost["systemReboot"] = () => {
   const cgroup = readCgroups("self");
   if (!/:\/system\.slice\/mirrorfarm\.service(\/|$)/m.test(cgroup)) return undefined;
-  return () => systemctl.output(["reboot"], { timeout });
+  return () => programOutput("systemctl", ["reboot"], { timeout });
 };
 
 export const windowsReboot: AgentHost["systemReboot"] = () => {

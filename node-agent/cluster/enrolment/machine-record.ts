@@ -1,8 +1,9 @@
-import { readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { Id } from "#model/contract/common.ts";
 import { readRecord, syncDirectory, writeRecord } from "../../platform/atomic-file.ts";
+import { readProcFile } from "../../platform/files/read-or-empty.ts";
 import { host } from "../../platform/host.ts";
 
 /**
@@ -91,10 +92,4 @@ export function readMachineId(sources?: readonly string[]): string | null {
   );
 }
 
-function readId(path: string): string {
-  try {
-    return readFileSync(path, "utf8").trim();
-  } catch {
-    return "";
-  }
-}
+const readId = (path: string): string => readProcFile(path).trim();

@@ -81,7 +81,7 @@ export async function readHostNameContext(
     // Only a sandboxed service depends on this.
     systemdAnalyze.output(["syscall-filter"], limit).catch((error: Error) => error),
   ]);
-  const path = ownMappings().find((file) => /\/ld-[^/\s]+$/.test(file.path))?.path ?? "";
+  const path = [...ownMappings()].find((file) => /\/ld-[^/\s]+$/.test(file.path))?.path ?? "";
   // Without a merged /usr, libraries are in two directories.
   const libraries = [dirname(path), join("/usr", dirname(path))].filter(existsSync);
   return {

@@ -7,9 +7,9 @@ import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { type Accounts, systemAccounts } from "../../platform/accounts.ts";
+import { readProcFile } from "../../platform/files/read-or-empty.ts";
 import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
-import { readProcFile } from "../../platform/proc/process-files.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
 import { AsideStore } from "../../storage/aside/aside-store.ts";
 import {

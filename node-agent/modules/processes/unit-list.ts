@@ -2,7 +2,8 @@
  * The units that a module has claimed on this node. `mirrorfarm-units list` prints the list,
  * units.sh stores it, and the agent watches and fences its units.
  */
-import { readProcFile } from "../../platform/proc/process-files.ts";
+
+import { readProcFile } from "../../platform/files/read-or-empty.ts";
 import type { RelatedUnit } from "./related-units.ts";
 import { unitName } from "./unit-facts.ts";
 import { auxiliaryUnits, type UnitRole, unitRoles } from "./unit-roles.ts";

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { readProcFile } from "../../platform/files/read-or-empty.ts";
 import { commandLineOf, readProcess, signal } from "../../platform/proc/process-table.ts";
 import { unitCgroups } from "./unit-cgroups.ts";
 
@@ -30,14 +31,8 @@ export function unblockSystemd(units: readonly string[]): void {
   }
 }
 
-function isFrozen(cgroup: string): boolean {
-  try {
-    return readFileSync(join(cgroup, "cgroup.freeze"), "utf8").trim() === "1";
-  } catch {
-    // The unit stopped meanwhile.
-    return false;
-  }
-}
+const isFrozen = (cgroup: string): boolean =>
+  readProcFile(join(cgroup, "cgroup.freeze")).trim() === "1";
 
 export function processIdsBelow(cgroup: string): number[] {
   try {

@@ -8,7 +8,7 @@ import { isInside } from "#model/module/directory.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { syncDirectory, writeFileDurably } from "../../platform/atomic-file.ts";
-import { readProcFile } from "../../platform/proc/process-files.ts";
+import { readProcFile } from "../../platform/files/read-or-empty.ts";
 
 /** Differs from `mirrorfarm-`, which marks the units of an installed module. */
 const PREFIX = "mirrorfarm.retired-";

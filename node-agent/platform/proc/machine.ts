@@ -1,5 +1,6 @@
 /** The machine's boot, CPUs and pressure counters. */
 import { existsSync, readFileSync } from "node:fs";
+import { readProcFile } from "../files/read-or-empty.ts";
 import { readProc } from "./read.ts";
 
 export const bootId = (): string => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
@@ -12,13 +13,8 @@ export const onlineCpus = (): number[] =>
   [...readProc("stat").matchAll(/^cpu(\d+)/gmu)].map(([, cpu]) => Number(cpu));
 
 /** The number that `pattern` captures in a kernel file; NaN if it is unavailable. */
-export function readCounter(path: string, pattern: RegExp): number {
-  try {
-    return Number(pattern.exec(readFileSync(path, "latin1"))?.[1]);
-  } catch {
-    return Number.NaN;
-  }
-}
+export const readCounter = (path: string, pattern: RegExp): number =>
+  Number(pattern.exec(readProcFile(path))?.[1]);
 
 export const readOomKills = (): number =>
   readCounter(machineFile("memory.events", "vmstat"), /^oom_kill (\d+)/m);

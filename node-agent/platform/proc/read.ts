@@ -2,16 +2,12 @@
  * Raw reads, for this folder only. The result is empty if the process has exited or is another
  * user's. Files such as `maps`, `cmdline` and `environ` block while their process holds its mmap_lock.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
+import { readProcFile } from "../files/read-or-empty.ts";
 
-export function readProc(name: string, encoding: BufferEncoding = "utf8"): string {
-  try {
-    return readFileSync(`/proc/${name}`, encoding);
-  } catch {
-    return "";
-  }
-}
+export const readProc = (name: string, encoding?: BufferEncoding): string =>
+  readProcFile(`/proc/${name}`, encoding);
 
 export const readProcAsync = (name: string): Promise<string> =>
   readFile(`/proc/${name}`, "utf8").catch(() => "");

@@ -5,7 +5,7 @@ import { runProgram, runProgramSync } from "../exec-file.ts";
 const DEFAULTS = { cwd: "/", timeout: 5_000, maxBuffer: 32 * 2 ** 20 };
 const ERROR_LENGTH_MAX = 300;
 
-export type ToolLimits = { readonly timeout?: number; readonly maxBuffer?: number };
+type ToolLimits = { readonly timeout?: number; readonly maxBuffer?: number };
 
 /** sd_booted(3). */
 export const hasSystemd = (): boolean => existsSync("/run/systemd/system");

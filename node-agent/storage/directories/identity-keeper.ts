@@ -170,7 +170,7 @@ export class IdentityKeeper {
   /** Throws once closed, when the descriptor's number may belong to another file. */
   #root(index: number): string {
     if (this.#state === "closed") throw new Error("the directories are closed");
-    return pathThrough(this.#rootFds[index]);
+    return pathThrough(this.#rootFds[index] ?? -1);
   }
 }
 
