@@ -20,6 +20,12 @@ function run(program: string, ...args: string[]): void {
   expect(spawnSync(program, args, { encoding: "utf8" })).toMatchObject({ status: 0 });
 }
 
+test("without a local file system, the observer reports its failure and is never complete", () => {
+  const observer = new FileObserver("opens", "handles", []);
+  expect(observer.failure).toContain(IS_ROOT ? "ENODEV" : "EPERM");
+  expect(observer.drain(() => "own", 100)).toEqual({ accesses: [], isComplete: false });
+});
+
 test.runIf(IS_ROOT)(
   `written files get their current names, and their events neither enter a covering mount nor keep the disk busy${IS_ROOT ? "" : " (needs root)"}`,
   async () => {

@@ -89,12 +89,10 @@ export class FileObserver {
     mounts: readonly Mount[] = readMounts(),
   ) {
     this.#mounts = mounts;
-    let failure = "fanotify cannot observe any file system (ENODEV)";
+    let result: number = -ERRNO.ENODEV;
     const mark = (reporting: Reporting, { path }: Mount): boolean => {
       const group = cached(this.#groups, reporting, openFanotify);
-      const result = group < 0 ? group : markFileSystem(group, path, MASKS[events]);
-      const problem = group < 0 ? "is unavailable" : "cannot observe any file system";
-      if (result < 0) failure = `fanotify ${problem} (${errnoName(result)})`;
+      result = group < 0 ? group : markFileSystem(group, path, MASKS[events]);
       return result === 0;
     };
     const isPending = (mount: Mount): boolean =>
@@ -106,7 +104,9 @@ export class FileObserver {
     }
     const others = visible.filter((mount) => isPending(mount) && mark("descriptors", mount));
     if (others.length + this.#withHandles.length > 0) return;
-    this.failure = failure;
+    const group = cached(this.#groups, "descriptors", openFanotify);
+    const problem = group < 0 ? "is unavailable" : "cannot observe any file system";
+    this.failure = `fanotify ${problem} (${errnoName(group < 0 ? group : result)})`;
     this.close();
   }
 
