@@ -2,6 +2,7 @@ import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
 import { DiscoverableTemplate, GENERIC_MIRROR } from "#model/contract/protect/installations.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { Values } from "#model/module/parameters/values.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { pause } from "../shared/pause.ts";
 import type { Session } from "../shared/session.ts";
@@ -25,8 +26,7 @@ async function awaitFirstReports(session: Session, timeoutMs: number): Promise<v
 export async function isRejectedEverywhere(session: Session, moduleId: string): Promise<boolean> {
   const { nodes } = await session.api().module(moduleId);
   return nodes.every(
-    ({ report, problems = [] }) =>
-      report === null && problems.some(({ code }) => code === "installFailed"),
+    ({ report, problems = [] }) => report === null && problems.some(hasCode("installFailed")),
   );
 }
 

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { isRunning } from "#model/states/lifecycle.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { type Invocation, usageError } from "./invocation.ts";
@@ -31,7 +32,7 @@ async function waitUntil(
     const pending = (await read()).find((report) => !isReached(report));
     if (pending === undefined) return EXIT.done;
     const { moduleId, state, why, problems } = pending;
-    const failure = problems?.find(({ code }) => code === "stoppedByFailure");
+    const failure = problems?.find(hasCode("stoppedByFailure"));
     if (state === "STOP" && failure)
       throw new CliError(EXIT.failed, `${moduleId} stopped: ${failure.text}`);
     if (performance.now() >= deadlineMs) {

@@ -2,6 +2,7 @@
 
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import { hasTrait } from "#model/problems/problem.ts";
 import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { problemsIn } from "#model/states/problems.ts";
@@ -69,7 +70,7 @@ export function localPreflight(status: LocalStatus, moduleId: string, localCli: 
       problemFinding({
         ...problem,
         nodeId,
-        ...(problem.code === "controlPlaneUnreachable" ? { failsDoctor: true } : {}),
+        ...(hasTrait("failsLocalDoctor")(problem) ? { failsDoctor: true } : {}),
       }),
     ),
     ...(module === null ? [] : [serviceFinding(status, module, localCli)]),

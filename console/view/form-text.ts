@@ -8,7 +8,3 @@ export function fieldError(schema: z.ZodMiniType, text: string): string | null {
   const [issue] = schema.safeParse(text).error?.issues ?? [];
   return issue === undefined ? null : `${capitalized(issue.message)}.`;
 }
-
-/** One word of a shell command. */
-export const shellWord = (text: string): string =>
-  /^[\w./:=,@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

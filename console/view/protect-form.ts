@@ -1,6 +1,6 @@
 /** The form that requests a protection plan. Pure. */
 import type { PlanRequest } from "#model/contract/protect/protect.ts";
-import { shellWord } from "./form-text.ts";
+import { shellWord } from "#model/shared/shell-word.ts";
 
 export interface ProtectForm {
   /** The node that has the data. It has no default, because the other node's files are replaced. */

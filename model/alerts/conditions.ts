@@ -1,9 +1,12 @@
 /** Derives from a module's status whether each alert condition is active, clear or unknown. */
 
 import type { AlertKind } from "../contract/status/alerts.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleView } from "../contract/status/snapshot.ts";
+import { hasCode } from "../problems/problem.ts";
 import { utcText } from "../shared/utc-text.ts";
 import { copiesDiffer } from "../states/copies-differ.ts";
+import { lostWritesProblems } from "../states/lost-writes.ts";
 import { problemsOf } from "../states/problems.ts";
 import { diskFindings } from "./disk-conditions.ts";
 
@@ -82,21 +85,19 @@ function backupFinding({ backup }: Status): Finding {
   };
 }
 
+const problemDetail = ({ text, remedy }: NodeProblem): string =>
+  remedy === undefined ? text : `${text} (${remedy})`;
+
 function resyncStalled({ nodes, health, why }: Status): Finding {
-  const stalled = problemsOf(nodes).find(({ code }) => code === "resyncStalled");
-  if (stalled !== undefined) return { isActive: true, detail: stalled.text };
+  const stalled = problemsOf(nodes).find(hasCode("resyncStalled"));
+  if (stalled !== undefined) return { isActive: true, detail: problemDetail(stalled) };
   const isClear = health === "Protected" || health === "Stopped" || health === "Recovering";
   return isClear ? { isActive: false, detail: why } : null;
 }
 
-function writesSetAside({ id, nodes, why }: Status): Finding {
-  const holder = nodes.find(({ report }) => report?.aside?.mayHoldLostWrites === true);
-  if (holder === undefined) {
-    const areAllListed = nodes.every(({ report }) => report?.aside !== undefined);
-    return areAllListed ? { isActive: false, detail: why } : null;
-  }
-  const detail =
-    `${holder.nodeId} set aside files that may hold acknowledged writes which the primary lacks. ` +
-    `Review them with "mirrorfarm replication aside ls ${id}", then purge them.`;
-  return { isActive: true, detail };
+function writesSetAside({ nodes, why }: Status): Finding {
+  const [problem] = nodes.flatMap(({ nodeId, report }) => lostWritesProblems(nodeId, report));
+  if (problem !== undefined) return { isActive: true, detail: problemDetail(problem) };
+  const areAllListed = nodes.every(({ report }) => report?.aside !== undefined);
+  return areAllListed ? { isActive: false, detail: why } : null;
 }

@@ -1,5 +1,5 @@
 /** Whether a module's application is up on one node, from its scripts and checkers. */
-import type { NodeProblem } from "../contract/status/problems.ts";
+
 import type { ModuleConfig } from "../module/config.ts";
 import { isRunning, type ModuleState, rolesOf } from "../states/lifecycle.ts";
 import { isActive } from "./watches.ts";
@@ -27,9 +27,9 @@ export type ApplicationFacts = {
 
 export type ApplicationStatus =
   | { readonly kind: "stopped" | "starting" | "up" }
-  | { readonly kind: "failed"; readonly problem: NodeProblem };
+  | { readonly kind: "failed"; readonly problem: Failure };
 
-const RESTART_REMEDY = "fix the script or the application, then run `mirrorfarm module restart`";
+type Failure = { readonly code: "startFailed" | "applicationDown"; readonly text: string };
 
 /** The checkers that test the application in the selected roles. Network checkers are excluded. */
 export function applicationCheckers(
@@ -102,7 +102,7 @@ export function applicationStatus(facts: ApplicationFacts): ApplicationStatus {
 const describeDown = ({ name, detail }: CheckerEvidence): string =>
   `checker ${name} is down (${detail})`;
 
-const failed = (code: string, text: string): ApplicationStatus => ({
+const failed = (code: Failure["code"], text: string): ApplicationStatus => ({
   kind: "failed",
-  problem: { code, impact: "service", text, remedy: RESTART_REMEDY },
+  problem: { code, text },
 });

@@ -1,14 +1,13 @@
 /** Turns findings about single directories into the status of a copy and a problem to report. */
-import type { NodeProblem } from "../contract/status/problems.ts";
+
+import { type ModuleAndNode, newProblem, type Problem } from "../problems/problem.ts";
 import type { CopyStatus } from "../quorum/copy-status.ts";
 import type { Finding } from "./identity.ts";
 
 export type CopyCheckResult = {
   readonly status: CopyStatus | null;
-  readonly problem: NodeProblem | null;
+  readonly problem: Problem | null;
 };
-
-type Names = { readonly moduleId: string; readonly nodeId: string };
 
 export const USABLE: CopyCheckResult = { status: null, problem: null };
 
@@ -26,34 +25,29 @@ export const EDITED: CopyCheckResult = {
 };
 
 export const mountFailed = (cause: string): CopyCheckResult =>
-  failure("unusable", "mountFailed", cause, "fix the cause; the mount is retried automatically");
+  failure("unusable", newProblem("mountFailed", cause));
 
 /** `isConfirmed`: an operator has requested a resync into the directories, on whatever disk. */
 export function checkResultOf(
   findings: readonly Finding[],
   isConfirmed: boolean,
-  { moduleId, nodeId }: Names,
+  names: ModuleAndNode,
 ): CopyCheckResult {
   const first = (kind: Finding["kind"]) => findings.find((finding) => finding.kind === kind);
-  const force = `mirrorfarm module force-primary ${moduleId} --to`;
   const missing = first("missing");
   if (missing !== undefined) {
-    const remedy = `mount the disk or a replacement; ${nodeId} then continues automatically`;
-    return failure("unusable", "directoryMissing", missing.text, remedy);
+    return failure("unusable", newProblem("directoryMissing", missing.text, names));
   }
   const unconfirmed = first("unconfirmed");
   if (unconfirmed !== undefined && !isConfirmed) {
-    const remedy =
-      `mount the right disk. After a deliberate move, serve these files with \`${force} ${nodeId}\`` +
-      ` or overwrite them with \`mirrorfarm replication resync ${moduleId} --node ${nodeId} --full\``;
-    return failure("unconfirmed", "directoryMissing", unconfirmed.text, remedy);
+    return failure(
+      "unconfirmed",
+      newProblem("directoryMissing: other files", unconfirmed.text, names),
+    );
   }
   const replaced = unconfirmed ?? first("replaced") ?? first("emptied");
   if (replaced !== undefined) {
-    const remedy =
-      "a running primary repairs this copy automatically. Otherwise mount the original disk, " +
-      `or choose the copy to serve with \`${force} NODE\``;
-    return failure("replaced", "directoryReplaced", replaced.text, remedy);
+    return failure("replaced", newProblem("directoryReplaced", replaced.text, names));
   }
   const added = findings.filter(({ kind }) => kind === "added");
   const reported = added.find(({ hasFiles }) => hasFiles) ?? added[0];
@@ -65,23 +59,10 @@ export function checkResultOf(
     areAllNew: added.length === findings.length,
   };
   if (!reported.hasFiles) return { status, problem: null };
-  const start = `\`mirrorfarm module start ${moduleId} --data-from NODE\``;
-  const problem: NodeProblem = {
-    code: "directoryAdded",
-    impact: "failover",
-    text: `${reported.text} and has files`,
-    remedy: status.areAllNew
-      ? `name the good copy with ${start}; files that differ on the other node are set aside`
-      : `copy the files to keep to the last primary, then name that node with ${start}`,
-  };
-  return { status, problem };
+  const key = status.areAllNew ? "directoryAdded: all are new" : "directoryAdded";
+  return { status, problem: newProblem(key, `${reported.text} and has files`, names) };
 }
 
-function failure(
-  kind: "unusable" | "unconfirmed" | "replaced",
-  code: string,
-  text: string,
-  remedy: string,
-): CopyCheckResult {
-  return { status: { kind, reason: text }, problem: { code, impact: "service", text, remedy } };
+function failure(kind: "unusable" | "unconfirmed" | "replaced", problem: Problem): CopyCheckResult {
+  return { status: { kind, reason: problem.text }, problem };
 }

@@ -1,6 +1,7 @@
 import type { ModuleReport, ProbeFacts, ProbeSwitchoverFacts } from "../contract/agent/report.ts";
 import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleOnNode } from "../contract/status/snapshot.ts";
+import { newProblem } from "../problems/problem.ts";
 import { isServing } from "../states/lifecycle.ts";
 
 export type ProbeResult = Omit<ProbeFacts, "outcome"> & {
@@ -83,24 +84,14 @@ export function withProbeProblems(nodes: readonly ModuleOnNode[]): ModuleOnNode[
 }
 
 function problemOf({ text, switchover, isBlocked }: ProbeResult): NodeProblem {
-  const remedy = "allow the service ports between the nodes, in both nodes' firewalls";
-  if (isBlocked) {
-    return {
-      code: "probeBlocked",
-      impact: "none",
-      text: `${text}, but clients reach the service`.slice(0, 900),
-      remedy,
-    };
-  }
-  const hasClients = switchover?.state === "clientsArrive";
-  return {
-    code: "serviceUnreachable",
-    impact: hasClients ? "failover" : "service",
-    text: switchover === undefined ? text : `${text}; ${switchover.text}`.slice(0, 900),
-    remedy: hasClients
-      ? remedy
-      : "make the application listen on that address, and check the firewall",
-  };
+  if (isBlocked)
+    return newProblem("probeBlocked", `${text}, but clients reach the service`.slice(0, 900));
+  return newProblem(
+    switchover?.state === "clientsArrive"
+      ? "serviceUnreachable: clients arrive"
+      : "serviceUnreachable",
+    switchover === undefined ? text : `${text}; ${switchover.text}`.slice(0, 900),
+  );
 }
 
 /** The reporting primary knows that the probe of its service fails. */

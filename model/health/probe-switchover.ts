@@ -1,5 +1,6 @@
 /** Decides whether a mirror switches over because its service is unreachable from the other node. */
 import type { ModuleReport, ProbeSwitchoverFacts } from "../contract/agent/report.ts";
+import { hasTrait } from "../problems/problem.ts";
 import type { PublishedProbe } from "../quorum/peer-state.ts";
 import type { NodeId } from "../shared/ids.ts";
 import type { Result } from "../shared/result.ts";
@@ -107,7 +108,7 @@ export function unfitnessOf({
   preflight = [],
 }: Pick<ModuleReport, "problems" | "preflight">): string | undefined {
   const problem = problems.find(
-    ({ impact, code }) => impact !== "none" || code === "lastStartFailed",
+    (one) => one.impact !== "none" || hasTrait("blocksProbeSwitchover")(one),
   );
   const check = preflight.find(
     ({ subject, outcome }) => outcome === "red" && ["scripts", "virtual IP"].includes(subject),

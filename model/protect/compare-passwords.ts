@@ -1,5 +1,7 @@
 /** /etc/shadow belongs to each node, so a failover would undo a password that was changed on one. */
 import type { NodeProblem } from "../contract/status/problems.ts";
+import { newProblem } from "../problems/problem.ts";
+import { shellWord } from "../shared/shell-word.ts";
 import { listText } from "./findings.ts";
 
 export const SHADOW = "/etc/shadow";
@@ -27,15 +29,8 @@ export function passwordProblem(
   users: readonly string[],
   { moduleId, peerId, isAlert }: { moduleId: string; peerId: string; isAlert: boolean },
 ): NodeProblem {
-  const named = users.slice(0, NAMED_USERS_MAX).join(" ");
-  return {
-    code: "passwordDiffers",
-    impact: "none",
-    ...(isAlert ? { failsDoctor: true } : {}),
-    text: `the password of ${listText(users)} in ${SHADOW} differs or is missing on ${peerId}, so a failover would change it`,
-    remedy:
-      `on the node with the right password: getent shadow ${named} | cut -d: -f1,2; ` +
-      "pass that output to chpasswd -e on the other node; " +
-      `or, if the application checks no system passwords: mirrorfarm module path ignore ${moduleId} ${SHADOW}`,
-  };
+  const named = users.slice(0, NAMED_USERS_MAX).map(shellWord).join(" ");
+  const text = `the password of ${listText(users)} in ${SHADOW} differs or is missing on ${peerId}, so a failover would change it`;
+  const problem = newProblem("passwordDiffers", text, { moduleId, users: named });
+  return isAlert ? { ...problem, failsDoctor: true } : problem;
 }

@@ -1,5 +1,7 @@
 /** Turns the files that the path watch has found into a few problems, one for each directory. */
 import type { NodeProblem } from "../contract/status/problems.ts";
+import { newProblem } from "../problems/problem.ts";
+import { shellWord } from "../shared/shell-word.ts";
 import { classifyPath } from "./classify-path.ts";
 import { groupOf, pathInContainer } from "./watched-paths.ts";
 
@@ -23,23 +25,17 @@ export type PathFindings = {
 /** For each kind. A report holds 20 problems, and the others must fit too. */
 const GROUPS_MAX = 4;
 
-const shellWord = (text: string): string =>
-  /^[\w@%+=:,./-]+$/u.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+type PathKey =
+  | "configurationDiffers"
+  | `stateNotReplicated${"" | ": container layer" | ": system path"}`;
 
 export function pathProblems(findings: PathFindings): NodeProblem[] {
   const { moduleId, nodeId, peerId, isAlert, covered, failure } = findings;
-  const problem = (code: string, path: string, text: string, cure?: string): NodeProblem => {
-    const operands = `${moduleId} ${shellWord(path)}`;
-    const add = `replicate it: mirrorfarm module path add ${operands} --data-from ${nodeId}`;
-    return {
-      code,
-      impact: "none",
-      ...(isAlert ? { failsDoctor: true } : {}),
-      path,
-      text,
-      remedy: `${cure ?? add}; or leave it to each node: mirrorfarm module path ignore ${operands}`,
-    };
-  };
+  const problem = (key: PathKey, path: string, text: string): NodeProblem => ({
+    ...newProblem(key, text, { moduleId, nodeId, path: shellWord(path) }),
+    ...(isAlert ? { failsDoctor: true } : {}),
+    path,
+  });
   const grouped = <File extends UsedFile>(
     files: readonly File[],
     describe: (directory: string, first: File, count: number) => NodeProblem,
@@ -53,26 +49,21 @@ export function pathProblems(findings: PathFindings): NodeProblem[] {
       return index === GROUPS_MAX - 1 ? { ...found, text: found.text + more } : found;
     });
   };
-  const blind: NodeProblem = {
-    code: "pathWatchFailed",
-    impact: "none",
-    text: `the path watch finds only files that stay open: ${failure}`,
-    remedy: "check that the kernel has CONFIG_FANOTIFY, and the limits in /proc/sys/fs/fanotify",
-  };
+  const blind = `the path watch finds only files that stay open: ${failure}`;
   return [
-    ...(failure === null ? [] : [blind]),
+    ...(failure === null ? [] : [newProblem("pathWatchFailed", blind)]),
     ...grouped(findings.written, (group, { path: file, by }, count) => {
       const inContainer = pathInContainer(file);
       const [directory, path] = [pathInContainer(group) ?? group, inContainer ?? file];
       const files = `${path === directory ? "it" : path}${count > 1 ? " and other files" : ""}`;
-      const [fault, cure] =
+      const [fault, key]: [string, PathKey] =
         inContainer !== null
-          ? ["is in a container's own layer", "put it in a replicated volume"]
+          ? ["is in a container's own layer", "stateNotReplicated: container layer"]
           : classifyPath(file).reason === undefined
-            ? ["is not replicated"]
-            : ["cannot be replicated", "make the application keep this data in a replicated path"];
+            ? ["is not replicated", "stateNotReplicated"]
+            : ["cannot be replicated", "stateNotReplicated: system path"];
       const text = `${directory} ${fault}, but ${by} writes ${files}`;
-      return problem("stateNotReplicated", directory, text, cure);
+      return problem(key, directory, text);
     }),
     ...grouped(findings.differing, (directory, { path, by, isMissing }, count) => {
       const text = `${path}, which ${by} reads, ${isMissing ? "is missing" : "differs"} on ${peerId}`;

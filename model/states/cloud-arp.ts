@@ -2,6 +2,7 @@
 
 import type { NodeReport } from "../contract/agent/report.ts";
 import { addressDriverOf, type ClusterSettings } from "../contract/cluster/configuration.ts";
+import { newProblem, type Problem } from "../problems/problem.ts";
 
 const CLOUDS: ReadonlyMap<string, { readonly name: string; readonly driver: string }> = new Map([
   ["aws", { name: "AWS", driver: "aws-secondary-ip" }],
@@ -9,23 +10,16 @@ const CLOUDS: ReadonlyMap<string, { readonly name: string; readonly driver: stri
   ["gcp", { name: "Google Cloud", driver: "gcp-alias-ip" }],
 ]);
 
-export interface CloudArpProblem {
-  readonly text: string;
-  readonly remedy: string;
-}
-
 /** `address` is a virtual IP of the module, if it has any. */
 export function cloudArpProblem(
   settings: ClusterSettings,
   { moduleId, address }: { readonly moduleId: string; readonly address: string | undefined },
   nodeId: string,
   report: Pick<NodeReport, "machine" | "cloud"> | undefined,
-): CloudArpProblem | null {
+): Problem | null {
   const cloud = CLOUDS.get(report?.cloud ?? report?.machine?.cloud ?? "");
   if (cloud === undefined || address === undefined) return null;
   if (addressDriverOf(settings, moduleId).driver !== "arp") return null;
-  return {
-    text: `clients cannot reach the virtual IP ${address} with the address driver arp: ${nodeId} runs on ${cloud.name}, whose network ignores ARP announcements`,
-    remedy: `select a cloud driver with mirrorfarm address use ${cloud.driver} --settings FILE (see docs/reference/address-drivers.md), or use a load balancer instead of a virtual IP`,
-  };
+  const text = `clients cannot reach the virtual IP ${address} with the address driver arp: ${nodeId} runs on ${cloud.name}, whose network ignores ARP announcements`;
+  return newProblem("arpInCloud", text, cloud);
 }

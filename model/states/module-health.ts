@@ -3,6 +3,7 @@
  * so they cannot contradict the reports.
  */
 import type { ResyncProgress } from "../contract/agent/report.ts";
+import { hasCode } from "../problems/problem.ts";
 import type { NodeId } from "../shared/ids.ts";
 import { isRunning, isServing } from "./lifecycle.ts";
 import type { NodeStateView, Tone } from "./node-state.ts";
@@ -135,7 +136,7 @@ function withProblems(
 }
 
 /** Stopped means that an operator stopped the module, not that it failed. */
-const preventsStopped = ({ code }: LocatedProblem): boolean => code === "stoppedByFailure";
+const preventsStopped = hasCode("stoppedByFailure");
 
 function healthOfStates(view: ModuleView): ModuleHealth {
   const { nodes } = view;

@@ -1,5 +1,6 @@
 /** Advises the operator of a mirror in which no node may serve until a copy is chosen. */
 import type { ModuleOnNode } from "../contract/status/snapshot.ts";
+import { hasCode } from "../problems/problem.ts";
 import { utcText } from "../shared/utc-text.ts";
 
 type Copy = Pick<ModuleOnNode, "nodeId" | "report" | "silent" | "receivedAtMs">;
@@ -99,7 +100,7 @@ const isInconsistent = ({ report }: Copy): boolean =>
 /** Only a node with directory records can detect that it lacks the disk that it served from. */
 function isDiskMissing(node: Copy): boolean {
   const { problems = [], replication } = node.report ?? {};
-  const isUnmounted = problems.some(({ code }) => code === "directoryMissing");
+  const isUnmounted = problems.some(hasCode("directoryMissing"));
   return isUnmounted || (replication?.copy === "replaced" && dateOf(node) === undefined);
 }
 

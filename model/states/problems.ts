@@ -1,6 +1,7 @@
 import type { NodeReport } from "../contract/agent/report.ts";
 import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleOnNode } from "../contract/status/snapshot.ts";
+import { hasTrait, newProblem } from "../problems/problem.ts";
 import type { NodeId } from "../shared/ids.ts";
 import { isRunning } from "./lifecycle.ts";
 
@@ -18,15 +19,17 @@ export function problemsIn(
   const concernsModule = ({ peer }: Pick<NodeProblem, "peer">): boolean =>
     peer === undefined || peer === (module?.peer ?? peer);
   const isRepeatedByModule = ({ code }: NodeProblem): boolean =>
-    code.startsWith("selfTest") && (module?.problems ?? []).some((own) => own.code === code);
+    (module?.problems ?? []).some((own) => own.code === code);
+  const concernsMode = (problem: NodeProblem): boolean =>
+    (module === undefined && problem.impact !== "none") ||
+    ((usesPeer || !hasTrait("mirrorOnly")(problem)) &&
+      (module?.mode === "farm" || !hasTrait("farmOnly")(problem)));
   const links = report.links.filter(concernsModule);
   const ofNode = (report.problems ?? [])
     .filter(concernsModule)
     .filter((problem) => (problem.moduleId ?? moduleId) === moduleId)
     .filter((problem) => !isRepeatedByModule(problem))
-    .filter(({ code }) => code !== "selfTestMount" || usesPeer)
-    .filter(({ code }) => code !== "selfTestFarmRules" || module?.mode === "farm")
-    .filter(({ code }) => usesPeer || module === undefined || !code.startsWith("peerLink"));
+    .filter(concernsMode);
   const ofLinks = usesPeer && isRunning(module.state) ? heartbeatProblems(links) : [];
   return [...(module?.problems ?? []), ...ofNode, ...ofLinks];
 }
@@ -34,25 +37,21 @@ export function problemsIn(
 function heartbeatProblems(links: NodeReport["links"]): NodeProblem[] {
   const [first] = links;
   if (first === undefined || links.some(({ up }) => up)) return [];
-  return [{ code: "heartbeatsLost", impact: "failover", text: `no heartbeats from ${first.peer}` }];
+  return [newProblem("heartbeatsLost", `no heartbeats from ${first.peer}`)];
 }
-
-/** Heartbeats need the keys of the TLS link, so these problems also stop heartbeats. */
-export const breaksPeerLink = ({ code }: NodeProblem): boolean =>
-  code.startsWith("peerLink") || code === "nodeAddressMissing" || code === "certificateExpired";
 
 /** Drops problems that only follow from another fault, such as a peer that is down or stopped. */
 export function withoutSymptoms(nodes: readonly ModuleOnNode[]): ModuleOnNode[] {
-  const symptoms = new Set<string>();
-  if (nodes.some(({ silent }) => silent)) {
-    symptoms.add("peerLinkUnreachable").add("heartbeatsLost").add("resyncFailing");
-  }
-  if (nodes.some(({ report }) => report?.state === "STOP")) symptoms.add("resyncFailing");
-  if (symptoms.has("resyncFailing")) symptoms.add("resyncStalled");
-  if (problemsOf(nodes).some(breaksPeerLink)) symptoms.add("heartbeatsLost");
+  const isPeerDown = nodes.some(({ silent }) => silent);
+  const isPeerStopped = nodes.some(({ report }) => report?.state === "STOP");
+  const isLinkDown = problemsOf(nodes).some(hasTrait("breaksPeerLink"));
+  const isSymptom = (problem: NodeProblem): boolean =>
+    (isPeerDown && hasTrait("symptomOfPeerDown")(problem)) ||
+    (isPeerStopped && hasTrait("symptomOfPeerStop")(problem)) ||
+    (isLinkDown && hasTrait("symptomOfLinkDown")(problem));
   return nodes.map((node) => ({
     ...node,
-    problems: (node.problems ?? []).filter(({ code }) => !symptoms.has(code)),
+    problems: (node.problems ?? []).filter((problem) => !isSymptom(problem)),
   }));
 }
 

@@ -5,6 +5,7 @@ import { watchFile } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { join, resolve } from "node:path";
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { err } from "#model/shared/result.ts";
 import { PortCheck } from "../cluster/checks/port-check.ts";
@@ -211,12 +212,10 @@ function watchedConfigurations(runtime: Runtime, agent: () => Agent): AgentParts
       dataProcesses.moveListeners(replicationHost(endpoints));
     },
     reload() {
-      const text = "this node's networks have changed";
-      const remedy = "restart the agent: it runs without a guard and cannot reload itself";
-      log(`S agent ${text}: ${runtime.guard === null ? remedy : "reloading"}`);
-      if (runtime.guard === null) {
-        agent().problems.set({ code: "nodeNetworksChanged", impact: "failover", text, remedy });
-      } else if (!runtime.stopping.signal.aborted) requestReload();
+      const problem = newProblem("nodeNetworksChanged", "this node's networks have changed");
+      log(`S agent ${problem.text}: ${runtime.guard === null ? problem.remedy : "reloading"}`);
+      if (runtime.guard === null) agent().problems.set(problem);
+      else if (!runtime.stopping.signal.aborted) requestReload();
     },
   });
   setInterval(() => void watch.check(), ADDRESS_CHECK_MS).unref();

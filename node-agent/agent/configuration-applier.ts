@@ -1,4 +1,5 @@
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { ConfigurationFollower } from "../cluster/configuration/follow-configuration.ts";
 import { describeFailure } from "../cluster/control-plane/client.ts";
@@ -96,8 +97,7 @@ export class ConfigurationApplier {
       } catch (error) {
         const text = `the configuration cannot be applied: ${describeError(error)}`;
         if (offered === null) this.#retryLater();
-        if (!this.#context.problems.set({ code: "configurationRefused", impact: "failover", text }))
-          return false;
+        if (!this.#context.problems.set(newProblem("configurationRefused", text))) return false;
         this.#context.emit(null, { kind: "decided", severity: "C", text });
         return false;
       }

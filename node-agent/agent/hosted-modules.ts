@@ -2,6 +2,7 @@ import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import type { ModuleReport, NodeReportAnswer } from "#model/contract/agent/report.ts";
 import type { ModuleEntry, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { type PortScope, portScopeOf } from "#model/module/port-scope.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { InstalledModule } from "../cluster/configuration/module-store.ts";
@@ -174,12 +175,7 @@ export class HostedModules {
     const opened = createModule(this.#context, this.#moduleHost, configuration, entry, installed);
     if (!opened.ok) {
       const { severity, text } = opened.error;
-      this.#context.problems.set({
-        code: "loadFailed",
-        moduleId: entry.id,
-        impact: "service",
-        text,
-      });
+      this.#context.problems.set({ ...newProblem("loadFailed", text), moduleId: entry.id });
       this.#context.emit(entry.id, { kind: "configurationChanged", severity, text });
       return true;
     }
@@ -198,7 +194,7 @@ export class HostedModules {
       return true;
     } catch (error) {
       const text = `cannot be started: ${describeError(error)}`;
-      this.#context.problems.set({ code: "loadFailed", moduleId: id, impact: "service", text });
+      this.#context.problems.set({ ...newProblem("loadFailed", text), moduleId: id });
       this.#context.emit(id, { kind: "configurationChanged", severity: "C", text });
       this.#modules.delete(id);
       await module.close();

@@ -1,3 +1,4 @@
+import { newProblem } from "#model/problems/problem.ts";
 import type { ProblemList } from "../platform/reports/problem-list.ts";
 
 const CODE = "regionUnreachable";
@@ -11,6 +12,5 @@ export const reportUnreachableRegion =
       return;
     }
     const text = `the control plane at ${url} is unreachable: votes depend on its other Region`;
-    const remedy = "check AWS Health, and allow outbound HTTPS to this endpoint";
-    if (problems.set({ code: CODE, impact: "none", text, remedy })) log(`E ${text}`);
+    if (problems.set(newProblem(CODE, text))) log(`E ${text}`);
   };

@@ -1,7 +1,7 @@
 /** Reports an unwritable state disk, and notices its recovery. */
 import { rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem, type Problem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ProblemList } from "../platform/reports/problem-list.ts";
 import { sleep } from "../platform/sleep.ts";
@@ -38,36 +38,27 @@ export async function watchStateDisk(options: StateDiskWatchOptions): Promise<vo
   }
 }
 
-async function probe(directory: string, content: Buffer): Promise<NodeProblem | null> {
+async function probe(directory: string, content: Buffer): Promise<Problem | null> {
   const path = join(directory, "write-probe");
   try {
     await writeFile(path, content, { flag: "a", mode: 0o600 });
     return null;
   } catch (error) {
-    const condition = await conditionOf(directory, describeError(error));
-    if (condition === null) return null;
-    const text = `the state disk (${directory}) ${condition.text}`;
-    const remedy = `${condition.remedy}; until then logs are lost, and resyncs and application starts may fail`;
-    return { code: CODE, impact: "failover", text, remedy };
+    return await problemOf(directory, describeError(error));
   } finally {
     await rm(path, { force: true }).catch(() => undefined);
   }
 }
 
 /** Null if the disk is not the cause, as when the process has no free descriptor. */
-async function conditionOf(
-  directory: string,
-  error: string,
-): Promise<{ text: string; remedy: string } | null> {
-  if (error.includes("EROFS")) return { text: "is read-only", remedy: "repair or remount it" };
+async function problemOf(directory: string, error: string): Promise<Problem | null> {
+  const subject = `the state disk (${directory})`;
+  if (error.includes("EROFS")) return newProblem(CODE, `${subject} is read-only`);
   if (/EMFILE|ENFILE|ENOMEM/.test(error)) return null;
-  if (!/ENOSPC|EDQUOT/.test(error))
-    return { text: `is not writable: ${error}`, remedy: "repair it" };
+  if (!/ENOSPC|EDQUOT/.test(error)) return newProblem(CODE, `${subject} is not writable: ${error}`);
   const disk = await statfs(directory).catch(() => null);
-  return disk !== null &&
-    disk.files > 0 &&
-    disk.ffree === 0 &&
-    disk.bavail * disk.bsize > PROBE_BYTES
-    ? { text: "is out of inodes", remedy: "delete files on it" }
-    : { text: "is full", remedy: "free space on it" };
+  const lacksInodes =
+    disk !== null && disk.files > 0 && disk.ffree === 0 && disk.bavail * disk.bsize > PROBE_BYTES;
+  const text = `${subject} is ${lacksInodes ? "out of inodes" : "full"}`;
+  return newProblem("stateDiskUnwritable: full", text, { path: directory });
 }

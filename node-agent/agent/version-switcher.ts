@@ -1,6 +1,7 @@
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import type { ModuleEntry, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { whyNotOn } from "#model/module/systems.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { InstalledModule, ModuleStore } from "../cluster/configuration/module-store.ts";
@@ -245,14 +246,8 @@ export class VersionSwitcher {
   #fail({ id: moduleId, version, uploadedAtMs }: ModuleEntry, cause: string): false {
     const { hosted, problems, emit } = this.#options;
     const text = `version ${version} cannot be installed: ${cause.split("\n")[0]}`;
-    const isNew = problems.set({
-      code: INSTALL_FAILED,
-      moduleId,
-      uploadedAtMs,
-      impact: hosted.has(moduleId) ? "none" : "service",
-      text,
-      remedy: `correct this node (the installation is retried), install a corrected version, or run: mirrorfarm module rollback ${moduleId}`,
-    });
+    const key = hosted.has(moduleId) ? "installFailed: earlier version loaded" : INSTALL_FAILED;
+    const isNew = problems.set({ ...newProblem(key, text, { moduleId }), moduleId, uploadedAtMs });
     if (isNew) emit(moduleId, { kind: "configurationChanged", severity: "C", text });
     return false;
   }

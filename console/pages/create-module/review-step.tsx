@@ -2,11 +2,12 @@ import Alert from "@cloudscape-design/components/alert";
 import Container from "@cloudscape-design/components/container";
 import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
 import SpaceBetween from "@cloudscape-design/components/space-between";
+import { shellWord } from "#model/shared/shell-word.ts";
 import { ProblemList } from "../../editor/problem-list.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
-import { capitalized, shellWord } from "../../view/form-text.ts";
+import { capitalized } from "../../view/form-text.ts";
 import { UPLOAD } from "./source-step.tsx";
 import type { WizardState } from "./use-wizard.ts";
 

@@ -8,7 +8,7 @@ import Tabs from "@cloudscape-design/components/tabs";
 import { lazy, Suspense } from "react";
 import { useParams, useSearchParams } from "react-router";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { WRITES_SET_ASIDE } from "#model/states/lost-writes.ts";
+import { problemFinding } from "#model/states/findings.ts";
 import { healthLabel } from "#model/states/module-health.ts";
 import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
 import { ActionButton } from "../../actions/action-button.tsx";
@@ -56,13 +56,13 @@ export function ModulePage() {
   );
 }
 
-const ALERT_TYPES = { service: "error", failover: "warning", none: "info" } as const;
-
-function problemAlert({ nodeId, code, impact, path, text, remedy }: LocatedProblem) {
+function problemAlert(problem: LocatedProblem) {
+  const { nodeId, code, impact, path, text, remedy } = problem;
+  const isNotice = path === undefined && problemFinding(problem).outcome === "green";
   return (
     <Alert
       key={`${nodeId}/${code}/${path}`}
-      type={ALERT_TYPES[path === undefined && code !== WRITES_SET_ASIDE ? impact : "failover"]}
+      type={impact === "service" ? "error" : isNotice ? "info" : "warning"}
       header={`Problem on ${nodeId}`}
     >
       <div className="any-text">{text}</div>

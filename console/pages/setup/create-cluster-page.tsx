@@ -11,12 +11,13 @@ import { useNavigate } from "react-router";
 import { ClusterName } from "#model/contract/common.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { unchecked } from "#model/contract/routes/request.ts";
+import { shellWord } from "#model/shared/shell-word.ts";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { useRequest } from "../../shell/use-request.ts";
-import { fieldError, shellWord } from "../../view/form-text.ts";
+import { fieldError } from "../../view/form-text.ts";
 import { TIMER_CHOICES } from "../../view/timer-profiles.ts";
 
 export function CreateClusterPage() {

@@ -6,6 +6,7 @@ import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { hasTrait } from "#model/problems/problem.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -304,12 +305,6 @@ function stopPhases(
   return others.every(isLost) ? [module.nodes] : [others, [primary]];
 }
 
-/** The problems that would keep the secondary from serving, and their remedies. */
-const SWITCHOVER_OBSTACLES: ReadonlyMap<string, string> = new Map([
-  ["ownersDiffer", "align the ids with mirrorfarm node set-ids"],
-  ["startCheckFailed", "correct the application's configuration"],
-]);
-
 function planSwitchover(
   module: ModuleEntry,
   primary: string | null,
@@ -325,12 +320,12 @@ function planSwitchover(
   if (target === undefined || target === primary) {
     return err(failure("refused", `${primary} is already primary`));
   }
-  const obstacle = observed.problemsOf?.(target).find(({ code }) => SWITCHOVER_OBSTACLES.has(code));
+  const obstacle = observed.problemsOf?.(target).find(hasTrait("blocksSwitchover"));
   // If the primary's service is down, for example after a failover, switching back must stay
   // possible.
   const isDown = observed.problemsOf?.(primary).some(({ impact }) => impact === "service");
   if (obstacle !== undefined && !isDown && confirm !== module.id) {
-    const remedy = `${SWITCHOVER_OBSTACLES.get(obstacle.code)}, or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;
+    const remedy = `${obstacle.remedy ?? "fix that"}; or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;
     return err(failure("refused", obstacle.text, remedy));
   }
   if (observed.doubt === "unverified" && !isDown && confirm !== module.id) {

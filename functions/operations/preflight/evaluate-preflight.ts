@@ -5,10 +5,11 @@
 import { ACCEPT_CONDITION } from "#model/contract/agent/agent-run.ts";
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/status/snapshot.ts";
+import { hasCode, hasTrait } from "#model/problems/problem.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { copyDoubt, DOUBT_TEXTS, doubtRemedy } from "#model/states/copy-doubt.ts";
 import { outcomeOf, problemFinding } from "#model/states/findings.ts";
-import { breaksPeerLink, problemsOf } from "#model/states/problems.ts";
+import { problemsOf } from "#model/states/problems.ts";
 import { versionText } from "#model/states/reported-health.ts";
 import { probeFindings, switchoverFindings, versionFindings } from "./application-findings.ts";
 
@@ -38,7 +39,7 @@ export function evaluatePreflight(source: PreflightSource): readonly PreflightFi
   const { module, nodes, nowMs } = source;
   const isMirror = module.configuration.mode === "mirror";
   // Heartbeats have their own findings, one per network.
-  const problems = problemsOf(module.nodes).filter(({ code }) => code !== "heartbeatsLost");
+  const problems = problemsOf(module.nodes).filter((one) => !hasCode("heartbeatsLost")(one));
   const findings = [
     ...problems.map(problemFinding),
     ...(isMirror ? standbysOf(module).map((node) => copyFinding(node, module)) : []),
@@ -206,7 +207,7 @@ const linkFindings = (
         const remedy = `check that ${peer} and its agent are running`;
         return red(subject, `not received, and ${peer} is not reporting either`, remedy);
       }
-      if (problemsOf(source.module.nodes).some(breaksPeerLink)) {
+      if (problemsOf(source.module.nodes).some(hasTrait("breaksPeerLink"))) {
         return red(subject, "not received: the peer link is down", FIX_PROBLEMS);
       }
       const ports = lastHeardMs === null ? "TCP 7401 and UDP 7402" : "UDP 7402";

@@ -11,6 +11,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { conflictsWith } from "#model/module/fit.ts";
 import { isReachedOnlyAtVips } from "#model/module/port-scope.ts";
+import { hasTrait } from "#model/problems/problem.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
@@ -24,7 +25,6 @@ import type { Preflights } from "./preflights.ts";
 
 /** Includes `confcheck`. The queries to both nodes must fit in the console's 25 s timeout. */
 const TARGET_MS_MAX = 15_000;
-const NODE_OBSTACLES = ["selfTestMount", "nodeAddressMissing", "certificateExpired"];
 
 export interface MoveDeps {
   readonly cp: ControlPlane;
@@ -95,7 +95,7 @@ async function nodeObstacles(cp: ControlPlane, move: MoveCandidate): Promise<str
   if (running !== undefined && running !== module.sha256) {
     return [`${remaining} does not run version ${module.version} yet: restart the module`];
   }
-  return problems.filter(({ code }) => NODE_OBSTACLES.includes(code)).map(({ text }) => text);
+  return problems.filter(hasTrait("blocksMove")).map(({ text }) => text);
 }
 
 async function moduleConflicts(

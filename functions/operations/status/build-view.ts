@@ -16,6 +16,7 @@ import type {
   ModuleView,
 } from "#model/contract/status/snapshot.ts";
 import { withProbeProblems } from "#model/health/probe-results.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { cloudArpProblem } from "#model/states/cloud-arp.ts";
 import { markSuperseded } from "#model/states/freshness.ts";
@@ -137,7 +138,7 @@ function modulePart(
     nodes,
     witness,
     address,
-    areHeartbeatsLost: problemsOf(reported).some(({ code }) => code === "heartbeatsLost"),
+    areHeartbeatsLost: problemsOf(reported).some(hasCode("heartbeatsLost")),
     isWanted: isWanted(source, configuration.id, nodes),
     isNew: !source.wanted.has(configuration.id),
     lastFailover,
@@ -198,7 +199,7 @@ function moduleOnNode(source: ViewSource, entry: ModuleEntry, nodeId: string): M
   const problems = current === null ? [] : [...problemsIn(current, moduleId)];
   const vip = { moduleId, address: report?.vips[0]?.address };
   const arp = current && cloudArpProblem(source.cluster.settings, vip, nodeId, current);
-  if (arp) problems.push({ code: "arpInCloud", impact: "none", failsDoctor: true, ...arp });
+  if (arp) problems.push(arp);
   // The files stay on a node that has stopped reporting.
   problems.push(...lostWritesProblems(nodeId, report));
   return {

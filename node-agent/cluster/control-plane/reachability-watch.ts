@@ -1,4 +1,5 @@
 import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import type { CallFailure } from "./signed-caller.ts";
 
@@ -32,8 +33,7 @@ export class ReachabilityWatch {
   get problems(): readonly NodeProblem[] {
     if (this.#reported !== "outage" || this.#cause === null) return [];
     const text = `the control plane is unreachable: ${this.#cause.replace(/^unreachable: /, "")}`;
-    const remedy = "restore it or the route to it: an automatic failover needs its vote";
-    return [{ code: "controlPlaneUnreachable", impact: "none", text, remedy }];
+    return [newProblem("controlPlaneUnreachable", text)];
   }
 
   noteSuccess(): void {

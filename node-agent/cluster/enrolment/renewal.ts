@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EnrolAnswer } from "#model/contract/access/enrolment.ts";
-import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem, type Problem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -58,12 +58,8 @@ async function renewOnce(
   const { awaitedNodes = [] } = response.value;
   const canWait = ports.nowMs() < identity.notAfterMs - FORMER_CA_MARGIN_MS;
   if (isSwitchingCa && canWait && awaitedNodes.length > 0) {
-    ports.problems?.set({
-      code: RECOVERING,
-      impact: "none",
-      text: `recovery is incomplete: waiting for ${awaitedNodes.slice(0, 8).join(", ")} to join this control plane`,
-      remedy: "run the line of mirrorfarm cluster recover there, or replace or remove a lost node",
-    });
+    const text = `recovery is incomplete: waiting for ${awaitedNodes.slice(0, 8).join(", ")} to join this control plane`;
+    ports.problems?.set(newProblem(RECOVERING, text));
     return ok(identity);
   }
   ports.problems?.clear(RECOVERING);
@@ -81,15 +77,11 @@ async function renewOnce(
   return ok(renewed);
 }
 
-function renewalProblem({ notAfterMs }: NodeIdentity, nowMs: UnixMs, cause: string): NodeProblem {
+function renewalProblem({ notAfterMs }: NodeIdentity, nowMs: UnixMs, cause: string): Problem {
   const isExpired = nowMs >= notAfterMs;
   const expiry = `${isExpired ? "expired" : "expires"} ${new Date(notAfterMs).toISOString()}`;
-  return {
-    code: isExpired ? EXPIRED : RENEWAL_FAILED,
-    impact: isExpired ? "failover" : "none",
-    text: `TLS certificate ${expiry} and cannot be renewed: ${cause}`,
-    remedy: "check this node's clock and its connection to the control plane",
-  };
+  const text = `TLS certificate ${expiry} and cannot be renewed: ${cause}`;
+  return newProblem(isExpired ? EXPIRED : RENEWAL_FAILED, text);
 }
 
 /** Renews this node's certificate until `signal` aborts. Never rejects. */

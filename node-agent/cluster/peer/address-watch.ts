@@ -1,4 +1,5 @@
 import { createSocket } from "node:dgram";
+import { newProblem } from "#model/problems/problem.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import type { ProblemList } from "../../platform/reports/problem-list.ts";
@@ -73,10 +74,10 @@ export class AddressWatch {
     }
     const { name, localAddress } = missing;
     const text = `configured address ${localAddress} (network ${name}) is not on this machine`;
-    const remedy = `restore it, or run: mirrorfarm node set-address ${nodeId} ${name}=ADDRESS`;
     // Address drivers route clients to the first network; the others are redundant paths.
-    const impact = missing === local[0] ? "failover" : "none";
-    if (problems.set({ code: MISSING, impact, text, remedy })) log(`C agent ${text}: ${remedy}`);
+    const key = missing === local[0] ? MISSING : "nodeAddressMissing: redundant network";
+    const problem = newProblem(key, text, { nodeId, network: name });
+    if (problems.set(problem)) log(`C agent ${text}: ${problem.remedy}`);
   }
 }
 

@@ -1,6 +1,6 @@
 import { randomBytes, randomInt, X509Certificate } from "node:crypto";
 import { connect, type TLSSocket } from "node:tls";
-import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem, type Problem } from "#model/problems/problem.ts";
 import type { ClusterId, NodeId } from "#model/shared/ids.ts";
 import type { ProblemList } from "../../platform/reports/problem-list.ts";
 import type { SessionKeys } from "../../storage/engine-port.ts";
@@ -14,7 +14,6 @@ import type {
   SessionUpListener,
 } from "./link.ts";
 import type { LinkListener, ListeningLink } from "./link-listener.ts";
-import { connectProblem, LINK_PROBLEM_CODES, listenProblem, tlsProblem } from "./link-problems.ts";
 import { LinkSession, refuseConnection } from "./link-session.ts";
 import {
   certificateRefusal,
@@ -24,6 +23,11 @@ import {
   type RevokedKeys,
 } from "./peer-certificate.ts";
 import { KEY_BYTES, SESSION_ID_BYTES } from "./session-keys.ts";
+
+const LINK_PROBLEM_CODES = ["peerLinkListen", "peerLinkUnreachable", "peerLinkTls"] as const;
+
+const tlsProblem = (peerId: NodeId, cause: string): Problem =>
+  newProblem("peerLinkTls", `TLS link to ${peerId} failed: ${cause}`);
 
 /**
  * The link: one mutual-TLS 1.3 connection between two agents' main threads. It authenticates both
@@ -89,7 +93,10 @@ class TlsLink implements PeerLink {
     accept: (socket, certificate) => this.#beginSession(socket, certificate),
     onHandshakeError: (cause) =>
       this.#logError(`link to ${this.#options.peerId}: ${cause.message}`),
-    onListenError: (cause, port) => this.#fail(listenProblem(port, cause.message)),
+    onListenError: (cause, port) =>
+      this.#fail(
+        newProblem("peerLinkListen", `cannot listen for the peer link: ${cause.message}`, { port }),
+      ),
     onListening: () => this.#options.problems?.clear("peerLinkListen"),
   };
   readonly #knownKeys: KnownKeys;
@@ -206,7 +213,14 @@ class TlsLink implements PeerLink {
       if (hasSession) return;
       const isTls = cause.code?.startsWith("ERR_SSL") === true;
       const { message } = cause;
-      this.#fail(isTls ? tlsProblem(peerId, message) : connectProblem(peerId, port, message));
+      this.#fail(
+        isTls
+          ? tlsProblem(peerId, message)
+          : newProblem("peerLinkUnreachable", `cannot connect to ${peerId}: ${message}`, {
+              peerId,
+              port,
+            }),
+      );
     });
     socket.once("close", () => {
       clearTimeout(timer);
@@ -295,7 +309,7 @@ class TlsLink implements PeerLink {
   }
 
   /** While a session is up, another connection's failure is only logged. */
-  #fail(problem: NodeProblem): void {
+  #fail(problem: Problem): void {
     if (this.#isClosed) return;
     this.#logError(problem.text);
     if (this.isUp) return;

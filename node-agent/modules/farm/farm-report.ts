@@ -1,5 +1,6 @@
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { FarmState } from "#model/farm/farm-state.ts";
+import { newProblem, type Problem } from "#model/problems/problem.ts";
 import type { Maintenance } from "#model/quorum/maintenance.ts";
 import type { BootMs, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { statusOf } from "#model/states/node-state.ts";
@@ -12,6 +13,7 @@ import type { Service } from "../lifecycle/service.ts";
 
 export type FarmReportInputs = {
   readonly installed: InstalledModule;
+  readonly nodeId: NodeId;
   readonly service: Service;
   readonly state: FarmState;
   readonly why: string;
@@ -57,7 +59,7 @@ export function farmReport(inputs: FarmReportInputs): ModuleReport {
     problems: reportedProblems([
       ...(inputs.isRevoked ? [KEY_REVOKED] : []),
       ...(inputs.rulesError === null ? [] : [rulesFailed(inputs.rulesError)]),
-      ...service.application.problems,
+      ...service.application.problems({ moduleId: installed.moduleId, nodeId: inputs.nodeId }),
       ...service.checks.problems,
       ...(isTrafficDisabled ? [TRAFFIC_DISABLED] : []),
       ...service.addresses.problems.all,
@@ -66,35 +68,23 @@ export function farmReport(inputs: FarmReportInputs): ModuleReport {
   };
 }
 
-const TRAFFIC_DISABLED = {
-  code: "trafficDisabled",
-  impact: "service",
-  text: "the module's scripts have not enabled traffic (<vip scriptcontrol>)",
-  remedy: "run `safekit -r saferpc_send vipd SETGROUPS all all all` in start_both",
-} as const;
+const TRAFFIC_DISABLED = newProblem(
+  "trafficDisabled",
+  "the module's scripts have not enabled traffic (<vip scriptcontrol>)",
+);
+const KEY_REVOKED = newProblem(
+  "keyRevoked",
+  "this node's key is revoked, so it takes no new clients",
+);
 
-const KEY_REVOKED = {
-  code: "keyRevoked",
-  impact: "service",
-  text: "this node's key is revoked, so it takes no new clients",
-  remedy: "shut the machine down, or join it again with a new token",
-} as const;
+const rulesFailed = (error: string): Problem =>
+  newProblem("farmRulesFailed", `cannot load the nftables rules of the virtual IP: ${error}`);
 
-const rulesFailed = (error: string) =>
-  ({
-    code: "farmRulesFailed",
-    impact: "service",
-    text: `cannot load the nftables rules of the virtual IP: ${error}`,
-    remedy: "run `mirrorfarm node check` on this node",
-  }) as const;
-
-const heartbeatsLost = (nodes: readonly NodeId[]) =>
-  ({
-    code: "farmHeartbeatsLost",
-    impact: "failover",
-    text: `farm heartbeats (UDP port 7403 by default) get no answer from ${nodes.join(", ")}`,
-    remedy: "start the module on every node, and allow that port between the nodes",
-  }) as const;
+const heartbeatsLost = (nodes: readonly NodeId[]): Problem =>
+  newProblem(
+    "farmHeartbeatsLost",
+    `farm heartbeats (UDP port 7403 by default) get no answer from ${nodes.join(", ")}`,
+  );
 
 function drainOf(
   { phase, drainedSinceMs, drainEndsMs }: FarmState,

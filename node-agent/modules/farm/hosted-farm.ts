@@ -279,8 +279,9 @@ export class HostedFarm implements HostedModule, FarmTarget {
   }
 
   async report(): Promise<ModuleReport> {
-    const { clock } = this.#options.ports;
+    const { clock, nodeId } = this.#options.ports;
     return farmReport({
+      nodeId,
       installed: this.installed,
       service: this.#service,
       state: this.#state,

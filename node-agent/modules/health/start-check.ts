@@ -1,4 +1,5 @@
 import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { isRunning } from "#model/states/lifecycle.ts";
 import type { CheckResult } from "../checkers/checker.ts";
 import type { Observed } from "../lifecycle/hosted-module.ts";
@@ -30,15 +31,8 @@ export class StartCheck {
 
   get problems(): readonly NodeProblem[] {
     if (this.#failures < FAILURES_MIN) return [];
-    return [
-      {
-        code: "startCheckFailed",
-        impact: "failover",
-        text: `the application would not start: startcheck ${this.#error}`,
-        remedy:
-          "correct the application's configuration or installation; edit replicated files on the primary",
-      },
-    ];
+    const text = `the application would not start: startcheck ${this.#error}`;
+    return [newProblem("startCheckFailed", text)];
   }
 
   /** The files are complete, and no script is changing them. */

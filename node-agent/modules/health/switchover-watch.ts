@@ -11,6 +11,7 @@ import {
   type UnreachableMark,
   unfitnessOf,
 } from "#model/health/probe-switchover.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { PROBE_TEXT_CHARS_MAX } from "#model/quorum/peer-state.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import type { NodeId } from "#model/shared/ids.ts";
@@ -62,14 +63,8 @@ export class SwitchoverWatch implements ProbeContext {
   get problems(): readonly NodeProblem[] {
     if (this.#unreachableMark === undefined) return [];
     const { nodeId, module } = this.#options;
-    return [
-      {
-        code: "wasUnreachable",
-        impact: "none",
-        text: `${nodeId} gave up the primary role because the other node could not connect to its service`,
-        remedy: `check both nodes' firewalls, then test ${nodeId} with mirrorfarm drill ${module().moduleId}`,
-      },
-    ];
+    const text = `${nodeId} gave up the primary role because the other node could not connect to its service`;
+    return [newProblem("wasUnreachable", text, { nodeId, moduleId: module().moduleId })];
   }
 
   /** An earlier probe between the nodes succeeded, so the firewalls are meant to admit probes. */

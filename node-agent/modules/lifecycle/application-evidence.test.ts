@@ -132,7 +132,9 @@ test.each([
 test("a primary reports which checker it is waiting for", () => {
   open(customChecker("prim"));
   service.adopt("PRIM");
-  expect(service.application.problems).toMatchObject([{ text: "waiting for checker custom.app" }]);
+  expect(service.application.problems({ moduleId: "app", nodeId: "node1" })).toMatchObject([
+    { text: "waiting for checker custom.app" },
+  ]);
 });
 
 test.each([
@@ -142,7 +144,7 @@ test.each([
   open(customChecker("prim"));
   await begin();
   await until(() => published === "up");
-  expect(service.application.problems).toEqual([]);
+  expect(service.application.problems({ moduleId: "app", nodeId: "node1" })).toEqual([]);
 });
 
 test("without systemd, a start does not wait for a service checker", async () => {

@@ -7,6 +7,7 @@ import {
 } from "#model/checking/application-status.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
+import { type ModuleAndNode, newProblem } from "#model/problems/problem.ts";
 import {
   isRunning,
   isServing,
@@ -131,31 +132,25 @@ export class ApplicationMonitor {
     return kind === "up" ? "Ready" : "Transient";
   }
 
-  get problems(): readonly NodeProblem[] {
+  problems(names: ModuleAndNode): readonly NodeProblem[] {
     const { status, stopCause } = this;
     const { runsScripts } = this.#options.view();
-    const problem = (code: string, text: string, remedy: string): NodeProblem[] => [
-      { code, impact: "service", text, remedy },
-    ];
     if (this.#unkillable !== null) {
       const text = `the role is not released: cannot kill ${this.#unkillable}`;
-      return problem("stopFailed", text, "stop it and its supervisor, or reboot this node");
+      return [newProblem("stopFailed", text)];
     }
-    if (stopCause !== null) {
-      const remedy = "fix the cause, then run `mirrorfarm module start`";
-      return problem("stoppedByFailure", stopCause, remedy);
-    }
-    if (status.kind === "failed") return [status.problem];
+    if (stopCause !== null) return [newProblem("stoppedByFailure", stopCause, names)];
+    if (status.kind === "failed")
+      return [newProblem(status.problem.code, status.problem.text, names)];
     if ((this.#start?.seconds ?? 0) >= SLOW_START_SECONDS) {
-      const remedy = "check the script's log, or stop this node; <user starttimeout> sets a limit";
-      return problem("startSlow", this.#slowText(), remedy);
+      return [newProblem("startSlow", this.#slowText(), names)];
     }
     if (status.kind === "starting" && !runsScripts) {
-      return [{ code: "checkerPending", impact: "failover", text: this.progress }];
+      return [newProblem("checkerPending", this.progress)];
     }
     const { failure } = this.#options.store.record;
     if (failure === null) return [];
-    return [{ code: "lastStartFailed", impact: "none", text: `last start: ${failure.text}` }];
+    return [newProblem("lastStartFailed", `last start: ${failure.text}`)];
   }
 
   /** An operator's start or stop dismisses the errors of earlier starts. */

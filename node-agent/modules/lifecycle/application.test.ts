@@ -79,7 +79,8 @@ const run = (kind: NodeCommand["kind"]) =>
     remainingMs: 25_000,
   });
 const problems = async () => (await light.report()).problems;
-const hasProblem = (code: string) => () => light.application.problems[0]?.code === code;
+const hasProblem = (code: string) => () =>
+  light.application.problems({ moduleId: "app", nodeId: "node1" })[0]?.code === code;
 const daemons = (seconds = 4242) =>
   files.containment.processIds().filter((id) => commandLineOf(id) === `sleep ${seconds}`);
 

@@ -13,6 +13,7 @@ import type { ResourceFacts } from "#model/contract/agent/report.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { ResourceState } from "#model/module/failover/rule.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { type CountedAction, countAction, type LoopLimits } from "#model/states/actions.ts";
 import { isRunning, type ModuleState } from "#model/states/lifecycle.ts";
@@ -177,18 +178,9 @@ export class Checks {
 
   get problems(): readonly NodeProblem[] {
     const warnings = [...this.#results.values()].flatMap(({ result }) => result.warnings ?? []);
-    const remedy = "check its log with journalctl, then start it with systemctl";
     return [
       ...this.#suspensionProblems(),
-      ...warnings.map(
-        (text): NodeProblem => ({
-          code: "auxiliaryUnitDown",
-          impact: "none",
-          failsDoctor: true,
-          text,
-          remedy,
-        }),
-      ),
+      ...warnings.map((text) => newProblem("auxiliaryUnitDown", text)),
     ];
   }
 
@@ -198,8 +190,8 @@ export class Checks {
     if (names.length === 0) return this.plannedOutages?.problems ?? [];
     const isDown = (name: string): boolean => this.value(name) === "down";
     const list = names.map((name) => (isDown(name) ? `${name} (down)` : name)).join(", ");
-    const impact = names.some(isDown) ? "failover" : "none";
-    return [{ code: "checkersSuspended", impact, text: `suspended checkers: ${list}` }];
+    const key = names.some(isDown) ? "checkersSuspended: one is down" : "checkersSuspended";
+    return [newProblem(key, `suspended checkers: ${list}`)];
   }
 
   #isSuspended(name: string): boolean {

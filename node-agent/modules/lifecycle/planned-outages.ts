@@ -1,6 +1,7 @@
 import type { PlannedOutage } from "#model/checking/planned-outage.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import type { CheckResult } from "../checkers/checker.ts";
 
 export interface OutageProbe {
@@ -65,7 +66,7 @@ export class PlannedOutages {
   get problems(): readonly NodeProblem[] {
     if (this.cause === null) return [];
     const text = `checkers take no action: ${CAUSES[this.cause]}`;
-    return [{ code: "plannedOutage", impact: "none", text }];
+    return [newProblem("plannedOutage", text)];
   }
 
   /** The scripts of a transition have ended, so a later job of a unit is not the module's own. */

@@ -342,7 +342,8 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     this.comparisons.onEngineEvent(event);
     if (event.kind === "comparisonEnded") this.#updateDoubt();
     if (event.kind === "gapNoticed") this.#timerWatch.onDiskPause(event.gapMs, event.endedAtBootMs);
-    reportCopyNotices(event, this.installed.moduleId, this.module.problems, this.#options.emit);
+    const names = { moduleId: this.installed.moduleId, nodeId: this.#options.ports.nodeId };
+    reportCopyNotices(event, names, this.module.problems, this.#options.emit);
     // The guard has removed the mounts, because this agent was unresponsive. The processes that
     // used them are dead, and only a new agent starts from a clean state.
     if (event.kind === "localFault" && event.errno === ERRNO.ENODEV) {

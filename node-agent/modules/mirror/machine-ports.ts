@@ -1,7 +1,6 @@
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import type { LastComparison } from "#model/contract/status/comparison.ts";
-import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { Finding } from "#model/directories/identity.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";
@@ -33,7 +32,7 @@ import {
 import { readComparison, writeComparison } from "../../storage/engine/comparison-file.ts";
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
 import { isSingleFile } from "../../storage/files/is-single-file.ts";
-import { findMountProblem } from "../../storage/fuse/mount-problem.ts";
+import { findMountProblem, type MountProblem } from "../../storage/fuse/mount-problem.ts";
 import { clearStale } from "../../storage/fuse/mount-tree.ts";
 import { resolveDirectory } from "../../storage/fuse/resolve-directory.ts";
 import { runRepair } from "../../storage/repair/run-repair.ts";
@@ -58,7 +57,7 @@ export interface MirrorMachine extends ModuleMachine {
   /** The mount table; absent on a simulated machine. */
   readMounts?(): readonly Mount[];
   clearDeadMounts?(trees: readonly string[]): void;
-  mountProblem?(trees: readonly string[]): NodeProblem | null;
+  mountProblem?(trees: readonly string[]): MountProblem | null;
   /** The identity of the unmounted directories: see node-agent/storage/directories. */
   readonly directories: {
     check(module: ModuleDirectories): Promise<readonly Finding[]>;

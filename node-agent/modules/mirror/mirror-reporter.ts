@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { FINDINGS_MAX, type ModuleReport } from "#model/contract/agent/report.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { WITNESS } from "#model/quorum/durable-state.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import type { AsideStore } from "../../storage/aside/aside-store.ts";
-import { MOUNT_BYPASSED } from "../../storage/fuse/mount-table.ts";
 import type { CopyComparisons } from "./data/copy-comparisons.ts";
 import type { HostedOptions, OpenMirror } from "./open-mirror.ts";
 import { copyIdentity } from "./status/copy-identity.ts";
@@ -105,11 +105,19 @@ export class MirrorReporter {
   }
 
   #checkMounts(isMounted: boolean): void {
-    const { ports, module, trees, emit } = this.#options;
+    const { ports, module, installed, trees, emit } = this.#options;
     const problem = isMounted ? (ports.machine.mountProblem?.(trees) ?? null) : null;
-    if (problem === null) module.problems.clear(MOUNT_BYPASSED);
-    else if (module.problems.set(problem)) {
-      emit({ kind: "decided", severity: "E", text: problem.text });
+    if (problem === null) {
+      module.problems.clear("mountBypassed");
+      return;
     }
+    const { text, aliasMount: path } = problem;
+    const key = module.data.isServing ? "mountBypassed: primary" : "mountBypassed";
+    const isNew = module.problems.set(
+      path === undefined
+        ? newProblem(key, text, { moduleId: installed.moduleId, nodeId: ports.nodeId })
+        : newProblem("mountBypassed: second path", text, { path }),
+    );
+    if (isNew) emit({ kind: "decided", severity: "E", text });
   }
 }

@@ -16,9 +16,11 @@ export function watchOwners(
   const check = new OwnerCheck({
     accounts: machine.accounts,
     directories: trees,
+    moduleId,
     nodeId,
     peerId,
     problems: module.problems,
+    isPrimary: () => module.durable.primary === nodeId,
     settledState: () => settledState(module),
     publish: (owners) => exchange.publish(moduleId, owners),
   });

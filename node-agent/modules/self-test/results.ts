@@ -1,6 +1,6 @@
 /** The results of a node's self-test, as lines of `node check` and as problems for doctor. */
 import * as z from "zod/mini";
-import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem, type Problem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { type Check, failed, passed, warning } from "../../cluster/checks/check.ts";
 
@@ -53,12 +53,8 @@ export function checkOf({ step, outcome, error }: SelfTestResult): Check {
   return (step === "FarmRules" ? warning : failed)(`cannot ${action}: ${error}`, fix);
 }
 
-export const problemCode = (step: Step): string => `selfTest${step}`;
+export const problemCode = (step: Step): `selfTest${Step}` => `selfTest${step}`;
 
 /** Its impact depends on the module: see module-problems.ts. */
-export const problemOf = (result: SelfTestResult): NodeProblem => ({
-  code: problemCode(result.step),
-  impact: "none",
-  text: checkOf(result).text,
-  remedy: `${WORDING[result.step].fix}, then run mirrorfarm node check on that node`,
-});
+export const problemOf = (result: SelfTestResult): Problem =>
+  newProblem(problemCode(result.step), checkOf(result).text, WORDING[result.step]);

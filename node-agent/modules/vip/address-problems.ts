@@ -1,4 +1,5 @@
 import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem } from "#model/problems/problem.ts";
 
 export class AddressProblems {
   readonly #errors = new Map<string, string | null>();
@@ -28,21 +29,14 @@ export class AddressProblems {
     const problems: NodeProblem[] = [];
     const errors = joined(this.#errors);
     if (errors !== "") {
-      problems.push({
-        code: "addressFailed",
-        impact: "service",
-        text: `cannot add the virtual IP: ${errors}`,
-        remedy: "correct <vip> in the module, or the network interfaces of this node",
-      });
+      problems.push(newProblem("addressFailed", `cannot add the virtual IP: ${errors}`));
     }
     const duplicates = joined(this.#duplicates);
     if (duplicates !== "") {
-      const text = `duplicate IP address: ${duplicates}`;
-      problems.push({ code: "duplicateAddress", impact: "failover", text });
+      problems.push(newProblem("duplicateAddress", `duplicate IP address: ${duplicates}`));
     }
     const gateError = this.#gateError();
-    if (gateError !== null)
-      problems.push({ code: "portRulesFailed", impact: "failover", text: gateError });
+    if (gateError !== null) problems.push(newProblem("portRulesFailed", gateError));
     return problems;
   }
 }

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem, type Problem } from "#model/problems/problem.ts";
 import { readCounter } from "../proc/machine.ts";
 import { readMemory } from "../proc/machine-load.ts";
 import type { ProblemList } from "../reports/problem-list.ts";
@@ -10,18 +10,11 @@ const CPU_STALLED_MIN = 0.9;
 const MEMORY_STALLED_MIN = 0.1;
 const MEMORY_AVAILABLE_MIN = 0.02;
 
-const CPU: NodeProblem = {
-  code: "cpuOverloaded",
-  impact: "none",
-  text: "the CPUs are overloaded: processes are constantly waiting to run",
-  remedy: "find the load with top, or add CPUs",
-};
-const MEMORY: NodeProblem = {
-  code: "memoryLow",
-  impact: "none",
-  text: "memory is running out: processes may stall or be killed",
-  remedy: "find the largest processes with top, or add memory",
-};
+const CPU = newProblem(
+  "cpuOverloaded",
+  "the CPUs are overloaded: processes are constantly waiting to run",
+);
+const MEMORY = newProblem("memoryLow", "memory is running out: processes may stall or be killed");
 
 /** The stall times and kills are cumulative. NaN: the kernel does not provide the value. */
 export type PressureSample = {
@@ -32,7 +25,7 @@ export type PressureSample = {
   readonly availableShare: number;
 };
 
-export function pressureProblems(from: PressureSample, to: PressureSample): NodeProblem[] {
+export function pressureProblems(from: PressureSample, to: PressureSample): Problem[] {
   const share = (key: keyof PressureSample): number =>
     (to[key] - from[key]) / (to.atUs - from.atUs);
   const isMemoryLow =

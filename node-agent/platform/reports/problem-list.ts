@@ -1,4 +1,5 @@
 import { type NodeProblem, PROBLEMS_MAX } from "#model/contract/status/problems.ts";
+import type { Problem, ProblemCode } from "#model/problems/problem.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { sentence } from "./sentence.ts";
 
@@ -6,7 +7,7 @@ const keyOf = (code: string, scope = ""): string => `${scope}/${code}`;
 
 /** The current problems of a module or a node, one per code. Whoever sets a problem clears it. */
 export class ProblemList {
-  readonly #problems = new Map<string, NodeProblem>();
+  readonly #problems = new Map<string, Problem>();
   readonly #onChanged: () => void;
 
   constructor(onChanged: () => void) {
@@ -14,7 +15,7 @@ export class ProblemList {
   }
 
   /** Returns true if the problem is new or has changed, so that the caller can log it once. */
-  set(problem: NodeProblem): boolean {
+  set(problem: Problem): boolean {
     const key = keyOf(problem.code, problem.moduleId ?? problem.peer);
     if (areEqual(this.#problems.get(key), problem)) return false;
     this.#problems.set(key, problem);
@@ -23,13 +24,22 @@ export class ProblemList {
   }
 
   /** `scope`: the module or peer that the problem names. */
-  clear(code: string, scope?: string): void {
+  clear(code: ProblemCode, scope?: string): void {
     if (this.#problems.delete(keyOf(code, scope))) this.#onChanged();
   }
 
-  get all(): readonly NodeProblem[] {
+  get all(): readonly Problem[] {
     return [...this.#problems.values()];
   }
+}
+
+const REMEDY_LENGTH_MAX = 1000;
+
+/** Drops a command that does not fit, because its beginning could name another path or all nodes. */
+function shortened(remedy: string): string {
+  if (remedy.length <= REMEDY_LENGTH_MAX) return remedy;
+  const parts = remedy.slice(0, REMEDY_LENGTH_MAX - 1).split("`");
+  return `${(parts.length % 2 === 0 ? parts.slice(0, -1) : parts).join("`")}…`;
 }
 
 /** Truncates problems to the limits of a report, which the control plane would otherwise reject. */
@@ -37,6 +47,6 @@ export function reportedProblems(problems: readonly NodeProblem[]): NodeProblem[
   return problems.slice(0, PROBLEMS_MAX).map((problem) => ({
     ...problem,
     text: sentence(problem.text),
-    ...(problem.remedy === undefined ? {} : { remedy: sentence(problem.remedy) }),
+    ...(problem.remedy === undefined ? {} : { remedy: shortened(problem.remedy) }),
   }));
 }

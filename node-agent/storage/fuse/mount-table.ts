@@ -5,7 +5,6 @@ import type { Mount } from "../../platform/proc/mounts.ts";
 
 export const MOUNT_SUBTYPE = "mirrorfarm";
 export const MOUNT_TYPE = `fuse.${MOUNT_SUBTYPE}`;
-export const MOUNT_BYPASSED = "mountBypassed";
 
 /** A directory by file system and path within it: the same in every namespace and bind mount. */
 export type Location = { readonly device: string; readonly path: string };

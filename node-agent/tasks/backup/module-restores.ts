@@ -1,5 +1,6 @@
 /** One module's restores in place on this node, and the sets of previous files that they leave. */
 import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { RestoreSets } from "../../storage/aside/aside-store.ts";
 import type { RestoreCounts } from "../../storage/aside/restore-thread.ts";
@@ -70,14 +71,9 @@ export class ModuleRestores implements RestoreSets {
   async findUnfinished(): Promise<void> {
     const { folder, moduleId, nodeId } = this.#options;
     const isUnfinished = await exists(restoreJournalPath(folder)).catch(() => false);
-    const command = `mirrorfarm backup restore ${moduleId} --node ${nodeId}`;
+    const text = `a restore has not finished, so the files on ${nodeId} cannot be served`;
     this.problem = isUnfinished
-      ? {
-          code: "restoreUnfinished",
-          impact: "service",
-          text: `a restore has not finished, so the files on ${nodeId} cannot be served`,
-          remedy: `repeat \`${command}\` with its other options, or add --undo`,
-        }
+      ? newProblem("restoreUnfinished", text, { moduleId, nodeId })
       : undefined;
   }
 

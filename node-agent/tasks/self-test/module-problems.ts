@@ -15,7 +15,7 @@ export function selfTestProblems(
     FarmRules: needs.sharesAddress,
     Mount: needs.isMirror,
   };
-  const codes = STEPS.filter((step) => isNeeded[step]).map(problemCode);
+  const codes: string[] = STEPS.filter((step) => isNeeded[step]).map(problemCode);
   return nodeProblems
     .filter(({ code }) => codes.includes(code))
     .map((problem) => ({ ...problem, impact: "failover" }));

@@ -45,7 +45,7 @@ test.each([
 test("a start without a primary has an unknown outcome, or fails if this node has a problem", async () => {
   await rig.module.start("asBefore");
   expect(await runStart()).toMatchObject({ outcome: "unknown" });
-  rig.module.problems.set({ code: "diskMissing", impact: "service", text: "no disk" });
+  rig.module.problems.set({ code: "directoryMissing", impact: "service", text: "no disk" });
   expect(await runStart()).toEqual({ outcome: "failed", text: "no disk" });
 });
 

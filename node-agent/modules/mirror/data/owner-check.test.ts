@@ -8,6 +8,8 @@ test("accounts that differ or are missing are reported until they match", async 
   const check = new OwnerCheck({
     accounts: systemAccounts,
     directories: [],
+    moduleId: "shop",
+    isPrimary: () => false,
     nodeId: "node2",
     peerId: "node1",
     problems,

@@ -1,19 +1,26 @@
+import { newProblem, type Problem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { BootMs, NodeId } from "#model/shared/ids.ts";
+import { shellWord } from "#model/shared/shell-word.ts";
 import type { Account } from "../../../platform/account.ts";
 import type { Accounts } from "../../../platform/accounts.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
 
 const INTERVAL_MS = 30_000;
 
+/** An account of the peer, with its id on this node. */
+type Difference = Account & { readonly localId: number | undefined };
+
 export type OwnerCheckOptions = {
   readonly accounts: Accounts;
   readonly directories: readonly string[];
+  readonly moduleId: string;
   readonly nodeId: NodeId;
   readonly peerId: NodeId;
   readonly problems: ProblemList;
   /** The module's state; null while its directories are being mounted, resynced or fenced. */
   settledState(): string | null;
+  isPrimary(): boolean;
   publish(owners: readonly Account[]): void;
 };
 
@@ -64,20 +71,14 @@ export class OwnerCheck {
       ];
       if (peerOwners !== this.#peerOwners) return;
       if (differences.length === 0) return problems.clear("ownersDiffer");
-      problems.set({
-        code: "ownersDiffer",
-        impact: "failover",
-        text: `owners of replicated files differ: ${differences.join("; ")}`,
-        remedy:
-          "give these accounts the same ids on both nodes: stop the module on the secondary, and run mirrorfarm node set-ids ACCOUNT --uid N --gid N there",
-      });
+      problems.set(this.#problem(differences));
     } catch (error) {
       this.#failed(error);
     }
   }
 
-  async #differences(kind: Account["kind"], peerOwners: readonly Account[]): Promise<string[]> {
-    const { accounts, nodeId, peerId } = this.#options;
+  async #differences(kind: Account["kind"], peerOwners: readonly Account[]): Promise<Difference[]> {
+    const { accounts } = this.#options;
     const owners = peerOwners.filter((owner) => owner.kind === kind);
     const local = await accounts.resolve(
       kind,
@@ -85,16 +86,27 @@ export class OwnerCheck {
     );
     return owners.flatMap(({ name, id }) => {
       const localId = local.find((account) => account.name === name)?.id;
-      if (localId === id) return [];
-      const account = `${kind === "uid" ? "user" : "group"} ${name}`;
-      return [
-        `${account} has ${kind} ${id} on ${peerId} but ${localId ?? "does not exist"} on ${nodeId}`,
-      ];
+      return localId === id ? [] : [{ kind, name, id, localId }];
     });
+  }
+
+  #problem(differences: readonly Difference[]): Problem {
+    const { moduleId, nodeId, peerId, isPrimary } = this.#options;
+    const each = differences.map(
+      ({ kind, name, id, localId }) =>
+        `${kind === "uid" ? "user" : "group"} ${name} has ${kind} ${id} on ${peerId} but ${localId ?? "does not exist"} on ${nodeId}`,
+    );
+    const text = `owners of replicated files differ: ${each.join("; ")}`;
+    const name = differences[0]?.name ?? "";
+    const isOneAccount = differences.every((one) => one.name === name && one.localId !== undefined);
+    if (isPrimary() || !isOneAccount) return newProblem("ownersDiffer", text);
+    const ids = differences.map(({ kind, id }) => `--${kind} ${id}`).join(" ");
+    const account = shellWord(name);
+    return newProblem("ownersDiffer: secondary", text, { moduleId, nodeId, account, ids });
   }
 
   #failed(error: unknown): void {
     const text = `cannot check the owners of replicated files: ${describeError(error)}`;
-    this.#options.problems.set({ code: "ownerCheckFailed", impact: "none", text });
+    this.#options.problems.set(newProblem("ownerCheckFailed", text));
   }
 }

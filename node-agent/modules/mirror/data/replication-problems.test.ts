@@ -2,9 +2,11 @@ import { expect, test } from "vitest";
 import { ProblemList } from "../../../platform/reports/problem-list.ts";
 import { ReplicationProblems } from "./replication-problems.ts";
 
+const NAMES = { moduleId: "shop", nodeId: "node1", peerId: "node2" };
+
 test("a second resync failure is reported, and cleared when an attempt gets further", () => {
   const problems = new ProblemList(() => undefined);
-  const replication = new ReplicationProblems(problems, "node2");
+  const replication = new ReplicationProblems(problems, NAMES);
   for (const expected of [0, 1]) {
     replication.onProgress(500);
     replication.onEvent({ kind: "resyncFailed", cause: "ENOSPC" }, true);
@@ -18,7 +20,7 @@ test("a second resync failure is reported, and cleared when an attempt gets furt
 
 test("a secondary's disk fault lasts until its copy is in sync again", () => {
   const problems = new ProblemList(() => undefined);
-  const replication = new ReplicationProblems(problems, "node1");
+  const replication = new ReplicationProblems(problems, NAMES);
   replication.onEvent({ kind: "faulted", cause: "EIO" }, false);
   expect(problems.all).toMatchObject([{ impact: "service", text: "EIO" }]);
   replication.onEvent({ kind: "attachedAsSecondary", epoch: 1 }, false);

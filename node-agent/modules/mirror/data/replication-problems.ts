@@ -1,3 +1,4 @@
+import { type ModuleAndNode, newProblem } from "#model/problems/problem.ts";
 import type { BootMs, NodeId } from "#model/shared/ids.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
 import type { PeerAddress } from "../../../storage/engine-port.ts";
@@ -13,10 +14,12 @@ const CONNECT_ERROR = /timed out|ETIMEDOUT|ECONNREFUSED|E(HOST|NET)UNREACH/;
  */
 const RECOVERY_PROGRESS_BYTES = 2 ** 30;
 
+type Names = ModuleAndNode & { readonly peerId: NodeId };
+
 /** Reports disk faults and resyncs that keep failing as problems of the module. */
 export class ReplicationProblems {
   readonly #problems: ProblemList;
-  readonly #peerId: NodeId;
+  readonly #names: Names;
   readonly stall = new ResyncStall();
   #endpoints = "port not announced";
   #failures = 0;
@@ -24,9 +27,9 @@ export class ReplicationProblems {
   #checkedBytes = -1;
   #failedAtBytes = -1;
 
-  constructor(problems: ProblemList, peerId: NodeId) {
+  constructor(problems: ProblemList, names: Names) {
     this.#problems = problems;
-    this.#peerId = peerId;
+    this.#names = names;
   }
 
   setPeer(addresses: readonly PeerAddress[]): void {
@@ -47,17 +50,13 @@ export class ReplicationProblems {
 
   onEvent(event: DataPlaneEvent, isServing: boolean): void {
     switch (event.kind) {
-      case "faulted":
-        this.#problems.set({
-          code: "dataFault",
-          impact: isServing ? "failover" : "service",
-          text: event.cause,
-          remedy:
-            event.cause.includes("ENOSPC") && !isServing
-              ? "free space on the disk; the resync is retried automatically"
-              : "repair the disk or directory, then stop and start the module on this node",
-        });
+      case "faulted": {
+        const key = event.cause.includes("ENOSPC") ? "dataFault: disk full" : "dataFault";
+        this.#problems.set(
+          newProblem(isServing ? "dataFault: primary" : key, event.cause, this.#names),
+        );
         break;
+      }
       case "resyncFailed":
         if (isServing) this.#onResyncFailed(event.cause);
         break;
@@ -80,14 +79,10 @@ export class ReplicationProblems {
     this.#checkedBytes = -1;
     const isConnectError = CONNECT_ERROR.test(cause);
     if (this.#failures < 2 && !isConnectError) return;
-    this.#problems.set({
-      code: "resyncFailing",
-      impact: "failover",
-      text: `resync to ${this.#peerId} (${this.#endpoints}) keeps failing: ${cause}`,
-      remedy: isConnectError
-        ? `check that the firewall allows connections to ${this.#endpoints}`
-        : `check the events of ${this.#peerId}; the resync is retried automatically`,
-    });
+    const values = { ...this.#names, endpoints: this.#endpoints };
+    const text = `resync to ${values.peerId} (${values.endpoints}) keeps failing: ${cause}`;
+    const key = isConnectError ? "resyncFailing: no connection" : "resyncFailing";
+    this.#problems.set(newProblem(key, text, values));
   }
 
   #reset(): void {

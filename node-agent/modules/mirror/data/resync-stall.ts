@@ -1,17 +1,14 @@
-import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import type { BootMs } from "#model/shared/ids.ts";
 import type { EngineEvent } from "../../../storage/engine-port.ts";
 
 const STALLED_MINUTES = 5;
 const STALLED_MS = STALLED_MINUTES * 60_000;
 
-export const RESYNC_STALLED: NodeProblem = {
-  code: "resyncStalled",
-  impact: "failover",
-  text: `the resync has made no progress for ${STALLED_MINUTES} minutes`,
-  remedy:
-    "check both disks and the network, and whether the application writes faster than the secondary can follow",
-};
+export const RESYNC_STALLED = newProblem(
+  "resyncStalled",
+  `the resync has made no progress for ${STALLED_MINUTES} minutes`,
+);
 
 /** Detects a resync that is stuck, or whose attempts keep failing without net progress. */
 export class ResyncStall {

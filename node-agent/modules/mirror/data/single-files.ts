@@ -2,6 +2,7 @@ import { type FSWatcher, watch } from "node:fs";
 import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FileRole } from "#model/directories/single-file.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
@@ -215,12 +216,14 @@ export class SingleFiles {
     if (!this.#isClosed) this.#report(KEPT_OPEN, errors);
   }
 
-  #report(code: string, errors: readonly string[]): void {
+  #report(
+    code: typeof NOT_REPLICATED | typeof OVERDUE | typeof KEPT_OPEN,
+    errors: readonly string[],
+  ): void {
     const { problems, emit } = this.#options;
     const text = errors.join("; ");
     if (errors.length === 0) problems.clear(code);
-    else if (problems.set({ code, impact: "failover", text }))
-      emit({ kind: "decided", severity: "E", text });
+    else if (problems.set(newProblem(code, text))) emit({ kind: "decided", severity: "E", text });
   }
 
   #logSetAside(path: string, mayHoldLostWrites: boolean): void {

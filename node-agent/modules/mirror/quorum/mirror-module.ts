@@ -77,7 +77,9 @@ export class MirrorModule {
     this.#timers = new ReloadTimers(options.quorum.timers);
     const gate = this.#gate;
     const parts = { ...options, quorum: this.#quorum, loop, gate, post: this.post, log: this.#log };
-    this.replicationProblems = new ReplicationProblems(this.problems, options.quorum.peers[0]);
+    const { moduleId, self, peers } = options.quorum;
+    const names = { moduleId, nodeId: self, peerId: peers[0] };
+    this.replicationProblems = new ReplicationProblems(this.problems, names);
     this.#ticker = new ProtocolTicker(parts);
     this.#votes = new Votes({
       ...parts,

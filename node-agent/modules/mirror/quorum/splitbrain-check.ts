@@ -1,4 +1,5 @@
 import type { SplitbrainCheck } from "#model/module/config.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import type { BootMs } from "#model/shared/ids.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
 import { type CheckResult, down, up } from "../../checkers/checker.ts";
@@ -53,11 +54,7 @@ export class SplitbrainWatch {
       this.#failures === 0 ? up("answered") : down("no host answers"),
     );
     if (this.#failures === 0) return problems.clear(PROBLEM);
-    problems.set({
-      code: PROBLEM,
-      impact: "failover",
-      text: `no <splitbrain> host answers, so this node would not take over (${errors.join(", ")})`,
-      remedy: "make one of these hosts answer ping from this node, or remove <splitbrain>",
-    });
+    const text = `no <splitbrain> host answers, so this node would not take over (${errors.join(", ")})`;
+    problems.set(newProblem(PROBLEM, text));
   }
 }

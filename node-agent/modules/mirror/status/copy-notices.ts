@@ -5,6 +5,7 @@
  * critical.
  */
 
+import { type ModuleAndNode, newProblem } from "#model/problems/problem.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
@@ -16,7 +17,7 @@ import type { MirrorModule } from "../quorum/mirror-module.ts";
 
 export function reportCopyNotices(
   event: EngineEvent,
-  moduleId: string,
+  { moduleId, nodeId }: ModuleAndNode,
   problems: ProblemList,
   emit: (event: ModuleEvent) => void,
 ): void {
@@ -31,7 +32,7 @@ export function reportCopyNotices(
       const text = notice.isRollback
         ? `rolling back the unfinished resync: ${notice.checked} steps done`
         : `checking for changes made while not mounted: ${notice.checked}${total} files`;
-      problems.set({ code: "checkingCopy", impact: "failover", text });
+      problems.set(newProblem("checkingCopy", text));
       return;
     }
     case "checkEnded":
@@ -54,17 +55,14 @@ export function reportCopyNotices(
         `resync set aside unreplicated data (see "mirrorfarm replication aside ls ${moduleId}"): ${listOf(notice)}`,
       );
       return;
-    case "noRoom":
-      problems.set({
-        code: "asideFull",
-        impact: "failover",
-        text:
-          notice.path === ""
-            ? `no space for the resync: the data disk holds set-aside files in ${notice.folder}`
-            : `resync stopped: no space on the data disk or in ${notice.folder} to set aside ${notice.path}`,
-        remedy: `Run "mirrorfarm replication aside purge ${moduleId}" or free some space; the resync is retried every minute. To overwrite this node's files without a copy, run "mirrorfarm module start ${moduleId} --discard NODE".`,
-      });
+    case "noRoom": {
+      const text =
+        notice.path === ""
+          ? `no space for the resync: the data disk holds set-aside files in ${notice.folder}`
+          : `resync stopped: no space on the data disk or in ${notice.folder} to set aside ${notice.path}`;
+      problems.set(newProblem("asideFull", text, { moduleId, nodeId }));
       return;
+    }
     default:
       assertNever(notice);
   }
@@ -82,12 +80,8 @@ export function reportMissingRollbackLog(
     problems.clear("noFallback");
     return;
   }
-  problems.set({
-    code: "noFallback",
-    impact: "none",
-    text: `no fallback exists for the unfinished resync: ${rollbackState.why}`,
-    remedy: "keep the primary running: this copy is inconsistent until the resync ends",
-  });
+  const text = `no fallback exists for the unfinished resync: ${rollbackState.why}`;
+  problems.set(newProblem("noFallback", text));
 }
 
 /**

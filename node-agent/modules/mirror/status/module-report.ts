@@ -94,7 +94,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     warnings: inputs.warnings.slice(0, 20).map(sentence),
     problems: reportedProblems([
       ...module.problems.all,
-      ...module.service.application.problems,
+      ...module.service.application.problems(inputs),
       ...module.service.checks.problems,
       ...module.service.addresses.problems.all,
     ]),

@@ -1,9 +1,9 @@
 import type { Move } from "#model/contract/cluster/configuration.ts";
 import type { JobStep } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { hasCode, hasTrait } from "#model/problems/problem.ts";
 import { isOnlyCopy } from "#model/quorum/members.ts";
 import { assert } from "#model/shared/assert.ts";
-import { WRITES_SET_ASIDE } from "#model/states/lost-writes.ts";
 import { resyncOf } from "#model/states/resync-text.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { afterRejectedAction, endWith, releaseClaim } from "../../engine/decide-task.ts";
@@ -162,7 +162,7 @@ function checkResync(context: MoveContext): Verdict {
   const target = nodeOf(view, context.to);
   const isInSync = view.witness?.inSync.includes(context.to) && isReady(target, "SECOND");
   // A problem of the other node does not make the move incomplete.
-  if (isInSync && target?.problems?.every(({ code }) => code === WRITES_SET_ASIDE))
+  if (isInSync && target?.problems?.every(hasCode("writesSetAside")))
     return provisional(done(healthText(view)));
   // A target with many old files scans them before the resync reports any progress.
   const isReceiving =
@@ -171,11 +171,7 @@ function checkResync(context: MoveContext): Verdict {
     isReceiving ||
     resyncOf(view.nodes) !== null ||
     view.nodes.some(({ silent, report }) => !silent && report?.quorum?.transition != null);
-  const isStuck = view.nodes.some(({ problems }) =>
-    problems?.some(({ code }) =>
-      ["resyncFailing", "resyncStalled", "versionMismatch"].includes(code),
-    ),
-  );
+  const isStuck = view.nodes.some(({ problems }) => problems?.some(hasTrait("blocksResync")));
   return (isProgressing && !isStuck ? wait : unfinished)(healthText(view));
 }
 

@@ -4,6 +4,7 @@ import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
 import { didYouMean } from "#model/module/problem.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import {
   type MoveCandidate,
@@ -108,9 +109,7 @@ function stateProblem(view: ModuleView, move: Move): ApiFailure | null {
   if (!isReady(nodeOf(view, remaining), "PRIM", "ALONE", "SECOND")) {
     return refuse(`${remaining} is not ready. ${healthText(view)}`, `run mirrorfarm doctor ${id}`);
   }
-  const unreachable = nodeOf(view, remaining)?.problems?.find(
-    ({ code }) => code === "wasUnreachable",
-  );
+  const unreachable = nodeOf(view, remaining)?.problems?.find(hasCode("wasUnreachable"));
   if (witness.primary === move.from && unreachable !== undefined) {
     return refuse(unreachable.text, unreachable.remedy ?? "");
   }

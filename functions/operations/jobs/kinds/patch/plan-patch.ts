@@ -1,6 +1,7 @@
 /** The steps that patch one cluster, or why it cannot be patched. Pure. */
 import type { JobStep, StepKind } from "#model/contract/jobs/jobs.ts";
 import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { step } from "../../engine/plan.ts";
 import { healthText, nodeOf } from "../../engine/step-rule.ts";
 import { pairOf } from "../../steps/plan-switchover.ts";
@@ -12,7 +13,7 @@ const running = (views: readonly ModuleView[]): readonly ModuleView[] =>
   views.filter(({ health }) => health !== "Stopped");
 
 const wouldNotStart = ({ problems = [] }: ModuleOnNode): boolean =>
-  problems.some(({ code }) => code === "startCheckFailed");
+  problems.some(hasCode("startCheckFailed"));
 
 /** `excused` is a node that may be down. */
 export function unpatchableReason(views: readonly ModuleView[], excused?: string): string | null {

@@ -1,6 +1,7 @@
 /** The steps that lead to a Protected module. */
 import type { JobStep } from "#model/contract/jobs/jobs.ts";
 import type { ProtectSettings } from "#model/contract/protect/protect-job.ts";
+import { hasCode, hasTrait } from "#model/problems/problem.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { installDraft } from "../../../drafts/drafts.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";
@@ -34,7 +35,6 @@ const ACCOUNTS_MS_MAX = 30 * MINUTE_MS;
 /** Longer than the templates' `start_timeout`, whose error is more precise. */
 const START_MS_MAX = 15 * MINUTE_MS;
 const RESYNC_MS_MAX = 48 * 60 * MINUTE_MS;
-const STUCK_RESYNC = ["resyncFailing", "resyncStalled", "versionMismatch"];
 
 export const CANCELLED = "cancelled by ";
 
@@ -105,7 +105,7 @@ async function checkCreate(deps: JobDeps, position: StepPosition): Promise<Verdi
   const { clusterId, moduleId, step } = position;
   const nodes = (await readView(deps, clusterId, moduleId))?.nodes ?? [];
   for (const { nodeId, problems, receivedAtMs } of nodes) {
-    const rejection = problems?.find(({ code }) => code === "installFailed");
+    const rejection = problems?.find(hasCode("installFailed"));
     const isRecent = (receivedAtMs ?? 0) >= (step.startedAtMs ?? 0);
     if (rejection !== undefined && isRecent) return failed(`${nodeId}: ${rejection.text}`);
   }
@@ -159,9 +159,7 @@ function checkResync(context: StepContext): Verdict {
   const { view } = context;
   const isStuck = view.nodes.some(
     (node) =>
-      node.silent ||
-      node.report?.state === "STOP" ||
-      node.problems?.some(({ code }) => STUCK_RESYNC.includes(code)),
+      node.silent || node.report?.state === "STOP" || node.problems?.some(hasTrait("blocksResync")),
   );
   return isStuck && !isHealthy(view)
     ? provisional(failed(healthText(view)))

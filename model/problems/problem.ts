@@ -1,0 +1,45 @@
+/** Builds a problem from the table, and classifies a reported one, whose code may be unknown. */
+import type { NodeProblem } from "../contract/status/problems.ts";
+import { PROBLEMS, type Trait } from "./table.ts";
+
+type Key = keyof typeof PROBLEMS;
+export type ProblemCode = Exclude<Key, `${string}:${string}`>;
+export type Problem = NodeProblem & { readonly code: ProblemCode };
+/** The values of most commands. */
+export type ModuleAndNode = { readonly moduleId: string; readonly nodeId: string };
+
+type NamesIn<Text> = Text extends `${string}{${infer Name}}${infer Rest}`
+  ? Name | NamesIn<Rest>
+  : never;
+type Values<Name extends string> = [Name] extends [never] ? [] : [Record<Name, string | number>];
+
+/** `text` is the cause. The third argument has the values that the remedy names. */
+export function newProblem<K extends Key>(
+  key: K,
+  text: string,
+  ...values: Values<NamesIn<(typeof PROBLEMS)[K]["remedy"]>>
+): Problem;
+export function newProblem(key: Key, text: string, values: Record<string, unknown> = {}): Problem {
+  const code = key.replace(/:.*/, "") as ProblemCode;
+  const remedy = PROBLEMS[key].remedy.replace(/\{(\w+)\}/g, (_, name) => String(values[name]));
+  return {
+    code,
+    impact: PROBLEMS[key].impact,
+    // For a control plane that does not know the code.
+    ...(hasTrait("failsDoctor")({ code }) ? { failsDoctor: true } : {}),
+    text,
+    ...(remedy === "" ? {} : { remedy }),
+  };
+}
+
+type Test = (problem: Pick<NodeProblem, "code">) => boolean;
+
+export const hasCode =
+  (code: ProblemCode): Test =>
+  (problem) =>
+    problem.code === code;
+
+export function hasTrait(trait: Trait): Test {
+  const rows: Record<string, { readonly traits?: readonly Trait[] }> = PROBLEMS;
+  return ({ code }) => rows[code]?.traits?.includes(trait) === true;
+}

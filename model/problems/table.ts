@@ -1,0 +1,259 @@
+/**
+ * Every problem that status, doctor, alerts and the console show. A key is the problem's code, or
+ * `code: case` where the impact or the remedy depends on the case. Only the code's own row has traits.
+ *
+ * In a remedy, backticks enclose a command, the detector supplies each `{value}`, and the operator
+ * replaces words in capitals. `npm run docs` writes the table to docs/reference/problems.md.
+ */
+import type { NodeProblem } from "../contract/status/problems.ts";
+
+export type Trait =
+  /** Doctor's outcome for the impact `none`, which otherwise passes. */
+  | ("failsDoctor" | "failsLocalDoctor" | "inconclusive")
+  /** A node's problem that concerns only the modules of one mode. */
+  | ("mirrorOnly" | "farmOnly")
+  /** Hidden while that fault explains it. */
+  | ("symptomOfPeerDown" | "symptomOfPeerStop" | "symptomOfLinkDown")
+  /** Heartbeats need the keys of the TLS link, so they stop too. */
+  | "breaksPeerLink"
+  /** The operation is refused or given up. A move is one to this node. */
+  | ("blocksResync" | "blocksSwitchover" | "blocksProbeSwitchover" | "blocksMove");
+
+type Row<Remedy extends string> = {
+  readonly impact: NodeProblem["impact"];
+  /** Empty if the problem ends by itself, or its text says all that is known. */
+  readonly remedy: Remedy;
+  readonly traits: readonly Trait[];
+};
+
+const withImpact =
+  (impact: NodeProblem["impact"]) =>
+  <const Remedy extends string>(remedy: Remedy, ...traits: Trait[]): Row<Remedy> => ({
+    impact,
+    remedy,
+    traits,
+  });
+const service = withImpact("service");
+const failover = withImpact("failover");
+const none = withImpact("none");
+
+const STOP = "`mirrorfarm module stop {moduleId} --node {nodeId}`";
+const START = "`mirrorfarm module start {moduleId} --node {nodeId}`";
+const RESTART =
+  "fix the application, then run `mirrorfarm module restart {moduleId} --node {nodeId}`; omit --node to apply a corrected module version";
+const DATA_FROM = "`mirrorfarm module start {moduleId} --data-from NODE`";
+const IGNORE = "or leave it to each node: `mirrorfarm module path ignore {moduleId} {path}`";
+const REPLICATE =
+  "replicate it, which restarts the application: `mirrorfarm module path add {moduleId} {path} --data-from {nodeId}`";
+const ALLOW_PROBES = "allow the service ports between the nodes, in both nodes' firewalls";
+const RENEW = "check this node's clock and its connection to the control plane";
+const UNTIL_WRITABLE = "until then logs are lost, and resyncs and application starts may fail";
+const RETEST = "{fix}, then run `mirrorfarm node check` on that node";
+const RESYNC: readonly Trait[] = ["blocksResync", "symptomOfPeerDown", "symptomOfPeerStop"];
+const LINK: readonly Trait[] = ["breaksPeerLink", "mirrorOnly"];
+
+export const PROBLEMS = {
+  // Application
+  startFailed: service(RESTART),
+  lastStartFailed: none("", "blocksProbeSwitchover"),
+  startSlow: service(
+    `check the script's log, or give up with ${STOP}; <user starttimeout> sets a limit`,
+  ),
+  startCheckFailed: failover(
+    "correct the application's configuration or installation; edit replicated files on the primary",
+    "blocksSwitchover",
+  ),
+  stopFailed: service("stop it and its supervisor, or reboot this node"),
+  stoppedByFailure: service(`fix the cause, then run ${START}`),
+  trafficDisabled: service(
+    "run `safekit -r saferpc_send vipd SETGROUPS all all all` in start_both",
+  ),
+
+  // Checkers and probes
+  applicationDown: service(RESTART),
+  auxiliaryUnitDown: none(
+    "check its log with journalctl, then start it with systemctl",
+    "failsDoctor",
+  ),
+  checkerPending: failover(""),
+  checkersSuspended: none(""),
+  "checkersSuspended: one is down": failover(""),
+  plannedOutage: none(""),
+  splitbrainUnreachable: failover(
+    "make one of these hosts answer ping from this node, or remove <splitbrain>",
+  ),
+  serviceUnreachable: service(
+    "make the application listen on that address, and check the firewall",
+  ),
+  "serviceUnreachable: clients arrive": failover(ALLOW_PROBES),
+  probeBlocked: none(ALLOW_PROBES),
+  wasUnreachable: none(
+    "check both nodes' firewalls, then test {nodeId} with `mirrorfarm drill {moduleId}`, which interrupts the service twice",
+    "inconclusive",
+  ),
+
+  // Directories and files
+  mountFailed: service("fix the cause; the mount is retried automatically"),
+  mountBypassed: failover(`run ${STOP}, undo the change, then run ${START}`),
+  "mountBypassed: primary": failover(
+    "do not switch over, because the other node lacks these writes. Run `mirrorfarm module stop {moduleId}`, undo the change but keep the files written since, then run `mirrorfarm module start {moduleId}`",
+  ),
+  "mountBypassed: second path": none("unmount {path}, or mount it with --rbind or read-only"),
+  directoryMissing: service(
+    "mount the disk or a replacement; {nodeId} then continues automatically",
+  ),
+  "directoryMissing: other files": service(
+    "mount the right disk. After a deliberate move, serve these files with `mirrorfarm module force-primary {moduleId} --to {nodeId}` or overwrite them with `mirrorfarm replication resync {moduleId} --node {nodeId} --full`",
+  ),
+  directoryReplaced: service(
+    "a running primary repairs this copy automatically. Otherwise mount the original disk, or choose the copy to serve with `mirrorfarm module force-primary {moduleId} --to NODE`",
+  ),
+  directoryAdded: failover(
+    `copy the files to keep to the last primary, then name that node with ${DATA_FROM}`,
+  ),
+  "directoryAdded: all are new": failover(
+    `name the good copy with ${DATA_FROM}; files that differ on the other node are set aside`,
+  ),
+  restoreUnfinished: service(
+    "repeat the restore with the same options and --node {nodeId}, or bring back the earlier files with `mirrorfarm backup restore {moduleId} --node {nodeId} --undo`",
+  ),
+  checkingCopy: failover(""),
+  fileNotReplicated: failover(""),
+  fileOverdue: failover(""),
+  fileKeptOpen: failover(""),
+
+  // Replication
+  dataFault: service(`repair the disk or directory, then run ${STOP} and ${START}`),
+  "dataFault: primary": failover(`repair the disk or directory, then run ${STOP} and ${START}`),
+  "dataFault: disk full": service(
+    "free space on the disk, outside the replicated directories; the resync is retried automatically",
+  ),
+  resyncFailing: failover(
+    "check the events of {peerId}; the resync is retried automatically",
+    ...RESYNC,
+  ),
+  "resyncFailing: no connection": failover(
+    "check that the firewall allows connections to {endpoints}",
+  ),
+  resyncStalled: failover(
+    "check both disks and the network, and whether the application writes faster than the secondary can follow",
+    ...RESYNC,
+  ),
+  asideFull: failover(
+    "free some space, or list the sets with `mirrorfarm replication aside ls {moduleId} --node {nodeId}` and delete one that you do not need with `mirrorfarm replication aside purge {moduleId} --node {nodeId} --set SET`; the resync is retried every minute. To overwrite this node's files without a copy, run `mirrorfarm module start {moduleId} --discard {nodeId}`",
+  ),
+  // It has its own alert, and must not block a drill. A purge without --set would also delete the
+  // sets that undo a restore.
+  writesSetAside: none(
+    "copy them out with `mirrorfarm replication aside restore {moduleId} --node {nodeId} --set {set} --to /root/{moduleId}-{set}`, recover the data that you need, then run `mirrorfarm replication aside purge {moduleId} --node {nodeId} --set {set}`",
+    "inconclusive",
+  ),
+  "writesSetAside: set not reported": none(
+    "list the sets with `mirrorfarm replication aside ls {moduleId} --node {nodeId}`, restore the files that you need, then run `mirrorfarm replication aside purge {moduleId} --node {nodeId} --set SET`",
+  ),
+  noFallback: none("keep the primary running: this copy is inconsistent until the resync ends"),
+  ownersDiffer: failover(
+    "keep the ids of the node that wrote the files. On the other node, create missing accounts with those ids, or stop the module, run `mirrorfarm node set-ids ACCOUNT --uid UID --gid GID` and start it again",
+    "blocksSwitchover",
+  ),
+  "ownersDiffer: secondary": failover(
+    `run ${STOP}, then \`mirrorfarm node set-ids {account} {ids}\` on {nodeId}, then ${START}`,
+  ),
+  ownerCheckFailed: none(""),
+
+  // State outside the replicated paths
+  stateNotReplicated: none(`${REPLICATE}; ${IGNORE}`),
+  "stateNotReplicated: container layer": none(`put it in a replicated volume; ${IGNORE}`),
+  "stateNotReplicated: system path": none(
+    `make the application keep this data in a replicated path; ${IGNORE}`,
+  ),
+  configurationDiffers: none(`${REPLICATE}; ${IGNORE}`),
+  passwordDiffers: none(
+    "on the node with the right password: `getent shadow {users} | cut -d: -f1,2`; pass that output to `chpasswd -e` on the other node; or, if the application checks no system passwords: `mirrorfarm module path ignore {moduleId} /etc/shadow`",
+  ),
+  pathWatchFailed: none(
+    "check that the kernel has CONFIG_FANOTIFY, and the limits in /proc/sys/fs/fanotify",
+  ),
+
+  // Network
+  heartbeatsLost: failover("", "symptomOfPeerDown", "symptomOfLinkDown"),
+  farmHeartbeatsLost: failover(
+    "start the module on every node, and allow that port between the nodes",
+  ),
+  farmRulesFailed: service("run `mirrorfarm node check` on this node"),
+  portRulesFailed: failover(""),
+  peerLinkListen: failover("check this node's address, and that TCP port {port} is free", ...LINK),
+  peerLinkUnreachable: failover(
+    "check {peerId}'s agent and address, and that the firewall allows TCP port {port}",
+    ...LINK,
+    "symptomOfPeerDown",
+  ),
+  peerLinkTls: failover("check both nodes' clocks, certificates and agent logs", ...LINK),
+  nodeAddressMissing: failover(
+    "restore it, or run `mirrorfarm node set-address {nodeId} {network}=ADDRESS`",
+    "breaksPeerLink",
+    "blocksMove",
+  ),
+  "nodeAddressMissing: redundant network": none(
+    "restore it, or run `mirrorfarm node set-address {nodeId} {network}=ADDRESS`",
+  ),
+  nodeNetworksChanged: failover(
+    "restart the agent: it runs without a guard and cannot reload itself",
+  ),
+  addressFailed: service("correct <vip> in the module, or the network interfaces of this node"),
+  duplicateAddress: failover(""),
+  arpInCloud: none(
+    "select a cloud driver with `mirrorfarm address use {driver} --settings FILE` (see docs/reference/address-drivers.md), or use a load balancer instead of a virtual IP",
+    "failsDoctor",
+  ),
+
+  // Configuration
+  installFailed: service(
+    "correct this node (the installation is retried), or install a corrected version",
+  ),
+  "installFailed: earlier version loaded": none(
+    "correct this node (the installation is retried), install a corrected version, or run `mirrorfarm module rollback {moduleId}`",
+  ),
+  loadFailed: service(""),
+  configurationRefused: failover(""),
+  versionMismatch: failover("run `mirrorfarm module restart {moduleId}`", "blocksResync"),
+  "versionMismatch: file or directory": failover(
+    "move the wrong one away, then run `mirrorfarm module restart {moduleId}`",
+  ),
+
+  // Agent and control plane
+  agentReloading: failover(""),
+  reloadPending: none(""),
+  keyRevoked: service("shut the machine down, or join it again with a new token"),
+  certificateRenewalFailed: none(RENEW),
+  certificateExpired: failover(RENEW, "breaksPeerLink", "blocksMove"),
+  recoveryIncomplete: none(
+    "on each of these nodes, run the line that the recovery printed, or replace or remove a lost node",
+  ),
+  regionUnreachable: none(
+    "check AWS Health, and allow outbound HTTPS to this endpoint",
+    "inconclusive",
+  ),
+  controlPlaneUnreachable: none(
+    "restore it or the route to it: an automatic failover needs its vote",
+    "failsLocalDoctor",
+  ),
+
+  // Machine
+  stateDiskUnwritable: failover(`repair or remount it; ${UNTIL_WRITABLE}`),
+  "stateDiskUnwritable: full": failover(
+    `free space on it, but delete nothing in {path}; ${UNTIL_WRITABLE}`,
+  ),
+  dnsFailing: none("check the DNS records, and the servers in /etc/resolv.conf"),
+  clockWrong: none("synchronize both clocks with NTP"),
+  logDropped: none("run `systemctl restart systemd-journald`"),
+  descriptorsLow: none("use lsof to find the program that keeps so many replicated files open"),
+  cpuOverloaded: none("find the load with top, or add CPUs"),
+  memoryLow: none("find the largest processes with top, or add memory"),
+  // A module that needs the mechanism repeats the problem with the impact `failover`.
+  selfTestUnit: none(RETEST, "failsDoctor"),
+  selfTestAddress: none(RETEST, "failsDoctor"),
+  selfTestPortRules: none(RETEST, "failsDoctor"),
+  selfTestFarmRules: none(RETEST, "failsDoctor", "farmOnly"),
+  selfTestMount: none(RETEST, "failsDoctor", "mirrorOnly", "blocksMove"),
+};

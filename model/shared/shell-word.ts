@@ -1,0 +1,3 @@
+/** Quotes a shell argument if necessary. */
+export const shellWord = (text: string): string =>
+  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

@@ -1,0 +1,52 @@
+/** Checks the commands in the table of problems, and generates docs/reference/problems.md from it. */
+import { expect, test } from "vitest";
+import { PROBLEMS } from "#model/problems/table.ts";
+import { buildProgram } from "../command/command-tree.ts";
+import { processTerminal } from "../command/shared/terminal.ts";
+
+const ROWS = Object.entries(PROBLEMS).map(([key, row]) => ({
+  ...row,
+  key,
+  remedy: row.remedy
+    .replace("{ids}", "--uid UID --gid GID")
+    .replace(/\{(\w+?)(?:Id)?\}/g, (_, name: string) => name.toUpperCase()),
+}));
+const COMMANDS = new Set(ROWS.flatMap(({ remedy }) => remedy.match(/mirrorfarm [^`]*/g) ?? []));
+/** For the arguments that the parser validates. */
+const SAMPLES: Record<string, string> = { UID: "105", GID: "111", DRIVER: "aws-secondary-ip" };
+
+test.each([...COMMANDS])("the CLI parses %s", async (command) => {
+  const { program } = buildProgram({
+    terminal: processTerminal(new AbortController().signal),
+    environment: {},
+    readInput: async () => "",
+  });
+  const parsed = new Error("parsed");
+  program.hook("preAction", () => Promise.reject(parsed));
+  const [, ...args] = command.split(" ").map((word) => SAMPLES[word] ?? word);
+  await expect(program.parseAsync(args, { from: "user" })).rejects.toBe(parsed);
+});
+
+test("a purge names its node and set, because another set may be the only copy of its files", () => {
+  for (const command of [...COMMANDS].filter((one) => one.includes(" purge ")))
+    expect(command).toContain("--node NODE --set SET");
+});
+
+test("docs/reference/problems.md matches the table (npm run docs regenerates it)", async () => {
+  const rows = ROWS.map(({ key, impact, remedy }) => {
+    const text = remedy.replaceAll("|", "\\|").replace(/<.*?>/g, "`$&`");
+    return `| ${key.replace(/^\w+/, "`$&`")} | ${impact} | ${text} |`;
+  });
+  await expect(`# Problems
+
+*Generated from \`model/problems/table.ts\`. Do not edit: change the table, then run \`npm run docs\`.*
+
+Status, doctor and the console show each [problem](status.md#problems) with its cause and one of these remedies.
+They fill in the words in capitals, except those that you must choose. A code has several rows if its impact or remedy depends on the case.
+A problem without a remedy ends by itself, or when you remove the cause that it names.
+
+| code | impact | remedy |
+| --- | --- | --- |
+${rows.sort().join("\n")}
+`).toMatchFileSnapshot("../docs/reference/problems.md");
+});
