@@ -1,6 +1,7 @@
 import { type Command, Option } from "commander";
 import type { Operation } from "#model/contract/agent/commands.ts";
 import type { ModuleUploadAnswer } from "#model/contract/cluster/configuration.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followOperation } from "../shared/follow-operation.ts";
 import { durationOption } from "../shared/options.ts";
@@ -33,7 +34,10 @@ export const withStartOptions = (command: Command): Command =>
 
 export async function startInstalled(
   session: Session,
-  { module: { id, version }, pending }: Pick<ModuleUploadAnswer, "module" | "pending">,
+  {
+    module: { id, version, uploadedAtMs },
+    pending,
+  }: Pick<ModuleUploadAnswer, "module" | "pending">,
   { dataFrom, discard, timeout, onStart }: StartOptions,
 ): Promise<Operation> {
   const { terminal } = session;
@@ -47,7 +51,7 @@ export async function startInstalled(
   const api = session.api();
   const deadlineMs = terminal.nowMs() + timeout;
   const retry = `then run mirrorfarm module start ${id}${dataFrom ? ` --data-from ${dataFrom}` : ""}${discard ? ` --discard ${discard}` : ""}`;
-  await waitUntilLoaded(session, { id, version }, deadlineMs, retry);
+  await waitUntilLoaded(session, { id, uploadedAtMs }, deadlineMs, retry);
   const aside = discard === undefined ? undefined : { discard };
   onStart?.();
   const operation = await api.command(id, { kind: "start", dataFrom, aside });
@@ -57,7 +61,7 @@ export async function startInstalled(
 /** `retry` is appended to the remedy of any error, to tell the user how to continue. */
 export async function waitUntilLoaded(
   session: Session,
-  { id, version }: { readonly id: string; readonly version: number },
+  { id, uploadedAtMs }: { readonly id: string; readonly uploadedAtMs: number },
   deadlineMs: number,
   retry: string,
 ): Promise<void> {
@@ -66,9 +70,9 @@ export async function waitUntilLoaded(
   for (;;) {
     const { nodes } = await api.module(id);
     for (const { nodeId, problems = [] } of nodes) {
-      const problem = problems.find(
-        ({ code, text }) => code === "installFailed" && text.startsWith(`version ${version} `),
-      );
+      const problem = problems
+        .filter(hasCode("installFailed"))
+        .find((one) => one.uploadedAtMs === uploadedAtMs);
       if (problem) throw new CliError(EXIT.failed, `${id} not started: ${nodeId}: ${problem.text}`);
     }
     const waiting = nodes

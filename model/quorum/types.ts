@@ -239,8 +239,15 @@ export type NodeEffect =
       readonly isReady: boolean;
       readonly reason: string;
     }
-  | {
-      readonly kind: "report";
-      readonly severity: "critical" | "event" | "info";
-      readonly text: string;
-    };
+  | ({ readonly kind: "report" } & Report);
+
+export type CommandFailure = {
+  readonly command: "switchover" | "force-primary";
+  readonly outcome: "refused" | "aborted";
+};
+
+export type Report = {
+  readonly severity: "critical" | "event" | "info";
+  readonly text: string;
+  readonly failure?: CommandFailure;
+};

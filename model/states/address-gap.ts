@@ -14,9 +14,6 @@ const UNTRANSLATED = [
 ];
 const Addresses = z.object({ modules: z.record(z.string(), z.object({ address: z.string() })) });
 
-/** Introduces a standby's problem in the text of a confirmed address. */
-export const FAILOVER_WOULD_FAIL = "a failover would fail";
-
 export const needsVip = (driver: string): boolean => UNTRANSLATED.includes(driver);
 
 /** The address that the cluster's driver expects in the module's `<vip>`. */
@@ -44,6 +41,6 @@ export function unheldAddress({ address: { driver, address }, nodes }: Evidence)
 }
 
 export function addressGap(evidence: Evidence): string | null {
-  const { text } = evidence.address;
-  return unheldAddress(evidence) ?? (text.includes(FAILOVER_WOULD_FAIL) ? text : null);
+  const { text, wouldFailoverFail } = evidence.address;
+  return unheldAddress(evidence) ?? (wouldFailoverFail ? text : null);
 }

@@ -222,7 +222,9 @@ test("a module with a routed address is Protected only if the primary holds the 
 
 test("a module whose address could not follow a failover is Unprotected", () => {
   const text = "db sends to node1; a failover would fail: node2 is not a backend of db";
-  expect(statusOf(pair({}, {}), { address: { ...ADDRESS, text } })).toBe(`Unprotected: ${text}.`);
+  expect(statusOf(pair({}, {}), { address: { ...ADDRESS, text, wouldFailoverFail: true } })).toBe(
+    `Unprotected: ${text}.`,
+  );
 });
 
 describe("probes", () => {

@@ -20,7 +20,7 @@ import { preflightOf } from "./preflight.ts";
 
 /** Whether one cloud resource matches the desired state (`agrees`) or not (`differs`). */
 export type Finding<Action> = { readonly id: string; readonly text: string } & (
-  | { readonly state: "agrees" | "unknown" }
+  | { readonly state: "agrees" | "unknown"; readonly wouldFailoverFail?: true }
   /** `action` must be deterministic plain data. */
   | { readonly state: "differs"; readonly action: Action }
   /** No action is possible now. */
@@ -139,6 +139,9 @@ export function mergeFindings<Action>(
   return {
     kind,
     text: [...new Set(relevant.map(({ text }) => text))].join("; "),
+    ...(relevant.some((finding) => "wouldFailoverFail" in finding)
+      ? { wouldFailoverFail: true }
+      : {}),
     ...(findings.length > 1 ? { objects } : {}),
     ...(actions.length > 0 ? { actions: actions.map(({ id, action }) => ({ id, action })) } : {}),
     ...(problem === null ? {} : { problem }),
@@ -166,6 +169,13 @@ function worst(outcomes: readonly (Problem | null)[]): Problem | null {
   const retryAfterMs = Math.max(0, ...problems.map((problem) => problem.retryAfterMs ?? 0));
   const text = [...new Set(mostSevere.map((problem) => problem.text))].join("; ");
   return { ...mostSevere[0], kind, text, ...(retryAfterMs > 0 ? { retryAfterMs } : {}) };
+}
+
+/** The resource is as desired. `obstacles` would keep it from following a failover. */
+export function agrees(id: string, text: string, obstacles: readonly string[]): Finding<never> {
+  if (obstacles.length === 0) return { id, state: "agrees", text };
+  const warned = `${text}; a failover would fail: ${obstacles.join("; ")}`;
+  return { id, state: "agrees", text: warned, wouldFailoverFail: true };
 }
 
 /** A configuration problem that the driver cannot fix. */

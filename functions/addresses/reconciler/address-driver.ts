@@ -76,6 +76,7 @@ export interface Observation<Action = unknown> {
   readonly address: string | null;
   readonly text: string;
   readonly objects?: readonly MovedObject[];
+  readonly wouldFailoverFail?: true;
   /** The planned actions as plain data, which are passed to `step`. */
   readonly actions?: readonly Action[];
   /** Why the state is unknown or no action is possible. */

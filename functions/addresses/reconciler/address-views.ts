@@ -88,7 +88,7 @@ export async function isViewCurrent(
 }
 
 function viewOf({ target, observed, failures }: ViewUpdate, nowMs: number): AddressView {
-  const { problem, objects } = observed;
+  const { problem, objects, wouldFailoverFail } = observed;
   const needsOperator =
     problem?.kind === "config" || (problem?.kind === "auth" && failures >= DENIALS_BEFORE_FAILURE);
   return {
@@ -99,6 +99,7 @@ function viewOf({ target, observed, failures }: ViewUpdate, nowMs: number): Addr
     state: needsOperator ? "failed" : STATES[observed.kind],
     text: observed.text.slice(0, TEXT_LENGTH_MAX),
     ...(objects === undefined ? {} : { objects: [...objects] }),
+    ...(wouldFailoverFail ? { wouldFailoverFail } : {}),
     sinceMs: nowMs,
   };
 }

@@ -153,6 +153,8 @@ export const Job = z.extend(JobSummary, {
   checkedAtMs: UnixMs,
   /** Why no further task starts. */
   stopReason: z.optional(Sentence),
+  /** An operator has cancelled this protect job, so it rolls back even after the handover. */
+  isCancelled: z.optional(z.boolean()),
   tasks: z.array(JobTask),
   drill: z.optional(
     z.object({

@@ -60,6 +60,8 @@ export const AddressView = z.object({
   text: Sentence,
   /** Set if several resources route the address. Each is updated independently. */
   objects: z.optional(z.array(MovedObject).check(z.maxLength(100))),
+  /** The address could not follow a failover; `text` says why. */
+  wouldFailoverFail: z.optional(z.boolean()),
   sinceMs: UnixMs,
 });
 export type AddressView = z.infer<typeof AddressView>;

@@ -6,13 +6,16 @@ import { livePeers } from "./facts.ts";
 import { firstHandoverStep, successorOf } from "./lead.ts";
 import { beginMaintenance, endMaintenance } from "./maintenance.ts";
 import { becomeCandidate } from "./promote.ts";
-import { type NodeState, patch, patchDurable, report, toWaiting, withRole } from "./state.ts";
+import {
+  type NodeState,
+  patch,
+  patchDurable,
+  report,
+  reportFailure,
+  toWaiting,
+  withRole,
+} from "./state.ts";
 import { isFencedPrimary } from "./stranded.ts";
-
-const refusal = (commandName: string, cause: string): string => `${commandName} refused: ${cause}`;
-
-/** Whether a report is the refusal of a command. */
-export const isRefusal = (text: string): boolean => /^[a-z-]+ refused: /.test(text);
 
 /** Applies an operator's command. A refusal reports its reason and changes nothing. */
 export function command(s: NodeState, c: Command, nowMs: BootMs): NodeState {
@@ -40,7 +43,8 @@ export function command(s: NodeState, c: Command, nowMs: BootMs): NodeState {
 }
 
 function switchover(s: NodeState, nowMs: BootMs): NodeState {
-  const refuse = (cause: string) => report(s, "event", refusal("switchover", cause));
+  const refuse = (cause: string) =>
+    reportFailure(s, { command: "switchover", outcome: "refused" }, cause);
   if (s.role.kind !== "leading" || !s.role.hasServed) return refuse("this node is not primary");
   if (s.role.handover !== null) return refuse("a switchover is already in progress");
   const to = successorOf(s, s.role, nowMs);
@@ -68,7 +72,8 @@ function forcePrimary(
   c: Extract<Command, { kind: "forcePrimary" }>,
   nowMs: BootMs,
 ): NodeState {
-  const refuse = (cause: string) => report(s, "event", refusal("force-primary", cause));
+  const refuse = (cause: string) =>
+    reportFailure(s, { command: "force-primary", outcome: "refused" }, cause);
   if (c.seenEpoch !== s.durable.epoch) {
     return refuse(`the epoch has changed to ${s.durable.epoch}: check the status and try again`);
   }

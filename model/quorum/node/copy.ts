@@ -30,17 +30,22 @@ export const effectiveState = (state: PeerState): PeerState =>
   state.isCopyInvalid === true ? { ...state, outdated: true } : state;
 
 /** Why the copy prevents this node from becoming primary; null if it does not. */
-export function copyObstacle(s: NodeState, nowMs: BootMs): string | null {
+export function copyObstacle(
+  s: NodeState,
+  nowMs: BootMs,
+): { reason: string; cause?: "addedCopy" } | null {
   const { copy, dataFrom, config } = s;
   if (copy === null) return null;
-  if (copy.kind === "checking" || isCopyInvalid(s)) return copy.reason;
+  if (copy.kind === "checking" || isCopyInvalid(s)) return { reason: copy.reason };
   if (copy.kind !== "added" || dataFrom === config.self) return null;
-  if (dataFrom !== null) return `${copy.reason}: waiting for ${dataFrom}, named as the good copy`;
+  if (dataFrom !== null)
+    return { reason: `${copy.reason}: waiting for ${dataFrom}, named as the good copy` };
   for (const id of config.peers) {
     const added = livePeer(s, id, nowMs)?.addedData;
     if (added === "empty") continue;
     const cause = added === "hasData" ? `${id} has files there` : `${id} may have files there`;
-    return `${copy.reason} and ${cause}: name the good copy with \`module start --data-from NODE\``;
+    const reason = `${copy.reason} and ${cause}: name the good copy with \`module start --data-from NODE\``;
+    return added === "hasData" ? { reason, cause: "addedCopy" } : { reason };
   }
   return null;
 }

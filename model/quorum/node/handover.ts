@@ -17,6 +17,7 @@ import {
   type NodeState,
   patchDurable,
   report,
+  reportFailure,
   secondaryOf,
   toWaiting,
   withRole,
@@ -96,7 +97,8 @@ function stepProbing(
   const waitedMs = nowMs - handover.sinceMs;
   if (!isWitnessUnreachable(s, nowMs) && waitedMs < s.config.timers.stopWaitMs) return s;
   const why = controlPlaneFailureText(s);
-  return report(withRole(s, { ...role, handover: null }), "event", `switchover refused: ${why}`);
+  const next = withRole(s, { ...role, handover: null });
+  return reportFailure(next, { command: "switchover", outcome: "refused" }, why);
 }
 
 /**
@@ -131,7 +133,8 @@ function abortHandover(
 ): NodeState {
   const next = handover.goal === "follow" ? null : { ...handover, to: null };
   const back = next === null ? null : ({ ...next, step: "stoppingService" } as const);
-  return report(withRole(s, { ...role, handover: back }), "event", `switchover aborted: ${why}`);
+  const aborted = withRole(s, { ...role, handover: back });
+  return reportFailure(aborted, { command: "switchover", outcome: "aborted" }, why);
 }
 
 export const flushFailed = (s: NodeState, peer: NodeId, cause: string): NodeState =>

@@ -31,15 +31,21 @@ export type PromotionIntent =
   | { readonly kind: "lead"; readonly purpose: Purpose; readonly reason: string }
   /** Continue in the epoch of which this node is already primary. */
   | { readonly kind: "resume"; readonly reason: string }
-  | { readonly kind: "wait"; readonly reason: string };
+  | { readonly kind: "wait"; readonly reason: string; readonly cause?: WaitCause };
 
-export const NAME_THE_GOOD_COPY =
-  "first start: name the good copy with `module start --data-from NODE`";
+/** A failover rule, or a choice of the good copy: at the first start, or for an added directory. */
+export type WaitCause = "blocked" | "firstCopy" | "addedCopy";
 
 const wait = (reason: string): PromotionIntent => ({ kind: "wait", reason });
 
 export const promotionIntent = (s: NodeState, nowMs: BootMs): PromotionIntent =>
   restrictInMaintenance(s, unrestrictedIntent(s, nowMs));
+
+export function waitCause(s: NodeState, nowMs: BootMs): WaitCause | undefined {
+  if (s.role.kind === "leading" && s.blocker !== null) return "blocked";
+  const intent = s.role.kind === "waiting" ? promotionIntent(s, nowMs) : null;
+  return intent?.kind === "wait" ? intent.cause : undefined;
+}
 
 /** In maintenance, only an operator's command promotes a node. */
 function restrictInMaintenance(s: NodeState, intent: PromotionIntent): PromotionIntent {
@@ -53,10 +59,11 @@ function restrictInMaintenance(s: NodeState, intent: PromotionIntent): Promotion
 
 function unrestrictedIntent(s: NodeState, nowMs: BootMs): PromotionIntent {
   if (!s.durable.isStartWanted) return wait("stopped by an operator");
-  if (isKeptFromLeading(s, nowMs)) return wait(`blocked: ${s.blocker}`);
+  if (isKeptFromLeading(s, nowMs))
+    return { kind: "wait", cause: "blocked", reason: `blocked: ${s.blocker}` };
   if (s.fault !== null) return wait(diskFailedText(s.fault));
   const obstacle = copyObstacle(s, nowMs);
-  if (obstacle !== null) return wait(obstacle);
+  if (obstacle !== null) return { kind: "wait", ...obstacle };
   if (s.durable.epoch === 0) return firstStart(s, nowMs);
   if (s.durable.outdated) {
     const purpose = freshStart(s, nowMs);
@@ -115,7 +122,8 @@ function firstStart(s: NodeState, nowMs: BootMs): PromotionIntent {
   }
   const isFresh = (peer: PeerState) => peer.data === "empty" && !peer.outdated && peer.epoch === 0;
   if (s.data !== "empty" || !live.every(isFresh)) {
-    return wait(NAME_THE_GOOD_COPY);
+    const reason = "first start: name the good copy with `module start --data-from NODE`";
+    return { kind: "wait", cause: "firstCopy", reason };
   }
   const idle = live.find((peer) => !isAvailable(peer));
   if (idle !== undefined) {

@@ -6,7 +6,7 @@ import type { PairTerms, Release } from "../pair.ts";
 import type { MachineNotice, PeerState } from "../peer-state.ts";
 import type { WitnessRecord } from "../record.ts";
 import type { SurvivingPrimary } from "../surviving-plane.ts";
-import type { NodeConfig } from "../types.ts";
+import type { CommandFailure, NodeConfig, Report } from "../types.ts";
 import type { VoteRequest } from "../votes.ts";
 import type { Watermarks } from "../watermarks.ts";
 import type { Outputs } from "./outputs.ts";
@@ -94,11 +94,6 @@ export type WatermarkView = {
   readonly raisedMs: BootMs;
   /** Primary: the epoch, members and handover at `raisedMs`. A change raises the watermark. */
   readonly raisedFor: string | null;
-};
-
-export type Report = {
-  readonly severity: "critical" | "event" | "info";
-  readonly text: string;
 };
 
 export type PeerView = {
@@ -260,3 +255,9 @@ export const report = (s: NodeState, severity: Report["severity"], text: string)
   ...s,
   reports: [...s.reports, { severity, text }],
 });
+
+/** Reports that a command was refused, or that a switchover was aborted. */
+export function reportFailure(s: NodeState, failure: CommandFailure, cause: string): NodeState {
+  const text = `${failure.command} ${failure.outcome}: ${cause}`;
+  return { ...s, reports: [...s.reports, { severity: "event", text, failure }] };
+}

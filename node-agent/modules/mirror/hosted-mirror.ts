@@ -2,7 +2,6 @@ import type { LocalMirror } from "#model/announcements/decide-announced.ts";
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { flowNetwork } from "#model/module/flow-network.ts";
-import { isRefusal } from "#model/quorum/node/command.ts";
 import type { MachineNotice, PeerState } from "#model/quorum/peer-state.ts";
 import type { TimerProfile } from "#model/quorum/timers.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
@@ -238,7 +237,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
 
   /** Begins a switchover. Returns the refusal, or null. */
   beginSwitchover(): string | null {
-    return this.module.control.command({ kind: "switchover" }).find(isRefusal) ?? null;
+    return this.module.control.command({ kind: "switchover" });
   }
 
   get needs(): ModuleNeeds {

@@ -121,6 +121,7 @@ test("source/destination checking on a route's interface is reported with the re
   expect(plan(false, true).text).toContain("--no-source-dest-check --network-interface-id eni-2");
   expect(plan(true, false)).toMatchObject({ kind: "agrees" });
   expect(plan(true, false).text).toContain("a failover would fail: eni-1 of node1");
+  expect(plan(true, false)).toMatchObject({ wouldFailoverFail: true });
 });
 
 test("a foreign blackhole route is replaced only if its interface was deleted", () => {

@@ -1,6 +1,6 @@
 import * as z from "zod/mini";
 import type { Call } from "../../reconciler/address-driver.ts";
-import { type Finding, needsOperator } from "../planned-driver.ts";
+import { agrees, type Finding, needsOperator } from "../planned-driver.ts";
 import type { AzureConnection, ObservedResource } from "./azure-connection.ts";
 
 /** These schemas are loose, so that unknown properties are written back unchanged. */
@@ -99,8 +99,9 @@ export function agreesUnlessFailed<Action>(
   text: string,
   state: string | undefined,
   rewrite: Action,
+  obstacles: readonly string[] = [],
 ): Finding<Action> {
-  if (state !== "Failed") return { id, state: "agrees", text };
+  if (state !== "Failed") return agrees(id, text, obstacles);
   return { id, state: "differs", text: `${text}, but the last update failed`, action: rewrite };
 }
 

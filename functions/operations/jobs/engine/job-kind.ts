@@ -7,7 +7,7 @@ import type { ClusterStep, StepRule } from "./step-rule.ts";
 
 /** A new job's tasks and the settings of its kind, or why the job is refused. */
 export type JobPlan = Result<
-  Omit<Job, keyof JobSummary | "checkedAtMs" | "stopReason">,
+  Omit<Job, keyof JobSummary | "checkedAtMs" | "stopReason" | "isCancelled">,
   ApiFailure
 >;
 

@@ -1,7 +1,6 @@
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import { MAINTENANCE_MS_DEFAULT } from "#model/quorum/maintenance.ts";
-import { isRefusal } from "#model/quorum/node/command.ts";
 import { untilText } from "#model/quorum/node/maintenance.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { done, failed, type Outcome, refused, unknown } from "../../../platform/reports/outcome.ts";
@@ -235,7 +234,7 @@ async function forcePrimary(
   const historyId = module.newId();
   const { startCount } = module.control;
   const wasStopped = !module.control.isStartWanted && !module.control.isTemporarilyStopped;
-  const replies = module.control.command({
+  const refusal = module.control.command({
     kind: "forcePrimary",
     seenEpoch,
     historyId,
@@ -243,8 +242,7 @@ async function forcePrimary(
     withoutWitness: command.withoutWitness ?? false,
     reason: command.reason ?? "requested by an operator",
   });
-  const refusal = replies.find(isRefusal);
-  if (refusal !== undefined) return refused(refusal);
+  if (refusal !== null) return refused(refusal);
   module.service.acceptCommand();
   module.service.checks.endBootDelay();
   const isForced = () => module.durable.historyId === historyId && module.data.isServing;

@@ -49,6 +49,29 @@ test("a start without a primary has an unknown outcome, or fails if this node ha
   expect(await runStart()).toEqual({ outcome: "failed", text: "no disk" });
 });
 
+test("a first start that needs --data-from fails in maintenance too, which changes its reason", async () => {
+  await rig.startAsSecondary();
+  const { peer } = rig;
+  await rig.close();
+  rig = new ModuleRig();
+  rig.peer = peer && {
+    ...peer,
+    role: "waiting",
+    epoch: 0,
+    primary: null,
+    inSync: [],
+    historyId: null,
+  };
+  await rig.module.start("asBefore");
+  rig.module.control.command({ kind: "start", dataFrom: null });
+  rig.module.control.beginMaintenance({ id: "1", forMs: 600_000, by: "ann", reason: "" });
+  await rig.waitFor(() => rig.module.why.includes("--data-from"));
+  expect(await runStart()).toEqual({
+    outcome: "failed",
+    text: expect.stringMatching(/maintenance.*--data-from/),
+  });
+});
+
 test.each(["unusable", "unconfirmed"] as const)(
   "an %s copy fails the start of its node, but not of the whole module",
   async (kind) => {

@@ -1,7 +1,5 @@
 /** The commands that start a mirror's application. Each is done only when the application is up. */
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
-import { isRefusal } from "#model/quorum/node/command.ts";
-import { NAME_THE_GOOD_COPY } from "#model/quorum/node/promotion-intent.ts";
 import { isRunning, isServing } from "#model/states/lifecycle.ts";
 import { done, failed, type Outcome, refused } from "../../../platform/reports/outcome.ts";
 import { awaitOutcome, startOutcome } from "../../lifecycle/await-outcome.ts";
@@ -40,10 +38,8 @@ export async function start(
     const { state, runsScripts } = service.view;
     if (state === "STOP" || runsScripts) return null;
     if (isServing(state)) return module.isFenced ? null : local;
-    if (module.why === NAME_THE_GOOD_COPY && idleMs >= PEER_SETTLE_MS) return failed(module.why);
-    const needsChoice =
-      module.copy.status?.kind === "added" && module.why.includes("has files there");
-    if (needsChoice && idleMs >= BLOCKED_MS_MAX) return failed(module.why);
+    if (module.waitCause === "firstCopy" && idleMs >= PEER_SETTLE_MS) return failed(module.why);
+    if (module.waitCause === "addedCopy" && idleMs >= BLOCKED_MS_MAX) return failed(module.why);
     // `wait` fails with the cause if the copy is still unusable after its next retry.
     if (command.node === module.durable.nodeId && isCopyBlocking(module))
       return peerFailure(module);
@@ -82,8 +78,8 @@ export async function restart(mirror: Target, limitMs: number): Promise<Outcome>
 export async function switchover(mirror: Target, limitMs: number): Promise<Outcome> {
   const { module } = mirror;
   const { epoch, nodeId } = module.durable;
-  const refusal = module.control.command({ kind: "switchover" }).find(isRefusal);
-  if (refusal !== undefined) return refused(refusal);
+  const refusal = module.control.command({ kind: "switchover" });
+  if (refusal !== null) return refused(refusal);
   module.service.acceptCommand();
   return await wait(mirror, limitMs, () => {
     const { primary, epoch: current } = module.durable;
@@ -99,7 +95,7 @@ export async function switchover(mirror: Target, limitMs: number): Promise<Outco
 function abandonedSwitchover({ control, transition, durable }: MirrorModule): Outcome | null {
   const error = control.switchoverError;
   if (error === null || transition !== null || durable.released !== null) return null;
-  return isRefusal(error) ? refused(error) : failed(error);
+  return (error.failure?.outcome === "refused" ? refused : failed)(error.text);
 }
 
 function peerFailure({ peerApplication, durable }: MirrorModule): Outcome | null {

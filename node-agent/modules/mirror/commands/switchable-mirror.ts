@@ -1,4 +1,3 @@
-import { isRefusal } from "#model/quorum/node/command.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import type { Peering } from "../../../cluster/peer/peering.ts";
 import type { SwitchableMirror } from "../../lifecycle/switchable-mirror.ts";
@@ -19,11 +18,11 @@ export function switchable(module: MirrorModule, peering: Peering): SwitchableMi
       isChangingRole: module.transition !== null || module.here.isHandingOver,
       isInMaintenance: module.isInMaintenance,
       hasSuccessor: module.here.successor !== null,
-      switchoverError: module.control.switchoverError,
+      switchoverError: module.control.switchoverError?.text ?? null,
       probe: module.hearsPeer ? peerApplication.probeIn(module.durable.epoch) : null,
     }),
     links: () => peering.links(),
     publish: (probe) => peerApplication.publishProbe(probe),
-    switchOver: () => module.control.command({ kind: "switchover" }).find(isRefusal) ?? null,
+    switchOver: () => module.control.command({ kind: "switchover" }),
   };
 }

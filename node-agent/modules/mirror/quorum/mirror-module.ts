@@ -185,6 +185,10 @@ export class MirrorModule {
     return this.#loop.stranded;
   }
 
+  get waitCause(): QuorumLoop["waitCause"] {
+    return this.#loop.waitCause;
+  }
+
   get isTooEarlyToForce(): boolean {
     return this.#loop.isTooEarlyToForce;
   }
@@ -338,7 +342,7 @@ export class MirrorModule {
         this.#driver.setTarget(effect.state, effect.isReady, effect.reason);
         return;
       case "report":
-        this.control.onReport(effect.text);
+        this.control.onReport(effect);
         this.#log("decided", SEVERITY[effect.severity], effect.text);
         return;
       default:

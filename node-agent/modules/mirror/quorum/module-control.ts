@@ -1,6 +1,5 @@
 import type { DurableState } from "#model/quorum/durable-state.ts";
-import { isRefusal } from "#model/quorum/node/command.ts";
-import type { Command } from "#model/quorum/types.ts";
+import type { Command, Report } from "#model/quorum/types.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ScriptAction } from "#model/states/lifecycle.ts";
 import type { Service } from "../../lifecycle/service.ts";
@@ -34,9 +33,9 @@ export class ModuleControl {
   #isRestartPending = false;
   #isStoppedForNow = false;
   #startCount = 0;
-  #switchoverError: string | null = null;
+  #switchoverError: Report | null = null;
   /** Collects the protocol's messages while it decides a command. */
-  #replies: string[] | null = null;
+  #replies: Report[] | null = null;
 
   constructor(options: ModuleControlOptions) {
     this.#options = options;
@@ -70,12 +69,12 @@ export class ModuleControl {
   }
 
   /** Why the latest switchover was refused or aborted. */
-  get switchoverError(): string | null {
+  get switchoverError(): Report | null {
     return this.#switchoverError;
   }
 
-  /** Returns the protocol's immediate replies, which may include a refusal (see `isRefusal`). */
-  command(command: Command): readonly string[] {
+  /** Returns the protocol's immediate refusal, if any. */
+  command(command: Command): string | null {
     // The latest command wins: a stop must not end in a start that was requested earlier.
     if (command.kind === "start" || command.kind === "stop") {
       // The protocol has stopped already, so it would persist nothing.
@@ -87,13 +86,13 @@ export class ModuleControl {
       this.#endSourceOnly();
     }
     const action = this.#action;
-    const replies = this.#post(command);
-    if (replies.some(isRefusal)) this.#action = action;
+    const refusal = this.#post(command);
+    if (refusal !== null) this.#action = action;
     else if (command.kind === "forcePrimary") {
       this.#endTemporaryStop();
       this.#endSourceOnly();
     }
-    return replies;
+    return refusal;
   }
 
   beginMaintenance(request: MaintenanceRequest): void {
@@ -129,10 +128,9 @@ export class ModuleControl {
     return this.#isStopTemporary ? { ...durable, isStartWanted: true } : durable;
   }
 
-  /** Receives the text of each `report` effect. */
-  onReport(text: string): void {
-    this.#replies?.push(text);
-    if (/^switchover (refused|aborted): /.test(text)) this.#switchoverError = text;
+  onReport(report: Report): void {
+    this.#replies?.push(report);
+    if (report.failure?.command === "switchover") this.#switchoverError = report;
   }
 
   get #isStopTemporary(): boolean {
@@ -151,7 +149,7 @@ export class ModuleControl {
     this.#isStoppedForNow = false;
   }
 
-  #post(command: Command): readonly string[] {
+  #post(command: Command): string | null {
     if (
       command.kind !== "maintenanceOn" &&
       command.kind !== "maintenanceOff" &&
@@ -160,14 +158,14 @@ export class ModuleControl {
       this.#action = ACTION_OF[command.kind];
     }
     if (command.kind === "switchover") this.#switchoverError = null;
-    const replies: string[] = [];
+    const replies: Report[] = [];
     this.#replies = replies;
     try {
       this.#options.loop.post({ kind: "commanded", command });
     } finally {
       this.#replies = null;
     }
-    return replies;
+    return replies.find(({ failure }) => failure?.outcome === "refused")?.text ?? null;
   }
 
   #save(durable: DurableState): void {

@@ -1,6 +1,7 @@
 import type { Stranded } from "#model/contract/agent/report.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
+import { type WaitCause, waitCause } from "#model/quorum/node/promotion-intent.ts";
 import { isNeededAsSource } from "#model/quorum/node/resync-source.ts";
 import {
   NO_ROLE,
@@ -85,6 +86,10 @@ export class QuorumLoop {
 
   get stranded(): Stranded | null {
     return "durable" in this.#state ? strandedOf(this.#state, this.#options.nowBootMs()) : null;
+  }
+
+  get waitCause(): WaitCause | undefined {
+    return "durable" in this.#state ? waitCause(this.#state, this.#options.nowBootMs()) : undefined;
   }
 
   get isTooEarlyToForce(): boolean {

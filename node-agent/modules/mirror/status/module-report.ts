@@ -75,6 +75,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
           : { voters: [...leaseVoters], remainingMs: Math.max(0, Math.floor(leaseRemainingMs)) },
       fenced: module.isFenced,
       ...(stranded === null ? {} : { stranded }),
+      ...(view.state === "WAIT" ? { blocked: module.waitCause === "blocked" } : {}),
       transition: module.transition,
       historyId: durable.historyId,
       copyHistoryId: durable.copyHistoryId,

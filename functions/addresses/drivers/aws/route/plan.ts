@@ -1,7 +1,7 @@
 /** Plans the route changes that point the virtual IP at the primary. */
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
+
 import type { DesiredAddress } from "../../../reconciler/address-driver.ts";
-import { type Finding, needsOperator } from "../../planned-driver.ts";
+import { agrees, type Finding, needsOperator } from "../../planned-driver.ts";
 
 export interface RouteTarget {
   readonly address: string;
@@ -87,8 +87,7 @@ function planRoute(
   const obstacles = [...interfaces].flatMap(
     ([node, nic]) => routingObstacle(nic, node, checksDestination) ?? [],
   );
-  const warning = obstacles.length === 0 ? "" : `; ${FAILOVER_WOULD_FAIL}: ${obstacles.join("; ")}`;
-  return { id, state: "agrees", text: `${address} is routed to ${nodeId}${warning}` };
+  return agrees(id, `${address} is routed to ${nodeId}`, obstacles);
 }
 
 /** Why routed packets would not reach the node; null if they would. */

@@ -1,6 +1,5 @@
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
 import type { DesiredAddress } from "../../../reconciler/address-driver.ts";
-import { type Finding, needsOperator } from "../../planned-driver.ts";
+import { agrees, type Finding, needsOperator } from "../../planned-driver.ts";
 
 export interface SecondaryIpTarget {
   readonly address: string;
@@ -57,8 +56,9 @@ export function planSecondaryIp(
   }
   const isAssigned = target.secondary.includes(address);
   if (isAssigned && owner === undefined) {
-    const text = `${address} is on ${nodeId}${failoverWarning(interfaces, target, ours)}`;
-    return [{ id: address, state: "agrees", text }];
+    const text = `${address} is on ${nodeId}`;
+    const obstacles = failoverObstacles(interfaces, target, ours);
+    return [agrees(address, text, obstacles)];
   }
   // The two responses contradict each other, so one is stale.
   if (isAssigned)
@@ -75,15 +75,14 @@ export function planSecondaryIp(
 }
 
 /** Warns about problems that would break a later failover. */
-function failoverWarning(
+function failoverObstacles(
   interfaces: ReadonlyMap<string, string>,
   { subnetId }: ObservedInterface,
   ours: readonly ObservedInterface[],
-): string {
-  const obstacles = [...interfaces].flatMap(([node, id]) => {
+): string[] {
+  return [...interfaces].flatMap(([node, id]) => {
     const observed = ours.find((nic) => nic.id === id);
     if (observed === undefined) return [`${id} of ${node} does not exist`];
     return observed.subnetId === subnetId ? [] : [`${id} of ${node} is in another subnet`];
   });
-  return obstacles.length === 0 ? "" : `; ${FAILOVER_WOULD_FAIL}: ${obstacles.join("; ")}`;
 }

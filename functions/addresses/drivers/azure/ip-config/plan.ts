@@ -1,5 +1,5 @@
 /** Plans the move of a secondary IP configuration to the primary's interface. */
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
+
 import type { DesiredAddress } from "../../../reconciler/address-driver.ts";
 import { type Finding, needsOperator } from "../../planned-driver.ts";
 import {
@@ -59,10 +59,14 @@ export function planIpConfig(
   const holder = holders.find(({ node }) => node !== nodeId);
   if (holder === undefined) {
     if (holders.length > 0) {
-      const text = `${address} is on ${nodeId}${failoverWarning(interfaces, nics, own.body)}`;
+      const text = `${address} is on ${nodeId}`;
+      const obstacles = failoverObstacles(interfaces, nics, own.body);
       const { provisioningState } = own.body.properties;
       return [
-        unlessBusy([own], agreesUnlessFailed(address, text, provisioningState, { nic: own.body })),
+        unlessBusy(
+          [own],
+          agreesUnlessFailed(address, text, provisioningState, { nic: own.body }, obstacles),
+        ),
       ];
     }
     const action = { nic: withAddress(own.body, address, `mirrorfarm-${moduleId}`) };
@@ -139,13 +143,16 @@ function withAddress(nic: Nic, address: string, name: string): Nic {
 }
 
 /** Warns about problems that would break a later failover. */
-function failoverWarning(interfaces: ReadonlyMap<string, string>, nics: Nics, own: Nic): string {
+function failoverObstacles(
+  interfaces: ReadonlyMap<string, string>,
+  nics: Nics,
+  own: Nic,
+): string[] {
   const subnet = primaryConfiguration(own)?.properties.subnet?.id ?? "";
-  const obstacles = [...interfaces].flatMap(([node, id]) => {
+  return [...interfaces].flatMap(([node, id]) => {
     const nic = nics.get(node);
     if (nic === undefined) return [`${nameOf(id)} of ${node} does not exist`];
     const isShared = isSameId(primaryConfiguration(nic.body)?.properties.subnet?.id, subnet);
     return isShared ? [] : [`${nameOf(id)} of ${node} is in another subnet`];
   });
-  return obstacles.length === 0 ? "" : `; ${FAILOVER_WOULD_FAIL}: ${obstacles.join("; ")}`;
 }

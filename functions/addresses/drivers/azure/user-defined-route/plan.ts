@@ -1,7 +1,6 @@
 /** Plans the route changes that point the virtual IP at the primary. */
 
 import * as z from "zod/mini";
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
 import type { DesiredAddress } from "../../../reconciler/address-driver.ts";
 import { type Finding, needsOperator } from "../../planned-driver.ts";
 import type { ObservedResource } from "../azure-connection.ts";
@@ -93,9 +92,8 @@ function planTable(
   const obstacles = [...interfaces.keys()].flatMap(
     (node) => routingObstacle(nics, interfaces, node) ?? [],
   );
-  const warning = obstacles.length === 0 ? "" : `; ${FAILOVER_WOULD_FAIL}: ${obstacles.join("; ")}`;
-  const text = `${address} is routed to ${nodeId}${warning}`;
-  return agreesUnlessFailed(id, text, provisioningState, action);
+  const text = `${address} is routed to ${nodeId}`;
+  return agreesUnlessFailed(id, text, provisioningState, action, obstacles);
 }
 
 const nextHopOf = (nics: Nics, node: string): string | undefined => {

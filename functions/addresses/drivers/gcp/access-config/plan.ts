@@ -1,7 +1,7 @@
 /** Plans the next step of moving an external address to the primary. */
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
+
 import type { DesiredAddress } from "../../../reconciler/address-driver.ts";
-import { type Finding, needsOperator } from "../../planned-driver.ts";
+import { agrees, type Finding, needsOperator } from "../../planned-driver.ts";
 import { instancePath, isLinkTo, type MachineInterface, pathOf } from "../gcp-settings.ts";
 
 export interface AccessConfigTarget {
@@ -76,9 +76,7 @@ export function planAccessConfig(
   if (holders.length === 0 && own.some((entry) => entry.address === address)) {
     const missingNodes = [...machines].filter(([node]) => (configs.get(node) ?? null) === null);
     const obstacles = missingNodes.map(([node, entry]) => missingInstanceText(node, entry));
-    const warning =
-      obstacles.length === 0 ? "" : `; ${FAILOVER_WOULD_FAIL}: ${obstacles.join("; ")}`;
-    return [{ id, state: "agrees", text: `${address} points to ${nodeId}${warning}` }];
+    return [agrees(id, `${address} points to ${nodeId}`, obstacles)];
   }
   const where = holders.length === 0 ? "no node" : holders.map(([node]) => node).join(", ");
   const text = `${address} points to ${where}`;

@@ -1,6 +1,5 @@
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
 import type { DesiredAddress } from "../../../reconciler/address-driver.ts";
-import { type Finding, needsOperator } from "../../planned-driver.ts";
+import { agrees, type Finding, needsOperator } from "../../planned-driver.ts";
 import type { MachineInterface } from "../gcp-settings.ts";
 
 export interface AliasIpTarget {
@@ -60,8 +59,9 @@ export function planAliasIp(
     return [{ id: address, state: "differs", text: `${address} is on ${node}`, action }];
   }
   if (hasAlias(own.aliases, cidr)) {
-    const text = `${address} is on ${nodeId}${failoverWarning(machines, own, observed)}`;
-    return [{ id: address, state: "agrees", text }];
+    const text = `${address} is on ${nodeId}`;
+    const obstacles = failoverObstacles(machines, own, observed);
+    return [agrees(address, text, obstacles)];
   }
   const alias = {
     ipCidrRange: cidr,
@@ -83,15 +83,14 @@ const missingInstanceText = (
   `instance ${instance} with interface ${name} not found in ${zone}: correct nodes.${node}`;
 
 /** Warns about problems that would break a later failover. */
-function failoverWarning(
+function failoverObstacles(
   machines: AliasIpTarget["machines"],
   { subnetwork }: ObservedInterface,
   observed: ObservedAliasIps,
-): string {
-  const obstacles = [...machines].flatMap(([node, machine]) => {
+): string[] {
+  return [...machines].flatMap(([node, machine]) => {
     const nic = observed.get(node) ?? null;
     if (nic === null) return [missingInstanceText(node, machine)];
     return nic.subnetwork === subnetwork ? [] : [`${machine.instance} is in another subnet`];
   });
-  return obstacles.length === 0 ? "" : `; ${FAILOVER_WOULD_FAIL}: ${obstacles.join("; ")}`;
 }

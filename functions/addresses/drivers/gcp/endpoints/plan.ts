@@ -1,7 +1,7 @@
 /** Plans the membership of a load balancer's backend groups. */
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
+
 import type { DesiredAddress, DesiredFarm } from "../../../reconciler/address-driver.ts";
-import { type Finding, needsOperator } from "../../planned-driver.ts";
+import { agrees, type Finding, needsOperator } from "../../planned-driver.ts";
 import { instancePath, isLinkTo, type Machine } from "../gcp-settings.ts";
 
 export interface Group {
@@ -47,11 +47,8 @@ export function planEndpoints(
   const missing = [...machines.values()].find(
     (entry) => (observed.get(entry.zone) ?? null) === null,
   );
-  const warning =
-    missing === undefined
-      ? ""
-      : `; ${FAILOVER_WOULD_FAIL}: group ${id} not found in ${missing.zone}`;
-  return [{ id, state: "agrees", text: `${id} contains only ${nodeId}${warning}` }];
+  const obstacles = missing === undefined ? [] : [`group ${id} not found in ${missing.zone}`];
+  return [agrees(id, `${id} contains only ${nodeId}`, obstacles)];
 }
 
 /** Every serving node is a member. Nodes that do not report are left unchanged. */

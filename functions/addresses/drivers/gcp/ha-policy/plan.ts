@@ -1,6 +1,5 @@
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
 import type { DesiredAddress } from "../../../reconciler/address-driver.ts";
-import { type Finding, needsOperator } from "../../planned-driver.ts";
+import { agrees, type Finding, needsOperator } from "../../planned-driver.ts";
 import type { Machine } from "../gcp-settings.ts";
 
 export interface HaPolicyTarget {
@@ -64,11 +63,8 @@ export function planHaPolicy(
     const withoutGroup = [...machines].filter(
       ([, entry]) => groupOf(observed.groups, entry) === undefined,
     );
-    const obstacles = withoutGroup
-      .map(([node]) => `${id} has no endpoint group for ${node}`)
-      .join("; ");
-    const warning = obstacles === "" ? "" : `; ${FAILOVER_WOULD_FAIL}: ${obstacles}`;
-    return [{ id, state: "agrees", text: `${nodeId} is the leader of ${id}${warning}` }];
+    const obstacles = withoutGroup.map(([node]) => `${id} has no endpoint group for ${node}`);
+    return [agrees(id, `${nodeId} is the leader of ${id}`, obstacles)];
   }
   const { instance, zone } = machine;
   const action = { backendService: id, zone, fingerprint, backendGroup, instance };

@@ -1,7 +1,7 @@
 /** Compares a load balancer's backend health with the nodes that should serve. */
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
+
 import type { DesiredAddress, DesiredFarm, FarmNode } from "../../../reconciler/address-driver.ts";
-import { type Finding, needsOperator } from "../../planned-driver.ts";
+import { agrees, type Finding, needsOperator } from "../../planned-driver.ts";
 import { instancePath, isLinkTo, type Machine } from "../gcp-settings.ts";
 
 export interface GcpBalancerTarget {
@@ -38,15 +38,10 @@ export function planGcpBalancer(
   const stray = others.filter(isHealthy);
   if (isHealthy(nodeId) && stray.length === 0) {
     const obstacles = others.flatMap((node) => configurationProblem(target, node, observed) ?? []);
-    const warnings = [
-      ...(obstacles.length === 0 ? [] : [`${FAILOVER_WOULD_FAIL}: ${obstacles.join("; ")}`]),
-      ...(observed.dropsWhenUnhealthy
-        ? []
-        : [
-            "all nodes receive traffic when none is healthy: mark one backend --failover and set --drop-traffic-if-unhealthy",
-          ]),
-    ];
-    return [{ id, state: "agrees", text: [`${id} sends to ${nodeId}`, ...warnings].join("; ") }];
+    const warning = observed.dropsWhenUnhealthy
+      ? ""
+      : "; all nodes receive traffic when none is healthy: mark one backend --failover and set --drop-traffic-if-unhealthy";
+    return [agrees(id, `${id} sends to ${nodeId}${warning}`, obstacles)];
   }
   const text = isHealthy(nodeId)
     ? `${id} also reports ${stray.join(", ")} healthy: its health check must use the agent's probe`

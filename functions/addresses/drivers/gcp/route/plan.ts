@@ -1,7 +1,7 @@
 /** Plans the route changes that move the virtual IP without a gap. */
-import { FAILOVER_WOULD_FAIL } from "#model/states/address-gap.ts";
+
 import type { DesiredAddress } from "../../../reconciler/address-driver.ts";
-import { type Finding, needsOperator } from "../../planned-driver.ts";
+import { agrees, type Finding, needsOperator } from "../../planned-driver.ts";
 import { instancePath, isLinkTo, type Machine, pathOf } from "../gcp-settings.ts";
 
 export interface GcpRouteTarget {
@@ -96,8 +96,7 @@ export function planGcpRoute(
   const obstacles = [...machines].flatMap(
     ([node, vm]) => routingObstacle(node, vm, observed.machines.get(node) ?? null) ?? [],
   );
-  const warning = obstacles.length === 0 ? "" : `; ${FAILOVER_WOULD_FAIL}: ${obstacles.join("; ")}`;
-  return [{ id, state: "agrees", text: `${id} is routed to ${nodeId}${warning}` }];
+  return [agrees(id, `${id} is routed to ${nodeId}`, obstacles)];
 }
 
 function nodesOf(

@@ -36,8 +36,6 @@ const ACCOUNTS_MS_MAX = 30 * MINUTE_MS;
 const START_MS_MAX = 15 * MINUTE_MS;
 const RESYNC_MS_MAX = 48 * 60 * MINUTE_MS;
 
-export const CANCELLED = "cancelled by ";
-
 /** The primary starts alone first, so an application that fails leaves the standby's files intact. */
 export const protectSteps = ({ primary, standby }: ProtectSettings): JobStep[] => [
   step("record", primary),
@@ -59,7 +57,7 @@ function interruption({ job, task }: StepPosition, nowMs: number): StepResult | 
   const { timeoutMs } = settingsOf(job);
   const isServing = task.steps.some(({ kind, state }) => kind === "handover" && state === "done");
   // After a control plane outage, a rollback would restart the application unexpectedly.
-  if (stopReason !== undefined && (stopReason.startsWith(CANCELLED) || !isServing)) {
+  if (stopReason !== undefined && (job.isCancelled || !isServing)) {
     return failed(`Stopped: ${stopReason}.`);
   }
   if (timeoutMs === undefined || nowMs < createdAtMs + timeoutMs) return null;
@@ -143,11 +141,13 @@ function checkHandover(context: StepContext): Verdict {
   );
   if (pending !== null) return pending;
   if (isReady(own[0], "ALONE", "PRIM")) return done(`${node} serves ${view.id}.`);
-  const why = own[0]?.report?.why ?? "";
-  // A failover rule would keep the application stopped until the step's time limit.
-  const cause = why.startsWith("blocked: ")
-    ? `${node} is ${why}`
-    : serviceFailure(own, startedAtMs);
+  const { why = "", quorum } = own[0]?.report ?? {};
+  // A failover rule would keep the application stopped until the step's time limit. An agent of
+  // 0.4.0 reports it only in its reason.
+  const cause =
+    (quorum?.blocked ?? why.startsWith("blocked: "))
+      ? `${node} is ${why}`
+      : serviceFailure(own, startedAtMs);
   return cause === null ? wait(healthText(view)) : provisional(failed(cause));
 }
 

@@ -14,7 +14,7 @@ import { refuse, taskOf } from "../../engine/plan.ts";
 import { advanceJob } from "../../engine/run-jobs.ts";
 import { type JobRequest, startJob } from "../../engine/start-job.ts";
 import { protectScope } from "./protect.ts";
-import { CANCELLED, protectSteps } from "./protect-steps.ts";
+import { protectSteps } from "./protect-steps.ts";
 import { draftOf } from "./protection.ts";
 
 export function startProtect(
@@ -96,7 +96,11 @@ export async function cancelProtect(
   const changed = await jobs(deps.cp).change(scope, id, (job) => {
     if (job === null) return err(failure("notFound", `job ${id} not found in ${clusterId}`));
     if (job.state !== "running") return err(failure("conflict", `${id} has already ended`));
-    return ok({ ...job, stopReason: `${CANCELLED}${actor.replace(/^person:/, "")}` });
+    return ok({
+      ...job,
+      isCancelled: true,
+      stopReason: `cancelled by ${actor.replace(/^person:/, "")}`,
+    });
   });
   return changed.ok ? ok((await advanceJob(deps, scope, id)) ?? changed.value) : changed;
 }
