@@ -15,6 +15,22 @@ const TEXT_LENGTH_MAX = 1000;
 /** New permissions take time to propagate, so the first denials do not count as a failure. */
 export const DENIALS_BEFORE_FAILURE = 3;
 
+/** Caps the retry delay that a service can request. */
+const RETRY_AFTER_MS_MAX = 60_000;
+
+export const requestedDelayMs = (problem: Observation["problem"] | null): number =>
+  problem?.kind === "wait" ? 0 : Math.min(problem?.retryAfterMs ?? 0, RETRY_AFTER_MS_MAX);
+
+/** The rest of the cloud's retry delay. A failover does not wait: it may concern other resources. */
+export function remainingDelayMs(
+  view: AddressView | undefined,
+  { epoch, kind }: ReconcileTarget,
+  nowMs: number,
+): number {
+  if (view?.epoch !== epoch || view.driver !== kind || nowMs < view.sinceMs) return 0;
+  return Math.max(0, view.sinceMs + (view.retryAfterMs ?? 0) - nowMs);
+}
+
 interface ViewUpdate {
   readonly target: ReconcileTarget;
   readonly observed: Observation;
@@ -30,7 +46,8 @@ export async function publishAddress(cp: ControlPlane, update: ViewUpdate): Prom
   const { clusterId, moduleId, epoch, nodeId } = target;
   const previous = await cp.addresses.read(clusterId, moduleId);
   const view = viewOf(update, cp.clock.nowMs());
-  if (previous !== null && areEqual({ ...previous.value, sinceMs: view.sinceMs }, view)) return;
+  const isSame = previous !== null && areEqual({ ...previous.value, sinceMs: view.sinceMs }, view);
+  if (isSame && view.retryAfterMs === undefined) return;
   // Keep the failed state during a retry, or it would flap with every attempt.
   const isRetrying = isBeforeStep || observed.problem?.kind === "wait";
   if (isRetrying && previous?.value.state === "failed" && previous.value.epoch === epoch) return;
@@ -77,18 +94,18 @@ export async function publishAddress(cp: ControlPlane, update: ViewUpdate): Prom
 }
 
 /** Whether the stored view already shows this observation. */
-export async function isViewCurrent(
-  cp: ControlPlane,
+export function isViewCurrent(
+  previous: AddressView | undefined,
   target: ReconcileTarget,
   observed: Observation,
-): Promise<boolean> {
-  const previous = (await cp.addresses.read(target.clusterId, target.moduleId))?.value;
+): boolean {
   const update = { target, observed, failures: DENIALS_BEFORE_FAILURE, isBeforeStep: false };
   return previous !== undefined && areEqual(previous, viewOf(update, previous.sinceMs));
 }
 
 function viewOf({ target, observed, failures }: ViewUpdate, nowMs: number): AddressView {
   const { problem, objects, wouldFailoverFail } = observed;
+  const retryAfterMs = requestedDelayMs(problem);
   const needsOperator =
     problem?.kind === "config" || (problem?.kind === "auth" && failures >= DENIALS_BEFORE_FAILURE);
   return {
@@ -100,6 +117,7 @@ function viewOf({ target, observed, failures }: ViewUpdate, nowMs: number): Addr
     text: observed.text.slice(0, TEXT_LENGTH_MAX),
     ...(objects === undefined ? {} : { objects: [...objects] }),
     ...(wouldFailoverFail ? { wouldFailoverFail } : {}),
+    ...(retryAfterMs > 0 ? { retryAfterMs } : {}),
     sinceMs: nowMs,
   };
 }

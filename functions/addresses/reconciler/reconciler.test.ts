@@ -99,8 +99,38 @@ async function open() {
   return { ...time, deps, cp, state, log, driver, reconciler, reconcile, view, logged };
 }
 
+/** Makes the cloud request a retry delay of 30 s. Returns the epoch of each refused call. */
+function throttle(driver: AddressDriver, call: "observe" | "step"): number[] {
+  const calls: number[] = [];
+  const refuse = ({ epoch }: DesiredAddress) => {
+    calls.push(epoch);
+    return { kind: "retry", text: "too many requests", retryAfterMs: 30_000 } as const;
+  };
+  if (call === "step") driver.step = async (desired) => refuse(desired);
+  else
+    driver.observe = async (desired) => ({
+      kind: "unknown",
+      address: null,
+      text: "",
+      problem: refuse(desired),
+    });
+  return calls;
+}
+
 describe("a single pass", () => {
   const ref = { clusterId: "prod", moduleId: "shop" };
+
+  test("respects the retry delay that the cloud gave an earlier pass", async () => {
+    const { deps, driver, advance } = await open();
+    const calls = throttle(driver, "step");
+    await reconcileOnce(deps, ref, 0);
+    await advance(10_000);
+    expect(await needsPass(deps, ref)).toBe(false);
+    expect(await reconcileOnce(deps, ref, 0)).toEqual({ retryMs: 20_000, hasMoved: false });
+    await advance(20_000);
+    await reconcileOnce(deps, ref, 1);
+    expect(calls).toEqual([1, 1]);
+  });
 
   test("moves the address without waiting, and leaves no timer behind", async () => {
     const { deps, log, state, advance } = await open();
@@ -261,16 +291,23 @@ describe("the reconciler", () => {
     expect(await view()).toMatchObject({ state: "failed", text: "there is no such interface" });
   });
 
-  test("respects the cloud's retry delay", async () => {
-    const { reconcile, driver, log, advance } = await open();
-    driver.step = async ({ epoch }) => {
-      log.push(`refused@${epoch}`);
-      return { kind: "retry", text: "too many requests", retryAfterMs: 30_000 };
-    };
-    await reconcile();
-    await advance(14_000);
-    expect(log).toHaveLength(1);
-  });
+  test.each(["observe", "step"] as const)(
+    "after a throttled %s, no recheck or request calls the cloud before its retry delay",
+    async (call) => {
+      const { reconcile, driver, state, advance } = await open();
+      const calls = throttle(driver, call);
+      await reconcile();
+      await advance(29_999);
+      await reconcile();
+      expect(calls).toEqual([1]);
+      await advance(1);
+      expect(calls).toEqual([1, 1]);
+      // A failover does not wait, because its calls may concern other resources.
+      state.record = recordOf(2, "node2");
+      await reconcile();
+      expect(calls).toEqual([1, 1, 2]);
+    },
+  );
 
   test("coalesces requests and runs one check per module at a time", async () => {
     const { reconciler, driver } = await open();

@@ -22,7 +22,7 @@ import {
   type Problem,
   type Step,
 } from "./address-driver.ts";
-import { publishAddress } from "./address-views.ts";
+import { publishAddress, remainingDelayMs, requestedDelayMs } from "./address-views.ts";
 import { openCall } from "./call.ts";
 import { readMoveLease } from "./move-lease.ts";
 import {
@@ -53,8 +53,6 @@ export const RETRY_MS = 500;
 export const RETRY_MS_MAX = 8_000;
 /** Maximum polling interval while another operation holds the resource. */
 const WAIT_MS_MAX = 2_000;
-/** Caps the retry delay that a service can request. */
-const RETRY_AFTER_MS_MAX = 60_000;
 /** Steps per check: detach, attach and one repeat. */
 const STEPS_MAX = 3;
 
@@ -85,6 +83,8 @@ interface Worker {
   retry: Timer | null;
   /** Consecutive failures. */
   failures: number;
+  /** The stored view may have a retry delay, which binds rechecks and requests too. */
+  mayBeThrottled: boolean;
   readonly followUp: FollowUp;
 }
 
@@ -139,6 +139,7 @@ export class Reconciler implements AddressChecks {
   async pass(ref: ModuleRef, failures: number): Promise<FollowUp> {
     const worker = this.#worker(ref);
     worker.failures = failures;
+    worker.mayBeThrottled = true;
     worker.isRequested = true;
     await this.#work(ref, worker);
     return worker.followUp;
@@ -164,7 +165,7 @@ export class Reconciler implements AddressChecks {
     if (existing !== undefined) return existing;
     const fresh = { isRequested: false, isBusy: false, call: null, retry: null, failures: 0 };
     const followUp = { retryMs: null, hasMoved: false };
-    const worker: Worker = { ...fresh, rechecks: new Map(), followUp };
+    const worker: Worker = { ...fresh, rechecks: new Map(), followUp, mayBeThrottled: false };
     this.#workers.set(key, worker);
     this.#scheduleRechecks(ref, worker, "afterStart");
     return worker;
@@ -197,6 +198,12 @@ export class Reconciler implements AddressChecks {
         return publishAddress(this.#deps.cp, { target, observed, failures, isBeforeStep });
       };
       const { cp, region } = this.#deps;
+      if (worker.mayBeThrottled) {
+        const view = await cp.addresses.read(ref.clusterId, ref.moduleId);
+        const delayMs = remainingDelayMs(view?.value, target, cp.clock.nowMs());
+        if (delayMs > 0) return this.#retryAfter(ref, worker, delayMs);
+        worker.mayBeThrottled = false;
+      }
       const lease = region === undefined ? null : await readMoveLease(cp, region, target);
       const observed = await this.#callDriver(target, worker, target.observe, NO_OBSERVATION);
       if (observed === null) return;
@@ -292,21 +299,27 @@ export class Reconciler implements AddressChecks {
     worker.rechecks.set(when, timers);
   }
 
-  #retry({ clusterId, moduleId }: ModuleRef, worker: Worker, problem: Problem | null): void {
+  #retry(ref: ModuleRef, worker: Worker, problem: Problem | null): void {
     if (this.#isClosed) return;
-    const { timers, random } = this.#deps.cp;
+    const { random } = this.#deps.cp;
     const backoffMs = Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** worker.failures);
     worker.failures = Math.min(worker.failures + 1, 10);
     // Jitter keeps clusters that failed together from retrying together.
     const jitteredMs = Math.ceil(backoffMs * (1 - (random.bytes(1)[0] ?? 0) / 512));
-    const requestedMs = Math.min(problem?.retryAfterMs ?? 0, RETRY_AFTER_MS_MAX);
+    const requestedMs = requestedDelayMs(problem);
+    worker.mayBeThrottled ||= requestedMs > 0;
     const delayMs =
       problem?.kind === "wait"
         ? (problem.pollMs ?? Math.min(jitteredMs, WAIT_MS_MAX))
         : Math.max(jitteredMs, requestedMs);
+    this.#retryAfter(ref, worker, delayMs);
+  }
+
+  #retryAfter({ clusterId, moduleId }: ModuleRef, worker: Worker, delayMs: number): void {
+    if (this.#isClosed) return;
     worker.followUp.retryMs = delayMs;
     worker.retry?.cancel();
-    worker.retry = timers.after(delayMs, () => {
+    worker.retry = this.#deps.cp.timers.after(delayMs, () => {
       worker.retry = null;
       this.request(clusterId, moduleId);
     });

@@ -1,6 +1,6 @@
 /** Reconciliation for a cloud function, which must not occupy a concurrency slot while it waits. */
 import { CALL_MS_MAX } from "./address-driver.ts";
-import { isViewCurrent } from "./address-views.ts";
+import { isViewCurrent, remainingDelayMs } from "./address-views.ts";
 import { openCall } from "./call.ts";
 import { type ModuleRef, readTarget } from "./reconcile-target.ts";
 import { type FollowUp, Reconciler, type ReconcilerDeps } from "./reconciler.ts";
@@ -38,7 +38,9 @@ export async function reconcileOnce(
 export async function needsPass(deps: ReconcilerDeps, ref: ModuleRef): Promise<boolean> {
   const target = await readTarget(deps, ref);
   if (target === null) return false;
+  const view = (await deps.cp.addresses.read(ref.clusterId, ref.moduleId))?.value;
+  if (remainingDelayMs(view, target, deps.cp.clock.nowMs()) > 0) return false;
   const observed = await target.observe(openCall(deps.cp.timers, AbortSignal.timeout(CALL_MS_MAX)));
   if (observed.kind === "differs" && observed.problem === undefined) return true;
-  return !(await isViewCurrent(deps.cp, target, observed));
+  return !isViewCurrent(view, target, observed);
 }

@@ -62,6 +62,8 @@ export const AddressView = z.object({
   objects: z.optional(z.array(MovedObject).check(z.maxLength(100))),
   /** The address could not follow a failover; `text` says why. */
   wouldFailoverFail: z.optional(z.boolean()),
+  /** The cloud has asked for no further call within this time after `sinceMs`. */
+  retryAfterMs: z.optional(z.number()),
   sinceMs: UnixMs,
 });
 export type AddressView = z.infer<typeof AddressView>;
