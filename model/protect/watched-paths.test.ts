@@ -54,7 +54,7 @@ test("a finding shows both commands with a quoted path, and fails doctor only as
       impact: "none",
       failsDoctor: true,
       text: "/srv/my files is not replicated, but smbd writes /srv/my files/a",
-      remedy: expect.stringMatching(/add app '\/srv\/my files' --data-from node1;.* ignore app '/),
+      remedy: expect.stringMatching(/add app '\/srv\/my files' --data-from node1`;.* ignore app '/),
     },
   ]);
   expect(pathProblems({ ...NONE, written, isAlert: false })[0]).not.toHaveProperty("failsDoctor");
@@ -71,7 +71,7 @@ test.each([
 ])("%s cannot be added, so its finding offers only to ignore %s", (file, path, text) => {
   const [problem] = pathProblems({ ...NONE, written: [{ path: file, by: "app" }] });
   expect(problem).toMatchObject({ path, text: expect.stringContaining(text) });
-  expect(problem?.remedy?.match(/module path .*/u)?.[0]).toBe(`module path ignore app ${path}`);
+  expect(problem?.remedy?.match(/module path [^`]*/u)?.[0]).toBe(`module path ignore app ${path}`);
 });
 
 test("a watch without file events is a warning", () => {
