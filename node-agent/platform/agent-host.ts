@@ -3,7 +3,7 @@ import { bootMs as linuxBootMs } from "./linux/clock.ts";
 import { keepReturningFreedMemory } from "./linux/freed-memory.ts";
 import { onProcessExit } from "./linux/process-exit.ts";
 import type { AgentHost } from "./ports/host.ts";
-import { linuxReboot, windowsReboot } from "./reboot.ts";
+import { linuxReboot, windowsReboot } from "./service/reboot.ts";
 import { lockState } from "./state-lock.ts";
 import { windowsAgentHost } from "./windows/windows-agent-host.ts";
 

@@ -1,8 +1,8 @@
 /** Only the installed service can reboot: a demo or a test must never reboot its host. */
-import { programOutput } from "./exec-file.ts";
-import type { AgentHost } from "./ports/host.ts";
-import { readCgroups } from "./proc/cgroups.ts";
-import { GUARD_VARIABLE, systemProgram } from "./windows/installation.ts";
+import { programOutput } from "../exec-file.ts";
+import type { AgentHost } from "../ports/host.ts";
+import { readCgroups } from "../proc/cgroups.ts";
+import { GUARD_VARIABLE, systemProgram } from "../windows/installation.ts";
 
 const timeout = 30_000;
 
