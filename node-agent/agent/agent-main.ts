@@ -54,7 +54,8 @@ import { ModuleLog } from "../platform/module-log.ts";
 import { watchPressure } from "../platform/overload/pressure-watch.ts";
 import { redact } from "../platform/redaction.ts";
 import type { ProblemList } from "../platform/reports/problem-list.ts";
-import { openSystemd } from "../platform/systemd/unit-control.ts";
+import { systemReboot } from "../platform/service/reboot.ts";
+import { hasSystemd } from "../platform/systemd/tools.ts";
 import { systemTimers } from "../platform/timers.ts";
 import { DataProcesses } from "../storage/process/survivor.ts";
 import { NO_BACKUPS, NodeBackups } from "../tasks/backup/node-backups.ts";
@@ -88,7 +89,7 @@ const SYSTEM = {
   windows: { machine: windowsMachine, hasMirrors: false },
 }[host.name];
 /** Only the packaged service changes the machine outside its state directory; a demo must not. */
-const IS_SYSTEMD_SERVICE = host.name === "linux" && agentHost.systemReboot() !== undefined;
+const IS_SYSTEMD_SERVICE = host.name === "linux" && systemReboot() !== undefined;
 const VERSION = "0.5.0";
 /** Folder of the state directory that modules' scripts find first on their PATH. */
 const COMMANDS = "commands";
@@ -316,7 +317,7 @@ const modulePorts = ({ identity, settings, publicFiles }: Runtime): ModulePorts 
   stateDirectory: settings.stateDirectory,
   productDirectory: INSTALLATION,
   publicFiles,
-  reboot: agentHost.systemReboot(),
+  reboot: systemReboot(),
   commandsDirectory: join(settings.stateDirectory, COMMANDS),
   sparedProcessIds: () => [process.pid, process.ppid, ...dataProcesses.processIds],
 });
@@ -536,7 +537,7 @@ async function run(agent: Agent, runtime: Runtime, portCheck: PortCheck): Promis
       stopping.abort();
       if (runtime.guard !== null) sendKeepalives(agent.stopLimitMs);
       if (process.platform === "win32") process.send?.(agent.stopLimitMs, () => undefined);
-      if (openSystemd() !== null) void releaseUnitsOnRequest();
+      if (hasSystemd()) void releaseUnitsOnRequest();
       // Stop scripts still call `safekit`.
       void agent.stop().then(() => {
         recordShutdown(settings.stateDirectory, runtime.instanceId);

@@ -8,7 +8,7 @@ import { isPattern, readUnits, type UnitFacts } from "../modules/processes/unit-
 import { formatUnitList, readUnitList } from "../modules/processes/unit-list.ts";
 import { describeRefusal, whyUnitIsRefused } from "../modules/processes/unit-refusal.ts";
 import { containerOf, scopesOf } from "../modules/processes/unit-scopes.ts";
-import { readProcFile } from "../platform/files/read-or-empty.ts";
+import { readOrEmpty } from "../platform/files/read-or-empty.ts";
 
 const REFUSALS_MAX = 3;
 
@@ -18,7 +18,7 @@ const services = splitList(process.env["SERVICES"] ?? "");
 function otherOwners({ DropInPaths }: UnitFacts): { owner: string; path: string }[] {
   return DropInPaths.flatMap((path) => {
     const owner = /^ConditionPathExists=\/run\/mirrorfarm-(.+)\.serving$/m.exec(
-      readProcFile(path),
+      readOrEmpty(path),
     )?.[1];
     if (owner === undefined || owner === moduleId || basename(path) !== `mirrorfarm-${owner}.conf`)
       return [];

@@ -3,7 +3,6 @@ import { bootMs as linuxBootMs } from "./linux/clock.ts";
 import { keepReturningFreedMemory } from "./linux/freed-memory.ts";
 import { onProcessExit } from "./linux/process-exit.ts";
 import type { AgentHost } from "./ports/host.ts";
-import { linuxReboot, windowsReboot } from "./service/reboot.ts";
 import { lockState } from "./state-lock.ts";
 import { windowsAgentHost } from "./windows/windows-agent-host.ts";
 
@@ -11,12 +10,8 @@ const linuxAgentHost: AgentHost = {
   bootMs: linuxBootMs,
   lockState,
   onProcessExit,
-  systemReboot: linuxReboot,
   onStarted: keepReturningFreedMemory,
 };
 
-export const agentHost: AgentHost = {
-  linux: linuxAgentHost,
-  windows: { ...windowsAgentHost, systemReboot: windowsReboot },
-}[host.name];
+export const agentHost: AgentHost = { linux: linuxAgentHost, windows: windowsAgentHost }[host.name];
 export const { bootMs } = agentHost;

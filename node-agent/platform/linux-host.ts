@@ -9,7 +9,7 @@ import {
   renameSync,
   statSync,
 } from "node:fs";
-import { readProcFile } from "./files/read-or-empty.ts";
+import { readOrEmpty } from "./files/read-or-empty.ts";
 import { replaceFile } from "./files/replace-file.ts";
 import { findSocket } from "./local-socket.ts";
 import type { Host } from "./ports/host.ts";
@@ -35,7 +35,7 @@ export const linuxHost: Host = {
     killTree,
   },
   bootId,
-  readFirmware: (field) => readProcFile(`/sys/class/dmi/id/${field}`).trim(),
+  readFirmware: (field) => readOrEmpty(`/sys/class/dmi/id/${field}`).trim(),
   makePrivateDirectory: (path) => void mkdirSync(path, { recursive: true, mode: 0o700 }),
   replaceFile: (from, to) => renameSync(from, to),
   syncDirectory(path) {

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import * as z from "zod/mini";
 import { Id } from "#model/contract/common.ts";
 import { readRecord, syncDirectory, writeRecord } from "../../platform/atomic-file.ts";
-import { readProcFile } from "../../platform/files/read-or-empty.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { host } from "../../platform/host.ts";
 
 /**
@@ -92,4 +92,4 @@ export function readMachineId(sources?: readonly string[]): string | null {
   );
 }
 
-const readId = (path: string): string => readProcFile(path).trim();
+const readId = (path: string): string => readOrEmpty(path).trim();

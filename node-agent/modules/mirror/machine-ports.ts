@@ -6,7 +6,7 @@ import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { type Accounts, systemAccounts } from "../../platform/accounts.ts";
-import { readProcFile } from "../../platform/files/read-or-empty.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
@@ -143,7 +143,7 @@ export const thisMachine: MirrorMachine = {
   syncData: syncTrees,
   writeBack,
   isHalfWritten: (folder) => incompleteMarker(folder).isSet(),
-  readRetiredMarker: (moduleId) => readProcFile(retiredPath(moduleId)),
+  readRetiredMarker: (moduleId) => readOrEmpty(retiredPath(moduleId)),
   isDiscarding: (folder) => discardMarker(folder).isSet(),
   readRollbackState,
   requireFullResync: (folder) => fullWantedMarker(folder).set(),

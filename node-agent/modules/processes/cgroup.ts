@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "n
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { err, ok, type Result } from "#model/shared/result.ts";
-import { readProcFile } from "../../platform/files/read-or-empty.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { readProcess } from "../../platform/proc/process-table.ts";
 import type { Containment, ContainmentOutcome } from "./containment.ts";
 import { killCgroup } from "./kill-cgroup.ts";
@@ -140,7 +140,7 @@ class Cgroup implements Containment {
   }
 
   #read(file: string): string {
-    return readProcFile(`${this.cgroupPath}/${file}`);
+    return readOrEmpty(`${this.cgroupPath}/${file}`);
   }
 
   #write(file: string, value: string): boolean {

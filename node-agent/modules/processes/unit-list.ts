@@ -3,7 +3,7 @@
  * units.sh stores it, and the agent watches and fences its units.
  */
 
-import { readProcFile } from "../../platform/files/read-or-empty.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import type { RelatedUnit } from "./related-units.ts";
 import { unitName } from "./unit-facts.ts";
 import { auxiliaryUnits, type UnitRole, unitRoles } from "./unit-roles.ts";
@@ -52,4 +52,4 @@ export function parseUnitList(text: string): readonly ClaimedUnit[] {
 
 /** Empty for a module whose scripts keep no list. */
 export const readUnitList = (moduleId: string): readonly ClaimedUnit[] =>
-  parseUnitList(readProcFile(`/run/mirrorfarm-${moduleId}.units`));
+  parseUnitList(readOrEmpty(`/run/mirrorfarm-${moduleId}.units`));

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { readProcFile } from "../../platform/files/read-or-empty.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { commandLineOf, readProcess, signal } from "../../platform/proc/process-table.ts";
 import { unitCgroups } from "./unit-cgroups.ts";
 
@@ -32,7 +32,7 @@ export function unblockSystemd(units: readonly string[]): void {
 }
 
 const isFrozen = (cgroup: string): boolean =>
-  readProcFile(join(cgroup, "cgroup.freeze")).trim() === "1";
+  readOrEmpty(join(cgroup, "cgroup.freeze")).trim() === "1";
 
 export function processIdsBelow(cgroup: string): number[] {
   try {

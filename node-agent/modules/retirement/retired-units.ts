@@ -8,7 +8,7 @@ import { isInside } from "#model/module/directory.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { syncDirectory, writeFileDurably } from "../../platform/atomic-file.ts";
-import { readProcFile } from "../../platform/files/read-or-empty.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 
 /** Differs from `mirrorfarm-`, which marks the units of an installed module. */
 const PREFIX = "mirrorfarm.retired-";
@@ -38,7 +38,7 @@ export class RetiredUnits {
   /** The units that units.sh has claimed: those that a module runs, or those that it has superseded. */
   claims(kind: "serving" | "superseded", moduleId: ModuleId = "*"): readonly DropIn[] {
     return this.#dropIns("mirrorfarm-", moduleId).filter((claim) =>
-      readProcFile(claim.path).includes(`=/run/mirrorfarm-${claim.moduleId}.${kind}\n`),
+      readOrEmpty(claim.path).includes(`=/run/mirrorfarm-${claim.moduleId}.${kind}\n`),
     );
   }
 
@@ -81,7 +81,7 @@ export class RetiredUnits {
     const isReplicated = (line: string): boolean =>
       line.startsWith(DIRECTORY_LABEL) && overlaps(line.slice(DIRECTORY_LABEL.length));
     const found = this.#dropIns(PREFIX, "*").filter(({ moduleId }) =>
-      readProcFile(join(this.#root, retiredPath(moduleId)))
+      readOrEmpty(join(this.#root, retiredPath(moduleId)))
         .split("\n")
         .some(isReplicated),
     );

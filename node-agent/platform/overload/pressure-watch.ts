@@ -1,6 +1,5 @@
-import { existsSync } from "node:fs";
 import { newProblem, type Problem } from "#model/problems/problem.ts";
-import { readCounter } from "../proc/machine.ts";
+import { readOomKills, stalledUs } from "../proc/machine.ts";
 import { readMemory } from "../proc/machine-load.ts";
 import type { ProblemList } from "../reports/problem-list.ts";
 
@@ -58,18 +57,7 @@ function sample(): PressureSample {
     atUs: performance.now() * 1000,
     cpuStalledUs: stalledUs("cpu"),
     memoryStalledUs: stalledUs("memory"),
-    oomKills: readCounter(machineFile("memory.events", "/proc/vmstat"), /^oom_kill (\d+)/m),
+    oomKills: readOomKills(),
     availableShare: memory === null ? Number.NaN : memory.availableBytes / memory.totalBytes,
   };
-}
-
-function stalledUs(resource: "cpu" | "memory"): number {
-  const path = machineFile(`${resource}.pressure`, `/proc/pressure/${resource}`);
-  return readCounter(path, /^some .*total=(\d+)/);
-}
-
-/** Prefers the root cgroup's file, because /proc describes the host of a container. */
-function machineFile(cgroupFile: string, procPath: string): string {
-  const path = `/sys/fs/cgroup/${cgroupFile}`;
-  return existsSync(path) ? path : procPath;
 }

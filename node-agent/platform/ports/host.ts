@@ -56,8 +56,6 @@ export interface AgentHost {
   lockState(stateDirectory: string, log: (text: string) => void): Promise<Result<null, string>>;
   /** Returns a function that cancels the wait. */
   onProcessExit(processId: number, onExit: () => void): () => void;
-  /** Undefined outside the installed service. */
-  systemReboot(): (() => Promise<unknown>) | undefined;
   onStarting?(): void;
   onStarted?(): void;
 }

@@ -1,6 +1,6 @@
 /** The machine's boot, CPUs and pressure counters. */
 import { existsSync, readFileSync } from "node:fs";
-import { readProcFile } from "../files/read-or-empty.ts";
+import { readOrEmpty } from "../files/read-or-empty.ts";
 import { readProc } from "./read.ts";
 
 export const bootId = (): string => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
@@ -14,7 +14,7 @@ export const onlineCpus = (): number[] =>
 
 /** The number that `pattern` captures in a kernel file; NaN if it is unavailable. */
 export const readCounter = (path: string, pattern: RegExp): number =>
-  Number(pattern.exec(readProcFile(path))?.[1]);
+  Number(pattern.exec(readOrEmpty(path))?.[1]);
 
 export const readOomKills = (): number =>
   readCounter(machineFile("memory.events", "vmstat"), /^oom_kill (\d+)/m);

@@ -4,10 +4,10 @@
  */
 import { readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { readProcFile } from "../files/read-or-empty.ts";
+import { readOrEmpty } from "../files/read-or-empty.ts";
 
 export const readProc = (name: string, encoding?: BufferEncoding): string =>
-  readProcFile(`/proc/${name}`, encoding);
+  readOrEmpty(`/proc/${name}`, encoding);
 
 export const readProcAsync = (name: string): Promise<string> =>
   readFile(`/proc/${name}`, "utf8").catch(() => "");

@@ -29,7 +29,7 @@ async function lockState(stateDirectory: string): Promise<Result<null, string>> 
   return err(`another agent is using ${stateDirectory}`);
 }
 
-export const windowsAgentHost: Omit<AgentHost, "systemReboot"> = {
+export const windowsAgentHost: AgentHost = {
   // QueryPerformanceCounter: shared by all processes, never stepped, and counts through sleep.
   bootMs: () => Number(process.hrtime.bigint()) / 1e6,
   lockState,
