@@ -107,7 +107,9 @@ const PROFILES = {
   },
   test: {
     debian: Object.keys(DEBIAN).filter((name) => ![...BENCH_ONLY, ...GUESTS_ONLY].includes(name)),
-    byArgument: { "--long": GUESTS_ONLY, platforms: GUESTS_ONLY },
+    byArgument: Object.fromEntries(
+      ["--system", "--release", "--long", "platforms"].map((word) => [word, GUESTS_ONLY]),
+    ),
     console: true,
   },
   package: { debian: ["rpm"], console: true },

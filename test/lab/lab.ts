@@ -126,7 +126,7 @@ export class Lab {
 }
 
 /** Removes labs whose owner process was killed. */
-async function removeAbandonedLabs(): Promise<void> {
+export async function removeAbandonedLabs(): Promise<void> {
   for (const name of readdirSync(tmpdir()).filter((entry) => entry.startsWith(FOLDER_PREFIX))) {
     const folder = join(tmpdir(), name);
     if (!existsSync(join(folder, OWNER))) continue;

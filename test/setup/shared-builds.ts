@@ -12,6 +12,7 @@ import {
 } from "node:fs";
 import { basename, join } from "node:path";
 import type { FunctionName } from "../../functions/hosts/lambda/environment.ts";
+import { must } from "../lab/command.ts";
 
 /** Set by test/run.ts; without it, every test builds its own. */
 const SHARED = process.env["MIRRORFARM_SHARED_BUILDS"];
@@ -70,6 +71,17 @@ export async function debianPackage(folder: string): Promise<string> {
     await buildQuickDeb(staging);
   });
   return globSync(join(target, "*.deb")).join();
+}
+
+/** Builds the npm package's contents in dist, once in a run. */
+export async function buildDist(): Promise<void> {
+  if (process.env["MIRRORFARM_KEEP_DIST"]) return;
+  const mark = SHARED === undefined ? "/dev/null" : join(SHARED, "dist-built");
+  const script = `[ -s "$0" ] || { "$@"; echo built >"$0"; }`;
+  const main = join(ROOT, "packaging/npm-main.ts");
+  await must("flock", [main, "sh", "-ec", script, mark, process.execPath, main], {
+    limitMs: 600_000,
+  });
 }
 
 async function buildOnce(target: string, fill: (folder: string) => Promise<void>): Promise<string> {

@@ -11,7 +11,7 @@ import {
 import manifest from "../../../package.json" with { type: "json" };
 import { ROOT } from "../../../packaging/sources.ts";
 import { must } from "../../lab/command.ts";
-import { buildProgramIn, debianPackage } from "../../setup/shared-builds.ts";
+import { buildDist, buildProgramIn, debianPackage } from "../../setup/shared-builds.ts";
 import { psql } from "../../site/databases.ts";
 import { Site } from "../../site/site.ts";
 import { SqlClient } from "../../site/sql-client.ts";
@@ -33,8 +33,7 @@ export class Cloud {
 
   /** Only the npm package can deploy to AWS. */
   async up(cli: "npm" | "deb"): Promise<void> {
-    if (cli === "npm" && !process.env["MIRRORFARM_KEEP_DIST"])
-      await must(process.execPath, [join(ROOT, "packaging/npm-main.ts")], { limitMs: 600_000 });
+    if (cli === "npm") await buildDist();
     await this.site.bootMachines();
     await this.site.on(
       "control",

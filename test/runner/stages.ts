@@ -1,0 +1,90 @@
+/** The test stages. Each but `check` is a Vitest project. */
+import { globSync } from "node:fs";
+import { availableParallelism } from "node:os";
+
+export type Stage = {
+  readonly name: string;
+  /** `quick`: `npm test`. `system`: `npm run test:system`. `release`: neither the core nor the rotation. */
+  readonly suite: "quick" | "system" | "release";
+  readonly include: readonly string[];
+  readonly exclude?: readonly string[];
+  readonly testMsMax: number;
+  readonly needsRoot: boolean;
+  /**
+   * Set for a stage that mostly computes. Such stages run one after another, at a low priority,
+   * beside those that mostly wait for real leases.
+   */
+  readonly backgroundWorkers?: number;
+  /** `--rounds N` raises the stage's counts, instead of repeating the stage. */
+  readonly scalesWithRounds?: true;
+};
+
+/** The system tests that `npm test` runs: the mount, and a real failover watched in the browser. */
+export const SMOKE = [
+  "test/system/posix/serving.test.ts",
+  "test/system/browser/playground.test.ts",
+];
+/** Tests beside the source that need a process of their own: for real mounts, or to mock modules. */
+const AGENT = [
+  "node-agent/storage/{engine,process}/*.test.ts",
+  "node-agent/storage/{offline-changes/repair,repair/repair,verify/comparison}.test.ts",
+  "node-agent/tasks/backup/*.test.ts",
+  "node-agent/modules/lifecycle/application-evidence.test.ts",
+];
+const UNIT = [
+  "{model,functions,node-agent,console,infra,command,demo,packaging}/**/*.test.ts",
+  "test/*.test.ts",
+  "test/{runner,bench}/**/*.test.ts",
+];
+
+const stage = (name: string, testMinutesMax: number, options: Partial<Stage> = {}): Stage => ({
+  name,
+  suite: "system",
+  include: [`test/system/${name}/**/*.test.ts`],
+  testMsMax: testMinutesMax * 60_000,
+  needsRoot: true,
+  ...options,
+});
+
+export const STAGES: readonly Stage[] = [
+  // Its only test is the `check` script of that file.
+  stage("check", 0, {
+    suite: "quick",
+    include: ["package.json"],
+    needsRoot: false,
+    backgroundWorkers: 1,
+  }),
+  stage("unit", 1, {
+    suite: "quick",
+    include: UNIT,
+    exclude: AGENT,
+    needsRoot: false,
+    backgroundWorkers: Math.max(2, availableParallelism() - 1),
+    scalesWithRounds: true,
+  }),
+  stage("smoke", 2, { suite: "quick", include: SMOKE, needsRoot: false }),
+  stage("sim", 2, {
+    include: ["test/simulation/**/*.test.ts"],
+    needsRoot: false,
+    backgroundWorkers: 2,
+    scalesWithRounds: true,
+  }),
+  stage("posix", 2, { backgroundWorkers: 1, scalesWithRounds: true }),
+  stage("contract", 1, { needsRoot: false, backgroundWorkers: 2, scalesWithRounds: true }),
+  stage("outside", 5, { needsRoot: false, backgroundWorkers: 1 }),
+  stage("browser", 2, { needsRoot: false, backgroundWorkers: 1 }),
+  stage("install", 10, { backgroundWorkers: 1 }),
+  stage("agent", 1, { include: AGENT, needsRoot: false }),
+  stage("lab", 5),
+  stage("faults", 5, { scalesWithRounds: true }),
+  stage("drivers", 5, { scalesWithRounds: true }),
+  stage("clouds", 15),
+  stage("soak", 20),
+  stage("systemd", 5),
+  stage("operations", 5),
+  stage("windows", 5, { suite: "release" }),
+  stage("platforms", 30, { suite: "release", scalesWithRounds: true }),
+];
+
+export const filesOf = ({ include, exclude = [] }: Stage): readonly string[] =>
+  globSync(include, { exclude }).toSorted();
