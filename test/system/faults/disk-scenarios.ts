@@ -70,7 +70,7 @@ const slow: Scenario = {
   },
 };
 
-/** The short test run uses one sync mode for each of these two groups, and the long run uses both. */
+/** The core uses one sync mode for each of these two groups. */
 export const failedWriteScenarios: readonly Scenario[] = [
   secondaryFails(
     "C14",

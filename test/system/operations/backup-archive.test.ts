@@ -1,5 +1,5 @@
 /**
- * Continuous backups in a cluster. Only in `npm run test:long`. MIRRORFARM_RESTORES sets the number
+ * Continuous backups in a cluster. MIRRORFARM_RESTORES sets the number
  * of random restores, and SEAWEEDFS names a `weed` program that replaces the S3 emulator.
  */
 // @module-tag part

@@ -48,7 +48,7 @@ async function ensureInstalled(prefix: string, packages: string[]): Promise<void
   });
 }
 
-/** Installs the AWS CLI in a separate prefix, because only long runs need it. */
+/** Installs the AWS CLI in a separate prefix, because the core does not need it. */
 export async function awsCli(): Promise<string> {
   await ensureInstalled(`${PREFIX}-awscli`, ["awscli=2.36.47"]);
   return `${PREFIX}-awscli/bin/aws`;

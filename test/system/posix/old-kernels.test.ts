@@ -1,6 +1,6 @@
 /**
  * Runs the cases with the FUSE_INIT features limited to those of Debian 11, Ubuntu 22.04 and Debian
- * 12. `npm test` covers the oldest kernel, `npm run test:long -- posix` all three.
+ * 12.
  */
 // @module-tag extra
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

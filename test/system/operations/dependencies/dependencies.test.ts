@@ -88,7 +88,7 @@ const needs = lacking("libfaketime", canStepClocks ? null : "sudo apt-get instal
 for (const [kind, faults] of Object.entries({
   machine: MACHINE_FAULTS,
   network: NETWORK_FAULTS,
-  overload: OVERLOAD_FAULTS,
+  "overload (runs alone)": OVERLOAD_FAULTS,
   "state disk": STATE_DISK_FAULTS,
   [`time${needs}`]: CLOCK_FAULTS,
 })) {

@@ -32,7 +32,7 @@ async function expectUndisturbedReload({ site, node, event }: TestCase): Promise
   );
 }
 
-/** Only in the long run: beside other stages, the machine lacks the CPU share that these faults assume. */
+/** Beside other tests, the machine lacks the CPU share that these faults assume. */
 export const OVERLOAD_FAULTS: readonly DependencyFault[] = [
   {
     name: "CPU overloaded",

@@ -15,7 +15,7 @@
  *     why: Inode flags are not replicated. describes the difference for the manual
  *
  * `files: d/keep 1000` creates d/keep0 to d/keep999 before mounting.
- * `long: yes` restricts the case to `npm run test:long`.
+ * `long: yes` puts the case outside the core.
  * `-> *` accepts any result that is equal on ext4 and the mount; `-> ?` accepts any result.
  * Each case runs in an empty, world-writable folder. `calls/` defines the calls, text.ts the quoting.
  */
