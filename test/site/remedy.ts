@@ -22,7 +22,7 @@ export async function followRemedy(
       .find((one) => /^\S+: .* -> /.test(one) && problem.test(one));
     return line;
   };
-  await eventually(read).toContain(only);
+  await eventually(read).toEqual(expect.stringContaining(only));
   const steps = [...(line ?? "").matchAll(/`(mirrorfarm [^`]+)`(?: on (node\d+))?/g)].filter(
     ([step]) => step.includes(only),
   );

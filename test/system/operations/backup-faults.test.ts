@@ -10,6 +10,7 @@ import {
   rowsInBackup,
 } from "../../site/backups.ts";
 import { installedDatabases } from "../../site/databases.ts";
+import { followRemedy } from "../../site/remedy.ts";
 import { SqlClient } from "../../site/sql-client.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 import { checkCommits } from "../../site/violation.ts";
@@ -69,10 +70,8 @@ test("a node names the restore that it could not finish, and an undo repairs it"
   expect(stdout + stderr).toContain("may be half restored");
   expect(stdout + stderr).not.toContain("is started on both nodes");
   await site.boot("node1");
-  await eventually(() => site.cli("status")).toContain("a restore has not finished");
-  await site.cli("backup restore app --undo --yes --confirm app");
+  await followRemedy(site, /a restore has not finished/);
   expect(await site.onNodes("cat /srv/app/file")).toEqual(["latest", "latest"]);
-  expect(await site.cli("status")).not.toContain("restore has not finished");
   const moved = await site.tryCli("backup enable app --to /srv/elsewhere");
   expect(moved.stderr).toContain("keep the previous repository");
   await site.on("node1", "echo saved >/srv/app/file");

@@ -3,6 +3,7 @@
 // @module-tag extra
 import { beforeAll, expect, test } from "vitest";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { followRemedy } from "../../site/remedy.ts";
 import { LOOP_DEVICES } from "../../site/site.ts";
 import { useSite } from "../../site/use-site.ts";
 
@@ -48,7 +49,7 @@ test("an emptied primary does not erase the other copy, which can be forced to b
   await site.on("node1", "rm -rf /srv/gone/*");
   await site.cli("module start gone --no-wait");
   await waitUntilDown("gone", "/srv/gone was emptied");
-  await site.cli("module force-primary gone --to node2 --yes --confirm gone");
+  await followRemedy(site, /gone was emptied/, { fill: { NODE: "node2" } });
   await site.waitForHealth("gone", "Protected");
   expect(await site.onNodes("cat /srv/gone/file")).toEqual(["kept", "kept"]);
   await site.cli("module stop gone");
@@ -78,7 +79,7 @@ test("if a newly replicated directory has files on the secondary, the start wait
   await site.cli("module start grow --no-wait");
   await waitUntilBlocked("grow", "node1", "node2 has files there");
   expect(await site.on("node2", "cat /srv/uploads/file")).toBe("only-copy");
-  await site.cli("module start grow --data-from node1");
+  await followRemedy(site, /^grow@node2: .* has files/, { fill: { NODE: "node1" } });
   await site.waitForHealth("grow", "Protected");
   expect(await site.on("node2", "grep -rlx only-copy /srv /var/lib/mirrorfarm/modules")).toContain(
     "aside",

@@ -6,6 +6,7 @@ import { beforeAll, expect, test } from "vitest";
 import { agentProcessId } from "../../lab/agent-process.ts";
 import { canStepClocks, clockAhead } from "../../lab/wall-clock.ts";
 import { lacking } from "../../setup/needs.ts";
+import { followRemedy } from "../../site/remedy.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 // This process would reject a certificate from the future.
@@ -111,7 +112,7 @@ test("a secondary that boots with another address reports it, leaks nothing, and
   expect(threadCount("node2")).toBeLessThanOrEqual(threads + 2);
 
   await site.on("node1", "echo meanwhile > /srv/app/file");
-  await site.cli("node set-address node2 10.77.0.33");
+  await followRemedy(site, /is not on this machine/, { fill: { ADDRESS: "10.77.0.33" } });
   await site.waitForHealth("app", "Protected");
   expect(await site.on("node2", "cat /srv/app/file /srv/app/starts")).toBe("meanwhile\nnode1");
 });

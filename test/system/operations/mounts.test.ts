@@ -1,5 +1,6 @@
 import { beforeAll, expect, onTestFailed, test } from "vitest";
 import { copyProgram } from "../../site/program.ts";
+import { followRemedy } from "../../site/remedy.ts";
 import { LOOP_DEVICES } from "../../site/site.ts";
 import { useSite } from "../../site/use-site.ts";
 import { DURABILITY_FILES } from "./durable-writes.ts";
@@ -38,6 +39,16 @@ test("a file system mounted over a replicated directory makes the module Unprote
   expect((await site.waitForHealth("layouts", "Unprotected")).why).toContain("mounted over");
   await site.on("node1", "umount /srv/volume");
   await site.waitForHealth("layouts", "Protected");
+});
+
+test("the remedy for an unmounted primary keeps the writes that bypassed replication", async () => {
+  const primary = (await site.module("layouts").view()).witness?.primary ?? "";
+  // Without an open file, the mount would end, and the agent would recover by itself.
+  await startSleeper(primary, "exec 5</srv/volume/file");
+  await site.on(primary, "umount -l /srv/volume; echo bypassed >/srv/volume/file");
+  await followRemedy(site, /another program unmounted/);
+  await site.waitForHealth("layouts", "Protected");
+  expect(await site.onNodes("cat /srv/volume/file")).toEqual(["bypassed", "bypassed"]);
   await site.cli("module stop layouts");
 });
 

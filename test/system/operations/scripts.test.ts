@@ -2,6 +2,7 @@
 
 // @module-tag extra
 import { expect, test } from "vitest";
+import { followRemedy } from "../../site/remedy.ts";
 import { useSite } from "../../site/use-site.ts";
 
 /** A daemon, and scripts that a test breaks on one node by writing /srv/start or /srv/stop. */
@@ -54,8 +55,10 @@ test("a standby that cannot start the application hands its copy to the returnin
   await module.waitForStates({ node1: "ALONE", node2: "STOP" }, 60_000);
   await expect.poll(instances, { timeout: 20_000 }).toEqual(["1", "0"]);
   expect(await site.on("node1", "cat /srv/back/starts")).toBe("tried");
-  await module.command({ kind: "stop" });
   await site.on("node2", "rm /srv/start");
+  await followRemedy(site, /^back@node2: .*exited 127/);
+  await site.waitForHealth("back", "Protected");
+  await module.command({ kind: "stop" });
 });
 
 test.each([

@@ -6,6 +6,7 @@ import { EXTRA } from "#model/testing/length.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { Ledger } from "../../site/ledger.ts";
 import { mirrorArchive, virtualIp } from "../../site/module-source.ts";
+import { followRemedy } from "../../site/remedy.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 /** Without the checkers, which would keep the module in WAIT before it adds the address. */
@@ -86,11 +87,9 @@ describe("without the peer and the control plane", () => {
   test("set-aside writes stay in status and doctor until the printed commands have run", async () => {
     await eventually(() => site.cli("status")).toContain(`node2 ${SET_ASIDE}`);
     expect(await status("node2")).toContain(SET_ASIDE);
-    const { stdout } = await site.tryCli("doctor --quiet");
-    const [restore, purge] = stdout.match(/mirrorfarm replication aside [^`]*/g) ?? [];
-    await site.on("control", `${restore}; ${purge} --yes --confirm orders`);
+    expect((await site.tryCli("doctor --quiet")).stdout).toContain("replication aside restore");
+    await followRemedy(site, new RegExp(SET_ASIDE));
     expect(await site.on("node2", "cat /root/orders-*/note")).toBe("old");
-    await eventually(() => site.cli("status")).not.toContain(SET_ASIDE);
   });
 
   test("a primary serves after it gave up, and after a reboot", EXTRA, async () => {

@@ -2,6 +2,7 @@
 
 // @module-tag extra
 import { expect, test } from "vitest";
+import { followRemedy } from "../../site/remedy.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 const DATA = "/srv/data";
@@ -105,13 +106,17 @@ test("without room on either disk, the resync stops until a purge or --discard",
   await editStoppedSecondary("echo precious 1<> dump");
   expect((await waitUntilBlocked()).health).not.toBe("Protected");
   expect(await on("node2", "head -1 dump")).toBe("precious");
-  await site.cli("module start shop --discard node2");
+  await followRemedy(site, /no space/, { only: "--discard" });
   await expectRepaired();
 
   await editStoppedSecondary("echo precious 1<> dump");
   await waitUntilBlocked();
   expect(await site.cli("replication aside ls shop")).toContain(`${DATA}/old-dump`);
-  await site.cli("replication aside purge shop --yes --confirm shop");
+  const SET = await site.on(
+    "node2",
+    "cd /var/lib/mirrorfarm/modules/shop/aside; find -L * -name old-dump | cut -d/ -f1",
+  );
+  await followRemedy(site, /no space/, { only: "aside", fill: { SET } });
   await expectRepaired();
   expect(await readSetAside("dump")).toBe("precious");
 });

@@ -2,6 +2,7 @@
 // @module-tag extra
 import { expect, test } from "vitest";
 import { addAlertChannel } from "../../lab/alert-receiver.ts";
+import { followRemedy } from "../../site/remedy.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 const site = useSite({ server: "--alert-allow 127.0.0.1/32" });
@@ -68,11 +69,12 @@ test("state outside the mirror and differing configuration are reported until th
   expect((await site.tryCli("module path add app /etc/passwd")).stderr).toContain(
     "belongs to the node",
   );
-  await site.cli("module path add app /var/lib/app --data-from node1");
+  await followRemedy(site, /^app@node1: \/var\/lib\/app /, { only: "path add" });
   await site.waitForHealth("app", "Protected");
   expect(await site.on("node2", "sort -u /var/lib/app/accounts.db")).toBe("node1");
   expect(await site.cli("module path add app /srv/app")).toContain("already replicates");
-  await site.cli("module path ignore app /srv/private /srv/hook");
+  await followRemedy(site, /\/srv\/private /, { only: "path ignore" });
+  await followRemedy(site, /\/srv\/hook /, { only: "path ignore" });
   await eventually(findings).toEqual([]);
   await eventually(() => site.tryCli("doctor")).toMatchObject({ code: 0 });
 }, 600_000);

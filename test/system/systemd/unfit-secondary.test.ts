@@ -1,6 +1,7 @@
 /** A secondary that is in sync but could not run the application, and its repair. */
 // @module-tag extra
 import { expect, test } from "vitest";
+import { followRemedy } from "../../site/remedy.ts";
 import { DEFAULT_ROOT } from "../../site/site.ts";
 import { useSite } from "../../site/use-site.ts";
 import { debianRoot } from "../platforms/debian-root.ts";
@@ -24,11 +25,10 @@ test("a switchover is refused until node set-ids has aligned the secondary's acc
   await expect(site.on("node1", "mirrorfarm --local module switch shop")).rejects.toThrow(refusal);
   expect((await shop.view()).witness?.epoch).toBe(witness?.epoch);
 
-  await site.cli("module stop shop --node node2");
   const withoutUsermod = `mv /usr/sbin/usermod /tmp; ${setIds}`;
   await expect(site.on("node2", withoutUsermod)).rejects.toThrow("usermod is missing");
-  await site.on("node2", `mv /tmp/usermod /usr/sbin; ${setIds}`);
-  await site.cli("module start shop --node node2");
+  await site.on("node2", "mv /tmp/usermod /usr/sbin");
+  await followRemedy(site, /^shop@node2: owners/);
   expect(await site.on("node2", "stat -c %U:%G:%u:%g /var/log/shop")).toBe("shop:shop:1501:1501");
   await site.waitForHealth("shop", "Protected");
   await site.cli("module switch shop");
