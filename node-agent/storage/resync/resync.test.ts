@@ -6,12 +6,12 @@ import { DirtySet, EVERYTHING } from "#model/replication/dirty-set.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString, withNul } from "../../platform/linux/library.ts";
 import { ChannelClosed, type RecordChannel } from "../transport/record-channel.ts";
+import { WireWriter } from "../transport/wire.ts";
 import type { ResyncProgress } from "./resync.ts";
 import { PASSES_MAX } from "./source/source.ts";
 import { inodeKeyOf } from "./testing/inode-key.ts";
 import { interceptSend, Pair } from "./testing/pair.ts";
 import { decodeRecord, LIST_ENTRIES_MAX, writeMessage } from "./wire.ts";
-import { RecordWriter } from "./wire-bytes.ts";
 
 // On a real file system: tmpfs has other holes, flags and directory orders.
 const pair = new Pair();
@@ -406,7 +406,7 @@ describe("a peer of another release", () => {
       const decoded = decodeRecord(record);
       const message = decoded.ok ? decoded.value[0] : undefined;
       if (message?.kind !== kind) return record;
-      const writer = new RecordWriter(64);
+      const writer = new WireWriter(64);
       writeMessage(writer, { ...message, version });
       return writer.take();
     };

@@ -3,8 +3,8 @@
  * content in the live stream. `pin` makes the target open a file, and gives the file a `number`.
  */
 import { assertNever } from "#model/shared/assert.ts";
+import type { WireReader, WireWriter } from "../transport/wire.ts";
 import type { Checkpoint, Extent, FileLocation } from "./resync.ts";
-import { Malformed, type RecordReader, type RecordWriter } from "./wire-bytes.ts";
 import { HASH_BYTES, readLocation, readMany } from "./wire-entry.ts";
 
 /** Files of one backfill. Each takes a descriptor on both nodes, and time in the pause. */
@@ -50,12 +50,12 @@ export const isBackfillKind = (kind: string | undefined): kind is BackfillMessag
 export const isBackfillMessage = (message: { readonly kind: string }): message is BackfillMessage =>
   isBackfillKind(message.kind);
 
-export function writeBackfillMessage(writer: RecordWriter, message: BackfillMessage): void {
+export function writeBackfillMessage(writer: WireWriter, message: BackfillMessage): void {
   if ("number" in message) writer.u16(message.number);
-  if ("point" in message) writer.bytes(Buffer.from(message.point));
+  if ("point" in message) writer.long(Buffer.from(message.point));
   if ("cursor" in message) {
     writer.u8(message.cursor?.tree ?? 0);
-    writer.bytes(message.cursor?.path ?? new Uint8Array());
+    writer.long(message.cursor?.path ?? new Uint8Array());
   }
   if ("extents" in message) {
     writer.u16(message.extents.length);
@@ -68,7 +68,7 @@ export function writeBackfillMessage(writer: RecordWriter, message: BackfillMess
 }
 
 export function readBackfillMessage(
-  reader: RecordReader,
+  reader: WireReader,
   kind: BackfillMessage["kind"],
 ): BackfillMessage {
   switch (kind) {
@@ -87,7 +87,7 @@ export function readBackfillMessage(
     case "digests":
       return { kind, digests: readMany(reader, DIGESTS_MAX, readDigest) };
     case "checkpoint": {
-      const point = Buffer.from(reader.bytes(POINT_BYTES_MAX)).toString();
+      const point = reader.long(0, POINT_BYTES_MAX).toString();
       return { kind, point, cursor: readCursor(reader) };
     }
     case "cursor":
@@ -100,24 +100,24 @@ export function readBackfillMessage(
   }
 }
 
-function readNumber(reader: RecordReader): number {
+function readNumber(reader: WireReader): number {
   const number = reader.u16();
-  if (number >= PINNED_MAX) throw new Malformed("file number out of bounds");
+  if (number >= PINNED_MAX) reader.fail("file number out of bounds");
   return number;
 }
 
-function readCursor(reader: RecordReader): FileLocation | null {
+function readCursor(reader: WireReader): FileLocation | null {
   const { tree, path } = readLocation(reader);
   return path.length === 0 ? null : { tree, path: Uint8Array.from(path) };
 }
 
-function writeExtent(writer: RecordWriter, extent: Extent): void {
+function writeExtent(writer: WireWriter, extent: Extent): void {
   writer.integer(extent.offsetBytes);
   writer.integer(extent.lengthBytes);
   writer.u8(extent.isHole ? 1 : 0);
 }
 
-function readExtent(reader: RecordReader): Extent {
+function readExtent(reader: WireReader): Extent {
   return {
     offsetBytes: reader.integer(0),
     lengthBytes: reader.integer(1),
@@ -125,13 +125,13 @@ function readExtent(reader: RecordReader): Extent {
   };
 }
 
-function writeDigest(writer: RecordWriter, digest: Digest): void {
+function writeDigest(writer: WireWriter, digest: Digest): void {
   writer.u8(DIGEST_KINDS.indexOf(typeof digest === "string" ? digest : "hash"));
   if (typeof digest !== "string") writer.raw(digest);
 }
 
-function readDigest(reader: RecordReader): Digest {
+function readDigest(reader: WireReader): Digest {
   const kind = DIGEST_KINDS[reader.u8()];
-  if (kind === undefined) throw new Malformed("unknown digest type");
-  return kind === "hash" ? Uint8Array.from(reader.raw(HASH_BYTES)) : kind;
+  if (kind === undefined) reader.fail("unknown digest type");
+  return kind === undefined || kind === "hash" ? Uint8Array.from(reader.raw(HASH_BYTES)) : kind;
 }

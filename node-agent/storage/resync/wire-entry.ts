@@ -1,8 +1,8 @@
 /** Encodes and validates the directory entries, metadata and paths in resync messages. */
 
 import type { FileTime } from "../../platform/linux/stat.ts";
+import type { WireReader, WireWriter } from "../transport/wire.ts";
 import type { FileLocation } from "./resync.ts";
-import { Malformed, type RecordReader, type RecordWriter } from "./wire-bytes.ts";
 
 /** 16 times PATH_MAX. */
 export const PATH_BYTES_MAX = 64 * 1024;
@@ -57,38 +57,38 @@ export function entryBytesMax(entry: Entry): number {
   return bytes;
 }
 
-export function writeEntry(writer: RecordWriter, entry: Entry): void {
+export function writeEntry(writer: WireWriter, entry: Entry): void {
   const { hash, linkTo, target } = entry;
   writer.u8(
     (hash === null ? 0 : HAS_HASH) |
       (linkTo === null ? 0 : HAS_LINK) |
       (target === null ? 0 : HAS_TARGET),
   );
-  writer.bytes(entry.name);
+  writer.long(entry.name);
   writeMeta(writer, entry.meta);
   writer.u32(entry.linkCount);
   writer.integer(entry.group);
   if (hash !== null) writer.raw(hash);
-  if (linkTo !== null) writer.bytes(linkTo);
-  if (target !== null) writer.bytes(target);
+  if (linkTo !== null) writer.long(linkTo);
+  if (target !== null) writer.long(target);
 }
 
-export function readEntry(reader: RecordReader): Entry {
+export function readEntry(reader: WireReader): Entry {
   const flags = reader.u8();
-  const name = reader.bytes(NAME_BYTES_MAX);
-  if (!isName(name)) throw new Malformed("invalid file name");
+  const name = reader.long(0, NAME_BYTES_MAX);
+  if (!isName(name)) reader.fail("invalid file name");
   const meta = readMeta(reader);
   const linkCount = reader.u32();
   const group = reader.integer(0);
   const hash = (flags & HAS_HASH) === 0 ? null : reader.raw(HASH_BYTES);
-  const linkTo = (flags & HAS_LINK) === 0 ? null : reader.bytes(LINK_PATH_BYTES_MAX);
-  const target = (flags & HAS_TARGET) === 0 ? null : reader.bytes(SYMLINK_BYTES_MAX);
+  const linkTo = (flags & HAS_LINK) === 0 ? null : reader.long(0, LINK_PATH_BYTES_MAX);
+  const target = (flags & HAS_TARGET) === 0 ? null : reader.long(0, SYMLINK_BYTES_MAX);
   const isLinkValid = linkTo === null || (linkTo.length > 0 && isRelativePath(linkTo));
-  if (!isLinkValid || target?.includes(0)) throw new Malformed("invalid path");
+  if (!isLinkValid || target?.includes(0)) reader.fail("invalid path");
   return { name, meta, linkCount, group, linkTo, hash, target };
 }
 
-export function writeMeta(writer: RecordWriter, meta: Meta): void {
+export function writeMeta(writer: WireWriter, meta: Meta): void {
   writer.u32(meta.mode);
   writer.u32(meta.uid);
   writer.u32(meta.gid);
@@ -98,42 +98,42 @@ export function writeMeta(writer: RecordWriter, meta: Meta): void {
   writer.integer(meta.rdev);
   writer.u16(meta.xattrs.length);
   for (const { name, value } of meta.xattrs) {
-    writer.bytes(name);
-    writer.bytes(value);
+    writer.long(name);
+    writer.long(value);
   }
 }
 
-export function readMeta(reader: RecordReader): Meta {
+export function readMeta(reader: WireReader): Meta {
   const mode = reader.u32();
-  if (mode > 0xffff) throw new Malformed("invalid file mode");
+  if (mode > 0xffff) reader.fail("invalid file mode");
   const [uid, gid, sizeBytes] = [reader.u32(), reader.u32(), reader.integer(0)];
   const seconds = reader.integer(Number.MIN_SAFE_INTEGER);
   const nanoseconds = reader.u32();
-  if (nanoseconds > 999_999_999) throw new Malformed("invalid timestamp");
+  if (nanoseconds > 999_999_999) reader.fail("invalid timestamp");
   const rdev = reader.integer(0);
   const xattrs: Xattr[] = [];
-  for (let left = reader.u16(); left > 0; left -= 1) {
-    const name = reader.bytes(XATTR_NAME_BYTES_MAX);
-    if (name.length === 0 || name.includes(0)) throw new Malformed("invalid attribute name");
-    xattrs.push({ name, value: reader.bytes(XATTR_VALUE_BYTES_MAX) });
+  for (let left = reader.u16(); left > 0 && reader.isValid; left -= 1) {
+    const name = reader.long(0, XATTR_NAME_BYTES_MAX);
+    if (name.length === 0 || name.includes(0)) reader.fail("invalid attribute name");
+    xattrs.push({ name, value: reader.long(0, XATTR_VALUE_BYTES_MAX) });
   }
   return { mode, uid, gid, sizeBytes, mtime: { seconds, nanoseconds }, rdev, xattrs };
 }
 
 export function readMany<T>(
-  reader: RecordReader,
+  reader: WireReader,
   countMax: number,
-  read: (from: RecordReader) => T,
+  read: (from: WireReader) => T,
 ): T[] {
   const count = reader.u16();
-  if (count > countMax) throw new Malformed("too many");
-  return Array.from({ length: count }, () => read(reader));
+  if (count > countMax) reader.fail("too many");
+  return Array.from({ length: reader.isValid ? count : 0 }, () => read(reader));
 }
 
-export function readLocation(reader: RecordReader): FileLocation {
+export function readLocation(reader: WireReader): FileLocation {
   const tree = reader.u8();
-  const path = reader.bytes(PATH_BYTES_MAX);
-  if (!isRelativePath(path)) throw new Malformed("invalid path");
+  const path = reader.long(0, PATH_BYTES_MAX);
+  if (!isRelativePath(path)) reader.fail("invalid path");
   return { tree, path };
 }
 

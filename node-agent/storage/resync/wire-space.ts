@@ -1,7 +1,7 @@
 /** The resync protocol's messages that save space on the target. They change no content and get no response. */
 import type { ByteRange } from "#model/replication/byte-ranges.ts";
+import type { WireReader, WireWriter } from "../transport/wire.ts";
 import type { FileLocation } from "./resync.ts";
-import type { RecordReader, RecordWriter } from "./wire-bytes.ts";
 import { readLocation } from "./wire-entry.ts";
 
 export const VERSION_WITH_SPACE = 5;
@@ -22,16 +22,16 @@ export const isSpaceKind = (kind: string | undefined): kind is SpaceMessage["kin
 export const isSpaceMessage = (message: { readonly kind: string }): message is SpaceMessage =>
   isSpaceKind(message.kind);
 
-export function writeSpaceMessage(writer: RecordWriter, message: SpaceMessage): void {
+export function writeSpaceMessage(writer: WireWriter, message: SpaceMessage): void {
   writer.integer(message.startBytes);
   writer.integer(message.endBytes);
   if (message.kind !== "shared") return;
   writer.u8(message.original.tree);
-  writer.bytes(message.original.path);
+  writer.long(message.original.path);
   writer.integer(message.originalBytes);
 }
 
-export function readSpaceMessage(reader: RecordReader, kind: SpaceMessage["kind"]): SpaceMessage {
+export function readSpaceMessage(reader: WireReader, kind: SpaceMessage["kind"]): SpaceMessage {
   const location = readLocation(reader);
   const startBytes = reader.integer(0);
   const range = { ...location, startBytes, endBytes: reader.integer(startBytes + 1) };

@@ -3,9 +3,8 @@
  * of a differing file. `entryAsked` and `bytesAsked` let a repair read the target's version.
  */
 import type { ByteRange } from "#model/replication/byte-ranges.ts";
+import type { WireReader, WireWriter } from "../transport/wire.ts";
 import type { FileLocation } from "./resync.ts";
-import type { RecordReader, RecordWriter } from "./wire-bytes.ts";
-import { Malformed } from "./wire-bytes.ts";
 import {
   type Entry,
   isName,
@@ -50,7 +49,7 @@ export const isVerifyKind = (kind: string | undefined): kind is VerifyMessage["k
 export const isVerifyMessage = (message: { readonly kind: string }): message is VerifyMessage =>
   isVerifyKind(message.kind);
 
-export function writeVerifyMessage(writer: RecordWriter, message: VerifyMessage): void {
+export function writeVerifyMessage(writer: WireWriter, message: VerifyMessage): void {
   switch (message.kind) {
     case "keep":
       writer.u8(message.range === null ? 0 : 1);
@@ -68,17 +67,14 @@ export function writeVerifyMessage(writer: RecordWriter, message: VerifyMessage)
       writer.u8(message.entry === null ? 0 : 1);
       if (message.entry !== null) writeEntry(writer, message.entry);
       writer.u16(message.children.length);
-      for (const name of message.children) writer.bytes(name);
+      for (const name of message.children) writer.long(name);
       return;
     case "bytes":
-      writer.bytes(message.bytes);
+      writer.long(message.bytes);
   }
 }
 
-export function readVerifyMessage(
-  reader: RecordReader,
-  kind: VerifyMessage["kind"],
-): VerifyMessage {
+export function readVerifyMessage(reader: WireReader, kind: VerifyMessage["kind"]): VerifyMessage {
   switch (kind) {
     case "keep": {
       const location = readLocation(reader);
@@ -95,12 +91,12 @@ export function readVerifyMessage(
       return { kind, entry, children: readMany(reader, CHILDREN_MAX, readName) };
     }
     case "bytes":
-      return { kind, bytes: reader.bytes(READ_BYTES_MAX) };
+      return { kind, bytes: reader.long(0, READ_BYTES_MAX) };
   }
 }
 
-function readName(reader: RecordReader): Uint8Array {
-  const name = reader.bytes(NAME_BYTES_MAX);
-  if (!isName(name)) throw new Malformed("invalid file name");
+function readName(reader: WireReader): Uint8Array {
+  const name = reader.long(0, NAME_BYTES_MAX);
+  if (!isName(name)) reader.fail("invalid file name");
   return name;
 }

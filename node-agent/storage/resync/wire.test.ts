@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { cases } from "#model/testing/length.ts";
 import { fc } from "#model/testing/random-cases.ts";
+import { WireWriter } from "../transport/wire.ts";
 import { RECORD_BYTES_MAX } from "./resync.ts";
 import { BLOCK_BYTES, COMPARE, decodeRecord, type Message, writeMessage } from "./wire.ts";
-import { RecordWriter } from "./wire-bytes.ts";
 import { isName, isRelativePath } from "./wire-entry.ts";
 
 const bytes = (lengthMax: number, lengthMin = 0) =>
@@ -108,7 +108,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
 );
 
 function encode(messages: readonly Message[]): Uint8Array {
-  const writer = new RecordWriter(RECORD_BYTES_MAX);
+  const writer = new WireWriter(RECORD_BYTES_MAX);
   for (const each of messages) writeMessage(writer, each);
   return Uint8Array.from(writer.take());
 }

@@ -12,6 +12,7 @@ import { type ByteRange, type DirtyEntry, splitEntry } from "#model/replication/
 import { POSSIBLE_LOSSES, type PossibleLoss } from "#model/replication/superseded.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { WireReader, type WireWriter } from "../transport/wire.ts";
 import type { FileLocation } from "./resync.ts";
 import {
   BACKFILL_KINDS,
@@ -22,7 +23,6 @@ import {
   readBackfillMessage,
   writeBackfillMessage,
 } from "./wire-backfill.ts";
-import { Malformed, RecordReader, type RecordWriter } from "./wire-bytes.ts";
 import type { Entry, Meta } from "./wire-entry.ts";
 import {
   HASH_BYTES,
@@ -218,11 +218,11 @@ const KINDS = [
 const OPERATION_BYTES_MAX = 64;
 
 /** Appends one message. The caller has made sure that it fits (see source/outbox.ts). */
-export function writeMessage(writer: RecordWriter, message: Message): void {
+export function writeMessage(writer: WireWriter, message: Message): void {
   writer.u8(KINDS.indexOf(message.kind));
   if ("path" in message) {
     writer.u8(message.tree);
-    writer.bytes(message.path);
+    writer.long(message.path);
   }
   if (isBackfillMessage(message)) writeBackfillMessage(writer, message);
   else if (isVerifyMessage(message)) writeVerifyMessage(writer, message);
@@ -231,7 +231,7 @@ export function writeMessage(writer: RecordWriter, message: Message): void {
 }
 
 function writeBody(
-  writer: RecordWriter,
+  writer: WireWriter,
   message: Exclude<
     Message,
     BackfillRequest | BackfillResponse | VerifyRequest | VerifyResponse | SpaceMessage
@@ -256,7 +256,7 @@ function writeBody(
       return;
     case "data":
       writer.integer(message.offsetBytes);
-      writer.bytes(message.bytes);
+      writer.long(message.bytes);
       return;
     case "fileEnd":
     case "directoryEnd":
@@ -264,30 +264,30 @@ function writeBody(
       return;
     case "answer":
       writer.u8(message.isMissing ? 1 : 0);
-      writer.bytes(message.verdicts);
+      writer.long(message.verdicts);
       return;
     case "listed":
       writeListed(writer, message);
       return;
     case "compared":
-      writer.bytes(Buffer.from(message.result));
+      writer.long(Buffer.from(message.result));
       return;
     case "passDone":
       writer.u32(message.dropped);
       return;
     case "fault":
       writer.u32(message.errno);
-      writer.bytes(Buffer.from(message.operation).subarray(0, OPERATION_BYTES_MAX));
+      writer.long(Buffer.from(message.operation).subarray(0, OPERATION_BYTES_MAX));
       return;
     case "activityAsked":
       writer.u8(POSSIBLE_LOSSES.indexOf(message.loss));
       return;
     case "move":
-      writer.bytes(message.to);
+      writer.long(message.to);
       return;
     case "begin":
       writer.u8(message.isDelta ? 1 : 0);
-      writer.bytes(text(message.why));
+      writer.long(text(message.why));
       return;
     case "record":
       writeRecord(writer, message);
@@ -311,30 +311,30 @@ function writeBody(
   }
 }
 
-function writeList(writer: RecordWriter, message: Extract<Message, { kind: "list" }>): void {
+function writeList(writer: WireWriter, message: Extract<Message, { kind: "list" }>): void {
   writer.u8((message.begins ? 1 : 0) | (message.ends ? 2 : 0));
   writer.u8(message.compare);
   writer.u16(message.entries.length);
   for (const entry of message.entries) writeEntry(writer, entry);
 }
 
-function writeListed(writer: RecordWriter, message: Extract<Message, { kind: "listed" }>): void {
+function writeListed(writer: WireWriter, message: Extract<Message, { kind: "listed" }>): void {
   writer.u8(message.isMissing ? 1 : 0);
-  writer.bytes(message.verdicts);
+  writer.long(message.verdicts);
   writeNames(writer, message.extraNames);
   writer.u32(message.omittedExtraNames);
 }
 
-function writeRecord(writer: RecordWriter, part: Extract<Message, { kind: "record" }>): void {
-  writer.bytes(text(part.point));
-  writer.bytes(text(part.why));
+function writeRecord(writer: WireWriter, part: Extract<Message, { kind: "record" }>): void {
+  writer.long(text(part.point));
+  writer.long(text(part.why));
   writer.u8((part.everything ? 1 : 0) | (part.isLast ? 2 : 0));
   writer.u16(part.changes.length);
   for (const entry of part.changes) writeDirtyEntry(writer, entry);
 }
 
 function writePaths(
-  writer: RecordWriter,
+  writer: WireWriter,
   part: Extract<Message, { kind: "unaccounted" | "superseded" | "remaining" }>,
 ): void {
   writer.u8(part.everything ? 1 : 0);
@@ -360,7 +360,7 @@ export function splitIntoParts(entries: readonly DirtyEntry[]): DirtyEntry[][] {
   return [...parts, part];
 }
 
-function writeNames(writer: RecordWriter, names: readonly TypedName[]): void {
+function writeNames(writer: WireWriter, names: readonly TypedName[]): void {
   writer.u16(names.length);
   for (const { type, name } of names) {
     writer.u8(type);
@@ -371,25 +371,22 @@ function writeNames(writer: RecordWriter, names: readonly TypedName[]): void {
 
 /** Decodes all messages of a record. Their byte strings are views into it. */
 export function decodeRecord(record: Uint8Array): Result<readonly Message[], string> {
-  const reader = new RecordReader(record);
+  const reader = new WireReader(Buffer.from(record.buffer, record.byteOffset, record.byteLength));
   const messages: Message[] = [];
-  try {
-    while (!reader.isAtEnd) messages.push(readMessage(reader));
-  } catch (thrown) {
-    if (thrown instanceof Malformed) return err(thrown.message);
-    throw thrown;
+  while (!reader.isAtEnd) {
+    const kind = KINDS[reader.u8()];
+    if (kind === undefined) return err("unknown message type");
+    messages.push(readMessage(reader, kind));
+    if (reader.error !== null) return err(reader.error);
   }
   return ok(messages);
 }
 
-function readMessage(reader: RecordReader): Message {
-  const kind = KINDS[reader.u8()];
+function readMessage(reader: WireReader, kind: Message["kind"]): Message {
   if (isSpaceKind(kind)) return readSpaceMessage(reader, kind);
   if (isVerifyKind(kind)) return readVerifyMessage(reader, kind);
   if (isBackfillKind(kind)) return readBackfillMessage(reader, kind);
   switch (kind) {
-    case undefined:
-      throw new Malformed("unknown message type");
     case "hello":
     case "welcome":
       return { kind, version: reader.u16(), trees: reader.u8() };
@@ -407,7 +404,7 @@ function readMessage(reader: RecordReader): Message {
         kind,
         ...location,
         offsetBytes: reader.integer(0),
-        bytes: reader.bytes(BLOCK_BYTES),
+        bytes: reader.long(0, BLOCK_BYTES),
       };
     }
     case "fileEnd":
@@ -415,22 +412,22 @@ function readMessage(reader: RecordReader): Message {
       return { kind, ...readLocation(reader), meta: readMeta(reader) };
     case "answer": {
       const isMissing = reader.u8() === 1;
-      return { kind, isMissing, verdicts: reader.bytes(NAMES_MAX) };
+      return { kind, isMissing, verdicts: reader.long(0, NAMES_MAX) };
     }
     case "listed": {
       const isMissing = reader.u8() === 1;
-      const verdicts = reader.bytes(LIST_ENTRIES_MAX);
+      const verdicts = reader.long(0, LIST_ENTRIES_MAX);
       const extraNames = readMany(reader, EXTRA_NAMES_MAX, readTypedName);
       return { kind, isMissing, verdicts, extraNames, omittedExtraNames: reader.u32() };
     }
     case "compared":
-      return { kind, result: Buffer.from(reader.bytes(RESULT_BYTES_MAX)).toString("utf8") };
+      return { kind, result: reader.long(0, RESULT_BYTES_MAX).toString("utf8") };
     case "passDone":
       return { kind, dropped: reader.u32() };
     case "fault": {
       const location = readLocation(reader);
       const errno = reader.u32();
-      const operation = Buffer.from(reader.bytes(OPERATION_BYTES_MAX)).toString("latin1");
+      const operation = reader.long(0, OPERATION_BYTES_MAX).toString("latin1");
       return { kind, ...location, errno, operation };
     }
     case "remove":
@@ -474,47 +471,45 @@ function readMessage(reader: RecordReader): Message {
   }
 }
 
-function readMove(reader: RecordReader): SourceMessage {
+function readMove(reader: WireReader): SourceMessage {
   const location = readLocation(reader);
-  const to = reader.bytes(PATH_BYTES_MAX);
+  const to = reader.long(0, PATH_BYTES_MAX);
   if (to.length === 0 || location.path.length === 0 || !isRelativePath(to)) {
-    throw new Malformed("rename with an empty path");
+    reader.fail("rename with an empty path");
   }
   return { kind: "move", ...location, to };
 }
 
-function readList(reader: RecordReader, kind: "list" | "names"): SourceMessage {
+function readList(reader: WireReader, kind: "list" | "names"): SourceMessage {
   const location = readLocation(reader);
   const flags = reader.u8();
-  if (flags > 3) throw new Malformed("unknown list flags");
+  if (flags > 3) reader.fail("unknown list flags");
   const [begins, ends] = [(flags & 1) !== 0, (flags & 2) !== 0];
   if (kind === "names") {
     const names = readMany(reader, NAMES_MAX, readTypedName);
     return { kind, ...location, begins, ends, names };
   }
-  const compare = reader.u8();
-  if (compare !== COMPARE.content && compare !== COMPARE.existence) {
-    throw new Malformed("unknown comparison method");
-  }
+  const method = reader.u8();
+  const compare = method === COMPARE.existence ? method : COMPARE.content;
+  if (compare !== method) reader.fail("unknown comparison method");
   const entries = readMany(reader, LIST_ENTRIES_MAX, readEntry);
   return { kind, ...location, begins, ends, compare, entries };
 }
 
-function readTypedName(reader: RecordReader): TypedName {
+function readTypedName(reader: WireReader): TypedName {
   const type = reader.u8();
   const name = reader.raw(reader.u8());
-  if (!isName(name)) throw new Malformed("invalid file name");
+  if (!isName(name)) reader.fail("invalid file name");
   return { type, name };
 }
 
 const text = (value: string): Buffer => Buffer.from(value).subarray(0, TEXT_BYTES_MAX);
-const readText = (reader: RecordReader): string =>
-  Buffer.from(reader.bytes(TEXT_BYTES_MAX)).toString("utf8");
+const readText = (reader: WireReader): string => reader.long(0, TEXT_BYTES_MAX).toString("utf8");
 
 /** Omits the inode numbers, which are local to each node. */
-function writeDirtyEntry(writer: RecordWriter, entry: DirtyEntry): void {
+function writeDirtyEntry(writer: WireWriter, entry: DirtyEntry): void {
   writer.u8(entry.tree);
-  writer.bytes(entry.path);
+  writer.long(entry.path);
   writer.u8((entry.listing ? 1 : 0) | (entry.subtree ? 2 : 0));
   writer.u16(countOf(entry.ranges));
   for (const { startBytes, endBytes } of eachRange(entry.ranges)) {
@@ -523,10 +518,10 @@ function writeDirtyEntry(writer: RecordWriter, entry: DirtyEntry): void {
   }
 }
 
-function readDirtyEntry(reader: RecordReader): DirtyEntry {
+function readDirtyEntry(reader: WireReader): DirtyEntry {
   const location = readLocation(reader);
   const flags = reader.u8();
-  if (flags > 3) throw new Malformed("unknown path flags");
+  if (flags > 3) reader.fail("unknown path flags");
   const ranges = readMany(reader, ENTRY_RANGES_MAX, readSpan);
   const [listing, subtree] = [(flags & 1) !== 0, (flags & 2) !== 0];
   return {
@@ -539,25 +534,25 @@ function readDirtyEntry(reader: RecordReader): DirtyEntry {
   };
 }
 
-function readSpan(reader: RecordReader): ByteRange {
+function readSpan(reader: WireReader): ByteRange {
   const startBytes = reader.integer(0);
   const endBytes = reader.integer(startBytes);
   const isEnd = endBytes === Number.MAX_SAFE_INTEGER;
   return { startBytes, endBytes: isEnd ? Number.POSITIVE_INFINITY : endBytes };
 }
 
-function writeItem(writer: RecordWriter, item: RangeItem): void {
+function writeItem(writer: WireWriter, item: RangeItem): void {
   writer.integer(item.offsetBytes);
   writer.integer(item.lengthBytes);
   writer.u8(item.hash === null ? 0 : 1);
   if (item.hash !== null) writer.raw(item.hash);
 }
 
-function readItem(reader: RecordReader): RangeItem {
+function readItem(reader: WireReader): RangeItem {
   const offsetBytes = reader.integer(0);
   const lengthBytes = reader.integer(1);
   const hash = reader.u8() === 0 ? null : reader.raw(HASH_BYTES);
-  if (hash !== null && lengthBytes > BLOCK_BYTES) throw new Malformed("block too long");
-  if (!Number.isSafeInteger(offsetBytes + lengthBytes)) throw new Malformed("range out of bounds");
+  if (hash !== null && lengthBytes > BLOCK_BYTES) reader.fail("block too long");
+  if (!Number.isSafeInteger(offsetBytes + lengthBytes)) reader.fail("range out of bounds");
   return { offsetBytes, lengthBytes, hash };
 }

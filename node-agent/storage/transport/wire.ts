@@ -98,6 +98,12 @@ export class WireWriter {
     this.#length = this.#buffer.writeUInt32LE(value - high * TWO_32, this.#length);
     this.#length = this.#buffer.writeInt32LE(high, this.#length);
   }
+  /** A safe integer of either sign, as an IEEE 754 double. */
+  integer(value: number): void {
+    assert(Number.isSafeInteger(value), "an integer field is a safe integer");
+    this.#reserve(8);
+    this.#length = this.#buffer.writeDoubleLE(value, this.#length);
+  }
   raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#buffer.set(bytes, this.#length);
@@ -159,7 +165,7 @@ export class WireReader {
   readonly #bytes: Buffer;
   readonly #end: number;
   #at: number;
-  #isValid = true;
+  #error: string | null = null;
 
   constructor(bytes: Buffer, at = 0, end = bytes.length) {
     this.#bytes = bytes;
@@ -168,7 +174,11 @@ export class WireReader {
   }
 
   get isValid(): boolean {
-    return this.#isValid;
+    return this.#error === null;
+  }
+  /** The reason for the first failure. */
+  get error(): string | null {
+    return this.#error;
   }
   get isAtEnd(): boolean {
     return this.#at === this.#end;
@@ -176,8 +186,8 @@ export class WireReader {
   get remaining(): number {
     return this.#end - this.#at;
   }
-  fail(): void {
-    this.#isValid = false;
+  fail(reason = "invalid value"): void {
+    this.#error ??= reason;
   }
 
   u8(): number {
@@ -202,6 +212,12 @@ export class WireReader {
     const value = this.#bytes.readUInt32LE(at) + this.#bytes.readInt32LE(at + 4) * TWO_32;
     return this.#safe(value);
   }
+  integer(min: number): number {
+    if (!this.#has(8)) return 0;
+    const value = this.#bytes.readDoubleLE(this.#advance(8));
+    if (value < min) this.fail("invalid number");
+    return this.#safe(value);
+  }
   raw(length: number): Buffer {
     if (!this.#has(length)) return EMPTY;
     const at = this.#advance(length);
@@ -218,14 +234,14 @@ export class WireReader {
 
   #bounded(length: number, min: number, max: number): Buffer {
     if (length < min || length > max) {
-      this.fail();
+      this.fail("invalid field length");
       return EMPTY;
     }
     return this.raw(length);
   }
   #has(bytes: number): boolean {
-    if (this.#isValid && this.#end - this.#at >= bytes) return true;
-    this.#isValid = false;
+    if (this.#error === null && this.#end - this.#at >= bytes) return true;
+    this.fail("truncated message");
     return false;
   }
   #advance(bytes: number): number {
@@ -235,7 +251,7 @@ export class WireReader {
   }
   #safe(value: number): number {
     if (Number.isSafeInteger(value)) return value;
-    this.#isValid = false;
+    this.fail("invalid number");
     return 0;
   }
 }

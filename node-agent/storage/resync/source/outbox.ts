@@ -5,6 +5,7 @@
  */
 
 import type { RecordChannel } from "../../transport/record-channel.ts";
+import { WireWriter } from "../../transport/wire.ts";
 import { Stop } from "../abort-run.ts";
 import { RECORD_BYTES_MAX, type ResyncClock } from "../resync.ts";
 import {
@@ -14,7 +15,6 @@ import {
   type TargetMessage,
   writeMessage,
 } from "../wire.ts";
-import { RecordWriter } from "../wire-bytes.ts";
 import { HASH_BYTES, NAME_BYTES_MAX } from "../wire-entry.ts";
 import type { Bandwidth } from "./bandwidth.ts";
 import type { Pacer } from "./pacer.ts";
@@ -55,7 +55,7 @@ export type OutboxOptions = {
 
 export class Outbox {
   readonly #options: OutboxOptions;
-  readonly #writer = new RecordWriter(RECORD_BYTES_MAX);
+  readonly #writer = new WireWriter(RECORD_BYTES_MAX);
   #pending: Pending[] = [];
   #requests = 0;
   #responseBytes = 0;
@@ -127,7 +127,8 @@ export class Outbox {
   #flush(): void {
     this.#stopIfCancelled();
     if (this.#writer.length === 0) return;
-    const record = this.#writer.take();
+    const record = this.#writer.written;
+    this.#writer.clear();
     this.#options.channel.send(record);
     this.countSent(record.length);
   }

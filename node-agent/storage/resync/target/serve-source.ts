@@ -1,11 +1,11 @@
 /** The target's end of the channel: handles the source's messages in order; reports failures. */
 import { bootMs } from "../../../platform/linux/clock.ts";
 import { ChannelClosed, type RecordChannel } from "../../transport/record-channel.ts";
+import { WireWriter } from "../../transport/wire.ts";
 import { Stop } from "../abort-run.ts";
 import { RECORD_BYTES_MAX } from "../resync.ts";
 import { FileFailure } from "../tree.ts";
 import { decodeRecord, type Message, type TargetMessage, writeMessage } from "../wire.ts";
-import { RecordWriter } from "../wire-bytes.ts";
 
 const POLL_MS = 200;
 const BATCH_BYTES = 4 * 1024 * 1024;
@@ -18,7 +18,7 @@ type Ports = { readonly channel: RecordChannel; readonly isCancelled: () => bool
 
 export class SourceConnection {
   readonly #ports: Ports;
-  readonly #writer = new RecordWriter(RECORD_BYTES_MAX);
+  readonly #writer = new WireWriter(RECORD_BYTES_MAX);
 
   constructor(ports: Ports) {
     this.#ports = ports;
@@ -35,8 +35,9 @@ export class SourceConnection {
   }
 
   send(message: TargetMessage): void {
+    this.#writer.clear();
     writeMessage(this.#writer, message);
-    this.#ports.channel.send(this.#writer.take());
+    this.#ports.channel.send(this.#writer.written);
   }
 
   #receiveBatch(): Message[] {
