@@ -1,10 +1,11 @@
 /** Reads what `--template`, `--module` and `--install` name, and what a project needs to know of it. */
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { portsVariableOf, servicePortsOf } from "#model/health/probe-plan.ts";
+import { servicePortsOf } from "#model/health/probe-plan.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 import { whyNotOn } from "#model/module/systems.ts";
+import { settingText } from "#model/module/variables.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import { decodeText } from "#model/module-file/decode-text.ts";
 import { formatModuleError, loadModule } from "#model/module-file/load-module.ts";
@@ -57,7 +58,7 @@ function portsOf(file: string, config: ModuleConfig): number[] {
       check.kind === "tcp" && own.includes(check.addr) ? check.port : [],
     ),
   ];
-  if (implied.length > 0 && !portsVariableOf(config)) return [...new Set(implied)];
+  if (implied.length > 0 && !settingText(config, "SERVICE_PORTS")) return [...new Set(implied)];
   throw new CliError(
     EXIT.usage,
     `${file}: ${declared.error}`,

@@ -7,7 +7,7 @@ import {
   type ClusterSettings,
 } from "../contract/cluster/configuration.ts";
 import type { ModuleConfig } from "../module/config.ts";
-import { PORTS } from "../module/value-type.ts";
+import { parseSetting } from "../module/variables.ts";
 import { virtualAddressesOf } from "../module/vips.ts";
 import type { ModuleId, NodeId } from "../shared/ids.ts";
 import { err, ok, type Result } from "../shared/result.ts";
@@ -15,15 +15,11 @@ import { err, ok, type Result } from "../shared/result.ts";
 /** A shorter failure may be a lost packet, or a stop that the prober has not learned of yet. */
 export const FAILED_AFTER_MS = 3_000;
 
-/** The ports are a user variable: 0.2.0 rejects new attributes, and `<service ports>` filters. */
-export const portsVariableOf = ({ user }: ModuleConfig): string | undefined =>
-  user?.vars.find(({ name }) => name === "SERVICE_PORTS")?.value;
-
 export function servicePortsOf(config: ModuleConfig): Result<readonly number[], string> {
-  const text = portsVariableOf(config);
-  const ports = text === undefined ? ok(config.service.ports) : PORTS.parse(text);
-  if (!ports.ok) return err(`SERVICE_PORTS ${ports.error}`);
-  return ports.value.length > 0 ? ports : err("the module declares no service ports");
+  const setting = parseSetting(config, "SERVICE_PORTS");
+  if (!setting.ok) return err(`SERVICE_PORTS ${setting.error}`);
+  const ports = setting.value ?? config.service.ports;
+  return ports.length > 0 ? ok(ports) : err("the module declares no service ports");
 }
 
 export type ProbeAddress = {

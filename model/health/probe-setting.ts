@@ -1,11 +1,10 @@
 /** Checks that a module switches over on a failed probe, and tells the user how to enable that. */
 import type { ProbeSwitchoverFacts } from "../contract/agent/report.ts";
 import type { ModuleConfig } from "../module/config.ts";
-import { ON_OFF } from "../module/value-type.ts";
+import { parseSetting } from "../module/variables.ts";
 import type { ModuleId } from "../shared/ids.ts";
 import { servicePortsOf } from "./probe-plan.ts";
 
-/** A user variable, because earlier releases reject unknown XML attributes. */
 const VARIABLE = "PROBE_SWITCHOVER";
 const PARAMETER = "probe_switchover";
 
@@ -37,8 +36,7 @@ export function missingProbeSetting(
   template: string | null,
 ): ProbeSwitchoverFacts | null {
   const ports = servicePortsOf(config);
-  const value = config.user?.vars.find(({ name }) => name === VARIABLE)?.value;
-  const setting = ON_OFF.parse(value ?? "off");
+  const setting = parseSetting(config, VARIABLE);
   const needsSetting = config.mode === "mirror" && !(setting.ok && setting.value);
   if (ports.ok && !needsSetting) return null;
   const cause = `${VARIABLE} ${setting.ok ? "is off" : setting.error}`;

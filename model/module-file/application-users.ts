@@ -1,6 +1,6 @@
 /** Finds the accounts that a module runs programs as. Only they and root may use its files. */
+import { settingOf } from "../module/variables.ts";
 
-/** A user variable, because 0.2.0 rejects new XML attributes. */
 export const USERS_VARIABLE = "APPLICATION_USERS";
 
 const USERS_MAX = 32;
@@ -54,10 +54,9 @@ export function applicationUsers(
   variables: readonly Variable[],
 ): readonly string[] {
   const code = texts.join("\n").replace(/(?<=^|\s)#.*|\\\r?\n/gmu, " ");
-  const declared = variables.find(({ name }) => name === USERS_VARIABLE)?.value ?? "";
   const values = Map.groupBy([...variables, ...valuesIn(code)], ({ name }) => name);
   const found = new Set([
-    ...declared.split(/[\s,]+/u),
+    ...settingOf({ user: { vars: variables } }, USERS_VARIABLE),
     ...[...code.matchAll(COMMAND)].flatMap(
       ([, command = "", rest = ""]) => userOf(command, argumentsOf(rest)) ?? [],
     ),

@@ -6,6 +6,7 @@ import {
   type Support,
 } from "./elements/element.ts";
 import { SAFE } from "./elements/service.ts";
+import { SETTINGS } from "./elements/settings.ts";
 
 const SUPPORT_MARKS: Readonly<Record<Support, string>> = {
   acted: "yes",
@@ -21,6 +22,7 @@ export function referenceDocument(): string {
     INTRODUCTION,
     "## userconfig.xml",
     ...listElements(SAFE).map(describeElement),
+    describeSettings(),
     RULES,
     "## cluster.xml",
     ...listElements(CLUSTER).map(describeElement),
@@ -44,6 +46,21 @@ function describeAttribute(attribute: AnyAttribute): string {
   const mark = `${SUPPORT_MARKS[support]}${why === "" ? "" : `: ${why}`}`;
   const cells = [`\`${name}\``, type.description, describeDefault(attribute), mark, description];
   return `| ${cells.map(escapeCell).join(" | ")} |`;
+}
+
+function describeSettings(): string {
+  const rows = Object.entries(SETTINGS).map(([name, { type, defaultText, description }]) => {
+    const cells = [`\`${name}\``, type.description, defaultText ?? "", description];
+    return `| ${cells.map(escapeCell).join(" | ")} |`;
+  });
+  return `### Settings in variables
+
+Mirrorfarm itself reads these variables of \`<user>\`, as in \`<var name="SERVICE_PORTS" value="80,443"/>\`.
+An invalid value or a misspelled name gets a warning instead of an error, because a script may use the variable too.
+
+| Variable | Value | Default | Meaning |
+|---|---|---|---|
+${rows.join("\n")}`;
 }
 
 /** In Markdown, `|` would end the cell and `<` would start an HTML tag. */

@@ -1,7 +1,7 @@
 /** The closest known word for a "did you mean" hint; null if none is close. */
-export function nearestWord(input: string, known: readonly string[]): string | null {
-  // Allow one typo in a short word and up to three in a long one.
-  const distanceMax = Math.min(3, Math.max(1, Math.floor(input.length / 3)));
+export function nearestWord(input: string, known: readonly string[], typosMax = 3): string | null {
+  // Allow one typo in a short word and more in a long one.
+  const distanceMax = Math.min(typosMax, Math.max(1, Math.floor(input.length / 3)));
   if (input.length > WORD_LENGTH_MAX) return null;
   let nearest: string | null = null;
   let best = distanceMax + 1;

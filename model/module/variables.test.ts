@@ -3,7 +3,7 @@ import { watchSettingsOf } from "../protect/watch-settings.ts";
 import { unwrap } from "../testing/unwrap.ts";
 import { type Parameter, parseValue } from "./parameters/declarations.ts";
 import { parseUserConfig } from "./parse-user-config.ts";
-import { isSwitchedOn } from "./variables.ts";
+import { settingOf } from "./variables.ts";
 
 const parse = (name: string, value: string) =>
   unwrap(
@@ -14,8 +14,15 @@ const parse = (name: string, value: string) =>
 
 test.each(["on", "On", "yes", " true "])("%j turns a variable on", (value) => {
   const { config, warnings } = parse("VHOST_UNITS", value);
-  expect([isSwitchedOn(config, "VHOST_UNITS"), warnings]).toEqual([true, []]);
+  expect([settingOf(config, "VHOST_UNITS"), warnings]).toEqual([true, []]);
 });
+
+test.each(["SERVICE", "SERVICE_HOST", "constructor"])(
+  "a script's own %s gets no warning",
+  (name) => {
+    expect(parse(name, "x").warnings).toEqual([]);
+  },
+);
 
 test("the watch's settings may have another case and repeated slashes", () => {
   expect(watchSettingsOf(parse("PATH_WATCH", "Alert").config).mode).toBe("alert");
@@ -24,6 +31,11 @@ test("the watch's settings may have another case and repeated slashes", () => {
 
 test.each([
   ["SEND_FROM_VIP", "1", "on"],
+  ["PROBE_SWITCHOVER", "maybe", "neither on nor off"],
+  ["SERVICE_PORTS", "http", "80,443"],
+  ["VHOST_UNIT", "on", "did you mean the setting VHOST_UNITS?"],
+  ["send_from_vip", "on", "did you mean the setting SEND_FROM_VIP?"],
+  ["REBUILT_DIRECTORIES", "/etc/a;/etc/b", "with commas"],
   ["PATH_WATCH", "alrt", "alert, warn, off"],
   ["IGNORED_PATHS", "/srv/a /srv/b", "with commas"],
   ["IGNORED_PATHS", "/srv/a, srv/b", "not absolute"],

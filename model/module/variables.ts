@@ -1,10 +1,26 @@
-/** Settings that are `<var>` elements, because earlier releases reject unknown XML attributes. */
-import type { ModuleConfig } from "./config.ts";
-import { ON_OFF, oneOf } from "./value-type.ts";
+/** Reads the settings of elements/settings.ts from a module's variables. */
+import { ok, type Result } from "../shared/result.ts";
+import type { UserConfig } from "./config.ts";
+import { SETTINGS, type Setting, type SettingName } from "./elements/settings.ts";
 
-export const WATCH_MODE = oneOf("alert", "warn", "off");
+type Module = { readonly user: Pick<UserConfig, "vars"> | null };
+type Values = { [N in SettingName]: ReturnType<(typeof SETTINGS)[N]["absent"]> };
+const TABLE: { [N in SettingName]: Setting<Values[N]> } = SETTINGS;
 
-export function isSwitchedOn({ user }: Pick<ModuleConfig, "user">, variable: string): boolean {
-  const setting = ON_OFF.parse(user?.vars.find(({ name }) => name === variable)?.value ?? "off");
-  return setting.ok && setting.value;
+/** The value as written; undefined if the module does not set it. */
+export const settingText = ({ user }: Module, name: SettingName): string | undefined =>
+  user?.vars.find((variable) => variable.name === name)?.value;
+
+export function parseSetting<N extends SettingName>(
+  module: Module,
+  name: N,
+): Result<Values[N], string> {
+  const text = settingText(module, name);
+  return text === undefined ? ok(TABLE[name].absent()) : TABLE[name].type.parse(text);
+}
+
+/** An invalid value, which validation warns of, counts as absent. */
+export function settingOf<N extends SettingName>(module: Module, name: N): Values[N] {
+  const parsed = parseSetting(module, name);
+  return parsed.ok ? parsed.value : TABLE[name].absent();
 }

@@ -2,7 +2,7 @@
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { Survey, type SurveyQuestion } from "#model/contract/protect/inspection.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
-import { isSwitchedOn } from "#model/module/variables.ts";
+import { settingOf } from "#model/module/variables.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { askNode } from "../diagnostics/ask-nodes.ts";
 
@@ -27,11 +27,11 @@ export async function releaseRefusal(
       ),
       `upgrade ${old.id} first, or ${alternative}`,
     );
-  if (isSwitchedOn(config, "VHOST_UNITS"))
+  if (settingOf(config, "VHOST_UNITS"))
     return refuse("a host name for the units", "leave hostname empty");
-  if (isSwitchedOn(config, "SEND_FROM_VIP"))
+  if (settingOf(config, "SEND_FROM_VIP"))
     return refuse("sending from the virtual IP", "set source_address=off");
-  const declared = config.user?.vars.find(({ name }) => name === "REPLICATED_FILES")?.value;
+  const declared = settingOf(config, "REPLICATED_FILES").join();
   if (declared) {
     const alternative = "leave the file out (in a ready module: --set replicate_config=off)";
     return refuse(`the single file ${declared}`, alternative);

@@ -1,5 +1,5 @@
 import type { ModuleConfig } from "#model/module/config.ts";
-import { splitList } from "#model/module/parameters/declarations.ts";
+import { settingOf } from "#model/module/variables.ts";
 import type { InstalledModule } from "#model/protect/plan-protection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
@@ -16,7 +16,7 @@ export const replicatedPathsOf = (config: ModuleConfig): string[] =>
   config.mode === "mirror" ? (config.rfs?.replicated ?? []).map(({ dir }) => dir) : [];
 
 function unitsOf({ user, errd }: ModuleConfig): string[] {
-  const listed = splitList(user?.vars.find(({ name }) => name === "SERVICES")?.value ?? "");
+  const listed = settingOf({ user }, "SERVICES");
   const watched = (errd?.procs ?? []).filter(({ isService }) => isService).map(({ name }) => name);
   return [...listed, ...watched].map((name) =>
     /\.(?:service|socket|timer|path|target)$/u.test(name) ? name : `${name}.service`,

@@ -5,11 +5,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ModuleReport, ProbeSwitchoverFacts } from "#model/contract/agent/report.ts";
-import { portsVariableOf, servicePortsOf } from "#model/health/probe-plan.ts";
+import { servicePortsOf } from "#model/health/probe-plan.ts";
 import { missingProbeSetting } from "#model/health/probe-setting.ts";
 import { PROBE_UNCONFIRMED } from "#model/health/probe-switchover.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { PortScope } from "#model/module/port-scope.ts";
+import { settingText } from "#model/module/variables.ts";
 import { TEMPLATE_PATH } from "#model/module-file/templates.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { err } from "#model/shared/result.ts";
@@ -216,7 +217,7 @@ function requestCheckers(
   config: ModuleConfig,
   context: CommandContext,
 ): readonly PolledChecker[] | null {
-  if (portsVariableOf(config) === undefined) return null;
+  if (settingText(config, "SERVICE_PORTS") === undefined) return null;
   return config.checks
     .filter(({ when }) => when === "prim" || when === "both")
     .flatMap((check) => {

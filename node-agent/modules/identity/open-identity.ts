@@ -1,5 +1,5 @@
 import type { ModuleConfig } from "#model/module/config.ts";
-import { isSwitchedOn } from "#model/module/variables.ts";
+import { settingOf } from "#model/module/variables.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import type { ModuleState } from "#model/states/lifecycle.ts";
 import { unitCgroups } from "../processes/unit-cgroups.ts";
@@ -31,7 +31,7 @@ export type IdentityParts = {
 /** Up to 0.3.0, `one_side` kept the node's address, which a remote firewall may require. */
 export const sourceAddressesOf = (config: ModuleConfig): string[] =>
   virtualAddressesOf(config)
-    .filter(({ where }) => where === "one_side" && isSwitchedOn(config, "SEND_FROM_VIP"))
+    .filter(({ where }) => where === "one_side" && settingOf(config, "SEND_FROM_VIP"))
     .map(({ addr }) => addr);
 
 export function openIdentity(options: Options): IdentityParts {

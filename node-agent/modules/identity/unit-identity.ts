@@ -17,7 +17,7 @@ import {
 import { basename, dirname, join } from "node:path";
 import { isActive } from "#model/checking/watches.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
-import { isSwitchedOn } from "#model/module/variables.ts";
+import { settingOf } from "#model/module/variables.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { isServing, type ModuleState } from "#model/states/lifecycle.ts";
@@ -58,7 +58,7 @@ type Identity = { readonly name: string | null; readonly script: string | null }
 const NONE: Identity = { name: null, script: null };
 
 /** Up to 0.3.0, `<vhost>` did not reach units, which may have stored data under the node's name. */
-export const namesUnits = (config: ModuleConfig): boolean => isSwitchedOn(config, "VHOST_UNITS");
+export const namesUnits = (config: ModuleConfig): boolean => settingOf(config, "VHOST_UNITS");
 
 export class UnitIdentity {
   readonly #options: Options;

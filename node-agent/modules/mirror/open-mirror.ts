@@ -10,6 +10,7 @@
 import { join } from "node:path";
 import { addressMoverOf, type ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
+import { settingOf } from "#model/module/variables.ts";
 import { checkTimers, TIMER_PROFILES, timersFromHeart } from "#model/quorum/timers.ts";
 import type { NodeConfig } from "#model/quorum/types.ts";
 import type { NodeId, UnixMs } from "#model/shared/ids.ts";
@@ -23,11 +24,7 @@ import type { ModuleMemory } from "../../platform/module-memory.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import type { EngineEvent, ReplicationEngine } from "../../storage/engine-port.ts";
 import { encodeExclusion } from "../../storage/exclusions.ts";
-import {
-  declaredFiles,
-  pathsInVariable,
-  ReplicatedPaths,
-} from "../../storage/files/replicated-paths.ts";
+import { ReplicatedPaths } from "../../storage/files/replicated-paths.ts";
 import type { Survivor } from "../../storage/process/survivor-port.ts";
 import { type ModulePorts, openParts } from "../lifecycle/module-ports.ts";
 import { Service } from "../lifecycle/service.ts";
@@ -38,7 +35,6 @@ import type { CopyState, SingleFiles } from "./data/single-files.ts";
 import type { MirrorMachine } from "./machine-ports.ts";
 import { LifeCycleWord } from "./quorum/life-cycle-word.ts";
 import { MirrorModule } from "./quorum/mirror-module.ts";
-
 import type { Witness } from "./quorum/witness.ts";
 
 export type MirrorPorts = ModulePorts & {
@@ -103,12 +99,13 @@ export function openMirror(
   const lifeCycle = new LifeCycleWord(cell.buffer);
   const { machine } = ports;
   const isFile = machine.isSingleFile ?? (() => false);
-  const paths = new ReplicatedPaths(folder, treesOf(config), declaredFiles(config), isFile);
+  const declared = settingOf(config, "REPLICATED_FILES");
+  const paths = new ReplicatedPaths(folder, treesOf(config), declared, isFile);
   paths.findFiles([]);
   const trees = paths.directories;
   const isMovedByNode = quorum.value.addressMovedBy === "nodes";
   const { containment, parts } = openParts(ports, installed, folder, trees, isMovedByNode);
-  const rebuilt = pathsInVariable(config, "REBUILT_DIRECTORIES").flatMap((path) => [
+  const rebuilt = settingOf(config, "REBUILT_DIRECTORIES").flatMap((path) => [
     path,
     storeOf(folder, path),
   ]);

@@ -1,17 +1,6 @@
 /** Maps a module's `<replicated>` paths to the directories that the engine replicates. */
-import type { MirrorConfig } from "#model/module/config.ts";
 import { storeOf } from "../../platform/file-stores.ts";
 import type { ReplicatedTree } from "../engine-port.ts";
-
-/** The paths in a user variable. Earlier releases would reject a new XML attribute. */
-export function pathsInVariable(config: Pick<MirrorConfig, "user">, variable: string): string[] {
-  const listed = config.user?.vars.find(({ name }) => name === variable)?.value ?? "";
-  return listed.split(",").map((path) => path.trim().replace(/\/+$/, ""));
-}
-
-/** The paths that are files even if they exist on neither node. */
-export const declaredFiles = (config: MirrorConfig): string[] =>
-  pathsInVariable(config, "REPLICATED_FILES");
 
 export type FileCandidate = {
   /** The module's state folder. */

@@ -4,6 +4,7 @@ import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isNodeFile } from "#model/directories/single-file.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
+import { settingOf } from "#model/module/variables.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { getxattr, O_ACCMODE, O_RDONLY } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
@@ -20,7 +21,6 @@ import {
   statOf,
   UnsuitableFile,
 } from "./file-version.ts";
-import { declaredFiles } from "./replicated-paths.ts";
 
 const SQLITE_HEADER = "SQLite format 3\0";
 /** A program that saves a file closes it sooner. */
@@ -72,7 +72,7 @@ export async function checkSingleFiles(config: ModuleConfig): Promise<string | n
   if (config.mode !== "mirror") return null;
   if ((config.rfs?.replicated.length ?? 0) > TREES_MAX)
     return `a module can replicate ${TREES_MAX} paths: replace some files with their directory`;
-  const declared = declaredFiles(config);
+  const declared = settingOf(config, "REPLICATED_FILES");
   for (const { dir: path, toCheck, notReplicated } of config.rfs?.replicated ?? []) {
     if (findOwnMount(readMounts(), path) !== null) continue;
     const target = await stat(path).catch(() => null);

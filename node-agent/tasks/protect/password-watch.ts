@@ -3,7 +3,7 @@
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { isInside } from "#model/module/directory.ts";
-import { isSwitchedOn } from "#model/module/variables.ts";
+import { settingOf } from "#model/module/variables.ts";
 import { differingUsers, passwordProblem, SHADOW } from "#model/protect/compare-passwords.ts";
 import { watchSettingsOf } from "#model/protect/watch-settings.ts";
 import { areEqual } from "#model/shared/equal.ts";
@@ -22,7 +22,7 @@ type Host = { readonly modules: ReadonlyMap<ModuleId, HostedModule>; reportSoon(
 function isWatched({ installed: { config } }: HostedMirror): boolean {
   const { mode, ignored } = watchSettingsOf(config);
   const isIgnored = ignored.some((path) => isInside(SHADOW, path));
-  return isSwitchedOn(config, "LOGIN_USERS") && mode !== "off" && !isIgnored;
+  return settingOf(config, "LOGIN_USERS") && mode !== "off" && !isIgnored;
 }
 
 export class PasswordWatch implements NodeTask {
