@@ -16,7 +16,6 @@ import type { NewEvent } from "../state/event-log.ts";
 import { indexInstance } from "../state/instance-index.ts";
 import { EVERYWHERE, type ReportRecord } from "../state/records.ts";
 import { clusterTopic, nodeTopic } from "../state/signals.ts";
-import { peerVersionsFor } from "../state/versions/older-agents.ts";
 import { recordOutages } from "./outages/outage-records.ts";
 
 /** Report intervals during a transition and while idle. */
@@ -117,7 +116,6 @@ export async function processReport(
     commandsWaiting,
     pushUrl: cp.pushUrl,
     secondRegionUrl: cp.findSecondRegion && (await cp.findSecondRegion()),
-    ...(await peerVersionsFor(cp, cluster.value, nodeId, report.modules)),
   };
   return ok({ answer, before, isRepeated: sequenceGap(before, report) <= 0 });
 }

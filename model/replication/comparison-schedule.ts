@@ -21,10 +21,7 @@ export type ComparisonHistory = {
   readonly last: { readonly endedAtMs: UnixMs; readonly hasResult: boolean } | null;
 };
 
-/** A resync by a release before 0.4 may damage a copy, and cannot set a differing file aside. */
-export const mayDamageCopyInResync = (release: string): boolean => /^0\.[0-3]\./.test(release);
-
-/** When to compare the copies after an upgrade from such a release. An aborted comparison is
+/** When to compare the copies after an upgrade from before 0.4.0. An aborted comparison is
  * retried shortly after the secondary has attached again, or else in an hour. */
 export function upgradeCheckDueMs(
   attachedSinceMs: UnixMs,

@@ -1,4 +1,5 @@
 import { hostname } from "node:os";
+import { AGENT_CAPABILITIES } from "#model/contract/agent/capabilities.ts";
 import type { CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
 import { EVENTS_PER_REPORT_MAX, type NodeReport } from "#model/contract/agent/report.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
@@ -226,8 +227,10 @@ export class Agent {
     const modules = await this.#hosted.reports();
     const clock = client.clockOffset;
     const configurationVersion = this.#applier.newestVersion;
+    const { tasks = [] } = this.#parts;
     let report: NodeReport = {
       agentVersion: version,
+      capabilities: AGENT_CAPABILITIES.concat(tasks.flatMap((task) => task.capabilities ?? [])),
       bootId,
       instanceId,
       sentAtMs: nowUnixMs(),
@@ -245,8 +248,7 @@ export class Agent {
       links: this.#hosted.peerings.all.flatMap((peering) => peering.links()),
       events: [...events.take(EVENTS_PER_REPORT_MAX)],
     };
-    for (const task of this.#parts.tasks ?? [])
-      report = { ...report, ...task.nodeReport?.(report) };
+    for (const task of tasks) report = { ...report, ...task.nodeReport?.(report) };
     return report;
   }
 

@@ -67,10 +67,8 @@ export type Opened = {
   readonly dataIsEmpty: boolean;
   /** `changed`: a directory has offline changes (made while unmounted) that are not resynced. */
   readonly uncovered?: "unchanged" | "changed";
-  /** Supports snapshots. Absent in release 0.2.0, whose data process exits on an unknown call. */
-  readonly hasViews?: boolean;
-  /** Supports `archive`. Absent before release 0.4.0. */
-  readonly hasArchive?: boolean;
+  /** Read it with `dataCapabilities`, because a data process exits on an unknown call. */
+  readonly capabilities?: readonly string[];
 };
 
 export type ArchiveOptions = {

@@ -1,5 +1,6 @@
 /** The interface between the agent and the work that it does beside running modules. */
 
+import type { AgentCapability } from "#model/contract/agent/capabilities.ts";
 import type { NodeOrder, NodeRequest, Question } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport, NodeReport } from "#model/contract/agent/report.ts";
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
@@ -11,6 +12,7 @@ export type Handlers<Request extends NodeRequest> = {
 };
 
 export interface NodeTask {
+  readonly capabilities?: readonly AgentCapability[];
   /** Read-only requests from the control plane, unlike `orders`. */
   readonly questions?: Handlers<Question>;
   readonly orders?: Handlers<NodeOrder>;

@@ -1,4 +1,6 @@
 /** Turns a user's or a job's command into an operation. The caller has checked the role. */
+
+import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
@@ -116,10 +118,7 @@ async function observeNodes(
     reportsAside: (nodeId) =>
       nodes.some((node) => node.nodeId === nodeId && node.report?.aside !== undefined),
     canRepair: (nodeId) =>
-      nodes.some(
-        (node) =>
-          node.nodeId === nodeId && node.report?.replication?.comparison?.canRepair === true,
-      ),
+      listed.some(({ id, value }) => id === nodeId && agentSupports(value.report, "repair")),
     reportsCheckers: (nodeId) =>
       nodes.some((node) => node.nodeId === nodeId && node.report?.checkers !== undefined),
     problemsOf: (nodeId) => nodes.find((node) => node.nodeId === nodeId)?.report?.problems ?? [],

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import type {
   ClusterRequest,
   ClusterSettings,
@@ -125,12 +126,10 @@ async function olderAgentProblem(
   { settings, modules }: ClusterRecord,
 ): Promise<ApiFailure | null> {
   const mirrors = modules.filter(({ mode }) => mode === "mirror");
-  const older = (await cp.reports.list(settings.id)).find(({ id: nodeId, value }) =>
-    value.report.modules.some(
-      ({ moduleId, timers }) =>
-        timers === undefined &&
-        mirrors.some(({ id, nodes }) => id === moduleId && nodes.includes(nodeId)),
-    ),
+  const older = (await cp.reports.list(settings.id)).find(
+    ({ id: nodeId, value }) =>
+      !agentSupports(value.report, "liveTimers") &&
+      mirrors.some(({ nodes }) => nodes.includes(nodeId)),
   );
   if (older === undefined) return null;
   const text = `agent ${older.value.report.agentVersion} on ${older.id} cannot change its timer profile`;
@@ -239,20 +238,14 @@ export async function putModule(
     upload.nodes ??
     cluster?.modules.find(({ id }) => id === moduleId)?.nodes ??
     cluster?.settings.nodes.map(({ id }) => id);
-  const refusal = await systemRefusal(
-    cp,
-    clusterId,
-    nodes ?? [],
-    validated.value.refusals,
-    validated.value.hasSecrets,
-  );
+  const refusal = await systemRefusal(cp, clusterId, nodes ?? [], validated.value.refusals);
   if (refusal !== null) return err(refusal);
   const [address] = addressesOf(validated.value.config);
   const unreachable =
     cluster &&
     (await cloudArpRefusal(cp, cluster.settings, { moduleId, address, nodes: nodes ?? [] }));
   if (unreachable) return err(unreachable);
-  const tooOld = await releaseRefusal(cp, clusterId, nodes ?? [], validated.value.config);
+  const tooOld = await releaseRefusal(cp, clusterId, nodes ?? [], validated.value);
   if (tooOld !== null) return err(tooOld);
   return storeVersion(cp, clusterId, { ...upload, bytes: bytes.value }, validated.value);
 }

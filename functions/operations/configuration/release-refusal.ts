@@ -1,4 +1,6 @@
-/** An agent of 0.3.0 accepts a module that uses a feature of 0.4.0, and then runs it wrongly. */
+/** An older agent may accept a module that needs a capability which it lacks, and run it wrongly. */
+
+import { type AgentCapability, agentSupports } from "#model/contract/agent/capabilities.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { Survey, type SurveyQuestion } from "#model/contract/protect/inspection.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
@@ -6,40 +8,36 @@ import { settingOf } from "#model/module/variables.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { askNode } from "../diagnostics/ask-nodes.ts";
 
-const OLD_RELEASE = /^0\.[123]\./u;
 const SURVEY_MS_MAX = 5_000;
 
 export async function releaseRefusal(
   cp: ControlPlane,
   clusterId: string,
   nodes: readonly string[],
-  config: ModuleConfig,
+  { config, hasSecrets }: { readonly config: ModuleConfig; readonly hasSecrets?: boolean },
 ): Promise<ApiFailure | null> {
   const reports = (await cp.reports.list(clusterId)).filter(({ id }) => nodes.includes(id));
-  const old = reports.find(({ value }) => OLD_RELEASE.test(value.report.agentVersion));
-  if (old === undefined) return null;
-  const refuse = (feature: string, alternative: string): ApiFailure =>
-    failure(
-      "conflict",
-      `${old.id} runs Mirrorfarm ${old.value.report.agentVersion}, but ${feature} needs 0.4.0`.slice(
-        0,
-        900,
-      ),
-      `upgrade ${old.id} first, or ${alternative}`,
+  const refuse = (capability: AgentCapability, need: string, remedy: string): ApiFailure | null => {
+    const old = reports.find(({ value }) => !agentSupports(value.report, capability));
+    if (old === undefined) return null;
+    const text = `${old.id} runs Mirrorfarm ${old.value.report.agentVersion}, but ${need}`;
+    return failure("conflict", text.slice(0, 900), `upgrade ${old.id} first, or ${remedy}`);
+  };
+  const refuseFile = (path: string | undefined, remedy: string): ApiFailure | null =>
+    path ? refuse("singleFiles", `the single file ${path} needs 0.4.0`, remedy) : null;
+  const refusal =
+    (hasSecrets && refuse("secrets", "secret parameters need 0.3.0", "leave them out")) ||
+    (settingOf(config, "VHOST_UNITS") &&
+      refuse("identity", "a host name for the units needs 0.4.0", "leave hostname empty")) ||
+    (settingOf(config, "SEND_FROM_VIP") &&
+      refuse("identity", "sending from the virtual IP needs 0.4.0", "set source_address=off")) ||
+    refuseFile(
+      settingOf(config, "REPLICATED_FILES").join(),
+      "leave the file out (in a ready module: --set replicate_config=off)",
     );
-  if (settingOf(config, "VHOST_UNITS"))
-    return refuse("a host name for the units", "leave hostname empty");
-  if (settingOf(config, "SEND_FROM_VIP"))
-    return refuse("sending from the virtual IP", "set source_address=off");
-  const declared = settingOf(config, "REPLICATED_FILES").join();
-  if (declared) {
-    const alternative = "leave the file out (in a ready module: --set replicate_config=off)";
-    return refuse(`the single file ${declared}`, alternative);
-  }
-  const current = reports.find(({ value }) => !OLD_RELEASE.test(value.report.agentVersion));
-  const file =
-    current === undefined ? undefined : await findFile(cp, clusterId, current.id, config);
-  return file === undefined ? null : refuse(`the single file ${file}`, "replicate its directory");
+  const able = reports.filter(({ value }) => agentSupports(value.report, "singleFiles"));
+  if (refusal !== null || able[0] === undefined || able.length === reports.length) return refusal;
+  return refuseFile(await findFile(cp, clusterId, able[0].id, config), "replicate its directory");
 }
 
 /** Only a node knows which replicated paths are files. Undefined also if it does not answer. */

@@ -11,15 +11,9 @@ export async function systemRefusal(
   clusterId: string,
   nodes: readonly string[],
   refusals: SystemRefusals | undefined,
-  hasSecrets = false,
 ): Promise<ApiFailure | null> {
   for (const { id: nodeId, value } of await cp.reports.list(clusterId)) {
     if (!nodes.includes(nodeId)) continue;
-    const { agentVersion } = value.report;
-    if (hasSecrets && /^0\.[12]\./u.test(agentVersion)) {
-      const text = `${nodeId} runs Mirrorfarm ${agentVersion}, but secret parameters need 0.3.0`;
-      return failure("conflict", text, `upgrade ${nodeId}, then install the module again`);
-    }
     const isWindows = value.report.system === "windows";
     const reason = refusals?.[isWindows ? "windows" : "linux"] ?? null;
     if (reason === null) continue;

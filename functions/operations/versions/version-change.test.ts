@@ -80,8 +80,6 @@ test("a stop and start applies the pending version, and an older agent starts on
   expect(await startsOfNode1()).toEqual([]);
   await sendReport(node1, { state: "STOP", configurationVersion: 2 });
   expect(await startsOfNode1()).toMatchObject([{ applies: { version: 2 } }]);
-  const response = await sendReport(node2, { needsPeerVersion: true });
-  expect(response.json).toMatchObject({ peerVersions: [{ moduleId: "shop", version: 2 }] });
 });
 
 test("a node that an operator has stopped stays stopped", async () => {

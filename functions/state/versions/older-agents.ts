@@ -1,8 +1,7 @@
 /** Version checks that the control plane makes on behalf of agents that cannot make them. */
 import type { OperationStep } from "#model/contract/agent/commands.ts";
-import type { ModuleReport, NodeReportAnswer } from "#model/contract/agent/report.ts";
 import type { ControlPlane } from "../control-plane.ts";
-import { type ClusterRecord, EVERYWHERE, type ReportRecord } from "../records.ts";
+import { EVERYWHERE, type ReportRecord } from "../records.ts";
 import { archiveOn, moduleReportOf } from "./node-versions.ts";
 
 /** An older agent keeps its version number when the archive is unchanged, so the wait is bounded. */
@@ -33,25 +32,4 @@ export async function awaitsInstallation(
   if (archive !== undefined) return archive !== active.sha256;
   const hasConfiguration = record?.report.configurationVersion === cluster.version;
   return !hasConfiguration || cp.clock.nowMs() < step.updatedAtMs + INSTALL_MS_MAX;
-}
-
-/** The version that the node's older peer reported, for each mirror with `needsPeerVersion`. */
-export async function peerVersionsFor(
-  cp: ControlPlane,
-  cluster: ClusterRecord,
-  nodeId: string,
-  modules: readonly ModuleReport[],
-): Promise<Pick<NodeReportAnswer, "peerVersions">> {
-  const needingPeer = cluster.modules.filter(({ id }) =>
-    modules.some(({ moduleId, needsPeerVersion }) => moduleId === id && needsPeerVersion),
-  );
-  if (needingPeer.length === 0) return {};
-  const reports = await readReports(cp, cluster.settings.id);
-  const peerVersions = needingPeer.flatMap((active) => {
-    const peerId = active.nodes.find((node) => node !== nodeId) ?? "";
-    const version = moduleReportOf(reports.get(peerId), active.id)?.configurationVersion;
-    const sha256 = archiveOn({ cluster, reports }, active, peerId);
-    return version === undefined ? [] : [{ moduleId: active.id, version, sha256 }];
-  });
-  return { peerVersions };
 }

@@ -24,10 +24,6 @@ export function commonProtocol(
 export const isSupportedProtocol = (protocol: number): boolean =>
   commonProtocol({ oldest: protocol, newest: protocol }) !== null;
 
-/** The version to reply with, given the initiator's newest. The initiator may still reject it. */
-export const answerTo = (remoteNewest: number): number =>
-  Math.min(remoteNewest, SUPPORTED_PROTOCOLS.newest);
-
 /** An error message that names the side to upgrade. */
 export function incompatibilityText(peer: string, remote: ProtocolRange): string {
   const isNewer = remote.oldest > SUPPORTED_PROTOCOLS.newest;

@@ -224,8 +224,6 @@ export const ModuleReport = z.object({
   configurationVersion: Count,
   /** Hash of that version's archive; absent from older agents. */
   archiveSha256: z.optional(Sha256Hex),
-  /** The peer's agent is too old to announce its version: see `peerVersions` in the response. */
-  needsPeerVersion: z.optional(z.boolean()),
   maintenance: z.optional(z.nullable(MaintenanceFacts)),
   /** The node's local failover readiness checks; absent until they have run. */
   preflight: z.optional(z.array(PreflightFinding).check(z.maxLength(FINDINGS_MAX))),
@@ -275,6 +273,8 @@ export type BackupRun = z.infer<typeof BackupRun>;
 
 export const NodeReport = z.object({
   agentVersion: Word,
+  /** Read it with `agentSupports`. */
+  capabilities: z.optional(z.array(Word).check(z.maxLength(100))),
   /** `windows`; absent on Linux. */
   system: z.optional(Word),
   /** The operating system's host name. Since 0.4.0. */
@@ -302,7 +302,7 @@ export const NodeReport = z.object({
   patch: z.optional(z.nullable(PatchRun)),
   /** The latest backup orders of this agent process. Absent if the node cannot take backups. */
   backupRuns: z.optional(z.array(BackupRun).check(z.maxLength(BACKUP_RUNS_MAX))),
-  /** Supports continuous backups. Release 0.3.0 would ignore the time of a restore. */
+  /** The capability `archive`, for a control plane of 0.4.0. */
   canArchive: z.optional(z.boolean()),
   /** Since 0.4.0. */
   usage: z.optional(NodeUsage),
@@ -325,8 +325,5 @@ export const NodeReportAnswer = z.object({
   secondRegionUrl: z.optional(SecondRegionUrl),
   /** The kind of the cluster's running job. Sent only while a failed probe may move a role. */
   runningJob: z.optional(Word),
-  peerVersions: z.optional(
-    z.array(z.object({ moduleId: ModuleName, version: Count, sha256: z.optional(Sha256Hex) })),
-  ),
 });
 export type NodeReportAnswer = z.infer<typeof NodeReportAnswer>;

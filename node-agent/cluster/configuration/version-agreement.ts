@@ -84,7 +84,7 @@ export class VersionAgreement {
       const [here, there] = file === undefined ? ["directory", "file"] : ["file", "directory"];
       return {
         text: `replication is suspended: ${file ?? directory} is a ${here} here, but a ${there} on ${peerId}`,
-        remedy: `move the wrong one away, upgrade a node that runs 0.3.0, and run: mirrorfarm module restart ${installed.moduleId}`,
+        remedy: `move the wrong one away, and run: mirrorfarm module restart ${installed.moduleId}`,
       };
     }
     return null;

@@ -1,4 +1,4 @@
-/** Exchanges the digests of configuration files outside a mirror. Release 0.3.0 ignores the topic. */
+/** Exchanges the digests of configuration files outside a mirror. */
 import * as z from "zod/mini";
 import { MODULES_MAX, ModuleName, Word } from "#model/contract/common.ts";
 import type { ModuleId } from "#model/shared/ids.ts";

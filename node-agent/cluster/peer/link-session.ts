@@ -1,5 +1,6 @@
 import type { TLSSocket } from "node:tls";
 import * as z from "zod/mini";
+import { isSupportedPeer, tooOldText } from "#model/contract/agent/capabilities.ts";
 import {
   commonProtocol,
   incompatibilityText,
@@ -18,9 +19,6 @@ const PING_MS = 1_000;
 const RECEIVE_TIMEOUT_MS = 4_000;
 /** Messages are rejected while more bytes than this are unsent. */
 const BACKLOG_BYTES_MAX = 1_048_576;
-
-/** These releases use the current protocol number, but lack messages that this release requires. */
-const UNSUPPORTED_RELEASE = /^0\.[12]\./;
 
 const Token = z.string().check(z.minLength(1), z.maxLength(80));
 /** Has this form in every release, because it negotiates the protocol. */
@@ -160,10 +158,8 @@ export class LinkSession {
       this.#listener.onMessage({ topic: frame.topic, body: frame.body });
     } else if (frame.kind === "hello") {
       const { nodeId, instanceId, bootId, agentVersion } = frame;
-      if (UNSUPPORTED_RELEASE.test(agentVersion)) {
-        this.refuse(
-          `${nodeId} runs ${agentVersion}, which cannot work with this release: upgrade ${nodeId} to 0.3.0 first, one release at a time`,
-        );
+      if (!isSupportedPeer(agentVersion)) {
+        this.refuse(tooOldText(nodeId, agentVersion));
         return;
       }
       this.peer = { nodeId, instanceId, bootId, agentVersion };

@@ -1,4 +1,4 @@
-/** Exchanges digests of the login users' entries in /etc/shadow. Release 0.3.0 ignores the topic. */
+/** Exchanges digests of the login users' entries in /etc/shadow. */
 import * as z from "zod/mini";
 import { PASSWORDS_MAX, type PasswordDigests } from "#model/protect/compare-passwords.ts";
 import type { PeerLink } from "./link.ts";

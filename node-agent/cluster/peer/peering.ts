@@ -66,8 +66,6 @@ export class Peering {
   readonly owners: OwnerExchange;
   readonly digests: DigestExchange;
   readonly passwords: PasswordExchange;
-  /** The release of the peer's agent; null before its first greeting. */
-  peerRelease: string | null = null;
   readonly #options: PeeringOptions;
   readonly #listeners = new Map<ModuleId, PeerListener>();
   readonly #ports = new Map<ModuleId, number>();
@@ -90,8 +88,7 @@ export class Peering {
     this.owners = new OwnerExchange(link);
     this.digests = new DigestExchange(link);
     this.passwords = new PasswordExchange(link);
-    link.onSessionUp((keys, peer) => {
-      this.peerRelease = peer.agentVersion;
+    link.onSessionUp((keys) => {
       this.#setPeerVersions({});
       this.#applyKeys(keys);
       this.#announce();
@@ -112,6 +109,10 @@ export class Peering {
 
   get peerId(): NodeId {
     return this.#options.peerId;
+  }
+
+  get hasSessionKeys(): boolean {
+    return this.#keys !== null;
   }
 
   get isRevoked(): boolean {

@@ -220,7 +220,7 @@ export function openComparisons(options: HostedOptions, mirror: OpenMirror): Cop
     write: (last) => machine.writeComparison(folder, last),
     nowUnixMs: options.nowUnixMs,
     upgradeCheck: machine.openUpgradeCheck?.(folder) ?? { isDue: false },
-    peerRelease: () => options.peering.peerRelease,
+    hasSessionKeys: () => options.peering.hasSessionKeys,
     discardRepairRound: () => machine.discardRepairRound?.(folder),
     hourOf: machine.hourOf,
     emit: options.emit,

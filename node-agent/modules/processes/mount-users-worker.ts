@@ -6,11 +6,6 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { findMountUsers, type MountScope } from "./mount-users.ts";
 
-// Until its reload, an agent of the previous release starts this file with a plain list.
-const { mountPoints, scope }: { mountPoints: readonly string[]; scope: MountScope } = Array.isArray(
-  workerData,
-)
-  ? { mountPoints: workerData, scope: "own" }
-  : workerData;
+const { mountPoints, scope }: { mountPoints: readonly string[]; scope: MountScope } = workerData;
 findMountUsers(mountPoints, (user) => parentPort?.postMessage(user), scope);
 parentPort?.postMessage("done");

@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { crc32 } from "node:zlib";
+import { DATA_ANNOUNCEMENT } from "#model/contract/agent/capabilities.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { Epoch } from "#model/shared/ids.ts";
@@ -137,8 +138,7 @@ class MirrorEngine implements LocalEngine {
     return ok({
       port,
       uncovered: checked.value,
-      hasViews: true,
-      hasArchive: true,
+      ...DATA_ANNOUNCEMENT,
       dataIsComplete: !incompleteMarker(options.stateDirectory).isSet(),
       dataIsEmpty: mounted.value.every((tree) => isEmpty(tree.rootFd)),
     });

@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { Socket } from "node:net";
 import { join } from "node:path";
+import { DATA_CAPABILITIES, type DataCapability } from "#model/contract/agent/capabilities.ts";
 import { assert } from "#model/shared/assert.ts";
 import type { Epoch } from "#model/shared/ids.ts";
 import { err, type Result } from "#model/shared/result.ts";
@@ -61,9 +62,7 @@ export class RemoteEngine implements ReplicationEngine {
   #cell: LeaseCell | null = null;
   #nextId = 1;
   #isClosing = false;
-  #unmountsByPath = false;
-  #supportsSnapshots = true;
-  #supportsArchive = true;
+  #capabilities: readonly DataCapability[] = DATA_CAPABILITIES;
 
   constructor(onProcess: (processId: number) => void) {
     this.#onProcess = onProcess;
@@ -73,15 +72,10 @@ export class RemoteEngine implements ReplicationEngine {
   static takeOver(
     link: DataLink,
     memory: ModuleMemory,
-    onProcess: (processId: number) => void,
-    unmountsByPath = true,
-    hasViews = false,
-    hasArchive = false,
+    capabilities: readonly DataCapability[],
   ): RemoteEngine {
-    const engine = new RemoteEngine(onProcess);
-    engine.#unmountsByPath = unmountsByPath;
-    engine.#supportsSnapshots = hasViews;
-    engine.#supportsArchive = hasArchive;
+    const engine = new RemoteEngine(() => undefined);
+    engine.#capabilities = capabilities;
     engine.#use(link, memory);
     return engine;
   }
@@ -198,12 +192,12 @@ export class RemoteEngine implements ReplicationEngine {
   }
 
   openSnapshot(options?: { readonly isWatch: boolean }): Promise<Result<MountedSnapshot, string>> {
-    if (!this.#supportsSnapshots) return Promise.resolve(err(NO_SNAPSHOTS));
+    if (!this.#capabilities.includes("snapshots")) return Promise.resolve(err(NO_SNAPSHOTS));
     return this.#request({ call: "openView", ...options }, err("the data process did not respond"));
   }
 
   closeSnapshot(snapshotId: string): Promise<Result<void, string>> {
-    if (!this.#supportsSnapshots) return Promise.resolve(err(NO_SNAPSHOTS));
+    if (!this.#capabilities.includes("snapshots")) return Promise.resolve(err(NO_SNAPSHOTS));
     return this.#request(
       { call: "closeView", viewId: snapshotId },
       err("the data process did not respond"),
@@ -211,7 +205,7 @@ export class RemoteEngine implements ReplicationEngine {
   }
 
   archive(options: ArchiveOptions | null): Promise<ArchiveState | null> {
-    if (!this.#supportsArchive)
+    if (!this.#capabilities.includes("archive"))
       return Promise.resolve({ log: null, failure: NO_SNAPSHOTS, isUnsupported: true });
     return this.#request<ArchiveState | null>({ call: "archive", options }, null);
   }
@@ -224,9 +218,9 @@ export class RemoteEngine implements ReplicationEngine {
     this.#isClosing = true;
     const link = this.#link;
     if (link === null) return;
-    // Unless lazy, a process of the previous release unmounts twice: our mount, then the data disk.
+    // Unless lazy, a process without `ownUnmount` unmounts twice: our mount, then the data disk.
     await this.#request<unknown>(
-      { call: "close", lazy: lazy || this.#unmountsByPath },
+      { call: "close", lazy: lazy || !this.#capabilities.includes("ownUnmount") },
       null,
       this.#cell?.giveUpAfterMs,
     );

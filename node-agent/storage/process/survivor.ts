@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
+import { dataCapabilities } from "#model/contract/agent/capabilities.ts";
 import { commonProtocol, incompatibilityText } from "#model/contract/agent/protocol.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { LeaseCell } from "../../platform/lease-cell.ts";
@@ -88,15 +89,7 @@ export class DataProcesses {
           return await end(mismatch);
         }
         const link = { lines, processId };
-        const isPreviousRelease = hello.opened.uncovered === undefined;
-        const engine = RemoteEngine.takeOver(
-          link,
-          memory,
-          () => undefined,
-          isPreviousRelease,
-          hello.opened.hasViews,
-          hello.opened.hasArchive,
-        );
+        const engine = RemoteEngine.takeOver(link, memory, dataCapabilities(hello.opened));
         this.#add(processId, engine);
         return { engine, standing: hello.standing, ...hello.opened };
       },

@@ -423,23 +423,14 @@ describe("a peer of another release", () => {
   test.each([
     ["primary", "hello", "target"],
     ["secondary", "welcome", "source"],
-  ] as const)("a %s before 0.3.0 is refused with the upgrade path", async (peer, kind, side) => {
+  ] as const)("a %s before 0.4.0 is refused with the upgrade path", async (peer, kind, side) => {
     write(inSource("file"), 100);
-    for (const version of [2, 3]) {
+    for (const version of [2, 3, 4]) {
       const outcome = await pair.run({ channel: withVersion(kind, version) });
-      const detail = expect.stringContaining(
-        `the ${peer} runs a release before 0.3.0: upgrade it to 0.3.0 first`,
-      );
+      const detail = expect.stringContaining(`upgrade the ${peer} to 0.4.0 first`);
       expect(outcome[side]).toEqual({ ok: false, error: { kind: "incompatible", detail } });
       expect([fs.readdirSync(pair.target), pair.isMarked]).toEqual([[], false]);
     }
-  });
-
-  test("a resync completes with the protocol of 0.3.0", async () => {
-    write(inSource("file"), 400_000);
-    const outcome = await pair.run({ channel: withVersion("hello", 4) });
-    expect(outcome).toMatchObject({ source: { ok: true }, target: { ok: true } });
-    expect(pair.differences()).toEqual([]);
   });
 });
 

@@ -4,7 +4,6 @@ import type { WireReader, WireWriter } from "../transport/wire.ts";
 import type { FileLocation } from "./resync.ts";
 import { readLocation } from "./wire-entry.ts";
 
-export const VERSION_WITH_SPACE = 5;
 export const SPACE_KINDS = ["shared", "unallocated"] as const;
 
 export type SpaceMessage = FileLocation &

@@ -15,8 +15,7 @@ import {
   writeEntry,
 } from "./wire-entry.ts";
 
-/** The first handshake version (release 0.4.0) in which a verification supports these messages. */
-export const VERSION_WITH_EVIDENCE = 16;
+export const VERIFY_VERSION = 16;
 export const CHILDREN_MAX = 1024;
 export const READ_BYTES_MAX = 128 * 1024;
 

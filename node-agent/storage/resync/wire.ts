@@ -54,10 +54,8 @@ import {
   writeVerifyMessage,
 } from "./wire-verify.ts";
 
-/** The handshake version of release 0.3.0. A target replies with the lower of both versions. */
-export const OLDEST_VERSION = 4;
-export const tooOldText = (peer: "primary" | "secondary"): string =>
-  `the ${peer} runs a release before 0.3.0: upgrade it to 0.3.0 first, or stop the module on both nodes and upgrade them together`;
+/** A target replies with this version, also if the source offers a later one. */
+export const RESYNC_VERSION = 5;
 /** The unit in which a differing block is compared again: the smallest typical database write. */
 export const PAGE_BYTES = 4096;
 /** Content is hashed and sent in blocks of this size; files up to it are "small". */
@@ -116,7 +114,7 @@ export type SourceMessage =
       readonly everything: boolean;
       readonly changes: readonly DirtyEntry[];
     }
-  /** Since version 4. Requests `record` parts: the activity log, and the point where it begins. */
+  /** Requests `record` parts: the activity log, and the point where it begins. */
   | { readonly kind: "activityAsked"; readonly loss: PossibleLoss }
   /** Announces the kind of resync, before any change. */
   | { readonly kind: "begin"; readonly isDelta: boolean; readonly why: string }

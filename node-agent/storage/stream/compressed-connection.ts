@@ -3,7 +3,6 @@
 import type { BootMs } from "#model/shared/ids.ts";
 import { err, type Result } from "#model/shared/result.ts";
 import type { Network } from "../../platform/linux/socket-port.ts";
-import { FEATURE_COMPRESSION } from "../transport/hello.ts";
 import type { Established } from "../transport/pollable.ts";
 import { type ConnectionLost, SealedConnection } from "../transport/sealed-connection.ts";
 import {
@@ -27,7 +26,7 @@ export class CompressedConnection extends SealedConnection {
   /** Without `compression`, this end only receives compressed records. */
   constructor(network: Network, established: Established, compression: Compression | null) {
     super(network, established.fd, established.sendKey, established.receiveKey);
-    const isAgreed = (established.features & FEATURE_COMPRESSION) !== 0;
+    const isAgreed = established.capabilities.includes("compression");
     this.#decompressor = isAgreed ? new RecordDecompressor() : null;
     this.#compressor =
       isAgreed && compression !== null

@@ -59,7 +59,7 @@ class TestSecondary {
         this.#live.close();
       },
     });
-    this.#live.open({ fd: 5, sendKey: replyKey, receiveKey: key, features: 0 });
+    this.#live.open({ fd: 5, sendKey: replyKey, receiveKey: key, capabilities: [] });
     receiver.use(this.#live);
     receiver.begin(0);
   }

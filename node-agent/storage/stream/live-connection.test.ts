@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import { linuxNetwork } from "../../platform/linux/network.ts";
 import { POLLIN, POLLOUT } from "../../platform/linux/poll.ts";
 import { recordOf } from "../engine/testing/records.ts";
-import { FEATURE_COMPRESSION } from "../transport/hello.ts";
 import { Sealer } from "../transport/sealed-stream.ts";
 import { WireWriter } from "../transport/wire.ts";
 import { encodeFrame } from "./frame.ts";
@@ -25,7 +24,11 @@ function compressedWrites(count: number): Buffer[] {
 }
 
 /** A connection whose first recv(2) returns all `records`, and whose second finds it closed. */
-function receiving(records: readonly Buffer[], features: number, readsBatches = false) {
+function receiving(
+  records: readonly Buffer[],
+  capabilities: "compression"[],
+  readsBatches = false,
+) {
   const key = randomBytes(32);
   const sealer = new Sealer(key);
   const arrived = [Buffer.concat(records.map((record) => recordOf(sealer, record)))];
@@ -41,7 +44,7 @@ function receiving(records: readonly Buffer[], features: number, readsBatches = 
       result.lostBecause = reason;
     },
   });
-  live.open({ fd: -1, sendKey: key, receiveKey: key, features });
+  live.open({ fd: -1, sendKey: key, receiveKey: key, capabilities });
   live.onReady(POLLIN);
   return { live, result };
 }
@@ -52,7 +55,7 @@ test.each([
 ])(
   "a burst of compressed writes is delivered $framesPerTurn at a time, without further input",
   ({ readsBatches, framesPerTurn }) => {
-    const { live, result } = receiving(compressedWrites(101), FEATURE_COMPRESSION, readsBatches);
+    const { live, result } = receiving(compressedWrites(101), ["compression"], readsBatches);
     expect(result).toEqual({ frames: framesPerTurn, lostBecause: "" });
     for (let turn = 0; turn < 101 && (live.events & POLLOUT) !== 0; turn += 1)
       live.onReady(POLLOUT);
@@ -62,7 +65,7 @@ test.each([
 );
 
 test("a compressed record is refused if compression was not negotiated", () => {
-  const { result } = receiving(compressedWrites(1), 0);
+  const { result } = receiving(compressedWrites(1), []);
   expect(result.frames).toBe(0);
   expect(result.lostBecause).not.toBe("");
 });
@@ -70,6 +73,6 @@ test("a compressed record is refused if compression was not negotiated", () => {
 test("a record with a wrong checksum ends the connection, and no later one is delivered", () => {
   const records = compressedWrites(3);
   records[1]?.writeUInt32LE(0, 8);
-  const { result } = receiving(records, FEATURE_COMPRESSION);
+  const { result } = receiving(records, ["compression"]);
   expect(result).toEqual({ frames: 1, lostBecause: "invalid compressed record" });
 });

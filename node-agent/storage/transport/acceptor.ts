@@ -17,7 +17,6 @@ import {
   decodeClientHello,
   encodeRefusal,
   encodeServerHello,
-  FEATURES,
   type Purpose,
 } from "./hello.ts";
 import type { Established, Pollable } from "./pollable.ts";
@@ -115,8 +114,8 @@ export class Acceptor implements Pollable {
       this.#drop(connection);
       return;
     }
-    const features = hello.features & FEATURES;
-    const serverHello = encodeServerHello(version, features, network.randomBytes(32));
+    const { capabilities } = hello;
+    const serverHello = encodeServerHello(version, capabilities, network.randomBytes(32));
     // A new socket's buffer always holds these 44 bytes, so a short send is a failure.
     if (network.send(connection.fd, serverHello) !== serverHello.length) {
       this.#drop(connection);
@@ -130,27 +129,27 @@ export class Acceptor implements Pollable {
     };
     connection.expectProof({
       purpose: hello.purpose,
-      features,
+      capabilities,
       keys: connectionKeys(context, bytes, serverHello),
     });
   }
 
   #onProof(connection: HalfOpen, negotiated: Negotiated, proof: Buffer): void {
-    const { keys, purpose, features } = negotiated;
+    const { keys, purpose, capabilities } = negotiated;
     if (!timingSafeEqual(proof, keys.clientProof)) {
       this.#drop(connection);
       return;
     }
     this.#halfOpen.delete(connection);
     const { toClient: sendKey, toServer: receiveKey } = keys;
-    this.#options.onAccepted(purpose, { fd: connection.fd, sendKey, receiveKey, features });
+    this.#options.onAccepted(purpose, { fd: connection.fd, sendKey, receiveKey, capabilities });
   }
 }
 
 /** The result of the hellos, which is used once the client's proof is verified. */
 type Negotiated = {
   readonly purpose: Purpose;
-  readonly features: number;
+  readonly capabilities: Established["capabilities"];
   readonly keys: ConnectionKeys;
 };
 type OnMessage = (connection: HalfOpen, message: Buffer | null) => void;

@@ -9,7 +9,6 @@ import {
   connectionKeys,
   decodeServerHello,
   encodeClientHello,
-  FEATURES,
   type Purpose,
   SERVER_HELLO_BYTES,
 } from "./hello.ts";
@@ -168,8 +167,8 @@ export class Connector implements Pollable {
     this.#attempt = null;
     this.#isDone = true;
     const { toServer: sendKey, toClient: receiveKey } = keys;
-    const features = decoded.value.features & FEATURES;
-    onConnected({ fd: attempt.fd, sendKey, receiveKey, features }, attempt.address);
+    const { capabilities } = decoded.value;
+    onConnected({ fd: attempt.fd, sendKey, receiveKey, capabilities }, attempt.address);
   }
 
   #fail(reason: string): void {

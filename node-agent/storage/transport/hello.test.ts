@@ -18,7 +18,7 @@ const context: HelloContext = {
   serverId: "node2",
 };
 const client = encodeClientHello("live", randomBytes(16), randomBytes(32));
-const server = encodeServerHello(2, 0, randomBytes(32));
+const server = encodeServerHello(2, [], randomBytes(32));
 
 describe("the hello", () => {
   test("round-trips for the client, the server and a refusal", () => {

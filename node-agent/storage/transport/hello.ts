@@ -1,6 +1,6 @@
 /**
- * The plaintext handshake of a replication connection: session id, protocol version, features, and
- * a random value from each end. All later data is encrypted with per-connection keys.
+ * The plaintext handshake of a replication connection: session id, protocol version, capabilities,
+ * and a random value from each end. All later data is encrypted with per-connection keys.
  *
  * The random values are needed because one session key serves many connections, and a nonce reused
  * under one key breaks AES-GCM. The key derivation also covers both hellos, both node names, the
@@ -11,6 +11,11 @@
 
 import { createHash, hkdfSync } from "node:crypto";
 import {
+  type StreamCapability,
+  streamCapabilities,
+  streamMask,
+} from "#model/contract/agent/capabilities.ts";
+import {
   commonProtocol,
   isSupportedProtocol,
   SUPPORTED_PROTOCOLS,
@@ -20,10 +25,8 @@ import { err, ok, type Result } from "#model/shared/result.ts";
 import { hasZstd } from "../../platform/linux/zstd.ts";
 import { WireReader } from "./wire.ts";
 
-/** The live stream may carry compressed records (stream/record-compression.ts). Since 0.4.0. */
-export const FEATURE_COMPRESSION = 1;
 /** Optional formats, which are sent only if both hellos list them. */
-export const FEATURES: number = hasZstd ? FEATURE_COMPRESSION : 0;
+const OWN_MASK = streamMask(hasZstd ? ["compression"] : []);
 
 const MAGIC = Buffer.from("MFRP");
 const RANDOM_BYTES = 32;
@@ -40,13 +43,15 @@ export type ClientHello = {
   readonly purpose: Purpose;
   readonly versionMin: number;
   readonly versionMax: number;
-  readonly features: number;
+  /** Those that this end has too. */
+  readonly capabilities: readonly StreamCapability[];
   readonly sessionId: Buffer;
   readonly random: Buffer;
 };
 export type ServerHello = {
   readonly version: number;
-  readonly features: number;
+  /** Those that this end has too. */
+  readonly capabilities: readonly StreamCapability[];
   readonly random: Buffer;
 };
 export type HelloError =
@@ -81,7 +86,7 @@ export function encodeClientHello(
     PURPOSES.indexOf(purpose),
     0,
   ]);
-  return Buffer.concat([MAGIC, head, uint32(FEATURES), sessionId, random]);
+  return Buffer.concat([MAGIC, head, uint32(OWN_MASK), sessionId, random]);
 }
 
 export function decodeClientHello(bytes: Buffer): Result<ClientHello, HelloError> {
@@ -90,19 +95,23 @@ export function decodeClientHello(bytes: Buffer): Result<ClientHello, HelloError
   const [versionMin, versionMax] = [from.u8(), from.u8()];
   const purpose = PURPOSES[from.u8()];
   const reserved = from.u8();
-  const features = from.u32();
+  const capabilities = streamCapabilities(from.u32() & OWN_MASK);
   const [sessionId, random] = [from.raw(SESSION_BYTES), from.raw(RANDOM_BYTES)];
   if (!from.isValid || !from.isAtEnd || !magic.equals(MAGIC)) return bad("invalid handshake");
   if (reserved !== 0 || purpose === undefined) return bad("unknown connection purpose");
-  return ok({ purpose, versionMin, versionMax, features, sessionId, random });
+  return ok({ purpose, versionMin, versionMax, capabilities, sessionId, random });
 }
 
 export const commonVersion = ({ versionMin, versionMax }: ClientHello): number | null =>
   commonProtocol({ oldest: versionMin, newest: versionMax });
 
-export function encodeServerHello(version: number, features: number, random: Uint8Array): Buffer {
+export function encodeServerHello(
+  version: number,
+  capabilities: readonly StreamCapability[],
+  random: Uint8Array,
+): Buffer {
   const head = Buffer.from([STATUS.accepted, version, 0, 0]);
-  return Buffer.concat([MAGIC, head, uint32(features), random]);
+  return Buffer.concat([MAGIC, head, uint32(streamMask(capabilities)), random]);
 }
 
 export function encodeRefusal(kind: "unknownSession" | "noCommonVersion"): Buffer {
@@ -114,14 +123,14 @@ export function decodeServerHello(bytes: Buffer): Result<ServerHello, HelloError
   const magic = from.raw(MAGIC.length);
   const [status, version] = [from.u8(), from.u8()];
   from.u16();
-  const features = from.u32();
+  const capabilities = streamCapabilities(from.u32() & OWN_MASK);
   const random = from.raw(RANDOM_BYTES);
   if (!from.isValid || !from.isAtEnd || !magic.equals(MAGIC)) return bad("invalid handshake");
   if (status === STATUS.unknownSession) return err({ kind: "unknownSession" });
   if (status === STATUS.noCommonVersion) return err({ kind: "noCommonVersion" });
   if (status !== STATUS.accepted) return bad("unknown handshake status");
   if (!isSupportedProtocol(version)) return err({ kind: "noCommonVersion" });
-  return ok({ version, features, random });
+  return ok({ version, capabilities, random });
 }
 
 /** The two keys of one connection (HKDF, RFC 5869); both ends work them out from both hellos. */

@@ -1,3 +1,5 @@
+import type { StreamCapability } from "#model/contract/agent/capabilities.ts";
+
 export interface Pollable {
   readonly fd: number;
   /** A mask of POLLIN and POLLOUT, or 0 to skip polling. */
@@ -12,6 +14,6 @@ export type Established = {
   readonly fd: number;
   readonly sendKey: Buffer;
   readonly receiveKey: Buffer;
-  /** The feature bits that both ends have (hello.ts). */
-  readonly features: number;
+  /** The capabilities that both ends have (hello.ts). */
+  readonly capabilities: readonly StreamCapability[];
 };

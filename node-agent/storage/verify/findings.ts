@@ -20,8 +20,6 @@ export type Finding = Suspect & {
 export class Findings {
   readonly all: Finding[] = [];
   readonly paths: FlaggedPaths;
-  /** Whether the secondary sets its version aside too, which it does since release 0.4.0. */
-  doesPeerSetAside = false;
   readonly #evidence: Evidence;
   readonly #outbox: Outbox;
 
@@ -39,10 +37,8 @@ export class Findings {
     const { path } = suspect;
     this.paths.add(tree, path);
     const range = this.#differingRange(tree, suspect);
-    const response = this.doesPeerSetAside
-      ? this.#outbox.roundTrip({ kind: "keep", ...tree.location(path), range })
-      : null;
-    const secondary = response !== null && verdictsOf(response, 1)?.[0] === VERDICT.equal;
+    const response = this.#outbox.roundTrip({ kind: "keep", ...tree.location(path), range });
+    const secondary = verdictsOf(response, 1)?.[0] === VERDICT.equal;
     const primary = this.#evidence.keep(tree, path, range);
     this.all.push({ ...suspect, keptRange: range, isKeptOn: { primary, secondary } });
   }
@@ -53,7 +49,7 @@ export class Findings {
 
   #differingRange(tree: Tree, { kind, path, range }: Suspect): ByteRange | null {
     if (range !== null || kind === "missing" || kind === "extra") return range;
-    const copies = this.doesPeerSetAside ? [localCopy, remoteCopy(this.#outbox)] : [localCopy];
+    const copies = [localCopy, remoteCopy(this.#outbox)];
     const sizes = copies.map((copy) => copy.entry(tree, path)?.meta.sizeBytes ?? 0);
     const [startBytes, endBytes] = [Math.min(...sizes), Math.max(...sizes)];
     if (kind === "content") return { startBytes: 0, endBytes: Math.max(endBytes, BLOCK_BYTES) };

@@ -1,6 +1,6 @@
 /** The primary's side of a comparison: walks its directories, and confirms the differences. */
 
-import { isSupportedProtocol } from "#model/contract/agent/protocol.ts";
+import { tooOldText } from "#model/contract/agent/capabilities.ts";
 import {
   type ComparisonResult,
   DIFFERENCES_MAX,
@@ -27,7 +27,7 @@ import { verdictsOf } from "../resync/source/send-file.ts";
 import { count, finishPendingFiles, walk } from "../resync/source/walk.ts";
 import { joinPath, OPEN_DIRECTORY, showPath, splitPath, Tree } from "../resync/tree.ts";
 import { COMPARE, type RangeItem, VERDICT } from "../resync/wire.ts";
-import { VERSION_WITH_EVIDENCE } from "../resync/wire-verify.ts";
+import { VERIFY_VERSION } from "../resync/wire-verify.ts";
 import { classifyDifference, type Suspect, type Verdict } from "./classify-difference.ts";
 import type { ComparisonSourceOptions } from "./comparison.ts";
 import { inodeOf, remoteCopy } from "./copy-reader.ts";
@@ -106,10 +106,7 @@ class Comparison implements ResponseHandlers {
     const files = new RoundFiles(this.#options.stateDirectory);
     const round = files.readRequest();
     const findings = this.#findings;
-    findings.doesPeerSetAside = this.#handshake();
-    if (round !== null && !findings.doesPeerSetAside) {
-      throw new Stop({ kind: "incompatible", detail: "upgrade the secondary to 0.4.0 or later" });
-    }
+    this.#handshake();
     const scope = round && scopeOf(round, findings.paths.readPrevious(trees));
     this.#run.links.beginPass();
     if (scope === null) this.#compareAll();
@@ -128,7 +125,7 @@ class Comparison implements ResponseHandlers {
       first: findings.all.slice(0, NAMED_MAX).map(describeFinding),
       differences: findings.all.length,
       unsettled: this.#unsettled + this.#skipped,
-      ...(findings.doesPeerSetAside ? { unkept: findings.unkeptCount + this.#skipped } : {}),
+      unkept: findings.unkeptCount + this.#skipped,
       ...(scope === null ? {} : { isRepair: true }),
       ...(scope?.isComplete === false || this.#hasFoundEnough ? { isPartial: true } : {}),
     };
@@ -137,14 +134,14 @@ class Comparison implements ResponseHandlers {
     return result;
   }
 
-  /** Returns whether the secondary knows the messages of wire-verify.ts. */
-  #handshake(): boolean {
+  #handshake(): void {
     const { outbox, trees } = this.#deps;
-    const hello = { kind: "hello", version: VERSION_WITH_EVIDENCE, trees: trees.length } as const;
+    const hello = { kind: "hello", version: VERIFY_VERSION, trees: trees.length } as const;
     const welcome = outbox.roundTrip(hello);
     if (welcome.kind === "welcome" && welcome.trees === trees.length) {
-      if (welcome.version === VERSION_WITH_EVIDENCE) return true;
-      if (isSupportedProtocol(welcome.version)) return false;
+      if (welcome.version === VERIFY_VERSION) return;
+      if (welcome.version < VERIFY_VERSION)
+        throw new Stop({ kind: "incompatible", detail: tooOldText("the secondary") });
     }
     throw new Stop({ kind: "incompatible", detail: "the peer runs a different version" });
   }
@@ -290,7 +287,7 @@ class Comparison implements ResponseHandlers {
       if (source.content !== "ranged" || kind === "missing") return;
       run.files.push({ tree, source, ranges: null, isEmpty: false });
     });
-    if (response.omittedExtraNames > 0 && this.#findings.doesPeerSetAside) {
+    if (response.omittedExtraNames > 0) {
       this.#truncatedListings.push({ tree, path });
       return;
     }
@@ -298,7 +295,6 @@ class Comparison implements ResponseHandlers {
       const location = { tree: tree.index, path: joinPath(path, name), inode: null, range: null };
       this.#addSuspect({ ...location, kind: "extra" });
     }
-    this.#skipped += response.omittedExtraNames;
   }
 
   compared(

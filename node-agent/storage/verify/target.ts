@@ -1,6 +1,5 @@
 /** The secondary's side of a comparison: responds to the primary, and never changes its copy. */
 
-import { answerTo } from "#model/contract/agent/protocol.ts";
 import { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -36,7 +35,7 @@ import {
   type Verdict,
 } from "../resync/wire.ts";
 import type { Entry, Meta } from "../resync/wire-entry.ts";
-import { CHILDREN_MAX, VERSION_WITH_EVIDENCE, type VerifyRequest } from "../resync/wire-verify.ts";
+import { CHILDREN_MAX, VERIFY_VERSION, type VerifyRequest } from "../resync/wire-verify.ts";
 import type { ComparisonTargetOptions } from "./comparison.ts";
 import { localCopy } from "./copy-reader.ts";
 import { Evidence } from "./evidence.ts";
@@ -86,14 +85,7 @@ class ComparisonTarget {
   #handleMessage(message: Message): void {
     switch (message.kind) {
       case "hello":
-        this.#source.send({
-          kind: "welcome",
-          version:
-            message.version >= VERSION_WITH_EVIDENCE
-              ? VERSION_WITH_EVIDENCE
-              : answerTo(message.version),
-          trees: this.#trees.length,
-        });
+        this.#source.send({ kind: "welcome", version: VERIFY_VERSION, trees: this.#trees.length });
         return;
       case "list":
         this.#compareList(this.#tree(message.tree), message);

@@ -62,6 +62,7 @@ export const NO_BACKUPS: NodeTask = {
 };
 
 export class NodeBackups implements NodeTask {
+  readonly capabilities = ["backups", "archive"] as const;
   readonly questions: Handlers<Question> = {
     backups: (request) => {
       const { moduleId, from } = request;

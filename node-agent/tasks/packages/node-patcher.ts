@@ -35,6 +35,7 @@ type PatcherOptions = {
 };
 
 export class NodePatcher implements NodeTask {
+  readonly capabilities = ["patch"] as const;
   readonly orders: Handlers<NodeOrder> = { patch: (order) => this.#accept(order) };
   readonly #options: PatcherOptions;
   readonly #folder: string;

@@ -27,10 +27,10 @@ let isServing = true;
 let nowMs = 0;
 let saved: LastComparison | null = null;
 let events: ModuleEvent[] = [];
-let peerRelease = "";
+let hasSessionKeys = true;
 const upgradeCheck = { isDue: false };
 beforeEach(() => {
-  [peerRelease, upgradeCheck.isDue] = ["0.4.0", false];
+  [hasSessionKeys, upgradeCheck.isDue] = [true, false];
   engine = new FakeEngine();
   [isServing, nowMs, saved, events] = [true, 1000 * HOUR, null, []];
   comparisons = new CopyComparisons({
@@ -51,7 +51,7 @@ beforeEach(() => {
     bytesPerSecondMax: null,
     schedule: { everyMs: 24 * HOUR, fromHour: new Date(nowMs).getHours() },
     upgradeCheck,
-    peerRelease: () => peerRelease,
+    hasSessionKeys: () => hasSessionKeys,
     discardRepairRound: () => undefined,
     read: () => saved,
     write: (last) => {
@@ -114,10 +114,9 @@ test("after an upgrade of both nodes, verifications start until one has finished
     nowMs += waitMs;
     return comparisons.poll(attachedSinceMs).running !== null;
   };
-  peerRelease = "0.3.0";
+  [hasSessionKeys, upgradeCheck.isDue] = [false, true];
   expect(startsAfter(0, nowMs)).toBe(false);
-  endComparison(EQUAL);
-  peerRelease = "0.4.0";
+  hasSessionKeys = true;
   expect(startsAfter(0, nowMs)).toBe(true);
   endComparison(null, "the secondary disconnected");
   expect(startsAfter(60_000, 0)).toBe(false);
@@ -168,12 +167,4 @@ test("a copy is in doubt until the upgrade check has a result, and while it diff
   expect(comparisons.doubt).toBe("different");
   comparisons.onFullResync();
   expect(comparisons.doubt).toBe(null);
-});
-
-test("beside an older peer, a verification removes the doubt until the next resync", () => {
-  peerRelease = "0.3.0";
-  expect(comparisons.poll(nowMs).isUnverified).toBe(true);
-  endComparison(EQUAL);
-  expect(comparisons.doubt).toBe(null);
-  expect(comparisons.poll(nowMs + 1).isUnverified).toBe(true);
 });

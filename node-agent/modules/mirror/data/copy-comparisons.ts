@@ -10,7 +10,6 @@ import type { DurableState } from "#model/quorum/durable-state.ts";
 import {
   type ComparisonSchedule,
   comparisonDueMs,
-  mayDamageCopyInResync,
   upgradeCheckDueMs,
 } from "#model/replication/comparison-schedule.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
@@ -36,7 +35,7 @@ export type ComparisonPorts = {
   write(last: LastComparison): void;
   /** Whether the copies must be compared once, after an upgrade from an older release. */
   readonly upgradeCheck: { isDue: boolean };
-  peerRelease(): string | null;
+  hasSessionKeys(): boolean;
   /** The files of an interrupted repair would turn the next comparison into a repair round. */
   discardRepairRound(): void;
   nowUnixMs(): UnixMs;
@@ -71,7 +70,6 @@ export class CopyComparisons {
   #isRepairing = false;
   /** When the last verification of this agent ended, or failed to start. */
   #lastAttemptAtMs: UnixMs | null = null;
-  #attachedSinceMs: UnixMs | null = null;
 
   constructor(ports: ComparisonPorts) {
     this.#ports = ports;
@@ -180,7 +178,6 @@ export class CopyComparisons {
   /** Returns the facts for a report, and starts a scheduled comparison if one is due. */
   poll(attachedSinceMs: UnixMs | null): ComparisonFacts {
     const { nowUnixMs, hourOf, module, schedule } = this.#ports;
-    this.#attachedSinceMs = attachedSinceMs;
     // A closed engine reports no end.
     if (this.#running !== null && this.#running.engine !== module.data.engine)
       this.#end(null, "replication has stopped");
@@ -201,7 +198,7 @@ export class CopyComparisons {
       last,
       dueAtMs,
       canRepair: true,
-      isUnverified: this.#isUnverified(last),
+      isUnverified: this.#ports.upgradeCheck.isDue,
     };
   }
 
@@ -209,26 +206,13 @@ export class CopyComparisons {
   get doubt(): CopyDoubt | null {
     const last = this.#read();
     if (isUnrepaired(last)) return "different";
-    return this.#isUnverified(last) ? "unverified" : null;
+    return this.#ports.upgradeCheck.isDue ? "unverified" : null;
   }
 
-  /** Beside an older peer the upgrade check stays due, and a result holds until the next resync. */
-  #isUnverified(last: LastComparison | null): boolean {
-    const sinceMs = this.#attachedSinceMs ?? Number.POSITIVE_INFINITY;
-    return (
-      this.#ports.upgradeCheck.isDue && !(last?.outcome === "equal" && last.endedAtMs >= sinceMs)
-    );
-  }
-
-  /** A data process loads its resync and verification threads from its agent's release. */
   #upgradeCheckDueMs(attachedSinceMs: UnixMs | null, nowMs: UnixMs): UnixMs | null {
-    const { upgradeCheck, peerRelease } = this.#ports;
-    const release = peerRelease();
-    if (release === null) return null;
-    if (mayDamageCopyInResync(release)) upgradeCheck.isDue = true;
-    else if (upgradeCheck.isDue && attachedSinceMs !== null)
-      return upgradeCheckDueMs(attachedSinceMs, this.#lastAttemptAtMs, nowMs);
-    return null;
+    const { upgradeCheck, hasSessionKeys } = this.#ports;
+    if (!upgradeCheck.isDue || attachedSinceMs === null || !hasSessionKeys()) return null;
+    return upgradeCheckDueMs(attachedSinceMs, this.#lastAttemptAtMs, nowMs);
   }
 
   async #beginScheduled(): Promise<void> {
@@ -255,9 +239,7 @@ export class CopyComparisons {
       this.#recordRecheck(id, result);
       return;
     }
-    if (result?.unkept !== undefined) this.#ports.upgradeCheck.isDue = false;
-    else if (!mayDamageCopyInResync(this.#ports.peerRelease() ?? ""))
-      this.#lastAttemptAtMs = this.#ports.nowUnixMs();
+    if (result !== null) this.#ports.upgradeCheck.isDue = false;
     const last = this.#record(id, result, reason);
     // The secondary only saves the result, in case it becomes primary.
     if (!module.data.isServing) return;

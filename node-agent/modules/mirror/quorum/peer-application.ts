@@ -78,8 +78,7 @@ export class PeerApplication {
   ofPrimary(epoch: Epoch): PublishedApplication | null {
     const peer = this.#peerState;
     if (peer?.role !== "leading" || peer.epoch !== epoch) return null;
-    // The previous release publishes no status, so its role is the only evidence.
-    return peer.application ?? { isUp: true };
+    return peer.application ?? null;
   }
 
   publishProbe(probe: PublishedProbe): void {

@@ -93,7 +93,7 @@ export class SourceRun {
   isFullPass = true;
   /** Large files whose content is sent later, in the live stream. Null: the passes copy everything. */
   backlog: Backlog | null = null;
-  /** Reports reflinks and holes. Null in a verification, and for a target before release 0.4.0. */
+  /** Reports reflinks and holes. Null in a verification. */
   space: SpaceReports | null = null;
   /** Where an interrupted attempt left this full pass. */
   cursor: WalkCursor | null = null;

@@ -10,6 +10,7 @@
  *   overwrites them without saving it.
  */
 
+import { tooOldText } from "#model/contract/agent/capabilities.ts";
 import {
   type ResyncPlan,
   type TargetRecord,
@@ -32,8 +33,7 @@ import type {
   RunResyncSource,
 } from "../resync.ts";
 import { Tree } from "../tree.ts";
-import { OLDEST_VERSION, splitIntoParts, tooOldText } from "../wire.ts";
-import { VERSION_WITH_SPACE } from "../wire-space.ts";
+import { RESYNC_VERSION, splitIntoParts } from "../wire.ts";
 import { requestPaths } from "./ask-for-paths.ts";
 import { Backfill } from "./backfill.ts";
 import { Backlog } from "./backlog.ts";
@@ -103,9 +103,8 @@ class ResyncSource {
 
   run(): Result<ResyncSummary, ResyncError> {
     try {
-      if (this.#handshake() >= VERSION_WITH_SPACE) {
-        this.#run.space = new SourceSpace(this.#run, this.#options.isCancelled);
-      }
+      this.#handshake();
+      this.#run.space = new SourceSpace(this.#run, this.#options.isCancelled);
       const plan = this.#plan();
       this.#countTotals(plan.places);
       this.#withPacing(() => this.#pass(plan.places));
@@ -133,21 +132,20 @@ class ResyncSource {
     this.#run.outbox.pacer = null;
   }
 
-  #handshake(): number {
+  #handshake(): void {
     const { trees, outbox } = this.#run;
-    const hello = { kind: "hello", version: VERSION_WITH_SPACE, trees: trees.length } as const;
+    const hello = { kind: "hello", version: RESYNC_VERSION, trees: trees.length } as const;
     const welcome = outbox.roundTrip(hello);
     if (welcome.kind !== "welcome")
       throw incompatible("the secondary did not complete the handshake");
     const { version } = welcome;
-    if (version < OLDEST_VERSION) throw incompatible(tooOldText("secondary"));
+    if (version < RESYNC_VERSION) throw incompatible(tooOldText("the secondary"));
     if (version > hello.version) {
       throw incompatible(`the secondary uses resync protocol ${version}, which was not offered`);
     }
     if (welcome.trees !== trees.length) {
       throw incompatible(`the secondary has ${welcome.trees} directories, not ${trees.length}`);
     }
-    return version;
   }
 
   /** Chooses a delta or a full resync from both nodes' records, and sends `begin`. */

@@ -9,6 +9,7 @@
  * another pass.
  */
 
+import { tooOldText } from "#model/contract/agent/capabilities.ts";
 import {
   concatenated,
   type DirtySnapshot,
@@ -29,9 +30,8 @@ import type {
 } from "../resync.ts";
 import { Tree } from "../tree.ts";
 import type { Message } from "../wire.ts";
-import { OLDEST_VERSION, splitIntoParts, type TargetMessage, tooOldText } from "../wire.ts";
+import { RESYNC_VERSION, splitIntoParts, type TargetMessage } from "../wire.ts";
 import { isBackfillMessage } from "../wire-backfill.ts";
-import { VERSION_WITH_SPACE } from "../wire-space.ts";
 import {
   applyData,
   applyDirectoryEnd,
@@ -223,10 +223,11 @@ export class ResyncTarget {
   }
 
   #welcome(offered: number): void {
-    const version = Math.min(Math.max(offered, OLDEST_VERSION), VERSION_WITH_SPACE);
+    const version = RESYNC_VERSION;
     // An older source rejects this version, so both nodes report the mismatch.
     this.#source.send({ kind: "welcome", version, trees: this.#run.trees.length });
-    if (offered < version) throw new Stop({ kind: "incompatible", detail: tooOldText("primary") });
+    if (offered < version)
+      throw new Stop({ kind: "incompatible", detail: tooOldText("the primary") });
   }
 
   #offlineChanges(): DirtySnapshot[] {

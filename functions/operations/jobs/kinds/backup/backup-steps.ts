@@ -1,5 +1,6 @@
 /** The steps that set up, take and verify backups. An order is a step's request to its node. */
 
+import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import type { BackupRun } from "#model/contract/agent/report.ts";
 import type { BackupAction } from "#model/contract/jobs/backups.ts";
 import { durationText } from "#model/shared/quantity-text.ts";
@@ -48,10 +49,10 @@ export const backupOrderStep = (action: BackupAction, limitMs: number): StepRule
   check: checkOrder,
   async act(deps, position) {
     const { job, clusterId, moduleId, runId } = position;
-    // Only releases after 0.3.0 report `canArchive`.
     const hasOldNode = (await deps.cp.reports.list(clusterId)).some(
       ({ value: { report } }) =>
-        !report.canArchive && report.modules.some((one) => one.moduleId === moduleId),
+        !agentSupports(report, "archive") &&
+        report.modules.some((one) => one.moduleId === moduleId),
     );
     return await sendOrder(deps, position, {
       ...(await jobSecrets(deps.cp).read(clusterId, job.id))?.value,

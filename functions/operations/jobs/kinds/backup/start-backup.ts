@@ -1,5 +1,6 @@
 /** Starts the jobs that concern backups. The routes have checked the caller's role. */
 
+import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import type { EnableRequest, JobSecrets, RestoreSpec } from "#model/contract/jobs/backups.ts";
 import type { EnableAnswer, Job } from "#model/contract/jobs/jobs.ts";
@@ -108,14 +109,14 @@ async function nodeObstacle(
   { cp }: JobDeps,
   clusterId: string,
   view: ModuleView,
-  /** Null if release 0.3.0 is enough. Only later ones report `canArchive`. */
+  /** The requested feature that needs the capability `archive`, if any. */
   newFeature: string | null,
 ): Promise<ApiFailure | null> {
   const nodes = reportingNodes(view);
   if (nodes.length === 0) return failure("refused", `no node of ${view.id} is reporting`);
   const older = (await cp.reports.list(clusterId)).find(
     ({ id, value: { report } }) =>
-      nodes.includes(id) && (newFeature ? report.canArchive : report.backupRuns) === undefined,
+      nodes.includes(id) && !agentSupports(report, newFeature ? "archive" : "backups"),
   );
   if (older === undefined) return null;
   const [feature, release] = newFeature ? [newFeature, "0.4.0"] : ["backups", "0.3.0"];

@@ -1,3 +1,4 @@
+import { agentSupports, isSupportedPeer, tooOldText } from "#model/contract/agent/capabilities.ts";
 import type { PatchRun } from "#model/contract/jobs/patching.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle, openDrains } from "#model/jobs/job-text.ts";
@@ -40,9 +41,11 @@ export async function patchObstacle(
     const record = (await cp.reports.read(clusterId, nodeId))?.value;
     if (record === undefined || isReportStale(record, cp.clock.nowMs()))
       return `${nodeId} is not reporting.`;
-    if (record.report.patch === undefined) {
-      return `${nodeId} must run agent 0.3.0 or later, as a systemd service on Linux.`;
-    }
+    const { agentVersion } = record.report;
+    // The job would install this release on one node, which would then refuse its peer.
+    if (!isSupportedPeer(agentVersion)) return `${tooOldText(nodeId, agentVersion)}.`;
+    if (!agentSupports(record.report, "patch"))
+      return `${nodeId} must run its agent as a systemd service on Linux.`;
     if (openDrains(earlier, nodeId).length > 0)
       return `${nodeId} is drained: run mirrorfarm node undrain ${nodeId}.`;
   }

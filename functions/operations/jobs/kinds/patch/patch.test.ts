@@ -109,7 +109,8 @@ test("when cancelled, finishes the current node and blocks other jobs until then
 const TYPO = { code: "startCheckFailed", impact: "failover", text: "typo" };
 
 test.each([
-  [{ patchRuns: null }, "agent 0.3.0 or later"],
+  [{ patchRuns: null }, "as a systemd service"],
+  [{ overrideNodeReport: () => ({ agentVersion: "0.3.0" }) }, "to 0.4.0 first"],
   [{ stopped: new Set(["node2"]) }, "shop is "],
   [{ overrideReport: () => ({ problems: [TYPO] }) }, "typo"],
 ])("is refused for a canary with %o", async (change, error) => {
