@@ -4,6 +4,8 @@
  */
 import type { NodeReport } from "./report.ts";
 
+type Report = Omit<NodeReport, "events">;
+
 const MINOR_RELEASE = /^0\.([1-9]\d*)\./u;
 const isAtLeast = (release: string, minor: number): boolean =>
   Number(MINOR_RELEASE.exec(release)?.[1] ?? minor) >= minor;
@@ -29,7 +31,7 @@ const AGENT = {
   backups: ({ backupRuns }) => backupRuns !== undefined,
   /** Continuous backups, partial restores, undo, and holds on the backups that an undo needs. */
   archive: ({ canArchive }) => canArchive === true,
-} satisfies Record<string, (report: NodeReport) => boolean>;
+} satisfies Record<string, (report: Report) => boolean>;
 export type AgentCapability = keyof typeof AGENT;
 
 /** Every agent of this release has these. The others come with its tasks. */
@@ -41,7 +43,7 @@ export const AGENT_CAPABILITIES: readonly AgentCapability[] = [
   "repair",
 ];
 
-export const agentSupports = (report: NodeReport, capability: AgentCapability): boolean =>
+export const agentSupports = (report: Report, capability: AgentCapability): boolean =>
   report.capabilities?.includes(capability) ?? AGENT[capability](report);
 
 /** `ownUnmount`: never unmounts a data disk beneath its own mount. */

@@ -60,20 +60,32 @@ describe.skipIf(!canMount)("the live stream (needs root and FUSE)", { timeout: 6
     ["not compressed", "secondary", "0.3.0"],
     ["compressed", "primary", LAST_VERSION],
     ["compressed", "secondary", LAST_VERSION],
-  ] as const)("is %s if the %s runs %s (optional: Git history)", async (result, role, version) => {
-    const node = role === "primary" ? "a" : "b";
-    const unpack = `git -C "$0" archive ${RELEASES[version]} package.json model node-agent | tar -x
+  ] as const)(
+    "is %s if the %s's engine is %s (optional: Git history)",
+    async (result, role, version) => {
+      const node = role === "primary" ? "a" : "b";
+      const unpack = `git -C "$0" archive ${RELEASES[version]} package.json model node-agent | tar -x
       ln -s "$0/node_modules" .`;
-    execFileSync("sh", ["-ec", unpack, ROOT], { cwd: pair.folder });
-    const released: { newReplicationEngine(): ReplicationEngine } = process
-      .getBuiltinModule("node:module")
-      .createRequire(import.meta.url)(
-      join(pair.folder, "node-agent/storage/engine/local-engine.ts"),
-    );
-    pair[node] = new TestNode(pair[node].name, pair[node].folder, released.newReplicationEngine());
-    await pair.open();
-    await pair.attach();
-    if (result === "compressed") expect(await commitToLog()).toBeLessThan(0.2);
-    else expect(await commitToLog()).toBeGreaterThan(1);
-  });
+      execFileSync("sh", ["-ec", unpack, ROOT], { cwd: pair.folder });
+      // Such an engine has survived upgrades, and loads the installed release's resync thread.
+      if (version !== LAST_VERSION) {
+        const thread = "node-agent/storage/engine/resync-thread.ts";
+        await fs.writeFile(join(pair.folder, thread), `import "${join(ROOT, thread)}";`);
+      }
+      const released: { newReplicationEngine(): ReplicationEngine } = process
+        .getBuiltinModule("node:module")
+        .createRequire(import.meta.url)(
+        join(pair.folder, "node-agent/storage/engine/local-engine.ts"),
+      );
+      pair[node] = new TestNode(
+        pair[node].name,
+        pair[node].folder,
+        released.newReplicationEngine(),
+      );
+      await pair.open();
+      await pair.attach();
+      if (result === "compressed") expect(await commitToLog()).toBeLessThan(0.2);
+      else expect(await commitToLog()).toBeGreaterThan(1);
+    },
+  );
 });

@@ -117,9 +117,7 @@ function encode(messages: readonly Message[]): Uint8Array {
 const plain = (value: unknown): unknown =>
   JSON.parse(
     JSON.stringify(value, (_, it) =>
-      ArrayBuffer.isView(it)
-        ? Buffer.from(it.buffer, it.byteOffset, it.byteLength).toString("hex")
-        : it,
+      it instanceof Uint8Array || it?.type === "Buffer" ? Buffer.from(it).toString("hex") : it,
     ),
   );
 

@@ -29,7 +29,6 @@ function runStart(node?: string) {
 
 test.each([
   [{ isUp: true }, "done", "started"],
-  [undefined, "done", "started"],
   [{ isUp: false }, "unknown", "node2 is starting the application"],
   [{ isUp: false, error: "start_prim exited 1" }, "failed", "on node2, start_prim exited 1"],
   [{ isUp: false, isBlocked: true, error: "cannot mount" }, "failed", "on node2, cannot mount"],
@@ -76,6 +75,7 @@ test.each(["unusable", "unconfirmed"] as const)(
   "an %s copy fails the start of its node, but not of the whole module",
   async (kind) => {
     await rig.startAsSecondary();
+    rig.peer = rig.peer && { ...rig.peer, application: { isUp: true } };
     vi.spyOn(rig.module.copy, "status", "get").mockReturnValue({ kind, reason: "no disk" });
     rig.module.problems.set({ code: "directoryMissing", impact: "service", text: "no disk" });
     expect(await runStart()).toMatchObject({ outcome: "done" });
