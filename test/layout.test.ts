@@ -25,13 +25,15 @@ const LAYERS = {
 /** Entry points of `command/` that installed nodes start by these paths. */
 const RELEASED_ENTRIES = ["node-agent/cli/cli-main.ts", "node-agent/cli/safekit/safekit-main.ts"];
 
-const imports = globSync(`{${Object.keys(MAY_IMPORT)}}/**/*.{ts,tsx}`, {
+const sources = globSync(`{${Object.keys(MAY_IMPORT)}}/**/*.{ts,tsx}`, {
   cwd: ROOT,
   exclude: ["**/*.test.ts", "**/dist/**", ...RELEASED_ENTRIES],
-}).flatMap((from) =>
-  [...readFileSync(join(ROOT, from), "utf8").matchAll(/(?:from |import[ (]\s*)"(\.[^"]+)"/g)].map(
-    ([, path = ""]) => ({ from, to: join(dirname(from), path) }),
-  ),
+}).map((from) => ({ from, text: readFileSync(join(ROOT, from), "utf8") }));
+const imports = sources.flatMap(({ from, text }) =>
+  [...text.matchAll(/(?:from |import[ (]\s*)"(\.[^"]+)"/g)].map(([, path = ""]) => ({
+    from,
+    to: join(dirname(from), path),
+  })),
 );
 const productImports = imports.filter(({ from }) => !from.includes("/testing/"));
 
@@ -58,6 +60,7 @@ test.each([
   [/^command\/.*\//, /^(functions|demo|node-agent\/cli)\//],
   [/^command\/(?!local\/|safekit\/).*\//, /^node-agent\/(?!cluster\/)/],
   [/^command\/shared\//, /^command\/(?!shared\/)/],
+  [/^(?!node-agent\/platform\/proc\/)/, /\/platform\/proc\/read\.ts$/],
 ])("%s does not import %s", (from, to) => {
   expect(between(from, to)).toEqual([]);
 });
@@ -72,6 +75,37 @@ test("the files of command/ form no import cycle", () => {
     edges = edges.filter(({ from, to }) => imported.has(from) && importers.has(to));
   }
   expect(edges).toEqual([]);
+});
+
+test.each([
+  {
+    job: "runs systemd's tools",
+    code: /(?<!== |isInstalled\()"(systemctl|journalctl|busctl|systemd-(run|analyze))"/,
+    home: /platform\/systemd\/tools/,
+  },
+  {
+    job: "reads /proc",
+    // Not a redirection in a generated script, or the name of restic's missing repository.
+    code: /(?<!">", )["`]\/proc\b(?!\/self\/missing)/,
+    // System calls name descriptors by path. The cloud commands cannot import the platform layer.
+    home: /platform\/(proc\/|linux\/|path-walk|safe-path)|project-lock/,
+  },
+  { job: "uses fanotify", code: /\/fanotify\.ts"/, home: /inspection\/file-observer/ },
+  {
+    job: "writes a file and renames it",
+    code: /\bwriteFile(?:Sync)?\(\s*([^,]+),.*\brename(?:Sync)?\(\s*\1,/s,
+    // An upload's placeholder has a size and a time, but no content.
+    home: /platform\/(files\/|atomic-file)|upload-log|self-test\/mount-client/,
+  },
+])("only $home $job", ({ code, home }) => {
+  const found = sources
+    .filter(
+      ({ from, text }) =>
+        /^(node-agent|command|demo)\/(?!.*testing\/)/.test(from) && code.test(text),
+    )
+    .map(({ from }) => from);
+  expect(found).not.toEqual([]);
+  expect(found.filter((path) => !home.test(path))).toEqual([]);
 });
 
 /** The folders of two files at the level where their paths diverge. */

@@ -5,7 +5,8 @@ import { afterEach, describe, expect, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { parseMounts } from "../../platform/proc/mounts.ts";
 import { readProcess } from "../../platform/proc/process-table.ts";
-import { SystemctlCommand } from "../../platform/systemd/unit-control.ts";
+import { SystemdTool } from "../../platform/systemd/tools.ts";
+import { type Systemd, unitControl } from "../../platform/systemd/unit-control.ts";
 import { TestModule, until } from "../lifecycle/testing/test-module.ts";
 import { ModuleFence } from "./fence.ts";
 import { openMarkedProcesses } from "./marked-processes.ts";
@@ -134,7 +135,8 @@ describe("systemd units", () => {
     const calls = () => readFileSync(join(directory, "calls"), "utf8").trim().split("\n");
     return { program, calls };
   }
-  const fenceWith = (systemd: SystemctlCommand | null) =>
+  const controlWith = (program: string) => unitControl(new SystemdTool(program));
+  const fenceWith = (systemd: Systemd | null) =>
     new ModuleFence({
       containment: openMarkedProcesses("test-units", "shop", "requested by the test"),
       mountPoints: () => [],
@@ -145,7 +147,7 @@ describe("systemd units", () => {
 
   test("are killed and kept down", async () => {
     const { program, calls } = systemctl(0);
-    expect((await fenceWith(new SystemctlCommand(program)).kill(1_000)).isComplete).toBe(true);
+    expect((await fenceWith(controlWith(program)).kill(1_000)).isComplete).toBe(true);
     expect(calls()).toEqual([
       "kill --signal=SIGKILL -- app.service",
       "stop --no-block -- app.service",
@@ -154,27 +156,26 @@ describe("systemd units", () => {
 
   test("that cannot be frozen are named", async () => {
     const { program } = systemctl(1);
-    const report = await fenceWith(new SystemctlCommand(program)).freeze(1_000);
+    const report = await fenceWith(controlWith(program)).freeze(1_000);
     expect(report).toMatchObject({ isComplete: false, problems: ["cannot freeze app.service"] });
   });
 
   test("that are already stopped count as fenced", async () => {
-    const fence = fenceWith(new SystemctlCommand(systemctl(3).program));
+    const fence = fenceWith(controlWith(systemctl(3).program));
     expect((await fence.freeze(1_000)).problems).toEqual([]);
     expect((await fence.kill(1_000)).problems).toEqual([]);
   });
 
   test("cause a warning on a machine without systemd", () => {
     expect(fenceWith(null).warnings().join()).toContain("app.service");
-    expect(fenceWith(new SystemctlCommand("systemctl")).warnings().join()).not.toContain("app");
+    expect(fenceWith(controlWith("systemctl")).warnings().join()).not.toContain("app");
   });
 
   test("are active, inactive or unknown, depending on systemctl's exit code", async () => {
-    const isActiveAfter = (code: number) =>
-      new SystemctlCommand(systemctl(code).program).isActive("app");
+    const isActiveAfter = (code: number) => controlWith(systemctl(code).program).isActive("app");
     expect(await isActiveAfter(0)).toBe(true);
     expect(await isActiveAfter(3)).toBe(false);
     expect(await isActiveAfter(1)).toBe(null);
-    expect(await new SystemctlCommand("/nowhere/systemctl").isActive("app")).toBe(null);
+    expect(await controlWith("/nowhere/systemctl").isActive("app")).toBe(null);
   });
 });

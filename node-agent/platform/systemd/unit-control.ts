@@ -1,4 +1,4 @@
-import { hasSystemd, SystemdTool } from "./tools.ts";
+import { hasSystemd, type SystemdTool, systemctl } from "./tools.ts";
 
 export interface Systemd {
   isActive(unit: string): Promise<boolean | null>;
@@ -11,45 +11,25 @@ export interface Systemd {
 }
 
 /** Null on a machine that was not booted with systemd. */
-export function openSystemd(): Systemd | null {
-  return hasSystemd() ? new SystemctlCommand("systemctl") : null;
-}
+export const openSystemd = (): Systemd | null => (hasSystemd() ? unitControl(systemctl) : null);
 
-/** Calls `systemctl`. Tests pass a stub as `program`. */
-export class SystemctlCommand implements Systemd {
-  readonly #tool: SystemdTool;
-
-  constructor(program: string) {
-    this.#tool = new SystemdTool(program);
-  }
-
-  async isActive(unit: string): Promise<boolean | null> {
-    const code = await this.#run(["is-active", "--quiet", "--", unit]);
-    // 0: active; 3: inactive; 4: no such unit. Other codes are errors (systemctl(1), "Exit status").
-    if (code === 0) return true;
-    return code === 3 || code === 4 ? false : null;
-  }
-
-  async hasCgroup(unit: string): Promise<boolean | null> {
-    const args = ["show", "--property=ControlGroup", "--value", "--", unit];
-    const { error, stdout } = await this.#tool.run(args);
-    return error === null ? stdout.trim() !== "" : null;
-  }
-
-  async thaw(unit: string): Promise<boolean> {
-    return (await this.#run(["thaw", "--", unit])) === 0;
-  }
-
-  async kill(unit: string): Promise<boolean> {
-    // `kill` acts at once, and `stop` then keeps systemd from restarting the unit.
-    const killed = await this.#run(["kill", "--signal=SIGKILL", "--", unit]);
-    const stopped = await this.#run(["stop", "--no-block", "--", unit]);
-    return killed === 0 && stopped === 0;
-  }
-
-  async #run(args: readonly string[]): Promise<number | null> {
-    const { error } = await this.#tool.run(args);
-    if (error === null) return 0;
-    return typeof error.code === "number" ? error.code : null;
-  }
+export function unitControl(tool: SystemdTool): Systemd {
+  const succeeds = async (...args: string[]) => (await tool.run(args)).error === null;
+  return {
+    async isActive(unit) {
+      const { error } = await tool.run(["is-active", "--quiet", "--", unit]);
+      // 3: inactive; 4: no such unit. Other codes are errors (systemctl(1), "Exit status").
+      return error === null || (error.code === 3 || error.code === 4 ? false : null);
+    },
+    async hasCgroup(unit) {
+      const shown = await tool.run(["show", "--property=ControlGroup", "--value", "--", unit]);
+      return shown.error === null ? shown.stdout.trim() !== "" : null;
+    },
+    thaw: (unit) => succeeds("thaw", "--", unit),
+    async kill(unit) {
+      // `kill` acts at once, and `stop` then keeps systemd from restarting the unit.
+      const isKilled = await succeeds("kill", "--signal=SIGKILL", "--", unit);
+      return (await succeeds("stop", "--no-block", "--", unit)) && isKilled;
+    },
+  };
 }
