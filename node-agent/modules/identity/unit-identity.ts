@@ -7,7 +7,6 @@ import {
   chmodSync,
   globSync,
   mkdirSync,
-  renameSync,
   rmdirSync,
   rmSync,
   type Stats,
@@ -22,6 +21,9 @@ import { virtualAddressesOf } from "#model/module/vips.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { isServing, type ModuleState } from "#model/states/lifecycle.ts";
 import { programOutput } from "../../platform/exec-file.ts";
+import { replaceFile } from "../../platform/files/replace-file.ts";
+import { processLink } from "../../platform/proc/links.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
 import { readUnits } from "../processes/unit-facts.ts";
 import { unitProcessIds } from "../processes/unit-processes.ts";
 import { hostNameSettings } from "./host-name-settings.ts";
@@ -161,11 +163,9 @@ export class UnitIdentity {
       if (readText(path) === text) continue;
       this.#needsReload = true;
       mkdirSync(dirname(path), { recursive: true });
-      writeFileSync(`${path}.new`, text, { mode: 0o644 });
-      renameSync(`${path}.new`, path);
+      replaceFile(path, text, { mode: 0o644 });
     }
-    if (this.#needsReload)
-      await programOutput("systemctl", ["daemon-reload"], { timeout: SYSTEMCTL_MS_MAX });
+    if (this.#needsReload) await systemctl.output(["daemon-reload"], { timeout: SYSTEMCTL_MS_MAX });
     this.#needsReload = false;
     for (const [unit, digest] of this.#digests) this.#writeInPlace(`${unit}.sha256`, digest);
     if (name !== null) return await this.#restoreHostsMounts();
@@ -247,8 +247,9 @@ export class UnitIdentity {
       return a !== undefined && a.ino === b?.ino && a.dev === b.dev;
     };
     for (const id of unitProcessIds(this.#options.units())) {
-      const hasName = isSameFile(`/proc/${id}/root/etc/hostname`, `${this.#directory}/hostname`);
-      if (!hasName || !isSameFile(`/proc/${id}/root/etc/hosts`, "/etc/hosts")) continue;
+      const root = processLink(id, "root");
+      const hasName = isSameFile(`${root}/etc/hostname`, `${this.#directory}/hostname`);
+      if (!hasName || !isSameFile(`${root}/etc/hosts`, "/etc/hosts")) continue;
       // Not nsenter, which would run a program from the application's file system as root.
       const options = [`--namespace=${id}`, "--internal-only", "--no-mtab", "--options=bind,ro"];
       await programOutput("mount", [...options, `${this.#directory}/hosts`, "/etc/hosts"], {

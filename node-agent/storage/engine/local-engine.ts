@@ -18,6 +18,7 @@ import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import { close } from "../../platform/linux/file.ts";
 import { eventfd } from "../../platform/linux/poll.ts";
 import { listenOn, localPort, moveListener } from "../../platform/linux/socket.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { incompleteMarker, joinedMarker } from "../change-log/incomplete-marker.ts";
 import { StreamEnd } from "../change-log/stream-end.ts";
@@ -468,7 +469,7 @@ function mountAll({
 
 /** Checks beneath the mount, because the FUSE server does not run yet. */
 const existsBeneath = (rootFd: number, relativePath: string): boolean =>
-  existsSync(join(`/proc/self/fd/${rootFd}`, relativePath));
+  existsSync(join(pathThrough(rootFd), relativePath));
 
 /** Only for mounts that were never served, and so have no pending requests. */
 function discardTrees(trees: readonly MountedTree[]): void {

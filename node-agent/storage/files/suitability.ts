@@ -1,13 +1,14 @@
 /** Finds the files that cannot be replicated on their own, because a copy of them would be unsafe. */
-import { type FileHandle, readdir, readFile, readlink, realpath, stat } from "node:fs/promises";
+import { type FileHandle, realpath, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isNodeFile } from "#model/directories/single-file.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { getxattr, O_ACCMODE, O_RDONLY } from "../../platform/linux/file.ts";
+import { getxattr } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
+import { isOpenForWriting, scanDescriptors } from "../../platform/proc/descriptors.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { processIds } from "../../platform/proc/process-table.ts";
 import { resolveSafely } from "../../platform/safe-path.ts";
@@ -56,12 +57,9 @@ async function findWriters(path: string, candidates: readonly number[]): Promise
   const deadline = AbortSignal.timeout(SCAN_MS_MAX);
   const writers: number[] = [];
   for (const id of candidates) {
-    for (const fd of await readdir(`/proc/${id}/fd`).catch(() => [])) {
+    for await (const { link, target } of scanDescriptors(id)) {
       if (deadline.aborted) return writers;
-      if ((await readlink(`/proc/${id}/fd/${fd}`).catch(() => "")) !== path) continue;
-      const info = await readFile(`/proc/${id}/fdinfo/${fd}`, "utf8").catch(() => "");
-      const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? "0", 8);
-      if ((flags & O_ACCMODE) !== O_RDONLY) writers.push(id);
+      if (target === path && isOpenForWriting(link)) writers.push(id);
     }
   }
   return writers;

@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { dataCapabilities } from "#model/contract/agent/capabilities.ts";
@@ -9,7 +8,7 @@ import { openSharedMemoryOf } from "../../platform/linux/shared-memory.ts";
 import { findSocket } from "../../platform/local-socket.ts";
 import { type ModuleMemory, newModuleMemory } from "../../platform/module-memory.ts";
 import { listeningPort } from "../../platform/proc/network.ts";
-import { commandLineOf, processIds } from "../../platform/proc/process-table.ts";
+import { commandLineOf, hasProcess, processIds } from "../../platform/proc/process-table.ts";
 import { runningTimeout } from "../../platform/running-timeout.ts";
 import type { OpenOptions, ReplicationEngine } from "../engine-port.ts";
 import { Lines } from "./lines.ts";
@@ -50,7 +49,7 @@ export class DataProcesses {
   }
 
   #add(processId: number, engine: RemoteEngine): void {
-    for (const id of this.#engines.keys()) if (!existsSync(`/proc/${id}`)) this.#engines.delete(id);
+    for (const id of this.#engines.keys()) if (!hasProcess(id)) this.#engines.delete(id);
     this.#engines.set(processId, engine);
     if (this.#listenHost !== null) engine.moveListener(this.#listenHost);
   }

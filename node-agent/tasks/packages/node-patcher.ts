@@ -12,9 +12,9 @@ import type { NodeReport } from "#model/contract/agent/report.ts";
 import type { PatchOrder, PatchRun } from "#model/contract/jobs/patching.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
-import { programOutput } from "../../platform/exec-file.ts";
 import { redact } from "../../platform/redaction.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
+import { systemdRun } from "../../platform/systemd/tools.ts";
 import { readUnitStatus } from "../../platform/systemd/unit-properties.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
 
@@ -100,7 +100,7 @@ export class NodePatcher implements NodeTask {
       `--setenv=RELEASE=${version}`,
       `--setenv=PACKAGES=${packageSpecs.join(" ")}`,
     ];
-    await programOutput("systemd-run", [...args, SCRIPT, action], { timeout: CALL_MS_MAX });
+    await systemdRun.output([...args, SCRIPT, action], { timeout: CALL_MS_MAX });
   }
 
   async #awaitResult({ runId, bootId }: Started): Promise<void> {
