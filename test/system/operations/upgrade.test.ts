@@ -22,6 +22,7 @@ const UPGRADES = [
   { version: "0.2.0", route: "through each release" } as const,
   { version: "0.3.0", route: "with both nodes stopped" } as const,
   { version: "0.3.0", route: "through each release" } as const,
+  { version: "0.3.0", route: "with a secondary that skips a release" } as const,
   { version: LAST_VERSION, route: "node by node" } as const,
 ];
 const ROOT = join(import.meta.dirname, "../../..");
@@ -109,17 +110,14 @@ async function replaceFiles(node: string, commit?: string): Promise<void> {
   else await unpackRelease(commit, node);
 }
 
-async function upgradeNodeByNode(commit?: string): Promise<void> {
-  for (const node of ["node2", "node1"]) {
-    const machine = site.lab.machine(node);
-    const offset = machine.log("agent").length;
-    await replaceFiles(node, commit);
-    await site.on(node, "kill -HUP $(cat /run/guard.pid)");
-    await eventually(() => machine.log("agent").slice(offset)).toMatch(
-      /shop .*after an agent restart/,
-    );
-    await expectUndisturbed();
-  }
+async function upgradeNode(node: string, commit?: string): Promise<void> {
+  const machine = site.lab.machine(node);
+  const offset = machine.log("agent").length;
+  await replaceFiles(node, commit);
+  await site.on(node, "kill -HUP $(cat /run/guard.pid)");
+  await eventually(() => machine.log("agent").slice(offset)).toMatch(
+    /shop .*after an agent restart/,
+  );
 }
 
 async function upgradeStoppedNodes(): Promise<void> {
@@ -216,8 +214,18 @@ for (const { version, route } of UPGRADES)
       if (keepsDataProcesses) {
         test("upgrading each node restarts no application", async () => {
           const before = dataProcessIds(site.lab.machine("node1"));
-          for (const later of laterVersions) await upgradeNodeByNode(RELEASES[later]);
-          await upgradeNodeByNode();
+          const skips = route === "with a secondary that skips a release";
+          if (skips) {
+            await upgradeNode("node2");
+            await eventually(() => site.cli("status")).toContain("upgrade node1 to 0.4.0 first");
+            await site.waitForView("shop", ({ nodes }) => nodes[0]?.report?.state === "ALONE");
+          }
+          for (const commit of [...laterVersions.map((later) => RELEASES[later]), undefined]) {
+            for (const node of skips ? ["node1"] : ["node2", "node1"]) {
+              await upgradeNode(node, commit);
+              await expectUndisturbed();
+            }
+          }
           expect(dataProcessIds(site.lab.machine("node1"))).toEqual(before);
         });
       } else {
