@@ -2,6 +2,7 @@ import { hostname } from "node:os";
 import { AGENT_CAPABILITIES } from "#model/contract/agent/capabilities.ts";
 import type { CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
 import { EVENTS_PER_REPORT_MAX, type NodeReport } from "#model/contract/agent/report.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import type { AnnouncedEvents } from "../cluster/cloud-events/announced-events.ts";
 import {
@@ -188,8 +189,7 @@ export class Agent {
       if (busy === undefined) break;
       const [moduleId, module] = busy;
       const text = `the agent will reload when the running script of ${moduleId} has ended`;
-      if (this.problems.set({ code: "reloadPending", impact: "none", text }))
-        this.#parts.log(`I ${text}`);
+      if (this.problems.set(newProblem("reloadPending", text))) this.#parts.log(`I ${text}`);
       await module.scriptsEnded(SCRIPTS_POLL_MS);
     }
     this.problems.clear("reloadPending");
@@ -200,8 +200,7 @@ export class Agent {
     const mirrors = [...this.modules.values()]
       .filter((module) => module instanceof HostedMirror)
       .filter(({ installed }) => installed.moduleId !== exceptModuleId);
-    const text = "the agent is reloading";
-    this.problems.set({ code: "agentReloading", impact: "failover", text });
+    this.problems.set(newProblem("agentReloading", "the agent is reloading"));
     await Promise.all([
       ...[...mirrors, this.#parts.farmHeartbeats].map((part) => part?.announceReload()),
       // A failed module must not wait for the control plane.

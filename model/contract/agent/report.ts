@@ -56,6 +56,8 @@ export const QuorumFacts = z.object({
   fenced: z.boolean(),
   /** Since 0.5.0. */
   stranded: z.optional(Stranded),
+  /** A failover rule keeps the application stopped on this node. */
+  blocked: z.optional(z.boolean()),
   /** A change of role in progress on this node; absent from older agents. */
   transition: z.optional(z.nullable(z.enum(["checking", "promoting", "handingOver", "stopping"]))),
   /** Changed by a forced promotion. Equal epochs with different ids hold divergent data. */

@@ -1,4 +1,4 @@
-import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem, type Problem } from "#model/problems/problem.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import type { ProblemList } from "../../platform/reports/problem-list.ts";
 import type { SessionKey } from "../../storage/engine-port.ts";
@@ -63,7 +63,7 @@ export class VersionAgreement {
     if (mismatch !== null) {
       data.dropSessions();
       this.#isSessionAdded = false;
-      const isNew = problems.set({ code: CODE, impact: "failover", ...mismatch });
+      const isNew = problems.set(mismatch);
       // A difference in the files normally ends with the peer's next announcement.
       if (isNew && otherVersion !== null) onMismatch(mismatch.text);
       return;
@@ -74,7 +74,7 @@ export class VersionAgreement {
     data.addSession(this.#session);
   }
 
-  #fileMismatch(): Pick<NodeProblem, "text" | "remedy"> | null {
+  #fileMismatch(): Problem | null {
     const { installed, peerId, paths } = this.#options;
     if (this.#peer === "unknown" || paths === undefined) return null;
     const { files = [] } = this.#peer;
@@ -82,15 +82,13 @@ export class VersionAgreement {
       const file = paths.files.get(index);
       if ((file !== undefined) === files.includes(index)) continue;
       const [here, there] = file === undefined ? ["directory", "file"] : ["file", "directory"];
-      return {
-        text: `replication is suspended: ${file ?? directory} is a ${here} here, but a ${there} on ${peerId}`,
-        remedy: `move the wrong one away, and run: mirrorfarm module restart ${installed.moduleId}`,
-      };
+      const text = `replication is suspended: ${file ?? directory} is a ${here} here, but a ${there} on ${peerId}`;
+      return newProblem("versionMismatch: file or directory", text, installed);
     }
     return null;
   }
 
-  #mismatch(): Pick<NodeProblem, "text" | "remedy"> | null {
+  #mismatch(): Problem | null {
     const { installed, peerId } = this.#options;
     const peer = this.#peer;
     if (peer === "unknown" || peer.sha256 === installed.sha256) return null;
@@ -98,9 +96,7 @@ export class VersionAgreement {
       peer.version === installed.version
         ? `has not installed this node's files of version ${peer.version}`
         : `runs version ${peer.version}, this node version ${installed.version}`;
-    return {
-      text: `replication is suspended: ${peerId} ${difference}`,
-      remedy: `mirrorfarm module restart ${installed.moduleId}`,
-    };
+    const text = `replication is suspended: ${peerId} ${difference}`;
+    return newProblem(CODE, text, installed);
   }
 }

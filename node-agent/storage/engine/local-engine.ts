@@ -181,7 +181,7 @@ class MirrorEngine implements LocalEngine {
     // An application must not start on a path that no longer leads to the mount.
     for (const { path } of this.#role === "primary" ? [] : (this.#running?.trees ?? [])) {
       const problem = findMountProblem(readMounts(), [path]);
-      if (problem?.impact === "failover")
+      if (problem !== null && problem.aliasMount === undefined)
         return err({ kind: "mountFailed", path, detail: problem.text });
     }
     // From here on, a lease of another epoch must not release any reply.

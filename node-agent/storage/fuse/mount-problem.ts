@@ -11,11 +11,7 @@ import {
 import { resolveDirectory } from "./resolve-directory.ts";
 
 /** `aliasMount`: the directory is replicated, but this mount offers a second path to its files. */
-export type MountProblem = {
-  readonly text: string;
-  readonly impact?: "failover";
-  readonly aliasMount?: string;
-};
+export type MountProblem = { readonly text: string; readonly aliasMount?: string };
 
 /** The worst problem of directories that should be mounted; null if there is none. */
 export function findMountProblem(
@@ -31,10 +27,7 @@ function problemOf(table: readonly Mount[], directory: string): MountProblem | n
   const path = own?.path === directory ? directory : resolveDirectory(directory, table);
   const visible = visibleMountAt(table, path);
   if (visible?.type !== MOUNT_TYPE) {
-    return {
-      impact: "failover",
-      text: `writes to ${directory} are not replicated: ${causeOf(own, path)}`,
-    };
+    return { text: `writes to ${directory} are not replicated: ${causeOf(own, path)}` };
   }
   const location = coveredLocation(table, visible);
   const [alias] = location === null ? [] : uncoveredPaths(table, location);

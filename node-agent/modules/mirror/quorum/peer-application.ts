@@ -1,3 +1,4 @@
+import { hasCode } from "#model/problems/problem.ts";
 import {
   APPLICATION_ERROR_CHARS_MAX,
   PEER_STATE_BYTES_MAX,
@@ -109,7 +110,7 @@ export class PeerApplication {
     if (state.role !== "following") return {};
     const { failure, unreachable } = this.#service.store.record;
     const hasFailed = failure !== null || unreachable !== undefined;
-    const ownersDiffer = this.#problems.all.some(({ code }) => code === "ownersDiffer");
+    const ownersDiffer = this.#problems.all.some(hasCode("ownersDiffer"));
     return {
       ...(hasFailed ? { hasFailedStart: true } : {}),
       ...(ownersDiffer ? { ownersDiffer } : {}),

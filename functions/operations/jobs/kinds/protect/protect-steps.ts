@@ -141,12 +141,13 @@ function checkHandover(context: StepContext): Verdict {
   );
   if (pending !== null) return pending;
   if (isReady(own[0], "ALONE", "PRIM")) return done(`${node} serves ${view.id}.`);
-  const { why = "" } = own[0]?.report ?? {};
+  const { why = "", quorum } = own[0]?.report ?? {};
   // A failover rule would keep the application stopped until the step's time limit. An agent of
   // 0.4.0 reports it only in its reason.
-  const cause = why.startsWith("blocked: ")
-    ? `${node} is ${why}`
-    : serviceFailure(own, startedAtMs);
+  const cause =
+    (quorum?.blocked ?? why.startsWith("blocked: "))
+      ? `${node} is ${why}`
+      : serviceFailure(own, startedAtMs);
   return cause === null ? wait(healthText(view)) : provisional(failed(cause));
 }
 
