@@ -106,7 +106,8 @@ test("without room on either disk, the resync stops until a purge or --discard",
   await editStoppedSecondary("echo precious 1<> dump");
   expect((await waitUntilBlocked()).health).not.toBe("Protected");
   expect(await on("node2", "head -1 dump")).toBe("precious");
-  await followRemedy(site, /no space/, { only: "--discard" });
+  expect(await site.cli("status")).not.toContain("repair the disk");
+  await followRemedy(site, /resync stopped|no space for the resync/, { only: "--discard" });
   await expectRepaired();
 
   await editStoppedSecondary("echo precious 1<> dump");
@@ -116,7 +117,10 @@ test("without room on either disk, the resync stops until a purge or --discard",
     "node2",
     "cd /var/lib/mirrorfarm/modules/shop/aside; find -L * -name old-dump | cut -d/ -f1",
   );
-  await followRemedy(site, /no space/, { only: "aside", fill: { SET } });
+  await followRemedy(site, /resync stopped|no space for the resync/, {
+    only: "aside",
+    fill: { SET },
+  });
   await expectRepaired();
   expect(await readSetAside("dump")).toBe("precious");
 });

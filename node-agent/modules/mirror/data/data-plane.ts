@@ -29,7 +29,7 @@ export type DataPlaneEvent =
   | { readonly kind: "flushFailed"; readonly cause: string }
   | { readonly kind: "paused"; readonly lastedMs: number }
   | { readonly kind: "closed"; readonly isSynced: boolean }
-  | { readonly kind: "faulted"; readonly cause: string };
+  | { readonly kind: "faulted"; readonly cause: string; readonly errno?: number };
 
 export type DataPlaneOptions = {
   newEngine(): ReplicationEngine;
@@ -435,7 +435,7 @@ function translate(event: Exclude<EngineEvent, { kind: "attached" }>): DataPlane
     case "resyncFailed":
       return { kind: "resyncFailed", cause: event.reason };
     case "localFault":
-      return { kind: "faulted", cause: event.detail };
+      return { kind: "faulted", cause: event.detail, errno: event.errno };
     case "threadFailed":
       return { kind: "faulted", cause: `the data thread exited: ${event.detail}` };
     case "gapNoticed":

@@ -1,5 +1,6 @@
 import { type ModuleAndNode, newProblem } from "#model/problems/problem.ts";
 import type { BootMs, NodeId } from "#model/shared/ids.ts";
+import { ERRNO } from "../../../platform/linux/errno.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
 import type { PeerAddress } from "../../../storage/engine-port.ts";
 import type { DataPlaneEvent } from "./data-plane.ts";
@@ -51,7 +52,9 @@ export class ReplicationProblems {
   onEvent(event: DataPlaneEvent, isServing: boolean): void {
     switch (event.kind) {
       case "faulted": {
-        const key = event.cause.includes("ENOSPC") ? "dataFault: disk full" : "dataFault";
+        // A thrown error has only the name of its errno.
+        const isFull = event.errno === ERRNO.ENOSPC || event.cause.includes("ENOSPC");
+        const key = isFull ? "dataFault: disk full" : "dataFault";
         this.#problems.set(
           newProblem(isServing ? "dataFault: primary" : key, event.cause, this.#names),
         );
