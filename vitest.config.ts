@@ -42,11 +42,6 @@ const project = ({
   },
 });
 
-if (!process.argv.some((arg) => /^(--tags|unit$)/.test(arg)))
-  console.error(
-    "Vitest runs whole matrices. For the core only, add --tags-filter '!extra && !part'; for one row, use -t.",
-  );
-
 export default defineConfig({
   test: {
     reporters: ["default", ...(selection ? [jobReporter(selection)] : [])],

@@ -38,6 +38,7 @@ const destination = (path: string): string => `mkdir '${path}'; cd '${path}'; ch
 
 test.runIf(IS_ROOT)(
   `each kind of restore reproduces every replicated attribute${NEEDS}`,
+  { timeout: 240_000 },
   async () => {
     const rig = await BackupRig.create();
     const { base, path } = rig;

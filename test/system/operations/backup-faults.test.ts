@@ -1,4 +1,4 @@
-/** Backups and restores of both databases under load, with power cuts. Only in `npm run test:long`. */
+/** Backups and restores of both databases under load, with power cuts. */
 // @module-tag extra
 import { assert, expect, test } from "vitest";
 import { dataProcessId } from "../../lab/agent-process.ts";

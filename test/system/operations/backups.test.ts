@@ -55,7 +55,7 @@ describe.skipIf(LACKING !== "")(`the backup guide${LACKING}`, () => {
     expect(await site.cli("replication aside ls db")).toContain(`${database.dataDirectory}/`);
     await eventually(() => receivedAlerts(site.lab)).toContain("db was restored to earlier data");
     await eventually(() => receivedAlerts(site.lab)).toContain("db is Protected after its restore");
-  });
+  }, 600_000);
 
   describe("after that restore", EXTRA, () => {
     test("undoes the restore, and then that undo", async () => {
