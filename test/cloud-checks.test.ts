@@ -9,7 +9,7 @@ import { inspect as azure } from "../command/cloud/checks/azure.ts";
 import { Findings } from "../command/cloud/checks/findings.ts";
 import { inspect as gcp } from "../command/cloud/checks/gcp.ts";
 import { choose, templateModule } from "../command/cloud/choices.ts";
-import { discardStack, hasStack } from "../command/cloud/first-attempt.ts";
+import { discardStack, hasStack } from "../command/cloud/first-stack.ts";
 import type { CloudOptions } from "../command/cloud/options.ts";
 import { chooseSettings, defaultSettings } from "../command/cloud/settings.ts";
 import type { Session } from "../command/shared/session.ts";
@@ -49,7 +49,9 @@ const AWS: Actions = {
     ],
   }),
   DescribeStacks: () => ({
-    Stacks: { member: { StackStatus: stackStatus, CreationTime: "2026-02-01T00:00:00Z" } },
+    DescribeStacksResult: {
+      Stacks: { member: { StackStatus: stackStatus, CreationTime: "2026-02-01T00:00:00Z" } },
+    },
   }),
   DescribeVolumes: () => ({
     volumeSet: [

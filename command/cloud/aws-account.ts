@@ -1,23 +1,25 @@
-/** The few AWS requests of `mirrorfarm deploy` and `cluster create`, with the credentials and Region that the CDK will use. */
+/** The few AWS requests of `mirrorfarm deploy`, with the credentials and Region that the CDK will use. */
+
+import {
+  CloudFormationClient,
+  DescribeStacksCommand,
+  GetTemplateCommand,
+} from "@aws-sdk/client-cloudformation";
+import { GetAccountSettingsCommand, InvokeCommand, LambdaClient } from "@aws-sdk/client-lambda";
+import { GetParameterCommand, SSMClient } from "@aws-sdk/client-ssm";
 import { GetCallerIdentityCommand, STSClient } from "@aws-sdk/client-sts";
-import { Sha256 } from "@smithy/core/checksum";
-import { SignatureV4 } from "@smithy/signature-v4";
-import * as z from "zod/mini";
+import { requestHandler, unlessAbsent } from "./aws-sdk.ts";
 import { NEVER_COMPLETE } from "./first-attempt.ts";
 
-const REQUEST_MS_MAX = 40_000;
 const BOOTSTRAP_PARAMETER = "/cdk-bootstrap/hnb659fds/version";
-const AccountSettings = z.object({ AccountLimit: z.object({ ConcurrentExecutions: z.number() }) });
-
-const Quota = z.object({ Quota: z.object({ Value: z.number() }) });
 
 export class AwsAccount {
   readonly region: string;
-  readonly #sts: STSClient;
+  readonly #settings: object;
 
-  private constructor(region: string, sts: STSClient) {
+  private constructor(region: string, settings: object) {
     this.region = region;
-    this.#sts = sts;
+    this.#settings = settings;
   }
 
   static async open(
@@ -31,104 +33,40 @@ export class AwsAccount {
       process.env["AWS_DEFAULT_REGION"] ||
       // The CDK also falls back to us-east-1.
       (await new STSClient(options).config.region().catch(() => "us-east-1"));
-    return new AwsAccount(region, new STSClient({ ...options, region }));
+    return new AwsAccount(region, { ...options, region, requestHandler });
   }
 
   async id(): Promise<string> {
-    const abortSignal = AbortSignal.timeout(REQUEST_MS_MAX);
-    return (await this.#sts.send(new GetCallerIdentityCommand(), { abortSignal })).Account ?? "";
+    return (await new STSClient(this.#settings).send(new GetCallerIdentityCommand())).Account ?? "";
   }
 
-  async lambdaQuota(): Promise<number> {
-    const settings = await this.#request("lambda", "/2016-08-19/account-settings");
-    return AccountSettings.parse(settings).AccountLimit.ConcurrentExecutions;
+  async lambdaQuota(): Promise<number | null> {
+    const found = await new LambdaClient(this.#settings).send(new GetAccountSettingsCommand());
+    return found.AccountLimit?.ConcurrentExecutions ?? null;
   }
 
   async isBootstrapped(): Promise<boolean> {
-    const headers = {
-      "content-type": "application/x-amz-json-1.1",
-      "x-amz-target": "AmazonSSM.GetParameter",
-    };
-    try {
-      await this.#request("ssm", "/", { Name: BOOTSTRAP_PARAMETER }, headers);
-      return true;
-    } catch (error) {
-      if (String(error).includes("ParameterNotFound")) return false;
-      throw error;
-    }
+    const read = new GetParameterCommand({ Name: BOOTSTRAP_PARAMETER });
+    return (await unlessAbsent(new SSMClient(this.#settings).send(read))) !== null;
   }
 
-  async quota(ServiceCode: string, QuotaCode: string): Promise<number> {
-    const headers = {
-      "content-type": "application/x-amz-json-1.1",
-      "x-amz-target": "ServiceQuotasV20190624.GetServiceQuota",
-    };
-    return Quota.parse(
-      await this.#request("servicequotas", "/", { ServiceCode, QuotaCode }, headers),
-    ).Quota.Value;
+  /** Never retried, because an invocation may create an API key. */
+  async invoke(FunctionName: string, payload: object): Promise<unknown> {
+    const lambda = new LambdaClient({ ...this.#settings, maxAttempts: 1 });
+    const { FunctionError, Payload } = await lambda.send(
+      new InvokeCommand({ FunctionName, Payload: JSON.stringify(payload) }),
+    );
+    const text = Payload?.transformToString() ?? "";
+    if (FunctionError === undefined) return JSON.parse(text);
+    throw new Error(`the function ${FunctionName} failed: ${text.slice(0, 300)}`);
   }
 
-  invoke(functionName: string, payload: object): Promise<unknown> {
-    return this.#request("lambda", `/2015-03-31/functions/${functionName}/invocations`, payload);
-  }
-
-  /** The XML around a stack's template. Null without a stack, or with one that has never had resources. */
+  /** Null without a stack, or with one that has never had resources. */
   async templateOf(StackName: string): Promise<string | null> {
-    const headers = { "content-type": "application/x-www-form-urlencoded" };
-    const call = (Action: string): Promise<string> => {
-      const form = new URLSearchParams({ Action, Version: "2010-05-15", StackName });
-      return this.#send("cloudformation", "/", `${form}`, headers);
-    };
-    try {
-      const stack = await call("DescribeStacks");
-      const isEmpty = NEVER_COMPLETE.some((status) => stack.includes(`<StackStatus>${status}<`));
-      return isEmpty ? null : await call("GetTemplate");
-    } catch (error) {
-      if (String(error).includes("does not exist")) return null;
-      throw error;
-    }
-  }
-
-  async #request(
-    service: string,
-    path: string,
-    json?: object,
-    headers: Record<string, string> = {},
-  ): Promise<unknown> {
-    return JSON.parse(await this.#send(service, path, json && JSON.stringify(json), headers));
-  }
-
-  async #send(
-    service: string,
-    path: string,
-    body: string | undefined,
-    extraHeaders: Record<string, string>,
-  ): Promise<string> {
-    const { region } = this;
-    const endpoint =
-      process.env[`AWS_ENDPOINT_URL_${service.toUpperCase()}`] || process.env["AWS_ENDPOINT_URL"];
-    const url = new URL(path, endpoint || `https://${service}.${region}.amazonaws.com`);
-    const request = body === undefined ? { method: "GET" } : { method: "POST", body };
-    const signer = new SignatureV4({
-      service,
-      region,
-      sha256: Sha256,
-      credentials: this.#sts.config.credentials,
-    });
-    const { headers } = await signer.sign({
-      ...request,
-      protocol: url.protocol,
-      hostname: url.hostname,
-      path,
-      headers: { ...extraHeaders, host: url.host },
-    });
-    const response = await fetch(url, {
-      ...request,
-      headers,
-      signal: AbortSignal.timeout(REQUEST_MS_MAX),
-    });
-    const text = await response.text();
-    if (response.ok && !response.headers.has("x-amz-function-error")) return text;
-    throw new Error(`${service} returned HTTP ${response.status}: ${text.slice(0, 300)}`);
+    const client = new CloudFormationClient(this.#settings);
+    const found = await unlessAbsent(client.send(new DescribeStacksCommand({ StackName })));
+    if (found === null || NEVER_COMPLETE.includes(found.Stacks?.[0]?.StackStatus ?? ""))
+      return null;
+    return (await client.send(new GetTemplateCommand({ StackName }))).TemplateBody ?? null;
   }
 }

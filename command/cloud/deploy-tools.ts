@@ -9,9 +9,7 @@ import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import type { Choices } from "./choices.ts";
 import {
-  discardStack,
   hasReachedResources,
-  hasStack,
   onlyCreates,
   restoreProtection,
   stackNameOf,
@@ -91,11 +89,11 @@ function cdk(choices: Choices, directory: string, session: Session): Tool {
       await run("deploy", "--require-approval=never", "--outputs-file=outputs.json");
       return readFile(join(directory, "outputs.json"), "utf8");
     },
-    isDeployed: () => hasStack(session, choices),
+    isDeployed: async () => (await import("./first-stack.ts")).hasStack(session, choices),
     // `isDeployed` checks only the default name, so a renamed stack may have existed before.
     hasCreatedAll: async () =>
       new ProjectDirectory(directory, choices.cluster).stackName === stackNameOf(choices),
-    discard: () => discardStack(session, choices),
+    discard: async () => (await import("./first-stack.ts")).discardStack(session, choices),
   };
 }
 

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import * as z from "zod/mini";
 import { parseJson } from "#model/shared/parse-json.ts";
-import type { Session } from "../shared/session.ts";
 import type { Choices } from "./choices.ts";
 import type { CloudOptions } from "./options.ts";
 
@@ -86,31 +85,3 @@ export const stackNameOf = ({ cluster }: Choices): string => `mirrorfarm-cluster
 
 /** CloudFormation uses these states only for a stack that has never been complete. */
 export const NEVER_COMPLETE = ["ROLLBACK_COMPLETE", "REVIEW_IN_PROGRESS"];
-
-async function openStack(session: Session, choices: Choices) {
-  const { AwsApi, textAt, unlessAbsent } = await import("./operate/aws-api.ts");
-  const api = new AwsApi(session, choices.region);
-  const found = await unlessAbsent(
-    api.call("cloudformation", "DescribeStacks", { StackName: stackNameOf(choices) }),
-  );
-  if (found === null) return null;
-  const field = (name: string): string => textAt(found, `Stacks/member/${name}`);
-  return {
-    api,
-    isEmpty: NEVER_COMPLETE.includes(field("StackStatus")),
-    createdAtMs: Date.parse(field("CreationTime")),
-  };
-}
-
-export const hasStack = async (session: Session, choices: Choices): Promise<boolean> =>
-  (await openStack(session, choices))?.isEmpty === false;
-
-/** A rollback leaves the empty stack, and a mirror's root disks. False if the stack has been complete, or may still be. */
-export async function discardStack(session: Session, choices: Choices): Promise<boolean> {
-  const stack = await openStack(session, choices);
-  if (stack === null || !stack.isEmpty) return stack === null;
-  const { deleteVolumesSince } = await import("./operate/aws-leftovers.ts");
-  await deleteVolumesSince(stack.api, `${stackNameOf(choices)}/*`, stack.createdAtMs);
-  await stack.api.call("cloudformation", "DeleteStack", { StackName: stackNameOf(choices) });
-  return true;
-}

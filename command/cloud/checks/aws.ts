@@ -11,7 +11,8 @@ import {
   EC2Client,
   paginateDescribeInstances,
 } from "@aws-sdk/client-ec2";
-import { AwsAccount } from "../aws-account.ts";
+import { GetServiceQuotaCommand, ServiceQuotasClient } from "@aws-sdk/client-service-quotas";
+import { requestHandler } from "../aws-sdk.ts";
 import type { Placement } from "../choices.ts";
 import { placeInVpc, type VpcFacts } from "./aws-network.ts";
 import {
@@ -99,13 +100,18 @@ async function checkQuotas(
   { choices, settings }: Subject,
   findings: Findings,
 ): Promise<void> {
-  const account = await AwsAccount.open(choices.region, undefined);
+  const quotas = new ServiceQuotasClient({ region: choices.region, requestHandler });
+  const limitOf = async (ServiceCode: string, QuotaCode: string): Promise<number> => {
+    const { Quota } = await quotas.send(new GetServiceQuotaCommand({ ServiceCode, QuotaCode }));
+    if (Quota?.Value === undefined) throw new Error("AWS reports no value");
+    return Quota.Value;
+  };
   const check = (name: string, service: string, code: string, demand: () => Promise<Demand>) =>
     findings.attempt(`the quota ${name}`, async () =>
       findings.requireQuota({
         name: `${name} (${code})`,
         ...(await demand()),
-        limit: await account.quota(service, code),
+        limit: await limitOf(service, code),
       }),
     );
   if (STANDARD.test(settings.vmSize))
@@ -127,10 +133,7 @@ async function checkQuotas(
 }
 
 export async function inspect(subject: Subject, findings: Findings): Promise<Inspection> {
-  const ec2 = new EC2Client({
-    region: subject.choices.region,
-    requestHandler: { connectionTimeout: 10_000, socketTimeout: 40_000 },
-  });
+  const ec2 = new EC2Client({ region: subject.choices.region, requestHandler });
   const existing =
     subject.choices.subnets === undefined
       ? null

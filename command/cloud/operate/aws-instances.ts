@@ -1,48 +1,54 @@
 /** The instance of one node, in an Auto Scaling group of its own. */
-import { type AwsApi, select, textAt } from "./aws-api.ts";
+import {
+  ResumeProcessesCommand,
+  SuspendProcessesCommand,
+  TerminateInstanceInAutoScalingGroupCommand,
+} from "@aws-sdk/client-auto-scaling";
+import {
+  DescribeInstancesCommand,
+  ModifyInstanceAttributeCommand,
+  StartInstancesCommand,
+  StopInstancesCommand,
+} from "@aws-sdk/client-ec2";
+import type { AwsClients } from "./aws-clients.ts";
 
 const WAIT_MS_MAX = 20 * 60_000;
 const STATES = ["pending", "running", "stopping", "stopped"];
 /** These processes replace an instance that is stopped. */
-const PROCESSES = {
-  "ScalingProcesses.member.1": "HealthCheck",
-  "ScalingProcesses.member.2": "ReplaceUnhealthy",
-};
+const PROCESSES = ["HealthCheck", "ReplaceUnhealthy"];
 
 export type Instance = Readonly<Record<"id" | "type" | "state", string>> & {
   readonly rootVolume: string | undefined;
 };
 
 export class NodeGroup {
-  readonly #api: AwsApi;
+  readonly #aws: AwsClients;
   readonly #node: string;
   readonly #name: string;
 
-  constructor(api: AwsApi, node: string, name: string) {
-    this.#api = api;
+  constructor(aws: AwsClients, node: string, name: string) {
+    this.#aws = aws;
     this.#node = node;
     this.#name = name;
   }
 
   async instance(): Promise<Instance | undefined> {
-    const found = await this.#api.call("ec2", "DescribeInstances", {
-      "Filter.1.Name": "tag:aws:autoscaling:groupName",
-      "Filter.1.Value.1": this.#name,
-    });
-    return select(found, "reservationSet/item/instancesSet/item")
-      .map((item) => ({
-        id: textAt(item, "instanceId"),
-        type: textAt(item, "instanceType"),
-        state: textAt(item, "instanceState/name"),
-        rootVolume: select(item, "blockDeviceMapping/item")
-          .filter((disk) => textAt(disk, "deviceName") === textAt(item, "rootDeviceName"))
-          .map((disk) => textAt(disk, "ebs/volumeId"))[0],
+    const Filters = [{ Name: "tag:aws:autoscaling:groupName", Values: [this.#name] }];
+    const { Reservations = [] } = await this.#aws.ec2.send(
+      new DescribeInstancesCommand({ Filters }),
+    );
+    return Reservations.flatMap(({ Instances = [] }) => Instances)
+      .map(({ InstanceId, InstanceType, State, RootDeviceName, BlockDeviceMappings: disks }) => ({
+        id: InstanceId ?? "",
+        type: InstanceType ?? "",
+        state: State?.Name ?? "",
+        rootVolume: disks?.find((disk) => disk.DeviceName === RootDeviceName)?.Ebs?.VolumeId,
       }))
       .find(({ state }) => STATES.includes(state));
   }
 
   #until(what: string, matches: (instance: Instance) => boolean): Promise<Instance> {
-    return this.#api.until(`the instance of ${this.#node} to ${what}`, WAIT_MS_MAX, async () => {
+    return this.#aws.until(`the instance of ${this.#node} to ${what}`, WAIT_MS_MAX, async () => {
       const instance = await this.instance();
       return instance !== undefined && matches(instance) ? instance : undefined;
     });
@@ -52,23 +58,26 @@ export class NodeGroup {
     return this.#until("settle", ({ state }) => state === "running" || state === "stopped");
   }
 
-  async #setProcesses(action: "SuspendProcesses" | "ResumeProcesses"): Promise<void> {
-    await this.#api.call("autoscaling", action, { AutoScalingGroupName: this.#name, ...PROCESSES });
+  async #resume(): Promise<void> {
+    const fields = { AutoScalingGroupName: this.#name, ScalingProcesses: PROCESSES };
+    await this.#aws.autoScaling.send(new ResumeProcessesCommand(fields));
   }
 
   async stop(): Promise<Instance> {
-    await this.#setProcesses("SuspendProcesses");
+    const fields = { AutoScalingGroupName: this.#name, ScalingProcesses: PROCESSES };
+    await this.#aws.autoScaling.send(new SuspendProcessesCommand(fields));
     const { id } = await this.#settled();
-    await this.#api.call("ec2", "StopInstances", { "InstanceId.1": id });
+    await this.#aws.ec2.send(new StopInstancesCommand({ InstanceIds: [id] }));
     return this.#until("stop", ({ state }) => state === "stopped");
   }
 
   async start(): Promise<void> {
-    if ((await this.instance()) === undefined) await this.#setProcesses("ResumeProcesses");
+    if ((await this.instance()) === undefined) await this.#resume();
     const { id, state } = await this.#settled();
-    if (state === "stopped") await this.#api.call("ec2", "StartInstances", { "InstanceId.1": id });
+    if (state === "stopped")
+      await this.#aws.ec2.send(new StartInstancesCommand({ InstanceIds: [id] }));
     await this.#until("start", (instance) => instance.state === "running");
-    await this.#setProcesses("ResumeProcesses");
+    await this.#resume();
   }
 
   /** In place, so that the node keeps its root disk. A type that does not start is undone. */
@@ -76,8 +85,8 @@ export class NodeGroup {
     if (((await this.instance())?.type ?? type) === type) return this.start();
     const stopped = await this.stop();
     const startAs = async (value: string): Promise<void> => {
-      const fields = { InstanceId: stopped.id, "InstanceType.Value": value };
-      await this.#api.call("ec2", "ModifyInstanceAttribute", fields);
+      const fields = { InstanceId: stopped.id, InstanceType: { Value: value } };
+      await this.#aws.ec2.send(new ModifyInstanceAttributeCommand(fields));
       await this.start();
     };
     await startAs(type).catch(async (error: unknown) => {
@@ -89,10 +98,10 @@ export class NodeGroup {
   async replace(): Promise<void> {
     const old = await this.instance();
     if (old !== undefined) {
-      const fields = { InstanceId: old.id, ShouldDecrementDesiredCapacity: "false" };
-      await this.#api.call("autoscaling", "TerminateInstanceInAutoScalingGroup", fields);
+      const fields = { InstanceId: old.id, ShouldDecrementDesiredCapacity: false };
+      await this.#aws.autoScaling.send(new TerminateInstanceInAutoScalingGroupCommand(fields));
     }
-    await this.#setProcesses("ResumeProcesses");
+    await this.#resume();
     await this.#until("be replaced", ({ id, state }) => id !== old?.id && state === "running");
   }
 }

@@ -1,12 +1,24 @@
 /** The volumes and buckets that outlive a cluster's stack. */
-import { type AwsApi, select, textAt, unlessAbsent } from "./aws-api.ts";
+import { DeleteVolumeCommand, DescribeVolumesCommand, type Volume } from "@aws-sdk/client-ec2";
+import {
+  DeleteBucketCommand,
+  DeleteObjectCommand,
+  ListObjectVersionsCommand,
+} from "@aws-sdk/client-s3";
+import { unlessAbsent } from "../aws-sdk.ts";
+import type { AwsClients } from "./aws-clients.ts";
 
 const DETACH_MS_MAX = 5 * 60_000;
 const PARALLEL_DELETIONS = 32;
 
-export async function deleteVolume(api: AwsApi, VolumeId: string): Promise<void> {
-  await api.until(`${VolumeId} to be detached`, DETACH_MS_MAX, () =>
-    unlessAbsent(api.call("ec2", "DeleteVolume", { VolumeId })).catch((error: unknown) => {
+async function findVolumes({ ec2 }: AwsClients, names: readonly string[]): Promise<Volume[]> {
+  const Filters = [{ Name: "tag:Name", Values: [...names] }];
+  return (await ec2.send(new DescribeVolumesCommand({ Filters }))).Volumes ?? [];
+}
+
+export async function deleteVolume(aws: AwsClients, VolumeId: string): Promise<void> {
+  await aws.until(`${VolumeId} to be detached`, DETACH_MS_MAX, () =>
+    unlessAbsent(aws.ec2.send(new DeleteVolumeCommand({ VolumeId }))).catch((error: unknown) => {
       if (String(error).includes("VolumeInUse")) return undefined;
       throw error;
     }),
@@ -15,50 +27,40 @@ export async function deleteVolume(api: AwsApi, VolumeId: string): Promise<void>
 
 /** Keeps older volumes: an earlier cluster of the same name may have left them. */
 export async function deleteVolumesSince(
-  api: AwsApi,
+  aws: AwsClients,
   nameTag: string,
   sinceMs: number,
 ): Promise<void> {
-  const found = await api.call("ec2", "DescribeVolumes", {
-    "Filter.1.Name": "tag:Name",
-    "Filter.1.Value.1": nameTag,
-  });
-  for (const item of select(found, "volumeSet/item")) {
-    if (Date.parse(textAt(item, "createTime")) >= sinceMs)
-      await deleteVolume(api, textAt(item, "volumeId"));
-  }
+  for (const { VolumeId = "", CreateTime } of await findVolumes(aws, [nameTag]))
+    if (Number(CreateTime) >= sinceMs) await deleteVolume(aws, VolumeId);
 }
 
 /** Includes the old versions of all objects. */
-export async function deleteBucket(api: AwsApi, bucket: string): Promise<void> {
+export async function deleteBucket({ s3 }: AwsClients, Bucket: string): Promise<void> {
   for (;;) {
-    const query = { versions: "", "max-keys": `${PARALLEL_DELETIONS}` };
-    const page = await unlessAbsent(api.s3("GET", bucket, query));
+    const list = new ListObjectVersionsCommand({ Bucket, MaxKeys: PARALLEL_DELETIONS });
+    const page = await unlessAbsent(s3.send(list));
     if (page === null) return;
-    const versions = [...select(page, "Version"), ...select(page, "DeleteMarker")];
+    const versions = [...(page.Versions ?? []), ...(page.DeleteMarkers ?? [])];
     if (versions.length === 0) break;
     await Promise.all(
-      versions.map((item) =>
-        api.s3("DELETE", `${bucket}/${textAt(item, "Key")}`, {
-          versionId: textAt(item, "VersionId"),
-        }),
+      versions.map(({ Key, VersionId }) =>
+        s3.send(new DeleteObjectCommand({ Bucket, Key, VersionId })),
       ),
     );
   }
-  await api.s3("DELETE", bucket);
+  await s3.send(new DeleteBucketCommand({ Bucket }));
 }
 
 /** Only for display, because an earlier cluster of the same name may have left some of them. */
-export async function volumesNamed(api: AwsApi, patterns: readonly string[]): Promise<string[]> {
-  const found = await api.call("ec2", "DescribeVolumes", {
-    "Filter.1.Name": "tag:Name",
-    ...Object.fromEntries(patterns.map((pattern, at) => [`Filter.1.Value.${at + 1}`, pattern])),
-  });
-  return select(found, "volumeSet/item")
-    .filter((item) => !["deleting", "in-use"].includes(textAt(item, "status")))
-    .map((item) => {
-      const name = select(item, "tagSet/item").find((tag) => textAt(tag, "key") === "Name");
-      const kind = name !== undefined && textAt(name, "value").endsWith("-data") ? "data" : "root";
-      return `${kind} disk ${textAt(item, "volumeId")} (${textAt(item, "size")} GB)`;
+export async function volumesNamed(
+  aws: AwsClients,
+  patterns: readonly string[],
+): Promise<string[]> {
+  return (await findVolumes(aws, patterns))
+    .filter(({ State }) => State !== "deleting" && State !== "in-use")
+    .map(({ VolumeId, Size, Tags }) => {
+      const isData = Tags?.find(({ Key }) => Key === "Name")?.Value?.endsWith("-data");
+      return `${isData ? "data" : "root"} disk ${VolumeId} (${Size} GB)`;
     });
 }

@@ -26,7 +26,7 @@ const CDK = '#!/bin/sh\necho "$3" >> "$HOME/calls"\n[ "$3" = diff ] || [ ! -e "$
 
 let home: string;
 let environment: Record<string, string>;
-/** The XML in the responses, by action. Other actions get `failure`. */
+/** The XML in the responses, by action or page token. Other actions get `failure`. */
 let responses: Record<string, string>;
 let failure: string;
 let absentStack: string;
@@ -45,10 +45,15 @@ beforeEach(async () => {
   const aws = createServer(async (request, response) => {
     const form = new URLSearchParams(await text(request));
     const action = form.get("Action") ?? "";
-    const body = form.get("StackName") === absentStack ? undefined : responses[action];
+    const body =
+      form.get("StackName") === absentStack
+        ? undefined
+        : responses[form.get("NextToken") ?? action];
     if (action === "DeleteStack") delete responses["DescribeStacks"];
     response.writeHead(body === undefined ? 400 : 200, { connection: "close" });
-    response.end(`<Response>${body ?? `<Message>${failure}</Message>`}</Response>`);
+    const error = `<Error><Code>ValidationError</Code><Message>${failure}</Message></Error>`;
+    const result = `<${action}Result>${body}</${action}Result>`;
+    response.end(`<Response>${body === undefined ? error : result}</Response>`);
   }).listen(0, "127.0.0.1");
   await once(aws, "listening");
   const server = await TestServer.start({
@@ -192,7 +197,8 @@ test("a change set that cannot be executed fails an update only if it had change
   const project = new Project(session, directory, readChoices(directory) ?? assert.fail());
   const apply = async (changes: string): Promise<void> => {
     const provider = new AwsProvider(project);
-    responses["DescribeChangeSet"] = `<Changes>${changes}</Changes>`;
+    responses["DescribeChangeSet"] = "<NextToken>page2</NextToken>";
+    responses["page2"] = `<Changes>${changes}</Changes>`;
     await provider.plan();
     responses["DescribeChangeSet"] = "<ExecutionStatus>OBSOLETE</ExecutionStatus>";
     await provider.applyShared();

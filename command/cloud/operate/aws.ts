@@ -2,13 +2,25 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Element } from "@xmldom/xmldom";
+import {
+  DeleteChangeSetCommand,
+  DeleteStackCommand,
+  DescribeChangeSetCommand,
+  type DescribeChangeSetInput,
+  DescribeStacksCommand,
+  ExecuteChangeSetCommand,
+  GetTemplateCommand,
+  paginateDescribeChangeSet,
+  paginateListStackResources,
+  type Stack,
+} from "@aws-sdk/client-cloudformation";
 import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
+import { unlessAbsent } from "../aws-sdk.ts";
 import { runCdk } from "../deploy-tools.ts";
 import { NEVER_COMPLETE } from "../first-attempt.ts";
 import type { Progress } from "../project-directory.ts";
-import { AwsApi, select, textAt, unlessAbsent } from "./aws-api.ts";
+import { AwsClients } from "./aws-clients.ts";
 import { NodeGroup } from "./aws-instances.ts";
 import { deleteBucket, deleteVolume, volumesNamed } from "./aws-leftovers.ts";
 import {
@@ -31,7 +43,7 @@ type Inventory = NonNullable<Progress["stack"]>;
 
 export class AwsProvider implements Provider {
   readonly #project: Project;
-  readonly #api: AwsApi;
+  readonly #aws: AwsClients;
   readonly #stackName: string;
   #changeSet: { readonly StackName: string; readonly ChangeSetName: string } | null = null;
   #hasChanges = false;
@@ -39,28 +51,27 @@ export class AwsProvider implements Provider {
 
   constructor(project: Project) {
     this.#project = project;
-    this.#api = new AwsApi(project.session, project.choices.region);
+    this.#aws = new AwsClients(project.session.terminal, project.choices.region);
     this.#stackName = project.stackName;
   }
 
   /** Waits until no operation is running, as one may be after a killed command. Null without a stack. */
-  #stack(StackName = this.#stackName): Promise<Element | null> {
-    return this.#api.until(`the stack ${this.#stackName}`, STACK_MS_MAX, async () => {
+  #stack(StackName = this.#stackName): Promise<Stack | null> {
+    return this.#aws.until(`the stack ${this.#stackName}`, STACK_MS_MAX, async () => {
       const found = await unlessAbsent(
-        this.#api.call("cloudformation", "DescribeStacks", { StackName }),
+        this.#aws.cloudFormation.send(new DescribeStacksCommand({ StackName })),
       );
-      const [stack] = found === null ? [] : select(found, "Stacks/member");
-      const status = stack === undefined ? "DELETE_COMPLETE" : textAt(stack, "StackStatus");
-      if (status === "DELETE_COMPLETE") return null;
-      return /^(?!REVIEW).*_IN_PROGRESS$/.test(status) ? undefined : stack;
+      const stack = found?.Stacks?.[0];
+      if (stack === undefined || stack.StackStatus === "DELETE_COMPLETE") return null;
+      return /^(?!REVIEW).*_IN_PROGRESS$/.test(stack.StackStatus ?? "") ? undefined : stack;
     });
   }
 
   /** Throws if the nodes of the stack belong to another control plane. */
   async #template(remedy = "select the cluster's account with AWS_PROFILE"): Promise<Template> {
     const StackName = this.#stackName;
-    const found = await this.#api.call("cloudformation", "GetTemplate", { StackName });
-    const body = textAt(found, "TemplateBody");
+    const found = await this.#aws.cloudFormation.send(new GetTemplateCommand({ StackName }));
+    const body = found.TemplateBody ?? "";
     this.#project.requireOwnTemplate(body, remedy);
     return Template.parse(JSON.parse(body));
   }
@@ -68,41 +79,43 @@ export class AwsProvider implements Provider {
   /** Passes without a stack, or with one that has never had resources. */
   async requireOwnStack(): Promise<void> {
     const stack = await this.#stack();
-    if (stack === null || NEVER_COMPLETE.includes(textAt(stack, "StackStatus"))) return;
+    if (stack === null || NEVER_COMPLETE.includes(stack.StackStatus ?? "")) return;
     await this.#template("choose another cluster name, or another account with AWS_PROFILE");
   }
 
-  async #pages(action: string, fields: Record<string, string>, path: string): Promise<Element[]> {
-    const items: Element[] = [];
-    let NextToken = "";
-    do {
-      const page = await this.#api.call("cloudformation", action, {
-        ...fields,
-        ...(NextToken && { NextToken }),
-      });
-      items.push(...select(page, path));
-      NextToken = textAt(page, "NextToken");
-    } while (NextToken !== "");
-    return items;
+  async #changes(changeSet: DescribeChangeSetInput): Promise<ResourceChange[]> {
+    const client = this.#aws.cloudFormation;
+    const changes: ResourceChange[] = [];
+    // A paginator stores its token in the input.
+    for await (const page of paginateDescribeChangeSet({ client }, { ...changeSet })) {
+      for (const item of page.Changes?.flatMap((change) => change.ResourceChange ?? []) ?? []) {
+        const { LogicalResourceId: id = "", ResourceType: type = "" } = item;
+        changes.push({ id, type, action: item.Action ?? "", replacement: item.Replacement ?? "" });
+      }
+    }
+    return changes;
   }
 
   async #resources(): Promise<StackResource[]> {
-    const fields = { StackName: this.#stackName };
-    const items = await this.#pages("ListStackResources", fields, "StackResourceSummaries/member");
-    return items
-      .map((item) => ({
-        id: textAt(item, "LogicalResourceId"),
-        type: textAt(item, "ResourceType"),
-        physicalId: textAt(item, "PhysicalResourceId"),
-      }))
-      .filter(({ physicalId }) => physicalId !== "");
+    const client = this.#aws.cloudFormation;
+    const resources: StackResource[] = [];
+    for await (const page of paginateListStackResources(
+      { client },
+      { StackName: this.#stackName },
+    )) {
+      for (const item of page.StackResourceSummaries ?? []) {
+        const { LogicalResourceId: id = "", ResourceType: type = "", PhysicalResourceId } = item;
+        if (PhysicalResourceId) resources.push({ id, type, physicalId: PhysicalResourceId });
+      }
+    }
+    return resources;
   }
 
   async #groups(): Promise<Map<string, NodeGroup>> {
     return new Map(
       (await this.#resources()).flatMap(({ id, type, physicalId }) => {
         const node = type === GROUP ? nodeOf(id) : undefined;
-        return node === undefined ? [] : [[node, new NodeGroup(this.#api, node, physicalId)]];
+        return node === undefined ? [] : [[node, new NodeGroup(this.#aws, node, physicalId)]];
       }),
     );
   }
@@ -111,7 +124,7 @@ export class AwsProvider implements Provider {
     const stack = await this.#stack(this.#project.progress.stack?.id);
     if (stack === null) return null;
     await this.#template();
-    const outputs = select(stack, "Outputs/member").map((item) => textAt(item, "OutputValue"));
+    const outputs = (stack.Outputs ?? []).map(({ OutputValue = "" }) => OutputValue);
     return ownRegistration(this.#project, JSON.stringify(outputs));
   }
 
@@ -129,17 +142,8 @@ export class AwsProvider implements Provider {
     ]);
     const file = join(directory, "cdk.out", `${StackName}.template.json`);
     this.#wanted = Template.parse(JSON.parse(readFileSync(file, "utf8")));
-    const items = await unlessAbsent(
-      this.#pages("DescribeChangeSet", this.#changeSet, "Changes/member/ResourceChange"),
-    );
-    const changes = (items ?? []).map(
-      (item): ResourceChange => ({
-        action: textAt(item, "Action"),
-        id: textAt(item, "LogicalResourceId"),
-        type: textAt(item, "ResourceType"),
-        replacement: textAt(item, "Replacement"),
-      }),
-    );
+    const items = await unlessAbsent(this.#changes(this.#changeSet));
+    const changes = items ?? [];
     for (const { action, id, type, replacement } of changes)
       session.terminal.err(`${replacement === "True" ? "Replace" : action} ${type} ${id}`);
     // Without changes, the CDK leaves no change set, or one that cannot be executed.
@@ -155,7 +159,9 @@ export class AwsProvider implements Provider {
 
   async discard(): Promise<void> {
     if (this.#changeSet !== null)
-      await unlessAbsent(this.#api.call("cloudformation", "DeleteChangeSet", this.#changeSet));
+      await unlessAbsent(
+        this.#aws.cloudFormation.send(new DeleteChangeSetCommand(this.#changeSet)),
+      );
     this.#changeSet = null;
   }
 
@@ -164,9 +170,9 @@ export class AwsProvider implements Provider {
     if (changeSet === null) return;
     const status = async (): Promise<string> => {
       const found = await unlessAbsent(
-        this.#api.call("cloudformation", "DescribeChangeSet", changeSet),
+        this.#aws.cloudFormation.send(new DescribeChangeSetCommand(changeSet)),
       );
-      return found === null ? "" : textAt(found, "ExecutionStatus");
+      return found?.ExecutionStatus ?? "";
     };
     if ((await status()) !== "AVAILABLE") {
       await this.discard();
@@ -178,17 +184,16 @@ export class AwsProvider implements Provider {
       );
     }
     const ClientRequestToken = changeSet.ChangeSetName;
-    await this.#api.call("cloudformation", "ExecuteChangeSet", {
-      ...changeSet,
-      ClientRequestToken,
-    });
+    await this.#aws.cloudFormation.send(
+      new ExecuteChangeSetCommand({ ...changeSet, ClientRequestToken }),
+    );
     this.#changeSet = null;
     // The stack's status can still be that of the previous update.
-    await this.#api.until("the stack update", STACK_MS_MAX, async () =>
+    await this.#aws.until("the stack update", STACK_MS_MAX, async () =>
       /^(AVAILABLE|EXECUTE_IN_PROGRESS)$/.test(await status()) ? undefined : true,
     );
     const stack = await this.#stack();
-    if (stack !== null && textAt(stack, "StackStatus") === "UPDATE_COMPLETE") return;
+    if (stack?.StackStatus === "UPDATE_COMPLETE") return;
     throw this.#stackFailure("update");
   }
 
@@ -230,7 +235,7 @@ export class AwsProvider implements Provider {
       const root = (await group.instance())?.rootVolume;
       if (root !== undefined) volumes.push(root);
     }
-    return { id: textAt(stack, "StackId"), volumes, buckets: idsOf(BUCKET) };
+    return { id: stack.StackId ?? "", volumes, buckets: idsOf(BUCKET) };
   }
 
   async planDestroy({ data, backups }: Deletion): Promise<boolean> {
@@ -247,16 +252,16 @@ export class AwsProvider implements Provider {
     const { id, volumes = [], buckets = [] } = stack ?? {};
     if (id !== undefined) {
       this.#project.saveProgress({ stack });
-      await this.#api.call("cloudformation", "DeleteStack", { StackName: id });
+      await this.#aws.cloudFormation.send(new DeleteStackCommand({ StackName: id }));
       if ((await this.#stack(id)) !== null) throw this.#stackFailure("delete");
     }
-    for (const volume of data ? volumes : []) await deleteVolume(this.#api, volume);
-    for (const bucket of backups ? buckets : []) await deleteBucket(this.#api, bucket);
+    for (const volume of data ? volumes : []) await deleteVolume(this.#aws, volume);
+    for (const bucket of backups ? buckets : []) await deleteBucket(this.#aws, bucket);
     if (stack !== undefined && backups)
       this.#project.saveProgress({ stack: { ...stack, buckets: [] } });
     const names = [`${this.#project.choices.cluster}-node*-data`, `${this.#stackName}/*`];
     return [
-      ...(await volumesNamed(this.#api, names)),
+      ...(await volumesNamed(this.#aws, names)),
       ...(backups ? [] : buckets).map((bucket) => `backups ${bucket}`),
     ];
   }

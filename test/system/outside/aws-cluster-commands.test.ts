@@ -1,20 +1,24 @@
 /** The AWS requests of `cluster update`, `stop` and `destroy`, against moto. */
 // @module-tag extra
-import { Command } from "commander";
+import { CreateAutoScalingGroupCommand } from "@aws-sdk/client-auto-scaling";
+import {
+  CreateLaunchTemplateCommand,
+  CreateVolumeCommand,
+  DescribeImagesCommand,
+} from "@aws-sdk/client-ec2";
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import { AwsApi, textAt } from "../../../command/cloud/operate/aws-api.ts";
+import { AwsClients } from "../../../command/cloud/operate/aws-clients.ts";
 import { NodeGroup } from "../../../command/cloud/operate/aws-instances.ts";
 import {
   deleteBucket,
   deleteVolume,
   volumesNamed,
 } from "../../../command/cloud/operate/aws-leftovers.ts";
-import { Session } from "../../../command/shared/session.ts";
 import { LACKING, type Moto, startMoto } from "./tools.ts";
 
 describe.runIf(LACKING === "")(`the cluster commands on moto${LACKING}`, () => {
   let moto: Moto;
-  let api: AwsApi;
+  let aws: AwsClients;
 
   beforeAll(async () => {
     moto = await startMoto();
@@ -25,30 +29,30 @@ describe.runIf(LACKING === "")(`the cluster commands on moto${LACKING}`, () => {
       nowMs: Date.now,
       signal: new AbortController().signal,
     };
-    api = new AwsApi(
-      new Session(Object({ terminal, environment }), new Command()),
-      moto.client.region,
-    );
+    aws = new AwsClients(Object(terminal), moto.client.region);
     return () => moto.stop();
   }, 180_000);
 
   test("an instance is resized in place, stopped, started and replaced", async () => {
-    const images = await api.call("ec2", "DescribeImages", {});
-    await api.call("ec2", "CreateLaunchTemplate", {
-      LaunchTemplateName: "node",
-      "LaunchTemplateData.ImageId": textAt(images, "imagesSet/item/imageId"),
-      "LaunchTemplateData.InstanceType": "t3.small",
-    });
+    const images = await aws.ec2.send(new DescribeImagesCommand({}));
+    await aws.ec2.send(
+      new CreateLaunchTemplateCommand({
+        LaunchTemplateName: "node",
+        LaunchTemplateData: { ImageId: images.Images?.[0]?.ImageId, InstanceType: "t3.small" },
+      }),
+    );
     for (const AutoScalingGroupName of ["other", "own"]) {
-      await api.call("autoscaling", "CreateAutoScalingGroup", {
-        AutoScalingGroupName,
-        MinSize: "1",
-        MaxSize: "1",
-        "AvailabilityZones.member.1": `${moto.client.region}a`,
-        "LaunchTemplate.LaunchTemplateName": "node",
-      });
+      await aws.autoScaling.send(
+        new CreateAutoScalingGroupCommand({
+          AutoScalingGroupName,
+          MinSize: 1,
+          MaxSize: 1,
+          AvailabilityZones: [`${moto.client.region}a`],
+          LaunchTemplate: { LaunchTemplateName: "node" },
+        }),
+      );
     }
-    const [own, other] = [new NodeGroup(api, "node1", "own"), new NodeGroup(api, "node1", "other")];
+    const [own, other] = [new NodeGroup(aws, "node1", "own"), new NodeGroup(aws, "node1", "other")];
     const [first, untouched] = [await own.instance(), await other.instance()];
     expect(first?.rootVolume).toMatch(/^vol-/);
     await own.resize("t3.medium");
@@ -61,17 +65,19 @@ describe.runIf(LACKING === "")(`the cluster commands on moto${LACKING}`, () => {
   });
 
   test("a volume is listed and deleted, also twice", async () => {
-    const created = await api.call("ec2", "CreateVolume", {
-      AvailabilityZone: `${moto.client.region}a`,
-      Size: "32",
-      "TagSpecification.1.ResourceType": "volume",
-      "TagSpecification.1.Tag.1.Key": "Name",
-      "TagSpecification.1.Tag.1.Value": "shop-node1-data",
-    });
-    const id = textAt(created, "volumeId");
-    expect(await volumesNamed(api, ["shop-node*-data"])).toEqual([`data disk ${id} (32 GB)`]);
-    for (const _ of [1, 2]) await deleteVolume(api, id);
-    expect(await volumesNamed(api, ["shop-node*-data"])).toEqual([]);
+    const created = await aws.ec2.send(
+      new CreateVolumeCommand({
+        AvailabilityZone: `${moto.client.region}a`,
+        Size: 32,
+        TagSpecifications: [
+          { ResourceType: "volume", Tags: [{ Key: "Name", Value: "shop-node1-data" }] },
+        ],
+      }),
+    );
+    const id = created.VolumeId ?? "";
+    expect(await volumesNamed(aws, ["shop-node*-data"])).toEqual([`data disk ${id} (32 GB)`]);
+    for (const _ of [1, 2]) await deleteVolume(aws, id);
+    expect(await volumesNamed(aws, ["shop-node*-data"])).toEqual([]);
   });
 
   test("a bucket is deleted with all versions of its objects, also twice", async () => {
@@ -91,7 +97,7 @@ describe.runIf(LACKING === "")(`the cluster commands on moto${LACKING}`, () => {
     for (let n = 0; n < 40; n++) await send("PUT", `/data/${n % 20}`, "content");
     await send("DELETE", "/data/0");
     expect(await (await send("GET", "?versions")).text()).toContain("<DeleteMarker>");
-    for (const _ of [1, 2]) await deleteBucket(api, "backups");
+    for (const _ of [1, 2]) await deleteBucket(aws, "backups");
     expect((await send("GET", "")).status).toBe(404);
   });
 });

@@ -46,10 +46,9 @@ export const aws = new Hono({ strict: false })
       return c.json({ __type: "ValidationException", message }, 400);
     if (message === "DryRunOperation")
       return c.body(xml({ Response: { Errors: { Error: { Code: message } } } }), 412);
-    return c.body(
-      xml({ ErrorResponse: { Error: { Code: "ValidationError", Message: message } } }),
-      400,
-    );
+    const error = { Error: { Code: "ValidationError", Message: message } };
+    const isEc2 = c.req.header("authorization")?.includes("/ec2/");
+    return c.body(xml(isEc2 ? { Response: { Errors: error } } : { ErrorResponse: error }), 400);
   })
   .post("/", async (c) => {
     const region = c.req.header("authorization")?.split("/")[2] ?? REGION;
