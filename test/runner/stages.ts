@@ -24,13 +24,18 @@ export const SMOKE = [
   "test/system/posix/serving.test.ts",
   "test/system/browser/playground.test.ts",
 ];
-/** Tests beside the source that need a process of their own: for real mounts, or to mock modules. */
+/** Tests beside the source that need real mounts, disks, processes or accounts, or that mock modules. */
 const AGENT = [
   "node-agent/storage/{engine,process}/*.test.ts",
-  "node-agent/storage/{offline-changes/repair,repair/repair,verify/comparison}.test.ts",
+  "node-agent/storage/{offline-changes/repair,repair/repair,resync/resync,verify/comparison}.test.ts",
   "node-agent/tasks/backup/*.test.ts",
-  "node-agent/modules/lifecycle/application-evidence.test.ts",
+  "node-agent/modules/lifecycle/application{,-evidence}.test.ts",
+  "node-agent/{guard/guard,platform/compiled-code/compiled-code}.test.ts",
+  "{command/safekit/safekit,functions/local}.test.ts",
+  "test/{foreign-paths,script-links,template-values}.test.ts",
 ];
+/** They load the CDK, which would stay in the memory of a shared worker. */
+const SYNTHESIS = ["infra/control-plane-stack.test.ts", "infra/cluster/*.test.ts"];
 const UNIT = [
   "{model,functions,node-agent,console,infra,command,demo,packaging}/**/*.test.ts",
   "test/*.test.ts",
@@ -57,7 +62,7 @@ export const STAGES: readonly Stage[] = [
   stage("unit", 1, {
     suite: "quick",
     include: UNIT,
-    exclude: AGENT,
+    exclude: [...AGENT, ...SYNTHESIS],
     needsRoot: false,
     backgroundWorkers: Math.max(2, availableParallelism() - 1),
     scalesWithRounds: true,
@@ -70,7 +75,12 @@ export const STAGES: readonly Stage[] = [
     scalesWithRounds: true,
   }),
   stage("posix", 2, { backgroundWorkers: 1, scalesWithRounds: true }),
-  stage("contract", 1, { needsRoot: false, backgroundWorkers: 2, scalesWithRounds: true }),
+  stage("contract", 1, {
+    include: ["test/system/contract/**/*.test.ts", ...SYNTHESIS],
+    needsRoot: false,
+    backgroundWorkers: 2,
+    scalesWithRounds: true,
+  }),
   stage("outside", 5, { needsRoot: false, backgroundWorkers: 1 }),
   stage("browser", 2, { needsRoot: false, backgroundWorkers: 1 }),
   stage("install", 10, { backgroundWorkers: 1 }),
