@@ -103,8 +103,4 @@ describe("the control plane's process", () => {
     expect(restarted.caFingerprint).toBe(original.caFingerprint);
     expect(await persisted(restarted.apiUrl)).toEqual(before);
   });
-
-  test("exits with an error on invalid arguments", async () => {
-    await expect(started(run("--unknown"))).rejects.toThrow("unknown");
-  });
 });

@@ -1,6 +1,6 @@
 /** Runs `cluster create --cloud` against a real control plane, with a script as a fake OpenTofu. */
 import { spawnSync } from "node:child_process";
-import { X509Certificate } from "node:crypto";
+import { webcrypto, X509Certificate } from "node:crypto";
 import {
   existsSync,
   mkdirSync,
@@ -58,7 +58,18 @@ let server: TestServer;
 let home: string;
 const read = (path: string): string => readFileSync(join(home, path), "utf8");
 
+/** RSA keys take long to generate, so the tests share them. Those of one test all differ. */
+const rsaKeys: Promise<webcrypto.CryptoKey | webcrypto.CryptoKeyPair>[] = [];
+const generateKey = webcrypto.subtle.generateKey.bind(webcrypto.subtle);
+
 beforeEach(async () => {
+  let used = 0;
+  vi.spyOn(webcrypto.subtle, "generateKey").mockImplementation((algorithm, ...rest) => {
+    if (!("modulusLength" in Object(algorithm))) return generateKey(algorithm, ...rest);
+    const keys = rsaKeys[used] ?? generateKey(algorithm, ...rest);
+    rsaKeys[used++] = keys;
+    return keys;
+  });
   home = mkdtempSync(join(tmpdir(), "cloud-"));
   writeFileSync(join(home, "mirrorfarm_1.0.0-1_amd64.deb"), "");
   writeFileSync(join(home, "tofu"), TOFU, { mode: 0o755 });

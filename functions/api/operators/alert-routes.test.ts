@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
 import { TestNode } from "../../testing/test-node.ts";
@@ -74,19 +74,23 @@ test("only an admin of all clusters can choose an SNS topic", async () => {
 
 test("an alert that could not be delivered survives a restart of the control plane", async () => {
   await installMirror(server);
+  const { now } = Date;
+  let skippedMs = 0;
+  using _clock = vi.spyOn(Date, "now").mockImplementation(() => now() + skippedMs);
   let version = 0;
   const vote = async (nodeId: string, request: object) => {
     const node = await TestNode.enrolled(server, nodeId);
     const { storeId } = server.served;
     const body = { id: nodeId, nodeId, moduleId: "shop", pairDecision: null, storeId, ...request };
     const requestVote = async () => {
+      skippedMs += 1_000;
       const sent = await node.call("POST", "/v1/modules/shop/votes", { ...body, version });
       const response = VoteAnswerSchema.parse(sent.json);
       version = response.record?.version ?? 0;
       return response;
     };
     // The second vote waits for the first one's lease to expire.
-    await expect.poll(requestVote, { ...WAIT, interval: 500 }).toMatchObject({ kind: "granted" });
+    await expect.poll(requestVote, WAIT).toMatchObject({ kind: "granted" });
   };
   receiver.status = 503;
   await vote("node1", { kind: "firstPrimary", toEpoch: 1, historyId: "h1", because: "person" });
@@ -96,6 +100,8 @@ test("an alert that could not be delivered survives a restart of the control pla
     .toContain("HTTP 503");
   await server.restart();
   receiver.status = 204;
+  // Skips the retry delay.
+  skippedMs += 10_000;
   await expect
     .poll(() => receiver.alerts.at(-1)?.summary, WAIT)
     .toBe("shop was forced to run on node2");

@@ -1,4 +1,6 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { Parser } from "tar";
 import { expect, onTestFinished, test } from "vitest";
 import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
 import { Preflight } from "#model/contract/diagnostics/preflight.ts";
@@ -7,13 +9,16 @@ import { findUnsafeScript } from "#model/module-file/unsafe-scripts.ts";
 import { TestServer } from "../../testing/test-server.ts";
 import { templates } from "../drafts/drafts.ts";
 
-function released(commit: string, path: string): string | undefined {
-  try {
-    const options = { cwd: import.meta.dirname, encoding: "utf8", stdio: "pipe" } as const;
-    return execFileSync("git", ["show", `${commit}:modules/${path}`], options);
-  } catch {
-    return undefined;
-  }
+const cwd = join(import.meta.dirname, "../../..");
+const HAS_HISTORY = spawnSync("git", ["cat-file", "-e", "821a264"], { cwd }).status === 0;
+
+function released(commit: string): Templates {
+  const files = new Map<string, string>();
+  new Parser({
+    onReadEntry: (entry) =>
+      entry.on("data", (bytes) => files.set(entry.path, `${files.get(entry.path) ?? ""}${bytes}`)),
+  }).end(execFileSync("git", ["archive", `${commit}:modules`], { cwd }));
+  return new Templates((path) => files.get(path));
 }
 
 const affected = (all: Templates): string =>
@@ -23,12 +28,12 @@ const affected = (all: Templates): string =>
     .sort()
     .join(" ");
 
-test.runIf(released("821a264", "index.json")).each([
+test.runIf(HAS_HISTORY).each([
   ["0.2.0", "821a264", "mariadb podman postgresql qemu redis sqlserver"],
   ["0.3.0", "395a597f", "apache mariadb nginx podman postgresql qemu redis sqlserver"],
   ["0.4.0", "6492709b", "apache mariadb nginx podman postgresql qemu redis sqlserver"],
 ])("the unsafe templates of %s are recognized (needs the Git history)", (_, commit, names) => {
-  expect(affected(new Templates((path) => released(commit, path)))).toBe(names);
+  expect(affected(released(commit))).toBe(names);
 });
 
 test("no current template is reported", () => {

@@ -61,12 +61,11 @@ export class Pair {
   }
 
   empty(): void {
-    for (const path of [this.source, this.target, this.aside]) {
-      if (!existsSync(path)) continue;
-      // If rm fails, a test has left immutable files.
-      if (spawnSync("rm", ["-rf", path]).status === 0) continue;
-      spawnSync("chattr", ["-R", "-f", "-i", "-a", path]);
-      execFileSync("rm", ["-rf", path]);
+    const paths = [this.source, this.target, this.aside];
+    // If rm fails, a test has left immutable files.
+    if (spawnSync("rm", ["-rf", ...paths]).status !== 0) {
+      spawnSync("chattr", ["-R", "-f", "-i", "-a", ...paths]);
+      execFileSync("rm", ["-rf", ...paths]);
     }
     incompleteMarker(this.state).clear();
     removeJournal(this.state);
