@@ -97,8 +97,8 @@ export const BEHAVIOURS: readonly Behaviour[] = [
     tests: [
       ["test/simulation/scenarios/cut-links.test.ts", "an isolated primary is fenced"],
       [
-        "test/system/operations/postgresql.test.ts",
-        "after a partition between the nodes, exactly one serves",
+        "test/system/faults/partition-scenarios.ts",
+        "a primary cut off from its peer acknowledges no write",
       ],
     ],
   },
