@@ -8,7 +8,7 @@ import { bytesText } from "#model/shared/quantity-text.ts";
 import { HEALTH_STYLES, healthLabel } from "#model/states/module-health.ts";
 import { describeNodeState } from "#model/states/node-state.ts";
 import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
-import { stateViewOf } from "#model/states/reported-health.ts";
+import { stateViewOf } from "#model/states/state-view.ts";
 import { HEALTH_EXIT } from "../shared/exit.ts";
 import { age, plain, table, toned } from "../shared/terminal.ts";
 import { usageTable } from "./render-usage.ts";

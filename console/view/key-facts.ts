@@ -2,7 +2,7 @@
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { describeProbe, probeResults } from "#model/health/probe-results.ts";
 import type { Tone } from "#model/states/node-state.ts";
-import { stateViewOf } from "#model/states/reported-health.ts";
+import { stateViewOf } from "#model/states/state-view.ts";
 import { servingText } from "./farm-view.ts";
 import { durationText, listText, momentText } from "./format.ts";
 import { servingNodeOf } from "./node-appearance.ts";

@@ -2,7 +2,7 @@
 import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { describeNodeState, type StateStyle, type Tone } from "#model/states/node-state.ts";
-import { stateViewOf } from "#model/states/reported-health.ts";
+import { stateViewOf } from "#model/states/state-view.ts";
 
 const NO_REPORT: StateStyle = {
   shape: "?",

@@ -3,7 +3,7 @@
  * so they cannot contradict the reports.
  */
 import type { ResyncProgress } from "../contract/agent/report.ts";
-import { hasCode } from "../problems/problem.ts";
+import type { ProblemCode } from "../problems/problem.ts";
 import type { NodeId } from "../shared/ids.ts";
 import { isRunning, isServing } from "./lifecycle.ts";
 import type { NodeStateView, Tone } from "./node-state.ts";
@@ -136,7 +136,8 @@ function withProblems(
 }
 
 /** Stopped means that an operator stopped the module, not that it failed. */
-const preventsStopped = hasCode("stoppedByFailure");
+const preventsStopped = ({ code }: LocatedProblem): boolean =>
+  code === ("stoppedByFailure" satisfies ProblemCode);
 
 function healthOfStates(view: ModuleView): ModuleHealth {
   const { nodes } = view;

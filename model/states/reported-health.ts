@@ -9,9 +9,9 @@ import { copiesDiffer } from "./copies-differ.ts";
 import { currentLeadership, type Leadership } from "./freshness.ts";
 import { isServing } from "./lifecycle.ts";
 import { type Health, type ModuleHealth, moduleHealth } from "./module-health.ts";
-import type { NodeStateView } from "./node-state.ts";
 import { problemsIn, problemsOf } from "./problems.ts";
-import { resyncOf, resyncPercent } from "./resync-text.ts";
+import { resyncOf } from "./resync-text.ts";
+import { stateViewOf } from "./state-view.ts";
 
 export type HealthEvidence = {
   readonly mode: ModuleReport["mode"];
@@ -74,27 +74,6 @@ function healthWithoutPrimary(
   if (quorum?.outdated || quorum?.voteLent || maintenance != null || isFailoverOff) return null;
   const why = `${primary.nodeId} is unreachable; ${secondary.nodeId} is waiting for its lease to expire.`;
   return { health: "Failing over", why };
-}
-
-/** The state of a module on one node, as health, the CLI and the console read it. */
-export function stateViewOf(
-  node: Pick<ModuleOnNode, "report" | "silent" | "superseded" | "problems">,
-): NodeStateView {
-  const { report, silent, superseded = false, problems = report?.problems ?? [] } = node;
-  const resync = report?.replication?.resync ?? null;
-  return {
-    state: report?.state ?? "STOP",
-    status: report?.readiness ?? "NotReady",
-    isFenced: report?.quorum?.fenced ?? false,
-    isHandingOver:
-      report?.quorum?.fenced === true &&
-      ["handingOver", "stopping"].includes(report.quorum.transition ?? ""),
-    isReachable: report !== null && !silent,
-    isSuperseded: superseded,
-    hasFailed: problems.some(({ impact }) => impact === "service"),
-    resyncPercent: resyncPercent(resync),
-    isDraining: (report?.farm?.drain ?? null) !== null,
-  };
 }
 
 /** Whether the primary role is moving to another node, or the module is starting where it is. */

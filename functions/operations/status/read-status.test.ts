@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ok } from "#model/shared/result.ts";
 import { clusterHealthLabel } from "#model/states/module-health.ts";
 import { describeNodeState } from "#model/states/node-state.ts";
-import { stateViewOf } from "#model/states/reported-health.ts";
+import { stateViewOf } from "#model/states/state-view.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { memoryControlPlane } from "../../testing/memory-control-plane.ts";
 import { moduleEntry } from "../../testing/put-cluster.ts";
