@@ -62,7 +62,7 @@ type Behaviour = {
   readonly tests: readonly (readonly [file: string, name: string])[];
 };
 
-const ONE_NODE = "node-agent/cli/safekit/safekit.test.ts";
+const ONE_NODE = "command/safekit/safekit.test.ts";
 const TWO_NODES = "test/system/systemd/safekit.test.ts";
 
 export const BEHAVIOURS: readonly Behaviour[] = [
@@ -97,8 +97,8 @@ export const BEHAVIOURS: readonly Behaviour[] = [
     tests: [
       ["test/simulation/scenarios/cut-links.test.ts", "an isolated primary is fenced"],
       [
-        "test/system/operations/postgresql.test.ts",
-        "after a partition between the nodes, exactly one serves",
+        "test/system/faults/partition-scenarios.ts",
+        "a primary cut off from its peer acknowledges no write",
       ],
     ],
   },

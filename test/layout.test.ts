@@ -9,7 +9,7 @@ const MAY_IMPORT = {
   model: [],
   functions: [],
   console: [],
-  "node-agent": ["command"],
+  "node-agent": [],
   command: ["node-agent", "functions", "demo"],
   demo: ["node-agent", "functions", "command", "console"],
   packaging: ["node-agent", "functions", "command", "console", "demo"],
@@ -22,13 +22,18 @@ const LAYERS = {
   "node-agent": ["cli", "agent", "guard", "tasks", "modules", "cluster", "storage", "platform"],
 };
 
-const imports = globSync(`{${Object.keys(MAY_IMPORT)}}/**/*.{ts,tsx}`, {
+/** Entry points of `command/` that installed nodes start by these paths. */
+const RELEASED_ENTRIES = ["node-agent/cli/cli-main.ts", "node-agent/cli/safekit/safekit-main.ts"];
+
+const sources = globSync(`{${Object.keys(MAY_IMPORT)}}/**/*.{ts,tsx}`, {
   cwd: ROOT,
-  exclude: ["**/*.test.ts", "**/dist/**"],
-}).flatMap((from) =>
-  [...readFileSync(join(ROOT, from), "utf8").matchAll(/(?:from |import[ (])"(\.[^"]+)"/g)].map(
-    ([, path = ""]) => ({ from, to: join(dirname(from), path) }),
-  ),
+  exclude: ["**/*.test.ts", "**/dist/**", ...RELEASED_ENTRIES],
+}).map((from) => ({ from, text: readFileSync(join(ROOT, from), "utf8") }));
+const imports = sources.flatMap(({ from, text }) =>
+  [...text.matchAll(/(?:from |import[ (]\s*)"(\.[^"]+)"/g)].map(([, path = ""]) => ({
+    from,
+    to: join(dirname(from), path),
+  })),
 );
 const productImports = imports.filter(({ from }) => !from.includes("/testing/"));
 
@@ -52,11 +57,55 @@ test.each(Object.entries(LAYERS))("no layer of %s imports a higher one", (folder
 test.each([
   [/^functions\/hosts\/lambda\//, /^functions\/hosts\/server\//],
   [/^functions\/hosts\/server\//, /^functions\/hosts\/lambda\//],
-  [/^node-agent\/(?!cli\/)/, /^command\//],
-  [/^command\/.*\//, /^(functions|demo|node-agent\/(?!cli\/|cluster\/))/],
-  [/^command\/shared\//, /^(command\/(?!shared\/)|node-agent\/cli\/)/],
+  [/^command\/.*\//, /^(functions|demo|node-agent\/cli)\//],
+  [/^command\/(?!local\/|safekit\/).*\//, /^node-agent\/(?!cluster\/)/],
+  [/^command\/shared\//, /^command\/(?!shared\/)/],
+  [/^(?!node-agent\/platform\/proc\/)/, /\/platform\/proc\/read\.ts$/],
 ])("%s does not import %s", (from, to) => {
   expect(between(from, to)).toEqual([]);
+});
+
+/** The linter's rule ignores imports of types. */
+test("the files of command/ form no import cycle", () => {
+  let edges = between(/^command\//, /^command\//);
+  for (let count = 0; count !== edges.length; ) {
+    count = edges.length;
+    const importers = new Set(edges.map(({ from }) => from));
+    const imported = new Set(edges.map(({ to }) => to));
+    edges = edges.filter(({ from, to }) => imported.has(from) && importers.has(to));
+  }
+  expect(edges).toEqual([]);
+});
+
+test.each([
+  {
+    job: "runs systemd's tools",
+    code: /(?<!== |isInstalled\()"(systemctl|journalctl|busctl|systemd-(run|analyze))"/,
+    home: /platform\/systemd\/tools/,
+  },
+  {
+    job: "reads /proc",
+    // Not a redirection in a generated script, or the name of restic's missing repository.
+    code: /(?<!">", )["`]\/proc\b(?!\/self\/missing)/,
+    // System calls name descriptors by path. The cloud commands cannot import the platform layer.
+    home: /platform\/(proc\/|linux\/|path-walk|safe-path)|project-lock/,
+  },
+  { job: "uses fanotify", code: /\/fanotify\.ts"/, home: /inspection\/file-observer/ },
+  {
+    job: "writes a file and renames it",
+    code: /\bwriteFile(?:Sync)?\(\s*([^,]+),.*\brename(?:Sync)?\(\s*\1,/s,
+    // An upload's placeholder has a size and a time, but no content.
+    home: /platform\/(files\/|atomic-file)|upload-log|self-test\/mount-client/,
+  },
+])("only $home $job", ({ code, home }) => {
+  const found = sources
+    .filter(
+      ({ from, text }) =>
+        /^(node-agent|command|demo)\/(?!.*testing\/)/.test(from) && code.test(text),
+    )
+    .map(({ from }) => from);
+  expect(found).not.toEqual([]);
+  expect(found.filter((path) => !home.test(path))).toEqual([]);
 });
 
 /** The folders of two files at the level where their paths diverge. */

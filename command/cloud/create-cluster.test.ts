@@ -1,6 +1,6 @@
 /** Runs `cluster create --cloud` against a real control plane, with a script as a fake OpenTofu. */
 import { spawnSync } from "node:child_process";
-import { X509Certificate } from "node:crypto";
+import { webcrypto, X509Certificate } from "node:crypto";
 import {
   existsSync,
   mkdirSync,
@@ -14,13 +14,13 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { loadModule } from "#model/archive/load-module.ts";
-import { applyValues } from "#model/archive/module-parameters.ts";
-import { writeModuleArchive } from "#model/archive/write-module-archive.ts";
-import type { Registration } from "#model/contract/provisioning.ts";
+import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { loadModule } from "#model/module-file/load-module.ts";
+import { applyValues } from "#model/module-file/module-parameters.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { TestServer } from "../../functions/testing/test-server.ts";
 import { findTemplate, templateFiles } from "../module/module-templates.ts";
 import { orFail } from "../module/module-values.ts";
@@ -58,7 +58,18 @@ let server: TestServer;
 let home: string;
 const read = (path: string): string => readFileSync(join(home, path), "utf8");
 
+/** RSA keys take long to generate, so the tests share them. Those of one test all differ. */
+const rsaKeys: Promise<webcrypto.CryptoKey | webcrypto.CryptoKeyPair>[] = [];
+const generateKey = webcrypto.subtle.generateKey.bind(webcrypto.subtle);
+
 beforeEach(async () => {
+  let used = 0;
+  vi.spyOn(webcrypto.subtle, "generateKey").mockImplementation((algorithm, ...rest) => {
+    if (!("modulusLength" in Object(algorithm))) return generateKey(algorithm, ...rest);
+    const keys = rsaKeys[used] ?? generateKey(algorithm, ...rest);
+    rsaKeys[used++] = keys;
+    return keys;
+  });
   home = mkdtempSync(join(tmpdir(), "cloud-"));
   writeFileSync(join(home, "mirrorfarm_1.0.0-1_amd64.deb"), "");
   writeFileSync(join(home, "tofu"), TOFU, { mode: 0o755 });

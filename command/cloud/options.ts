@@ -1,6 +1,6 @@
 /** The command line of `cluster create --cloud` and `cluster register`. */
 import { type Command, Option } from "commander";
-import type { TimerProfile } from "#model/contract/configuration.ts";
+import type { TimerProfile } from "#model/contract/cluster/configuration.ts";
 import { type ValueOptions, withValueOptions } from "../module/module-values.ts";
 import { durationOption } from "../shared/options.ts";
 import { CLOUD_TEMPLATES } from "./applications.ts";
@@ -25,6 +25,21 @@ export type SettingOptions = {
   readonly nodes?: string;
   readonly clients?: string;
 };
+
+export type StartOptions = RegisterOptions & { readonly directory?: string };
+export type StopOptions = StartOptions & { readonly yes?: boolean; readonly confirm?: string };
+export type DestroyOptions = StopOptions & {
+  readonly deleteData?: boolean;
+  readonly deleteBackups?: boolean;
+};
+export type UpdateOptions = StartOptions &
+  SettingOptions & {
+    readonly replace?: string;
+    readonly deleteData?: boolean;
+    readonly checks?: boolean;
+    readonly dryRun?: boolean;
+    readonly yes?: boolean;
+  };
 
 export type CloudOptions = RegisterOptions &
   ValueOptions &

@@ -1,9 +1,9 @@
-import type { LoadedModule } from "#model/archive/load-module.ts";
-import { roleIn } from "#model/contract/grants.ts";
+import { roleIn } from "#model/contract/access/grants.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { hostNameLoss } from "#model/module/host-name-loss.ts";
+import type { LoadedModule } from "#model/module-file/load-module.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import type { Api } from "../shared/api.ts";
@@ -77,7 +77,7 @@ export function asideWarnings(
 
 /** Never rejects, because a module that cannot be read must still be removable. */
 async function readModule(api: Api, id: string): Promise<LoadedModule | null> {
-  const { loadModule } = await import("#model/archive/load-module.ts");
+  const { loadModule } = await import("#model/module-file/load-module.ts");
   const loaded = await api
     .download(id)
     .then(loadModule)

@@ -1,10 +1,10 @@
 import { type Command, InvalidArgumentError } from "commander";
+import { TokenRequest } from "#model/contract/access/enrolment.ts";
 import { Address, Id, NodeName } from "#model/contract/common.ts";
-import { TokenRequest } from "#model/contract/enrolment.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
-import { addJoinCommand } from "../../node-agent/cli/join-command.ts";
-import { addNodeCheckCommand } from "../../node-agent/cli/node-check.ts";
-import { addSetIdsCommand } from "../../node-agent/cli/set-ids-command.ts";
+import { addJoinCommand } from "../local/join-command.ts";
+import { addNodeCheckCommand } from "../local/node-check.ts";
+import { addSetIdsCommand } from "../local/set-ids-command.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { collectAddress, durationOption } from "../shared/options.ts";
 import type { Session } from "../shared/session.ts";

@@ -1,11 +1,13 @@
 /** The advice of `--local status` and `--local doctor`, from this node's report alone. */
-import type { Preflight, PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import { hasTrait } from "#model/problems/problem.ts";
 import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { problemsIn } from "#model/states/problems.ts";
 import { localHealth } from "#model/states/reported-health.ts";
-import type { LocalStatus } from "../../node-agent/cli/local-agent.ts";
+import type { LocalStatus } from "../local/local-agent.ts";
 import { localLossText } from "../module/force-consequence.ts";
 
 type Recovery = { readonly warnings: readonly string[]; readonly command: string };
@@ -68,7 +70,7 @@ export function localPreflight(status: LocalStatus, moduleId: string, localCli: 
       problemFinding({
         ...problem,
         nodeId,
-        ...(problem.code === "controlPlaneUnreachable" ? { failsDoctor: true } : {}),
+        ...(hasTrait("failsLocalDoctor")(problem) ? { failsDoctor: true } : {}),
       }),
     ),
     ...(module === null ? [] : [serviceFinding(status, module, localCli)]),

@@ -1,14 +1,14 @@
 import { BACKUP_STYLES, lastBackupText } from "#model/backup/backup-status.ts";
-import { endpointText } from "#model/contract/configuration.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
-import type { ClusterSnapshot, ModuleOnNode, ModuleView } from "#model/contract/snapshot.ts";
+import { endpointText } from "#model/contract/cluster/configuration.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
+import type { ClusterSnapshot, ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { trafficShares } from "#model/farm/traffic-shares.ts";
 import { describeProbe, probeResults } from "#model/health/probe-results.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { HEALTH_STYLES, healthLabel } from "#model/states/module-health.ts";
 import { describeNodeState } from "#model/states/node-state.ts";
 import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
-import { stateViewOf } from "#model/states/reported-health.ts";
+import { stateViewOf } from "#model/states/state-view.ts";
 import { HEALTH_EXIT } from "../shared/exit.ts";
 import { age, plain, table, toned } from "../shared/terminal.ts";
 import { usageTable } from "./render-usage.ts";

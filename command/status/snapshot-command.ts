@@ -1,12 +1,12 @@
 import { rmSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import type { Command } from "commander";
+import { MISSING_NODES_HEADER } from "#model/contract/diagnostics/support-archive.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
-import { MISSING_NODES_HEADER } from "#model/contract/support-archive.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { localNodeId } from "../../node-agent/cli/local-node.ts";
-import { localSupportArchive } from "../../node-agent/cli/local-support-archive.ts";
 import { inDirectory, NEW_FILE, openSafely } from "../../node-agent/cluster/operator-files.ts";
+import { localNodeId } from "../local/local-node.ts";
+import { localSupportArchive } from "../local/local-support-archive.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";

@@ -1,7 +1,7 @@
 /** Detects why clients cannot rely on an address even though the cloud routes it correctly. */
 import * as z from "zod/mini";
-import { addressDriverOf, type ClusterSettings } from "../contract/configuration.ts";
-import type { ModuleView } from "../contract/snapshot.ts";
+import { addressDriverOf, type ClusterSettings } from "../contract/cluster/configuration.ts";
+import type { ModuleView } from "../contract/status/snapshot.ts";
 import { isServing } from "./lifecycle.ts";
 
 /** These drivers deliver packets untranslated, so the primary must hold the address itself. */
@@ -13,9 +13,6 @@ const UNTRANSLATED = [
   "gcp-route",
 ];
 const Addresses = z.object({ modules: z.record(z.string(), z.object({ address: z.string() })) });
-
-/** Introduces a standby's problem in the text of a confirmed address. */
-export const FAILOVER_WOULD_FAIL = "a failover would fail";
 
 export const needsVip = (driver: string): boolean => UNTRANSLATED.includes(driver);
 
@@ -44,6 +41,6 @@ export function unheldAddress({ address: { driver, address }, nodes }: Evidence)
 }
 
 export function addressGap(evidence: Evidence): string | null {
-  const { text } = evidence.address;
-  return unheldAddress(evidence) ?? (text.includes(FAILOVER_WOULD_FAIL) ? text : null);
+  const { text, wouldFailoverFail } = evidence.address;
+  return unheldAddress(evidence) ?? (wouldFailoverFail ? text : null);
 }

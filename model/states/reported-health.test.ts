@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { NodeProblem } from "../contract/problems.ts";
-import type { ModuleReport, NodeReport, QuorumFacts } from "../contract/report.ts";
-import type { AddressView, ModuleOnNode } from "../contract/snapshot.ts";
+import type { ModuleReport, NodeReport, QuorumFacts } from "../contract/agent/report.ts";
+import type { NodeProblem } from "../contract/status/problems.ts";
+import type { AddressView, ModuleOnNode } from "../contract/status/snapshot.ts";
 import { withProbeProblems } from "../health/probe-results.ts";
 import { isLostByPeer, markSuperseded } from "./freshness.ts";
 import { healthLabel } from "./module-health.ts";
@@ -222,7 +222,9 @@ test("a module with a routed address is Protected only if the primary holds the 
 
 test("a module whose address could not follow a failover is Unprotected", () => {
   const text = "db sends to node1; a failover would fail: node2 is not a backend of db";
-  expect(statusOf(pair({}, {}), { address: { ...ADDRESS, text } })).toBe(`Unprotected: ${text}.`);
+  expect(statusOf(pair({}, {}), { address: { ...ADDRESS, text, wouldFailoverFail: true } })).toBe(
+    `Unprotected: ${text}.`,
+  );
 });
 
 describe("probes", () => {

@@ -1,16 +1,17 @@
 /** Derives a module's health from node reports and control plane records. See docs/reference/status.md. */
-import type { FailoverSummary } from "../contract/failover.ts";
-import type { ModuleReport, NodeReport } from "../contract/report.ts";
-import type { AddressView, ModuleOnNode } from "../contract/snapshot.ts";
+
+import type { ModuleReport, NodeReport } from "../contract/agent/report.ts";
+import type { FailoverSummary } from "../contract/status/failover.ts";
+import type { AddressView, ModuleOnNode } from "../contract/status/snapshot.ts";
 import { awaitsResult, isSwitchoverDue, probeResults } from "../health/probe-results.ts";
 import { addressGap } from "./address-gap.ts";
 import { copiesDiffer } from "./copies-differ.ts";
 import { currentLeadership, type Leadership } from "./freshness.ts";
 import { isServing } from "./lifecycle.ts";
 import { type Health, type ModuleHealth, moduleHealth } from "./module-health.ts";
-import type { NodeStateView } from "./node-state.ts";
 import { problemsIn, problemsOf } from "./problems.ts";
-import { resyncOf, resyncPercent } from "./resync-text.ts";
+import { resyncOf } from "./resync-text.ts";
+import { stateViewOf } from "./state-view.ts";
 
 export type HealthEvidence = {
   readonly mode: ModuleReport["mode"];
@@ -73,27 +74,6 @@ function healthWithoutPrimary(
   if (quorum?.outdated || quorum?.voteLent || maintenance != null || isFailoverOff) return null;
   const why = `${primary.nodeId} is unreachable; ${secondary.nodeId} is waiting for its lease to expire.`;
   return { health: "Failing over", why };
-}
-
-/** The state of a module on one node, as health, the CLI and the console read it. */
-export function stateViewOf(
-  node: Pick<ModuleOnNode, "report" | "silent" | "superseded" | "problems">,
-): NodeStateView {
-  const { report, silent, superseded = false, problems = report?.problems ?? [] } = node;
-  const resync = report?.replication?.resync ?? null;
-  return {
-    state: report?.state ?? "STOP",
-    status: report?.readiness ?? "NotReady",
-    isFenced: report?.quorum?.fenced ?? false,
-    isHandingOver:
-      report?.quorum?.fenced === true &&
-      ["handingOver", "stopping"].includes(report.quorum.transition ?? ""),
-    isReachable: report !== null && !silent,
-    isSuperseded: superseded,
-    hasFailed: problems.some(({ impact }) => impact === "service"),
-    resyncPercent: resyncPercent(resync),
-    isDraining: (report?.farm?.drain ?? null) !== null,
-  };
 }
 
 /** Whether the primary role is moving to another node, or the module is starting where it is. */

@@ -4,7 +4,8 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { watchFile } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { join, resolve } from "node:path";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { err } from "#model/shared/result.ts";
 import { PortCheck } from "../cluster/checks/port-check.ts";
@@ -42,7 +43,6 @@ import type { MirrorPorts } from "../modules/mirror/open-mirror.ts";
 import type { Witness } from "../modules/mirror/quorum/witness.ts";
 import { startProbe } from "../modules/probe/probe-server.ts";
 import { stopAddedUnits } from "../modules/processes/added-units.ts";
-import { openSystemd } from "../modules/processes/systemd-units.ts";
 import { releaseUnitsOnRequest } from "../modules/processes/unit-holds.ts";
 import { retireCopy, retireDropped } from "../modules/retirement/retire-copy.ts";
 import { windowsMachine } from "../modules/windows/windows-machine.ts";
@@ -55,6 +55,8 @@ import { ModuleLog } from "../platform/module-log.ts";
 import { watchPressure } from "../platform/overload/pressure-watch.ts";
 import { redact } from "../platform/redaction.ts";
 import type { ProblemList } from "../platform/reports/problem-list.ts";
+import { systemReboot } from "../platform/service/reboot.ts";
+import { hasSystemd } from "../platform/systemd/tools.ts";
 import { systemTimers } from "../platform/timers.ts";
 import { DataProcesses } from "../storage/process/survivor.ts";
 import { NO_BACKUPS, NodeBackups } from "../tasks/backup/node-backups.ts";
@@ -88,7 +90,7 @@ const SYSTEM = {
   windows: { machine: windowsMachine, hasMirrors: false },
 }[host.name];
 /** Only the packaged service changes the machine outside its state directory; a demo must not. */
-const IS_SYSTEMD_SERVICE = host.name === "linux" && agentHost.systemReboot() !== undefined;
+const IS_SYSTEMD_SERVICE = host.name === "linux" && systemReboot() !== undefined;
 const VERSION = "0.5.0";
 /** Folder of the state directory that modules' scripts find first on their PATH. */
 const COMMANDS = "commands";
@@ -212,12 +214,10 @@ function watchedConfigurations(runtime: Runtime, agent: () => Agent): AgentParts
       dataProcesses.moveListeners(replicationHost(endpoints));
     },
     reload() {
-      const text = "this node's networks have changed";
-      const remedy = "restart the agent: it runs without a guard and cannot reload itself";
-      log(`S agent ${text}: ${runtime.guard === null ? remedy : "reloading"}`);
-      if (runtime.guard === null) {
-        agent().problems.set({ code: "nodeNetworksChanged", impact: "failover", text, remedy });
-      } else if (!runtime.stopping.signal.aborted) requestReload();
+      const problem = newProblem("nodeNetworksChanged", "this node's networks have changed");
+      log(`S agent ${problem.text}: ${runtime.guard === null ? problem.remedy : "reloading"}`);
+      if (runtime.guard === null) agent().problems.set(problem);
+      else if (!runtime.stopping.signal.aborted) requestReload();
     },
   });
   setInterval(() => void watch.check(), ADDRESS_CHECK_MS).unref();
@@ -318,7 +318,7 @@ const modulePorts = ({ identity, settings, publicFiles }: Runtime): ModulePorts 
   stateDirectory: settings.stateDirectory,
   productDirectory: INSTALLATION,
   publicFiles,
-  reboot: agentHost.systemReboot(),
+  reboot: systemReboot(),
   commandsDirectory: join(settings.stateDirectory, COMMANDS),
   sparedProcessIds: () => [process.pid, process.ppid, ...dataProcesses.processIds],
 });
@@ -538,7 +538,7 @@ async function run(agent: Agent, runtime: Runtime, portCheck: PortCheck): Promis
       stopping.abort();
       if (runtime.guard !== null) sendKeepalives(agent.stopLimitMs);
       if (process.platform === "win32") process.send?.(agent.stopLimitMs, () => undefined);
-      if (openSystemd() !== null) void releaseUnitsOnRequest();
+      if (hasSystemd()) void releaseUnitsOnRequest();
       // Stop scripts still call `safekit`.
       void agent.stop().then(() => {
         recordShutdown(settings.stateDirectory, runtime.instanceId);

@@ -1,6 +1,8 @@
 import { hostname } from "node:os";
-import type { CommandRequest, CommandResult } from "#model/contract/commands.ts";
-import { EVENTS_PER_REPORT_MAX, type NodeReport } from "#model/contract/report.ts";
+import { AGENT_CAPABILITIES } from "#model/contract/agent/capabilities.ts";
+import type { CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
+import { EVENTS_PER_REPORT_MAX, type NodeReport } from "#model/contract/agent/report.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import type { AnnouncedEvents } from "../cluster/cloud-events/announced-events.ts";
 import {
@@ -187,8 +189,7 @@ export class Agent {
       if (busy === undefined) break;
       const [moduleId, module] = busy;
       const text = `the agent will reload when the running script of ${moduleId} has ended`;
-      if (this.problems.set({ code: "reloadPending", impact: "none", text }))
-        this.#parts.log(`I ${text}`);
+      if (this.problems.set(newProblem("reloadPending", text))) this.#parts.log(`I ${text}`);
       await module.scriptsEnded(SCRIPTS_POLL_MS);
     }
     this.problems.clear("reloadPending");
@@ -199,8 +200,7 @@ export class Agent {
     const mirrors = [...this.modules.values()]
       .filter((module) => module instanceof HostedMirror)
       .filter(({ installed }) => installed.moduleId !== exceptModuleId);
-    const text = "the agent is reloading";
-    this.problems.set({ code: "agentReloading", impact: "failover", text });
+    this.problems.set(newProblem("agentReloading", "the agent is reloading"));
     await Promise.all([
       ...[...mirrors, this.#parts.farmHeartbeats].map((part) => part?.announceReload()),
       // A failed module must not wait for the control plane.
@@ -226,8 +226,10 @@ export class Agent {
     const modules = await this.#hosted.reports();
     const clock = client.clockOffset;
     const configurationVersion = this.#applier.newestVersion;
+    const { tasks = [] } = this.#parts;
     let report: NodeReport = {
       agentVersion: version,
+      capabilities: AGENT_CAPABILITIES.concat(tasks.flatMap((task) => task.capabilities ?? [])),
       bootId,
       instanceId,
       sentAtMs: nowUnixMs(),
@@ -245,8 +247,7 @@ export class Agent {
       links: this.#hosted.peerings.all.flatMap((peering) => peering.links()),
       events: [...events.take(EVENTS_PER_REPORT_MAX)],
     };
-    for (const task of this.#parts.tasks ?? [])
-      report = { ...report, ...task.nodeReport?.(report) };
+    for (const task of tasks) report = { ...report, ...task.nodeReport?.(report) };
     return report;
   }
 

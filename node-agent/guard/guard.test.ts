@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { until } from "#model/testing/until.ts";
-import { readCgroupFiles } from "../modules/processes/cgroup.ts";
 import type { Containment } from "../modules/processes/containment.ts";
 import { openContainment } from "../modules/processes/open-containment.ts";
 import type { FenceTargets } from "../platform/fence-order.ts";
 import { bootMs } from "../platform/linux/clock.ts";
-import { readProcess } from "../platform/process-table.ts";
+import { readCgroupFiles } from "../platform/proc/cgroups.ts";
+import { readProcess } from "../platform/proc/process-table.ts";
 import { leaveDeadMount } from "../storage/fuse/testing/dead-mount.ts";
 import { Guard } from "./guard.ts";
 

@@ -1,5 +1,4 @@
 import {
-  chmodSync,
   closeSync,
   existsSync,
   fsyncSync,
@@ -9,11 +8,13 @@ import {
   readFileSync,
   renameSync,
   statSync,
-  writeFileSync,
 } from "node:fs";
+import { readOrEmpty } from "./files/read-or-empty.ts";
+import { replaceFile } from "./files/replace-file.ts";
 import { findSocket } from "./local-socket.ts";
 import type { Host } from "./ports/host.ts";
-import { commandLineOf, killTree, listProcesses, readProcess } from "./process-table.ts";
+import { bootId } from "./proc/machine.ts";
+import { commandLineOf, killTree, listProcesses, readProcess } from "./proc/process-table.ts";
 
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /** Linux keeps 15 bytes of a command's name (TASK_COMM_LEN in linux/sched.h, with the NUL). */
@@ -33,14 +34,8 @@ export const linuxHost: Host = {
     isNamed: (command, name) => command === name.slice(0, COMMAND_LENGTH_MAX),
     killTree,
   },
-  bootId: () => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim(),
-  readFirmware(field) {
-    try {
-      return readFileSync(`/sys/class/dmi/id/${field}`, "utf8").trim();
-    } catch {
-      return "";
-    }
-  },
+  bootId,
+  readFirmware: (field) => readOrEmpty(`/sys/class/dmi/id/${field}`).trim(),
   makePrivateDirectory: (path) => void mkdirSync(path, { recursive: true, mode: 0o700 }),
   replaceFile: (from, to) => renameSync(from, to),
   syncDirectory(path) {
@@ -66,9 +61,7 @@ export const linuxHost: Host = {
     // An unchanged command is not rewritten, because the disk may be full or read-only.
     if (existsSync(path) && linuxHost.hasMode(path, 0o755) && readFileSync(path, "utf8") === text)
       return;
-    writeFileSync(`${path}.new`, text);
-    chmodSync(`${path}.new`, 0o755);
-    renameSync(`${path}.new`, path);
+    replaceFile(path, text, { mode: 0o755, ignoresUmask: true });
   },
   invocation: ([program = "", ...args], options) => [program, args, options],
 };

@@ -15,7 +15,7 @@
  * disk or in the witness's record. A call with an outdated epoch is refused.
  */
 
-import type { ComparisonResult } from "#model/contract/comparison.ts";
+import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import type { LatencyCounts } from "#model/replication/latency-histogram.ts";
 import type { BootMs, Epoch, NodeId } from "#model/shared/ids.ts";
 import type { Result } from "#model/shared/result.ts";
@@ -67,10 +67,8 @@ export type Opened = {
   readonly dataIsEmpty: boolean;
   /** `changed`: a directory has offline changes (made while unmounted) that are not resynced. */
   readonly uncovered?: "unchanged" | "changed";
-  /** Supports snapshots. Absent in release 0.2.0, whose data process exits on an unknown call. */
-  readonly hasViews?: boolean;
-  /** Supports `archive`. Absent before release 0.4.0. */
-  readonly hasArchive?: boolean;
+  /** Read it with `dataCapabilities`, because a data process exits on an unknown call. */
+  readonly capabilities?: readonly string[];
 };
 
 export type ArchiveOptions = {

@@ -1,14 +1,14 @@
 /** `cluster destroy`: removes a cluster from the control plane, and deletes its cloud resources. */
 import { clusterApi } from "#model/contract/routes/cluster.ts";
-import type { ClusterSnapshot } from "#model/contract/snapshot.ts";
+import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { removeModule } from "../../module/remove-module.ts";
 import { confirmDanger } from "../../shared/confirm.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Session } from "../../shared/session.ts";
 import { plain } from "../../shared/terminal.ts";
+import type { DestroyOptions } from "../options.ts";
 import { nullIfMissing, requireSameNodes } from "../register-cluster.ts";
 import { waitWhile } from "../wait-while.ts";
-import type { DestroyOptions } from "./commands.ts";
 import { openProject, providerOf } from "./open-cluster.ts";
 import type { Project } from "./project.ts";
 import type { Deletion, Provider } from "./provider.ts";

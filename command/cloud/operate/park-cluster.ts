@@ -1,11 +1,11 @@
 /** `cluster stop` and `cluster start`. */
-import type { CommandRequest } from "#model/contract/commands.ts";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import { confirmDanger } from "../../shared/confirm.ts";
 import { followOperation } from "../../shared/follow-operation.ts";
 import type { Session } from "../../shared/session.ts";
+import type { StartOptions, StopOptions } from "../options.ts";
 import { DEFAULT_TIMEOUT_MS } from "../register-cluster.ts";
 import { waitForProtected, waitWhile } from "../wait-while.ts";
-import type { StartOptions, StopOptions } from "./commands.ts";
 import { openCluster, openProject } from "./open-cluster.ts";
 import { saveProjectCopy } from "./project-copy.ts";
 import { awaitEarlierUpdate } from "./roll-vms.ts";

@@ -1,12 +1,17 @@
 /** Checks whether a node can become a mirror's new secondary. Changes nothing. */
 
-import { addressDriverOf, type ModuleEntry, type Move } from "#model/contract/configuration.ts";
+import {
+  addressDriverOf,
+  type ModuleEntry,
+  type Move,
+} from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { CopyFacts, TargetFacts } from "#model/contract/moves.ts";
-import type { ModuleView } from "#model/contract/snapshot.ts";
+import { CopyFacts, TargetFacts } from "#model/contract/jobs/moves.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { conflictsWith } from "#model/module/fit.ts";
 import { isReachedOnlyAtVips } from "#model/module/port-scope.ts";
+import { hasTrait } from "#model/problems/problem.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
@@ -20,7 +25,6 @@ import type { Preflights } from "./preflights.ts";
 
 /** Includes `confcheck`. The queries to both nodes must fit in the console's 25 s timeout. */
 const TARGET_MS_MAX = 15_000;
-const NODE_OBSTACLES = ["selfTestMount", "nodeAddressMissing", "certificateExpired"];
 
 export interface MoveDeps {
   readonly cp: ControlPlane;
@@ -91,7 +95,7 @@ async function nodeObstacles(cp: ControlPlane, move: MoveCandidate): Promise<str
   if (running !== undefined && running !== module.sha256) {
     return [`${remaining} does not run version ${module.version} yet: restart the module`];
   }
-  return problems.filter(({ code }) => NODE_OBSTACLES.includes(code)).map(({ text }) => text);
+  return problems.filter(hasTrait("blocksMove")).map(({ text }) => text);
 }
 
 async function moduleConflicts(

@@ -2,7 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { parseUserConfig } from "#model/module/parse-user-config.ts";
-import { commandLineOf } from "../../platform/process-table.ts";
+import { commandLineOf } from "../../platform/proc/process-table.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import { down, up } from "../checkers/checker.ts";
 import { CheckerSet } from "../checkers/checker-set.ts";
@@ -13,7 +13,7 @@ import { Service } from "./service.ts";
 import { machineParts } from "./service-parts.ts";
 import { TestModule, until } from "./testing/test-module.ts";
 
-vi.mock("../processes/systemd-units.ts", () => ({ openSystemd: () => null }));
+vi.mock("../../platform/systemd/unit-control.ts", () => ({ openSystemd: () => null }));
 vi.mock("../processes/scan-mount-users.ts");
 
 let files: TestModule;
@@ -132,7 +132,9 @@ test.each([
 test("a primary reports which checker it is waiting for", () => {
   open(customChecker("prim"));
   service.adopt("PRIM");
-  expect(service.application.problems).toMatchObject([{ text: "waiting for checker custom.app" }]);
+  expect(service.application.problems({ moduleId: "app", nodeId: "node1" })).toMatchObject([
+    { text: "waiting for checker custom.app" },
+  ]);
 });
 
 test.each([
@@ -142,7 +144,7 @@ test.each([
   open(customChecker("prim"));
   await begin();
   await until(() => published === "up");
-  expect(service.application.problems).toEqual([]);
+  expect(service.application.problems({ moduleId: "app", nodeId: "node1" })).toEqual([]);
 });
 
 test("without systemd, a start does not wait for a service checker", async () => {

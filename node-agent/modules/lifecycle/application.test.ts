@@ -2,10 +2,10 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { NodeCommand } from "#model/contract/commands.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import { parseUserConfig } from "#model/module/parse-user-config.ts";
 import type { NodeTimers } from "../../platform/clock.ts";
-import { commandLineOf } from "../../platform/process-table.ts";
+import { commandLineOf } from "../../platform/proc/process-table.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import { HostedFarm } from "../farm/hosted-farm.ts";
@@ -79,7 +79,8 @@ const run = (kind: NodeCommand["kind"]) =>
     remainingMs: 25_000,
   });
 const problems = async () => (await light.report()).problems;
-const hasProblem = (code: string) => () => light.application.problems[0]?.code === code;
+const hasProblem = (code: string) => () =>
+  light.application.problems({ moduleId: "app", nodeId: "node1" })[0]?.code === code;
 const daemons = (seconds = 4242) =>
   files.containment.processIds().filter((id) => commandLineOf(id) === `sleep ${seconds}`);
 

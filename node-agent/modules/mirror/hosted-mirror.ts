@@ -1,8 +1,7 @@
 import type { LocalMirror } from "#model/announcements/decide-announced.ts";
-import type { NodeCommand } from "#model/contract/commands.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+import type { NodeCommand } from "#model/contract/agent/commands.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { flowNetwork } from "#model/module/flow-network.ts";
-import { isRefusal } from "#model/quorum/node/command.ts";
 import type { MachineNotice, PeerState } from "#model/quorum/peer-state.ts";
 import type { TimerProfile } from "#model/quorum/timers.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
@@ -240,7 +239,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
 
   /** Begins a switchover. Returns the refusal, or null. */
   beginSwitchover(): string | null {
-    return this.module.control.command({ kind: "switchover" }).find(isRefusal) ?? null;
+    return this.module.control.command({ kind: "switchover" });
   }
 
   get needs(): ModuleNeeds {
@@ -351,7 +350,8 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     this.comparisons.onEngineEvent(event);
     if (event.kind === "comparisonEnded") this.#updateDoubt();
     if (event.kind === "gapNoticed") this.#timerWatch.onDiskPause(event.gapMs, event.endedAtBootMs);
-    reportCopyNotices(event, this.installed.moduleId, this.module.problems, this.#options.emit);
+    const names = { moduleId: this.installed.moduleId, nodeId: this.#options.ports.nodeId };
+    reportCopyNotices(event, names, this.module.problems, this.#options.emit);
     // The guard has removed the mounts, because this agent was unresponsive. The processes that
     // used them are dead, and only a new agent starts from a clean state.
     if (event.kind === "localFault" && event.errno === ERRNO.ENODEV) {

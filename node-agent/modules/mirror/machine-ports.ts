@@ -1,14 +1,14 @@
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
-import type { LastComparison } from "#model/contract/comparison.ts";
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { LastComparison } from "#model/contract/status/comparison.ts";
 import type { Finding } from "#model/directories/identity.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { type Accounts, systemAccounts } from "../../platform/accounts.ts";
-import { type Mount, readMounts } from "../../platform/linux/mount.ts";
-import { readProcFile } from "../../platform/process-files.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
+import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
 import { AsideStore } from "../../storage/aside/aside-store.ts";
 import {
@@ -32,7 +32,7 @@ import {
 import { readComparison, writeComparison } from "../../storage/engine/comparison-file.ts";
 import { ASIDE_FOLDER } from "../../storage/exclusions.ts";
 import { isSingleFile } from "../../storage/files/is-single-file.ts";
-import { findMountProblem } from "../../storage/fuse/mount-problem.ts";
+import { findMountProblem, type MountProblem } from "../../storage/fuse/mount-problem.ts";
 import { clearStale } from "../../storage/fuse/mount-tree.ts";
 import { resolveDirectory } from "../../storage/fuse/resolve-directory.ts";
 import { runRepair } from "../../storage/repair/run-repair.ts";
@@ -43,7 +43,6 @@ import { pingChecker } from "../checkers/address-checkers.ts";
 import type { CheckResult } from "../checkers/checker.ts";
 import type { ModuleMachine } from "../lifecycle/module-ports.ts";
 import { machineParts } from "../lifecycle/service-parts.ts";
-import { readCgroupFiles } from "../processes/cgroup.ts";
 import { openContainment } from "../processes/open-containment.ts";
 import { SingleFiles, type SingleFilesOptions } from "./data/single-files.ts";
 import { writeBack } from "./data/write-back.ts";
@@ -58,7 +57,7 @@ export interface MirrorMachine extends ModuleMachine {
   /** The mount table; absent on a simulated machine. */
   readMounts?(): readonly Mount[];
   clearDeadMounts?(trees: readonly string[]): void;
-  mountProblem?(trees: readonly string[]): NodeProblem | null;
+  mountProblem?(trees: readonly string[]): MountProblem | null;
   /** The identity of the unmounted directories: see node-agent/storage/directories. */
   readonly directories: {
     check(module: ModuleDirectories): Promise<readonly Finding[]>;
@@ -144,7 +143,7 @@ export const thisMachine: MirrorMachine = {
   syncData: syncTrees,
   writeBack,
   isHalfWritten: (folder) => incompleteMarker(folder).isSet(),
-  readRetiredMarker: (moduleId) => readProcFile(retiredPath(moduleId)),
+  readRetiredMarker: (moduleId) => readOrEmpty(retiredPath(moduleId)),
   isDiscarding: (folder) => discardMarker(folder).isSet(),
   readRollbackState,
   requireFullResync: (folder) => fullWantedMarker(folder).set(),

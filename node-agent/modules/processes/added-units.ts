@@ -1,5 +1,5 @@
 import type { ModuleConfig } from "#model/module/config.ts";
-import { runProgram } from "../../platform/exec-file.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
 import { unitsOf } from "./fence.ts";
 
 /** systemd's default `TimeoutStopSec=`. */
@@ -13,5 +13,5 @@ export async function stopAddedUnits(previous: ModuleConfig, next: ModuleConfig)
   const added = unitsOf(next).filter((unit) => !unitsOf(previous).includes(unit));
   if (added.length === 0) return;
   const timeout = Math.max(STOP_MS_MIN, next.user?.niceStopTimeoutMs ?? 0);
-  await runProgram("systemctl", ["stop", "--", ...added], { timeout });
+  await systemctl.run(["stop", "--", ...added], { timeout });
 }

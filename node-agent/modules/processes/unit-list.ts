@@ -2,7 +2,8 @@
  * The units that a module has claimed on this node. `mirrorfarm-units list` prints the list,
  * units.sh stores it, and the agent watches and fences its units.
  */
-import { readProcFile } from "../../platform/process-files.ts";
+
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import type { RelatedUnit } from "./related-units.ts";
 import { unitName } from "./unit-facts.ts";
 import { auxiliaryUnits, type UnitRole, unitRoles } from "./unit-roles.ts";
@@ -51,4 +52,4 @@ export function parseUnitList(text: string): readonly ClaimedUnit[] {
 
 /** Empty for a module whose scripts keep no list. */
 export const readUnitList = (moduleId: string): readonly ClaimedUnit[] =>
-  parseUnitList(readProcFile(`/run/mirrorfarm-${moduleId}.units`));
+  parseUnitList(readOrEmpty(`/run/mirrorfarm-${moduleId}.units`));

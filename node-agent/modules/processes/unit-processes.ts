@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { commandLineOf, readProcess, signal } from "../../platform/process-table.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
+import { commandLineOf, readProcess, signal } from "../../platform/proc/process-table.ts";
 import { unitCgroups } from "./unit-cgroups.ts";
 
 export const unitProcessIds = (units: readonly string[]): number[] =>
@@ -30,14 +31,8 @@ export function unblockSystemd(units: readonly string[]): void {
   }
 }
 
-function isFrozen(cgroup: string): boolean {
-  try {
-    return readFileSync(join(cgroup, "cgroup.freeze"), "utf8").trim() === "1";
-  } catch {
-    // The unit stopped meanwhile.
-    return false;
-  }
-}
+const isFrozen = (cgroup: string): boolean =>
+  readOrEmpty(join(cgroup, "cgroup.freeze")).trim() === "1";
 
 export function processIdsBelow(cgroup: string): number[] {
   try {

@@ -3,10 +3,10 @@
  * `deconfig`, because an installed module keeps the scripts that it was created with.
  */
 import { join } from "node:path";
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { isInside } from "#model/module/directory.ts";
-import { splitList } from "#model/module/parameters/declarations.ts";
+import { settingOf } from "#model/module/variables.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { retiredPath, whyRetired } from "#model/states/retirement.ts";
 import { type InstalledModule, ModuleStore } from "../../cluster/configuration/module-store.ts";
@@ -106,13 +106,13 @@ export async function retireDropped(
     (old) => !replicatedPaths(config).some((path) => isInside(old, path)),
   );
   // Without this list, the new scripts may start any unit.
-  const services = config.user?.vars.find(({ name }) => name === "SERVICES")?.value;
-  if (directories.length === 0 || services === undefined) return [];
+  const services = settingOf(config, "SERVICES");
+  if (directories.length === 0 || services.length === 0) return [];
   const reason = reasonFor(store, nodeId, moduleId, true, {});
   if (reason === null) return [];
   const retired = new RetiredUnits();
   const claimed = retired.claims("serving", moduleId).map(({ unit }) => unit);
-  const units = await unneededUnits(claimed, splitList(services));
+  const units = await unneededUnits(claimed, services);
   if (units.length === 0) return [];
   // The rest of the module is retired and reinstated independently. No module's name has a dot.
   const marker = `${moduleId}.dropped`;

@@ -1,8 +1,7 @@
-import { existsSync } from "node:fs";
-import type { NodeProblem } from "#model/contract/problems.ts";
+import { newProblem, type Problem } from "#model/problems/problem.ts";
+import { readOomKills, stalledUs } from "../proc/machine.ts";
+import { readMemory } from "../proc/machine-load.ts";
 import type { ProblemList } from "../reports/problem-list.ts";
-import { readCounter } from "./counter.ts";
-import { readMemory } from "./machine-load.ts";
 
 const INTERVAL_MS = 2_000;
 const WINDOW_SAMPLES = 5;
@@ -10,18 +9,11 @@ const CPU_STALLED_MIN = 0.9;
 const MEMORY_STALLED_MIN = 0.1;
 const MEMORY_AVAILABLE_MIN = 0.02;
 
-const CPU: NodeProblem = {
-  code: "cpuOverloaded",
-  impact: "none",
-  text: "the CPUs are overloaded: processes are constantly waiting to run",
-  remedy: "find the load with top, or add CPUs",
-};
-const MEMORY: NodeProblem = {
-  code: "memoryLow",
-  impact: "none",
-  text: "memory is running out: processes may stall or be killed",
-  remedy: "find the largest processes with top, or add memory",
-};
+const CPU = newProblem(
+  "cpuOverloaded",
+  "the CPUs are overloaded: processes are constantly waiting to run",
+);
+const MEMORY = newProblem("memoryLow", "memory is running out: processes may stall or be killed");
 
 /** The stall times and kills are cumulative. NaN: the kernel does not provide the value. */
 export type PressureSample = {
@@ -32,7 +24,7 @@ export type PressureSample = {
   readonly availableShare: number;
 };
 
-export function pressureProblems(from: PressureSample, to: PressureSample): NodeProblem[] {
+export function pressureProblems(from: PressureSample, to: PressureSample): Problem[] {
   const share = (key: keyof PressureSample): number =>
     (to[key] - from[key]) / (to.atUs - from.atUs);
   const isMemoryLow =
@@ -65,18 +57,7 @@ function sample(): PressureSample {
     atUs: performance.now() * 1000,
     cpuStalledUs: stalledUs("cpu"),
     memoryStalledUs: stalledUs("memory"),
-    oomKills: readCounter(machineFile("memory.events", "/proc/vmstat"), /^oom_kill (\d+)/m),
+    oomKills: readOomKills(),
     availableShare: memory === null ? Number.NaN : memory.availableBytes / memory.totalBytes,
   };
-}
-
-function stalledUs(resource: "cpu" | "memory"): number {
-  const path = machineFile(`${resource}.pressure`, `/proc/pressure/${resource}`);
-  return readCounter(path, /^some .*total=(\d+)/);
-}
-
-/** Prefers the root cgroup's file, because /proc describes the host of a container. */
-function machineFile(cgroupFile: string, procPath: string): string {
-  const path = `/sys/fs/cgroup/${cgroupFile}`;
-  return existsSync(path) ? path : procPath;
 }

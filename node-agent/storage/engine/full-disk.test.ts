@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA, extraUnless } from "#model/testing/length.ts";
 import { readRootXattr } from "../root-xattrs.ts";
 import { canMountDisks, DiskPair, FILE_SYSTEMS, shell } from "./testing/disk-pair.ts";
 
@@ -45,53 +45,54 @@ describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a full %s disk (needs root)"
     expect(await shell(pair.a.real(), "cksum image")).toBe(sum);
   });
 
-  test.each(IS_LONG ? [false, true] : [type === "xfs"])(
-    "fails calls, keeps the copies equal and needs no full resync (writeback cache: %s)",
-    async (cachesWrites) => {
-      const pair = await DiskPair.create(type, 12);
-      await pair.start({ options: { cachesWrites, syncMode: "disk", durablePointMs: 200 } });
-      await pair.run("head -c 2M /dev/urandom >data; truncate -s 1G sparse");
-      for (const call of IS_LONG ? CALLS : [CALLS.join("\n")]) {
-        const errors = await pair.run(`exec 2>&1; set +e; ${FILL}\n${call}; :`);
-        expect(errors).toContain(FULL);
-        expect(errors).not.toContain("Input/output error");
-        await pair.expectInSync();
-      }
-      await expectDelta(pair);
-    },
-  );
+  for (const cachesWrites of [false, true])
+    for (const calls of [[CALLS.join("\n")], CALLS])
+      test(
+        `fails calls ${calls === CALLS ? "one by one" : "in a row"}, keeps the copies equal and needs no full resync (writeback cache: ${cachesWrites})`,
+        extraUnless(calls !== CALLS && cachesWrites === (type === "xfs")),
+        async () => {
+          const pair = await DiskPair.create(type, 12);
+          await pair.start({ options: { cachesWrites, syncMode: "disk", durablePointMs: 200 } });
+          await pair.run("head -c 2M /dev/urandom >data; truncate -s 1G sparse");
+          for (const call of calls) {
+            const errors = await pair.run(`exec 2>&1; set +e; ${FILL}\n${call}; :`);
+            expect(errors).toContain(FULL);
+            expect(errors).not.toContain("Input/output error");
+            await pair.expectInSync();
+          }
+          await expectDelta(pair);
+        },
+      );
 
-  if (IS_LONG)
-    test("runs out of inodes without a full resync", async () => {
+  test("runs out of inodes without a full resync", EXTRA, async () => {
+    const pair = await DiskPair.create(type, 12);
+    for (const { folder } of [pair.a, pair.b]) {
+      const inodes = "$(($(stat -fc %d .) - 200))";
+      if (type === "ext4") await shell(folder, `mkdir used; cd used; seq ${inodes} | xargs touch`);
+    }
+    await pair.start({ options: { syncMode: "disk", durablePointMs: 200 } });
+    await pair.run(`touch data; ${FILL}; truncate -s -200K large`);
+    await expect(pair.run("touch {1..4000}")).rejects.toThrow(FULL);
+    await pair.expectInSync();
+    await expectDelta(pair);
+  });
+
+  if (type === "xfs") {
+    test("the secondary has room for every copy that cp could make on the primary", async () => {
       const pair = await DiskPair.create(type, 12);
-      for (const { folder } of [pair.a, pair.b]) {
-        const inodes = "$(($(stat -fc %d .) - 200))";
-        if (type === "ext4")
-          await shell(folder, `mkdir used; cd used; seq ${inodes} | xargs touch`);
-      }
-      await pair.start({ options: { syncMode: "disk", durablePointMs: 200 } });
-      await pair.run(`touch data; ${FILL}; truncate -s -200K large`);
-      await expect(pair.run("touch {1..4000}")).rejects.toThrow(FULL);
+      await pair.start({ options: { syncMode: "disk" } });
+      await pair.run("head -c 3M /dev/urandom >0; for n in {1..6}; do cp 0 $n || :; done; cmp 0 1");
       await pair.expectInSync();
-      await expectDelta(pair);
     });
 
-  if (type !== "xfs") return;
-
-  test("the secondary has room for every copy that cp could make on the primary", async () => {
-    const pair = await DiskPair.create(type, 12);
-    await pair.start({ options: { syncMode: "disk" } });
-    await pair.run("head -c 3M /dev/urandom >0; for n in {1..6}; do cp 0 $n || :; done; cmp 0 1");
-    await pair.expectInSync();
-  });
-
-  test("the secondary does not over-allocate files that get a hole after they were closed", async () => {
-    const pair = await DiskPair.create(type, 100);
-    await pair.start();
-    await pair.run(`head -c 5M /dev/urandom | tee a >b; sync a b
+    test("the secondary does not over-allocate files that get a hole after they were closed", async () => {
+      const pair = await DiskPair.create(type, 100);
+      await pair.start();
+      await pair.run(`head -c 5M /dev/urandom | tee a >b; sync a b
       truncate -s 50M a; echo end | dd of=b bs=1M seek=50 conv=notrunc`);
-    await pair.expectInSync();
-    const usedMib = await shell(pair.b.real(), "du -cm a b | tail -1");
-    expect(Number.parseInt(usedMib, 10)).toBeLessThanOrEqual(11);
-  });
+      await pair.expectInSync();
+      const usedMib = await shell(pair.b.real(), "du -cm a b | tail -1");
+      expect(Number.parseInt(usedMib, 10)).toBeLessThanOrEqual(11);
+    });
+  }
 });

@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { crc32 } from "node:zlib";
+import { DATA_ANNOUNCEMENT } from "#model/contract/agent/capabilities.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { Epoch } from "#model/shared/ids.ts";
@@ -15,9 +16,10 @@ import { LeaseCell } from "../../platform/lease-cell.ts";
 import { listDirectory } from "../../platform/linux/directory.ts";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import { close } from "../../platform/linux/file.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
 import { eventfd } from "../../platform/linux/poll.ts";
 import { listenOn, localPort, moveListener } from "../../platform/linux/socket.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { incompleteMarker, joinedMarker } from "../change-log/incomplete-marker.ts";
 import { StreamEnd } from "../change-log/stream-end.ts";
 import { IdentityKeeper } from "../directories/identity-keeper.ts";
@@ -137,8 +139,7 @@ class MirrorEngine implements LocalEngine {
     return ok({
       port,
       uncovered: checked.value,
-      hasViews: true,
-      hasArchive: true,
+      ...DATA_ANNOUNCEMENT,
       dataIsComplete: !incompleteMarker(options.stateDirectory).isSet(),
       dataIsEmpty: mounted.value.every((tree) => isEmpty(tree.rootFd)),
     });
@@ -180,7 +181,7 @@ class MirrorEngine implements LocalEngine {
     // An application must not start on a path that no longer leads to the mount.
     for (const { path } of this.#role === "primary" ? [] : (this.#running?.trees ?? [])) {
       const problem = findMountProblem(readMounts(), [path]);
-      if (problem?.impact === "failover")
+      if (problem !== null && problem.aliasMount === undefined)
         return err({ kind: "mountFailed", path, detail: problem.text });
     }
     // From here on, a lease of another epoch must not release any reply.
@@ -468,7 +469,7 @@ function mountAll({
 
 /** Checks beneath the mount, because the FUSE server does not run yet. */
 const existsBeneath = (rootFd: number, relativePath: string): boolean =>
-  existsSync(join(`/proc/self/fd/${rootFd}`, relativePath));
+  existsSync(join(pathThrough(rootFd), relativePath));
 
 /** Only for mounts that were never served, and so have no pending requests. */
 function discardTrees(trees: readonly MountedTree[]): void {

@@ -1,14 +1,16 @@
 /** Finds the files that cannot be replicated on their own, because a copy of them would be unsafe. */
-import { type FileHandle, readdir, readFile, readlink, realpath, stat } from "node:fs/promises";
+import { type FileHandle, realpath, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isNodeFile } from "#model/directories/single-file.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
+import { settingOf } from "#model/module/variables.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { getxattr, O_ACCMODE, O_RDONLY } from "../../platform/linux/file.ts";
+import { getxattr } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
-import { processIds } from "../../platform/process-table.ts";
+import { isOpenForWriting, scanDescriptors } from "../../platform/proc/descriptors.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
+import { processIds } from "../../platform/proc/process-table.ts";
 import { resolveSafely } from "../../platform/safe-path.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { TREES_MAX } from "../stream/operation-codec.ts";
@@ -20,7 +22,6 @@ import {
   statOf,
   UnsuitableFile,
 } from "./file-version.ts";
-import { declaredFiles } from "./replicated-paths.ts";
 
 const SQLITE_HEADER = "SQLite format 3\0";
 /** A program that saves a file closes it sooner. */
@@ -56,12 +57,9 @@ async function findWriters(path: string, candidates: readonly number[]): Promise
   const deadline = AbortSignal.timeout(SCAN_MS_MAX);
   const writers: number[] = [];
   for (const id of candidates) {
-    for (const fd of await readdir(`/proc/${id}/fd`).catch(() => [])) {
+    for await (const { link, target } of scanDescriptors(id)) {
       if (deadline.aborted) return writers;
-      if ((await readlink(`/proc/${id}/fd/${fd}`).catch(() => "")) !== path) continue;
-      const info = await readFile(`/proc/${id}/fdinfo/${fd}`, "utf8").catch(() => "");
-      const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? "0", 8);
-      if ((flags & O_ACCMODE) !== O_RDONLY) writers.push(id);
+      if (target === path && isOpenForWriting(link)) writers.push(id);
     }
   }
   return writers;
@@ -72,7 +70,7 @@ export async function checkSingleFiles(config: ModuleConfig): Promise<string | n
   if (config.mode !== "mirror") return null;
   if ((config.rfs?.replicated.length ?? 0) > TREES_MAX)
     return `a module can replicate ${TREES_MAX} paths: replace some files with their directory`;
-  const declared = declaredFiles(config);
+  const declared = settingOf(config, "REPLICATED_FILES");
   for (const { dir: path, toCheck, notReplicated } of config.rfs?.replicated ?? []) {
     if (findOwnMount(readMounts(), path) !== null) continue;
     const target = await stat(path).catch(() => null);

@@ -1,17 +1,17 @@
-import { existsSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { commonProtocol, incompatibilityText } from "#model/contract/protocol.ts";
+import { dataCapabilities } from "#model/contract/agent/capabilities.ts";
+import { commonProtocol, incompatibilityText } from "#model/contract/agent/protocol.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { LeaseCell } from "../../platform/lease-cell.ts";
 import { openSharedMemoryOf } from "../../platform/linux/shared-memory.ts";
 import { findSocket } from "../../platform/local-socket.ts";
 import { type ModuleMemory, newModuleMemory } from "../../platform/module-memory.ts";
-import { commandLineOf, processIds } from "../../platform/process-table.ts";
+import { listeningPort } from "../../platform/proc/network.ts";
+import { commandLineOf, hasProcess, processIds } from "../../platform/proc/process-table.ts";
 import { runningTimeout } from "../../platform/running-timeout.ts";
 import type { OpenOptions, ReplicationEngine } from "../engine-port.ts";
 import { Lines } from "./lines.ts";
-import { listeningPort } from "./listening-port.ts";
 import { kill } from "./process-end.ts";
 import type { FromHost, Hello } from "./protocol.ts";
 import { PROCESS_MARKER, RemoteEngine, SOCKET_NAME } from "./remote-engine.ts";
@@ -49,7 +49,7 @@ export class DataProcesses {
   }
 
   #add(processId: number, engine: RemoteEngine): void {
-    for (const id of this.#engines.keys()) if (!existsSync(`/proc/${id}`)) this.#engines.delete(id);
+    for (const id of this.#engines.keys()) if (!hasProcess(id)) this.#engines.delete(id);
     this.#engines.set(processId, engine);
     if (this.#listenHost !== null) engine.moveListener(this.#listenHost);
   }
@@ -88,15 +88,7 @@ export class DataProcesses {
           return await end(mismatch);
         }
         const link = { lines, processId };
-        const isPreviousRelease = hello.opened.uncovered === undefined;
-        const engine = RemoteEngine.takeOver(
-          link,
-          memory,
-          () => undefined,
-          isPreviousRelease,
-          hello.opened.hasViews,
-          hello.opened.hasArchive,
-        );
+        const engine = RemoteEngine.takeOver(link, memory, dataCapabilities(hello.opened));
         this.#add(processId, engine);
         return { engine, standing: hello.standing, ...hello.opened };
       },

@@ -6,12 +6,12 @@ import { DirtySet, EVERYTHING } from "#model/replication/dirty-set.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString, withNul } from "../../platform/linux/library.ts";
 import { ChannelClosed, type RecordChannel } from "../transport/record-channel.ts";
+import { WireWriter } from "../transport/wire.ts";
 import type { ResyncProgress } from "./resync.ts";
 import { PASSES_MAX } from "./source/source.ts";
 import { inodeKeyOf } from "./testing/inode-key.ts";
 import { interceptSend, Pair } from "./testing/pair.ts";
 import { decodeRecord, LIST_ENTRIES_MAX, writeMessage } from "./wire.ts";
-import { RecordWriter } from "./wire-bytes.ts";
 
 // On a real file system: tmpfs has other holes, flags and directory orders.
 const pair = new Pair();
@@ -406,7 +406,7 @@ describe("a peer of another release", () => {
       const decoded = decodeRecord(record);
       const message = decoded.ok ? decoded.value[0] : undefined;
       if (message?.kind !== kind) return record;
-      const writer = new RecordWriter(64);
+      const writer = new WireWriter(64);
       writeMessage(writer, { ...message, version });
       return writer.take();
     };
@@ -423,23 +423,14 @@ describe("a peer of another release", () => {
   test.each([
     ["primary", "hello", "target"],
     ["secondary", "welcome", "source"],
-  ] as const)("a %s before 0.3.0 is refused with the upgrade path", async (peer, kind, side) => {
+  ] as const)("a %s before 0.4.0 is refused with the upgrade path", async (peer, kind, side) => {
     write(inSource("file"), 100);
-    for (const version of [2, 3]) {
+    for (const version of [2, 3, 4]) {
       const outcome = await pair.run({ channel: withVersion(kind, version) });
-      const detail = expect.stringContaining(
-        `the ${peer} runs a release before 0.3.0: upgrade it to 0.3.0 first`,
-      );
+      const detail = expect.stringContaining(`upgrade the ${peer} to 0.4.0 first`);
       expect(outcome[side]).toEqual({ ok: false, error: { kind: "incompatible", detail } });
       expect([fs.readdirSync(pair.target), pair.isMarked]).toEqual([[], false]);
     }
-  });
-
-  test("a resync completes with the protocol of 0.3.0", async () => {
-    write(inSource("file"), 400_000);
-    const outcome = await pair.run({ channel: withVersion("hello", 4) });
-    expect(outcome).toMatchObject({ source: { ok: true }, target: { ok: true } });
-    expect(pair.differences()).toEqual([]);
   });
 });
 

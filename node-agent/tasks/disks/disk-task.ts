@@ -1,12 +1,12 @@
 /** The steps of a cluster update that concern the data disk. */
 import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
-import { DATA_DISK_PATH, type GrownDisk } from "#model/contract/updates.ts";
+import { DATA_DISK_PATH, type GrownDisk } from "#model/contract/jobs/updates.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { ModuleStore } from "../../cluster/configuration/module-store.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { runProgram } from "../../platform/exec-file.ts";
-import { readMounts } from "../../platform/linux/mount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { handoverFolder, removeHandover, saveHandover } from "../../storage/change-log/handover.ts";
 import type { NodeTask } from "../node-task.ts";
 

@@ -1,14 +1,15 @@
 /** Finds the units and packages that make up an application. */
-import type { InspectedUnit } from "#model/contract/inspection.ts";
+import type { InspectedUnit } from "#model/contract/protect/inspection.ts";
 import { needByName } from "../../modules/processes/node-units.ts";
 import { findRelatedUnits, type RelatedUnit } from "../../modules/processes/related-units.ts";
 import { isRunning, readUnits } from "../../modules/processes/unit-facts.ts";
 import { whyUnitIsRefused } from "../../modules/processes/unit-refusal.ts";
 import { auxiliaryUnits } from "../../modules/processes/unit-roles.ts";
+import type { UnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { servicesOf } from "./package-evidence.ts";
 import type { InstalledPackage, PackageIndex } from "./package-index.ts";
 import { isAmong, type NodeProcess, processesOf } from "./process-list.ts";
-import { readUnitSettings, type UnitSettings, unitFileOf } from "./unit-settings.ts";
+import { readUnitSettings, unitFileOf } from "./unit-settings.ts";
 
 export type ApplicationUnits = {
   readonly units: InspectedUnit[];

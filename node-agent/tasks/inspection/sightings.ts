@@ -1,14 +1,18 @@
 /** Collects the paths that an application uses, resolved and bounded. */
 import { realpath, stat } from "node:fs/promises";
 import { posix } from "node:path";
-import { SIGHTINGS_MAX, type Sighting, type SightingSource } from "#model/contract/inspection.ts";
+import {
+  SIGHTINGS_MAX,
+  type Sighting,
+  type SightingSource,
+} from "#model/contract/protect/inspection.ts";
 import {
   classifyPath,
   isRemoteFileSystem,
   isSystemDirectory,
   parentOf,
 } from "#model/protect/classify-path.ts";
-import type { Mount } from "../../platform/linux/mount.ts";
+import type { Mount } from "../../platform/proc/mounts.ts";
 import { resolveSafely } from "../../platform/safe-path.ts";
 import { mountOf } from "./host-paths.ts";
 

@@ -7,15 +7,15 @@ import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod/mini";
-import type { NodeOrder } from "#model/contract/node-queries.ts";
-import type { PatchOrder, PatchRun } from "#model/contract/patching.ts";
-import type { NodeReport } from "#model/contract/report.ts";
+import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
+import type { NodeReport } from "#model/contract/agent/report.ts";
+import type { PatchOrder, PatchRun } from "#model/contract/jobs/patching.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { readUnitStatus } from "../../modules/scripts/script-units.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
-import { programOutput } from "../../platform/exec-file.ts";
 import { redact } from "../../platform/redaction.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
+import { systemdRun } from "../../platform/systemd/tools.ts";
+import { readUnitStatus } from "../../platform/systemd/unit-properties.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
 
 const SCRIPT = "/usr/lib/mirrorfarm/patch-node";
@@ -35,6 +35,7 @@ type PatcherOptions = {
 };
 
 export class NodePatcher implements NodeTask {
+  readonly capabilities = ["patch"] as const;
   readonly orders: Handlers<NodeOrder> = { patch: (order) => this.#accept(order) };
   readonly #options: PatcherOptions;
   readonly #folder: string;
@@ -99,7 +100,7 @@ export class NodePatcher implements NodeTask {
       `--setenv=RELEASE=${version}`,
       `--setenv=PACKAGES=${packageSpecs.join(" ")}`,
     ];
-    await programOutput("systemd-run", [...args, SCRIPT, action], { timeout: CALL_MS_MAX });
+    await systemdRun.output([...args, SCRIPT, action], { timeout: CALL_MS_MAX });
   }
 
   async #awaitResult({ runId, bootId }: Started): Promise<void> {

@@ -3,15 +3,17 @@
  * differs on the other node. fanotify finds the files that are open briefly, and /proc those that
  * stay open. Every part has a CPU budget; together they use less than 1 % of a core.
  */
-import type { NodeConfiguration } from "#model/contract/configuration.ts";
-import type { ModuleReport } from "#model/contract/report.ts";
+
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { watchSettingsOf } from "#model/protect/watch-settings.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
-import { type Mount, readMounts } from "../../platform/linux/mount.ts";
+import { cgroupOf } from "../../platform/proc/cgroups.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { ProcessEvents } from "../../platform/process-events.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
 import { resolveDirectory } from "../../storage/fuse/resolve-directory.ts";
@@ -19,7 +21,7 @@ import type { NodeTask } from "../node-task.ts";
 import { AccessSampler } from "./access-sampler.ts";
 import { CpuBudget, processCpuMs } from "./cpu-budget.ts";
 import { ModuleWatch, type NodeFacts } from "./module-watch.ts";
-import { cgroupOf, ProcessHistory } from "./process-history.ts";
+import { ProcessHistory } from "./process-history.ts";
 
 const POLL_MS = 250;
 /** A daemon's first process reads the configuration, forks and exits. */

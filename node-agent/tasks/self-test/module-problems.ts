@@ -1,5 +1,5 @@
 /** Applies the node's self-test to each module, according to the mechanisms that it uses. */
-import type { NodeProblem } from "#model/contract/problems.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ModuleNeeds } from "../../modules/lifecycle/hosted-module.ts";
 import { problemCode, STEPS, type Step } from "../../modules/self-test/results.ts";
 
@@ -15,7 +15,7 @@ export function selfTestProblems(
     FarmRules: needs.sharesAddress,
     Mount: needs.isMirror,
   };
-  const codes = STEPS.filter((step) => isNeeded[step]).map(problemCode);
+  const codes: string[] = STEPS.filter((step) => isNeeded[step]).map(problemCode);
   return nodeProblems
     .filter(({ code }) => codes.includes(code))
     .map((problem) => ({ ...problem, impact: "failover" }));

@@ -1,10 +1,10 @@
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { DiskUsages } from "#model/contract/usage.ts";
+import { DiskUsages } from "#model/contract/status/usage.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { parseMounts } from "../../platform/linux/mount.ts";
-import { busyPercent, parseCpuTimes } from "../../platform/overload/machine-load.ts";
+import { busyPercent, parseCpuTimes } from "../../platform/proc/machine-load.ts";
+import { parseMounts } from "../../platform/proc/mounts.ts";
 import { DiskMeter, type Target } from "./disk-meter.ts";
 import { freeSpaceFinding } from "./free-space-finding.ts";
 import { diskMountOf, measureDisk } from "./measure-disk.ts";

@@ -1,5 +1,5 @@
 /** Adds the CPU, memory and disk figures to the reports that the agent sends anyway. */
-import { FINDINGS_MAX } from "#model/contract/report.ts";
+import { FINDINGS_MAX } from "#model/contract/agent/report.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import {
@@ -7,7 +7,7 @@ import {
   type CpuTimes,
   readCpuTimes,
   readMemory,
-} from "../../platform/overload/machine-load.ts";
+} from "../../platform/proc/machine-load.ts";
 import type { NodeTask } from "../node-task.ts";
 import { DiskMeter, type Target } from "./disk-meter.ts";
 import { measureDisk } from "./measure-disk.ts";

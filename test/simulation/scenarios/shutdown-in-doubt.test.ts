@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import { pairInSync } from "../sim/testing/pair.ts";
 
 /** The primary `a` has been off for a minute. */
@@ -29,10 +29,7 @@ test("a primary keeps its role through a reboot, and failover then works again",
   expect(await world.runWhile(() => world.leader()?.id !== "b", 30_000)).toBe(true);
 });
 
-test.runIf(IS_LONG)(
-  "the secondary takes over from a primary that stays down (optional: the long form)",
-  async () => {
-    const world = await afterShutdown();
-    expect(await world.runWhile(() => world.leader()?.id !== "b", 15 * 60_000)).toBe(true);
-  },
-);
+test("the secondary takes over from a primary that stays down", EXTRA, async () => {
+  const world = await afterShutdown();
+  expect(await world.runWhile(() => world.leader()?.id !== "b", 15 * 60_000)).toBe(true);
+});

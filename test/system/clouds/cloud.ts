@@ -1,16 +1,22 @@
 /** A test cloud: an operator's workstation, and lab machines that act as the emulated provider's VMs. */
 import { statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
+import {
+  API_URL,
+  BALANCER,
+  PUBLIC_BALANCER,
+  type Vm,
+  type VmAction,
+} from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { ROOT } from "../../../packaging/sources.ts";
 import { must } from "../../lab/command.ts";
-import { buildProgramIn, debianPackage } from "../../setup/shared-builds.ts";
+import { buildDist, buildProgramIn, debianPackage } from "../../setup/shared-builds.ts";
 import { psql } from "../../site/databases.ts";
 import { Site } from "../../site/site.ts";
 import { SqlClient } from "../../site/sql-client.ts";
 import { awsCli } from "../outside/tools.ts";
 import { firstBoot } from "./first-boot.ts";
-import { API_URL, BALANCER, PUBLIC_BALANCER, type Vm, type VmAction } from "./provider/layout.ts";
 import { Workstation } from "./workstation.ts";
 
 export class Cloud {
@@ -27,8 +33,7 @@ export class Cloud {
 
   /** Only the npm package can deploy to AWS. */
   async up(cli: "npm" | "deb"): Promise<void> {
-    if (cli === "npm" && !process.env["MIRRORFARM_KEEP_DIST"])
-      await must(process.execPath, [join(ROOT, "packaging/npm-main.ts")], { limitMs: 600_000 });
+    if (cli === "npm") await buildDist();
     await this.site.bootMachines();
     await this.site.on(
       "control",

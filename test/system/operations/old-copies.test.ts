@@ -1,6 +1,6 @@
 /** Clients must not get the data of a copy that is retired or in doubt. Each test has its own module. */
+// @module-tag extra
 import { describe, expect, onTestFinished, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
 import { installPackages } from "../../site/packages.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
@@ -8,7 +8,7 @@ const PAIR = ["node1", "node2"];
 /** A node's root is an overlay, and these containers need no network. */
 const DOCKER_SETTINGS = '{"storage-driver":"vfs","bridge":"none","iptables":false}';
 
-describe.runIf(IS_LONG)("old copies (optional: the long form)", { timeout: 600_000 }, () => {
+describe("old copies", { timeout: 600_000 }, () => {
   const site = useSite({ nodes: 3 });
   const get = (node: string, port: number): Promise<string> =>
     site.on("client", `curl -fs -m 2 ${site.lab.network.address(node)}:${port} || echo down`);

@@ -1,7 +1,8 @@
 /** Tests changes to a replicated directory while it is not mounted. A resync saves ("sets aside") the files that it would overwrite. */
 
+// @module-tag extra
 import { expect, test } from "vitest";
-import { IS_LONG } from "#model/testing/length.ts";
+import { followRemedy } from "../../site/remedy.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 const DATA = "/srv/data";
@@ -105,24 +106,31 @@ test("without room on either disk, the resync stops until a purge or --discard",
   await editStoppedSecondary("echo precious 1<> dump");
   expect((await waitUntilBlocked()).health).not.toBe("Protected");
   expect(await on("node2", "head -1 dump")).toBe("precious");
-  await site.cli("module start shop --discard node2");
+  expect(await site.cli("status")).not.toContain("repair the disk");
+  await followRemedy(site, /resync stopped|no space for the resync/, { only: "--discard" });
   await expectRepaired();
 
   await editStoppedSecondary("echo precious 1<> dump");
   await waitUntilBlocked();
   expect(await site.cli("replication aside ls shop")).toContain(`${DATA}/old-dump`);
-  await site.cli("replication aside purge shop --yes --confirm shop");
+  const SET = await site.on(
+    "node2",
+    "cd /var/lib/mirrorfarm/modules/shop/aside; find -L * -name old-dump | cut -d/ -f1",
+  );
+  await followRemedy(site, /resync stopped|no space for the resync/, {
+    only: "aside",
+    fill: { SET },
+  });
   await expectRepaired();
   expect(await readSetAside("dump")).toBe("precious");
 });
 
 // A secondary whose disk was full waits a minute before it tries again.
-if (IS_LONG)
-  test("set-aside files move to the state disk when the replicated data needs their space", async () => {
-    await editStoppedSecondary(`rm /srv/filler; echo kept > old-dump; ${fill("old-dump", 10)}`);
-    await expectRepaired();
-    await on("node1", "yes | head -c 100M > grown");
-    await eventually(() => on("node2", "du -m --apparent-size grown")).toMatch(/^100/);
-    await expectRepaired();
-    expect(await readSetAside("old-dump")).toBe("kept");
-  });
+test("set-aside files move to the state disk when the replicated data needs their space", async () => {
+  await editStoppedSecondary(`rm /srv/filler; echo kept > old-dump; ${fill("old-dump", 10)}`);
+  await expectRepaired();
+  await on("node1", "yes | head -c 100M > grown");
+  await eventually(() => on("node2", "du -m --apparent-size grown")).toMatch(/^100/);
+  await expectRepaired();
+  expect(await readSetAside("old-dump")).toBe("kept");
+});

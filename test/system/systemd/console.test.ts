@@ -3,10 +3,11 @@
  * through a broken version and its rollback, to a power cut and its alert.
  */
 
+// @module-tag extra
 import { closeSync, openSync } from "node:fs";
 import type { Locator, Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
-import { ClusterSnapshot, type ModuleView } from "#model/contract/snapshot.ts";
+import { ClusterSnapshot, type ModuleView } from "#model/contract/status/snapshot.ts";
 import { WebhookReceiver } from "../../../functions/testing/webhook-receiver.ts";
 import { waitFor } from "../../lab/command.ts";
 import { enterNetwork } from "../../lab/enter-network.ts";

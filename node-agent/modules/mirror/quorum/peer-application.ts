@@ -1,3 +1,4 @@
+import { hasCode } from "#model/problems/problem.ts";
 import {
   APPLICATION_ERROR_CHARS_MAX,
   PEER_STATE_BYTES_MAX,
@@ -78,8 +79,7 @@ export class PeerApplication {
   ofPrimary(epoch: Epoch): PublishedApplication | null {
     const peer = this.#peerState;
     if (peer?.role !== "leading" || peer.epoch !== epoch) return null;
-    // The previous release publishes no status, so its role is the only evidence.
-    return peer.application ?? { isUp: true };
+    return peer.application ?? null;
   }
 
   publishProbe(probe: PublishedProbe): void {
@@ -110,7 +110,7 @@ export class PeerApplication {
     if (state.role !== "following") return {};
     const { failure, unreachable } = this.#service.store.record;
     const hasFailed = failure !== null || unreachable !== undefined;
-    const ownersDiffer = this.#problems.all.some(({ code }) => code === "ownersDiffer");
+    const ownersDiffer = this.#problems.all.some(hasCode("ownersDiffer"));
     return {
       ...(hasFailed ? { hasFailedStart: true } : {}),
       ...(ownersDiffer ? { ownersDiffer } : {}),

@@ -1,7 +1,11 @@
-import type { AsideFacts } from "#model/contract/aside.ts";
-import type { ComparisonFacts } from "#model/contract/comparison.ts";
-import type { PreflightFinding } from "#model/contract/preflight.ts";
-import type { ModuleReport, ReplicationFacts, ReplicationTraffic } from "#model/contract/report.ts";
+import type {
+  ModuleReport,
+  ReplicationFacts,
+  ReplicationTraffic,
+} from "#model/contract/agent/report.ts";
+import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { AsideFacts } from "#model/contract/status/aside.ts";
+import type { ComparisonFacts } from "#model/contract/status/comparison.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { statusOf } from "#model/states/node-state.ts";
@@ -71,6 +75,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
           : { voters: [...leaseVoters], remainingMs: Math.max(0, Math.floor(leaseRemainingMs)) },
       fenced: module.isFenced,
       ...(stranded === null ? {} : { stranded }),
+      ...(view.state === "WAIT" ? { blocked: module.waitCause === "blocked" } : {}),
       transition: module.transition,
       historyId: durable.historyId,
       copyHistoryId: durable.copyHistoryId,
@@ -90,7 +95,7 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     warnings: inputs.warnings.slice(0, 20).map(sentence),
     problems: reportedProblems([
       ...module.problems.all,
-      ...module.service.application.problems,
+      ...module.service.application.problems(inputs),
       ...module.service.checks.problems,
       ...module.service.addresses.problems.all,
     ]),

@@ -1,7 +1,7 @@
 /** Tests patch failures with fake agents. test/system/systemd/ready-modules uses real packages. */
 
 import { expect, test } from "vitest";
-import type { Job } from "#model/contract/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import { ok } from "#model/shared/result.ts";
 import { FAILED_START, TestAgents } from "../../../../testing/test-agents.ts";
 import { jobs } from "../../engine/job-store.ts";
@@ -109,7 +109,8 @@ test("when cancelled, finishes the current node and blocks other jobs until then
 const TYPO = { code: "startCheckFailed", impact: "failover", text: "typo" };
 
 test.each([
-  [{ patchRuns: null }, "agent 0.3.0 or later"],
+  [{ patchRuns: null }, "as a systemd service"],
+  [{ overrideNodeReport: () => ({ agentVersion: "0.3.0" }) }, "to 0.4.0 first"],
   [{ stopped: new Set(["node2"]) }, "shop is "],
   [{ overrideReport: () => ({ problems: [TYPO] }) }, "typo"],
 ])("is refused for a canary with %o", async (change, error) => {

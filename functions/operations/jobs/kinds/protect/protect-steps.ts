@@ -1,6 +1,7 @@
 /** The steps that lead to a Protected module. */
-import type { JobStep } from "#model/contract/jobs.ts";
-import type { ProtectSettings } from "#model/contract/protect-job.ts";
+import type { JobStep } from "#model/contract/jobs/jobs.ts";
+import type { ProtectSettings } from "#model/contract/protect/protect-job.ts";
+import { hasCode, hasTrait } from "#model/problems/problem.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { installDraft } from "../../../drafts/drafts.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";
@@ -34,9 +35,6 @@ const ACCOUNTS_MS_MAX = 30 * MINUTE_MS;
 /** Longer than the templates' `start_timeout`, whose error is more precise. */
 const START_MS_MAX = 15 * MINUTE_MS;
 const RESYNC_MS_MAX = 48 * 60 * MINUTE_MS;
-const STUCK_RESYNC = ["resyncFailing", "resyncStalled", "versionMismatch"];
-
-export const CANCELLED = "cancelled by ";
 
 /** The primary starts alone first, so an application that fails leaves the standby's files intact. */
 export const protectSteps = ({ primary, standby }: ProtectSettings): JobStep[] => [
@@ -59,7 +57,7 @@ function interruption({ job, task }: StepPosition, nowMs: number): StepResult | 
   const { timeoutMs } = settingsOf(job);
   const isServing = task.steps.some(({ kind, state }) => kind === "handover" && state === "done");
   // After a control plane outage, a rollback would restart the application unexpectedly.
-  if (stopReason !== undefined && (stopReason.startsWith(CANCELLED) || !isServing)) {
+  if (stopReason !== undefined && (job.isCancelled || !isServing)) {
     return failed(`Stopped: ${stopReason}.`);
   }
   if (timeoutMs === undefined || nowMs < createdAtMs + timeoutMs) return null;
@@ -105,7 +103,7 @@ async function checkCreate(deps: JobDeps, position: StepPosition): Promise<Verdi
   const { clusterId, moduleId, step } = position;
   const nodes = (await readView(deps, clusterId, moduleId))?.nodes ?? [];
   for (const { nodeId, problems, receivedAtMs } of nodes) {
-    const rejection = problems?.find(({ code }) => code === "installFailed");
+    const rejection = problems?.find(hasCode("installFailed"));
     const isRecent = (receivedAtMs ?? 0) >= (step.startedAtMs ?? 0);
     if (rejection !== undefined && isRecent) return failed(`${nodeId}: ${rejection.text}`);
   }
@@ -143,11 +141,13 @@ function checkHandover(context: StepContext): Verdict {
   );
   if (pending !== null) return pending;
   if (isReady(own[0], "ALONE", "PRIM")) return done(`${node} serves ${view.id}.`);
-  const why = own[0]?.report?.why ?? "";
-  // A failover rule would keep the application stopped until the step's time limit.
-  const cause = why.startsWith("blocked: ")
-    ? `${node} is ${why}`
-    : serviceFailure(own, startedAtMs);
+  const { why = "", quorum } = own[0]?.report ?? {};
+  // A failover rule would keep the application stopped until the step's time limit. An agent of
+  // 0.4.0 reports it only in its reason.
+  const cause =
+    (quorum?.blocked ?? why.startsWith("blocked: "))
+      ? `${node} is ${why}`
+      : serviceFailure(own, startedAtMs);
   return cause === null ? wait(healthText(view)) : provisional(failed(cause));
 }
 
@@ -159,9 +159,7 @@ function checkResync(context: StepContext): Verdict {
   const { view } = context;
   const isStuck = view.nodes.some(
     (node) =>
-      node.silent ||
-      node.report?.state === "STOP" ||
-      node.problems?.some(({ code }) => STUCK_RESYNC.includes(code)),
+      node.silent || node.report?.state === "STOP" || node.problems?.some(hasTrait("blocksResync")),
   );
   return isStuck && !isHealthy(view)
     ? provisional(failed(healthText(view)))

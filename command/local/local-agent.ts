@@ -1,0 +1,71 @@
+import { join } from "node:path";
+import * as z from "zod/mini";
+import { type CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
+import { NodeReport } from "#model/contract/agent/report.ts";
+import { ClusterName, NodeName } from "#model/contract/common.ts";
+import { Check } from "../../node-agent/cluster/checks/check.ts";
+import { host } from "../../node-agent/platform/host.ts";
+import { callJson, type Endpoint } from "../shared/http-json.ts";
+import type { Session } from "../shared/session.ts";
+
+/**
+ * The client for the local agent's Unix socket, used when the control plane is unreachable. The
+ * agent uses the API's schemas and safety checks, but covers only this node. A command returns once
+ * it is completed, refused or started.
+ */
+
+/** The socket in the agent's state directory, mode 0600. */
+export const SOCKET_NAME = "agent.sock";
+const CALL_MS_MAX = 10_000;
+const COMMAND_MS_MAX = 120_000;
+
+/** This node's current report. */
+export const LocalStatus = z.object({
+  clusterId: ClusterName,
+  nodeId: NodeName,
+  report: NodeReport,
+});
+export type LocalStatus = z.infer<typeof LocalStatus>;
+
+export class LocalAgent {
+  readonly #endpoint: Endpoint;
+  readonly #signal: AbortSignal;
+
+  constructor(stateDirectory: string, signal: AbortSignal) {
+    this.#endpoint = {
+      kind: "socket",
+      path: host.localEndpoint(join(stateDirectory, SOCKET_NAME)),
+    };
+    this.#signal = signal;
+  }
+
+  status(): Promise<LocalStatus> {
+    const request = { method: "GET", path: "/v1/status", timeoutMs: CALL_MS_MAX };
+    return callJson(this.#endpoint, { ...request, signal: this.#signal }, LocalStatus);
+  }
+
+  checkPorts(): Promise<Check[]> {
+    const request = { method: "GET", path: "/v1/ports", timeoutMs: CALL_MS_MAX };
+    return callJson(this.#endpoint, { ...request, signal: this.#signal }, z.array(Check));
+  }
+
+  async reloadIdentity(): Promise<void> {
+    const request = { method: "POST", path: "/v1/identity/reload", timeoutMs: CALL_MS_MAX };
+    await callJson(this.#endpoint, { ...request, signal: this.#signal }, z.unknown());
+  }
+
+  command(moduleId: string, body: CommandRequest): Promise<CommandResult> {
+    const request = {
+      method: "POST",
+      path: `/v1/modules/${encodeURIComponent(moduleId)}/commands`,
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(body),
+      timeoutMs: COMMAND_MS_MAX,
+    };
+    return callJson(this.#endpoint, { ...request, signal: this.#signal }, CommandResult);
+  }
+}
+
+/** The agent whose state directory `--state` names. */
+export const localAgent = (session: Session): LocalAgent =>
+  new LocalAgent(session.stateDirectory, session.terminal.signal);

@@ -1,0 +1,113 @@
+/** The emulation that all three clouds share: VMs with a metadata service. */
+import { randomBytes } from "node:crypto";
+import { connect, createServer, type Socket } from "node:net";
+import { createInterface } from "node:readline";
+import { AwsIdentities } from "../attestation/aws-identities.ts";
+import { AzureSigner } from "../attestation/azure-signer.ts";
+import { GoogleSigner } from "../attestation/google-signer.ts";
+import { AwsMetadata } from "../metadata/aws-metadata.ts";
+import { AzureMetadata } from "../metadata/azure-metadata.ts";
+import { GcpMetadata } from "../metadata/gcp-metadata.ts";
+import { type MetadataApi, MetadataServer } from "../metadata/metadata-server.ts";
+import { ACCOUNT, HOST, NODES, type Power, REGION, type Vm, type VmAction } from "./layout.ts";
+
+const METADATA_PORT = 4570;
+
+export const issuers = {
+  aws: await AwsIdentities.start(),
+  azure: await AzureSigner.create(),
+  google: await GoogleSigner.start(),
+};
+export const vms = new Map<string, Vm>();
+/** The nodes whose VMs exist and are off. */
+export const stopped = new Set<string>();
+
+const pendingActions: (() => void)[] = [];
+createInterface(process.stdin).on("line", (id) => pendingActions[Number(id)]?.());
+
+/** Resolves when the test has performed the action, and has answered with its `id`. */
+export const requestVmAction = (action: VmAction): Promise<void> =>
+  new Promise((resolve) =>
+    console.log(JSON.stringify({ ...action, id: pendingActions.push(resolve) - 1 })),
+  );
+
+function forward(client: Socket, port: number, host: string): void {
+  const server = connect(port, host).on("error", () => client.destroy());
+  client
+    .on("error", () => server.destroy())
+    .pipe(server)
+    .pipe(client);
+}
+
+function metadataOf(vm: Vm): MetadataApi {
+  if (vm.cloud === "azure") {
+    const azure = new AzureMetadata(vm.node);
+    azure.attest = (nonce) => issuers.azure.sign({ ...vm, nonce });
+    return azure;
+  }
+  if (vm.cloud === "gcp") {
+    const gcp = new GcpMetadata();
+    const instance = {
+      project_id: vm.project,
+      zone: vm.zone,
+      instance_name: vm.name,
+      instance_id: String(randomBytes(4).readUInt32BE()),
+    };
+    gcp.identify = (audience) => issuers.google.sign({ audience, instance });
+    return gcp;
+  }
+  const id = `i-0${randomBytes(8).toString("hex")}`;
+  const arn = `arn:aws:sts::${ACCOUNT}:assumed-role/${vm.role}/${id}`;
+  issuers.aws.known.set(id, { arn, secretAccessKey: "secret", sessionToken: "token" });
+  const aws = new AwsMetadata();
+  aws.items
+    .set("instance-id", id)
+    .set("placement/region", REGION)
+    .set("iam/security-credentials/", vm.role)
+    .set(
+      `iam/security-credentials/${vm.role}`,
+      JSON.stringify({ AccessKeyId: id, SecretAccessKey: "secret", Token: "token" }),
+    );
+  return aws;
+}
+
+const metadata = new Map<string, MetadataApi>();
+const metadataPort = (node: string): number => METADATA_PORT + NODES.indexOf(node);
+
+export function boot(vm: Vm): void {
+  if (vms.has(vm.node) || !NODES.includes(vm.node))
+    throw new Error("the emulator has room for one cluster of three VMs");
+  vms.set(vm.node, vm);
+  metadata.set(vm.node, metadataOf(vm));
+  void requestVmAction({
+    kind: "boot",
+    vm,
+    metadataUrl: `http://${HOST}:${metadataPort(vm.node)}`,
+  });
+}
+
+export async function setPower(node: string, to: Power): Promise<void> {
+  if (!vms.has(node) || stopped.has(node) === (to !== "on")) return;
+  if (to === "on") stopped.delete(node);
+  else stopped.add(node);
+  await requestVmAction({ kind: "power", node, to });
+}
+
+export async function terminate(node: string): Promise<void> {
+  await setPower(node, "cut");
+  vms.delete(node);
+  stopped.delete(node);
+}
+
+export async function setDataDisk(node: string, dataDiskGb: number): Promise<void> {
+  if (vms.has(node)) await requestVmAction({ kind: "resize", node, dataDiskGb });
+}
+
+for (const node of NODES) {
+  const port = metadataPort(node);
+  await MetadataServer.start(
+    { answer: (request) => metadata.get(node)?.answer(request) ?? { status: 404 } },
+    port,
+  );
+  createServer((client) => forward(client, port, "127.0.0.1")).listen(port, HOST);
+}
