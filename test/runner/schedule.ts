@@ -1,5 +1,5 @@
 /** Decides which batch starts next, and which failed jobs are repeated. Pure. */
-import { type Job, type Result, runsAlone } from "./job.ts";
+import { isPart, type Job, type Result, runsAlone } from "./job.ts";
 import type { Batch } from "./run-batch.ts";
 import { STAGES } from "./stages.ts";
 
@@ -21,8 +21,10 @@ export function nextBatch(
   running: readonly Batch[],
   foregroundMax: number,
 ): Batch | undefined {
+  // Parts come last, so that a run finds a broken main path early.
   const rank = ([job]: Batch): number =>
-    runsAlone(job) ? STAGES.length : STAGES.indexOf(job.stage);
+    (Number(isPart(job.selection)) + Number(runsAlone(job))) * STAGES.length +
+    STAGES.indexOf(job.stage);
   const others = running.map(([job]) => job);
   return queue
     .toSorted((a, b) => rank(a) - rank(b))
