@@ -6,6 +6,7 @@ import {
   type AlertTimings,
   CONDITION_KINDS,
 } from "../contract/status/alerts.ts";
+import { truncateRemedy } from "../problems/problem.ts";
 import type { Observation } from "./conditions.ts";
 
 /** A condition that was seen and has not cleared; `alert` is null until it has lasted long enough. */
@@ -47,7 +48,7 @@ export interface AlertDecision {
 
 /** Ends the summary of the incident that a restore raises in place of a failover. */
 export const RESTORED = "was restored to earlier data";
-const DETAIL_LENGTH_MAX = 600;
+export const DETAIL_LENGTH_MAX = 600;
 
 const RULES: Readonly<
   Record<AlertKind, { severity: Alert["severity"]; firing: string; resolved: string }>
@@ -160,7 +161,7 @@ function step(input: AlertInput, observation: Observation, kind: AlertKind): Ste
     severity: RULES[kind].severity,
     moduleId,
     summary,
-    detail: detail.slice(0, DETAIL_LENGTH_MAX),
+    detail: truncateRemedy(detail, DETAIL_LENGTH_MAX),
     startedAtMs: sinceMs,
     atMs: nowMs,
   });
@@ -207,6 +208,12 @@ function step(input: AlertInput, observation: Observation, kind: AlertKind): Ste
 function resolve(alert: Alert | null, summary: string, detail: string, atMs: number): Alert[] {
   if (alert === null) return [];
   return [
-    { ...alert, status: "resolved", summary, detail: detail.slice(0, DETAIL_LENGTH_MAX), atMs },
+    {
+      ...alert,
+      status: "resolved",
+      summary,
+      detail: truncateRemedy(detail, DETAIL_LENGTH_MAX),
+      atMs,
+    },
   ];
 }

@@ -262,6 +262,17 @@ test("a failed hourly preflight alerts only if a repeated cloud check also fails
   expect(receiver.alerts).toMatchObject([{ kind: "doctorRed", detail: "route: access denied" }]);
 });
 
+test.each([1, 4])("an alert names each of %i causes and cuts no command short", async (length) => {
+  await cp.preflights.write("prod", "shop", 0, { outcome: "red" });
+  const remedy = `run \`mirrorfarm module path add shop ${"/directory".repeat(60 / length)}\``;
+  const texts = Array.from({ length }, (_, at) => `path ${at} is not replicated`);
+  cloudFindings = texts.map((text) => ({ subject: "node1", outcome: "red", text, remedy }));
+  for (const seconds of [30, 60]) await after(seconds, PROTECTED, true);
+  const detail = receiver.alerts[0]?.detail ?? "";
+  for (const text of texts) expect(detail).toContain(text);
+  expect(detail.replaceAll(remedy, "")).not.toContain("path add");
+});
+
 test("maintenance silences a module until it ends", async () => {
   const maintenance = { untilMs: nowMs + 1_000_000, by: "ann", reason: "" };
   for (const seconds of [1, 900]) await after(seconds, [{ readiness: "NotReady", maintenance }]);

@@ -1,6 +1,6 @@
 /** Reads the inputs for alerts: unplanned changes of primary, restarts and module status. */
 import { type Finding, type Observation, observe } from "#model/alerts/conditions.ts";
-import type { Incident } from "#model/alerts/decide-alerts.ts";
+import { DETAIL_LENGTH_MAX, type Incident } from "#model/alerts/decide-alerts.ts";
 import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import type { EventRecord } from "#model/contract/status/events.ts";
 import type { FailoverPicture } from "#model/contract/status/failover.ts";
@@ -123,8 +123,12 @@ function redFinding(
   findings: readonly PreflightFinding[],
   { why }: ModuleView,
 ): NonNullable<Finding> {
-  const red = findings
-    .filter(({ outcome }) => outcome === "red")
-    .map(({ subject, text, remedy }) => `${subject}: ${text}${remedy ? ` (${remedy})` : ""}`);
-  return { isActive: red.length > 0, detail: red.join("; ") || why };
+  const red = findings.filter(({ outcome }) => outcome === "red");
+  const causes = red.map(({ subject, text }) => `${subject}: ${text}`);
+  const full = red.map(({ remedy }, at) => causes[at] + (remedy ? ` (${remedy})` : "")).join("; ");
+  const short = `${causes.join("; ")} (\`mirrorfarm doctor\` prints the remedies)`;
+  return {
+    isActive: red.length > 0,
+    detail: full.length > DETAIL_LENGTH_MAX ? short : full || why,
+  };
 }

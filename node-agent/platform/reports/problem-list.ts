@@ -1,5 +1,5 @@
 import { type NodeProblem, PROBLEMS_MAX } from "#model/contract/status/problems.ts";
-import type { Problem, ProblemCode } from "#model/problems/problem.ts";
+import { type Problem, type ProblemCode, truncateRemedy } from "#model/problems/problem.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { sentence } from "./sentence.ts";
 
@@ -35,18 +35,13 @@ export class ProblemList {
 
 const REMEDY_LENGTH_MAX = 1000;
 
-/** Drops a command that does not fit, because its beginning could name another path or all nodes. */
-function shortened(remedy: string): string {
-  if (remedy.length <= REMEDY_LENGTH_MAX) return remedy;
-  const parts = remedy.slice(0, REMEDY_LENGTH_MAX - 1).split("`");
-  return `${(parts.length % 2 === 0 ? parts.slice(0, -1) : parts).join("`")}…`;
-}
-
 /** Truncates problems to the limits of a report, which the control plane would otherwise reject. */
 export function reportedProblems(problems: readonly NodeProblem[]): NodeProblem[] {
   return problems.slice(0, PROBLEMS_MAX).map((problem) => ({
     ...problem,
     text: sentence(problem.text),
-    ...(problem.remedy === undefined ? {} : { remedy: shortened(problem.remedy) }),
+    ...(problem.remedy === undefined
+      ? {}
+      : { remedy: truncateRemedy(problem.remedy, REMEDY_LENGTH_MAX) }),
   }));
 }
