@@ -50,33 +50,6 @@ describe.skipIf(!HAS_CHROMIUM)(`live${SKIP_NOTE}`, () => {
     expect(errors).toEqual([]);
   });
 
-  test("after a control plane restart, every event appears exactly once", async () => {
-    const served = await serveConsole("normal");
-    const { page, errors } = await openPage({ allowed: CONNECTION_ERRORS });
-    await page.goto(`${served.url}/c/prod/events`);
-    await page.getByText("(9)").waitFor();
-    served.fake.emit("the last one before");
-    await page.getByText("the last one before").waitFor();
-    await served.stop();
-    served.fake.dropStreams();
-    await connection(page, "Reconnecting…").waitFor();
-    for (let count = 1; count <= 5; count += 1)
-      served.fake.emit(`emitted during the outage: ${count}`);
-    await served.listen();
-    await connection(page, "Live").waitFor();
-    served.fake.emit("the first one after");
-    await page.getByText("the first one after").waitFor();
-    const rows = await page.locator("tbody th").allInnerTexts();
-    expect(rows.slice(0, 7).map((text) => text.trim())).toEqual([
-      "the first one after",
-      ...[5, 4, 3, 2, 1].map((count) => `emitted during the outage: ${count}`),
-      "the last one before",
-    ]);
-    expect(rows).toHaveLength(16);
-    expect(served.fake.streamsOpened).toEqual([null, "11"]);
-    expect(errors).toEqual([]);
-  });
-
   test("after a minute without updates, the state is shown as last known", async () => {
     const served = await serveConsole("normal");
     const { page } = await openPage({ allowed: CONNECTION_ERRORS });

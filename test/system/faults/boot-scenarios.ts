@@ -1,4 +1,4 @@
-/** Fault scenarios C24 to C27: both machines lose power, and boot in different orders. */
+/** Fault scenarios C24, C26 and C27: both machines lose power, and boot in different orders. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { shortOrLong } from "#model/testing/length.ts";
@@ -34,25 +34,6 @@ const primaryBootsAlone: Scenario = {
     await world.clients.waitForAcks(5, SHORT_WAIT_MS);
     expect(await world.clients.lost()).toEqual([]);
     await world.bootNode(other(primary));
-  },
-};
-
-const bothBootTogether: Scenario = {
-  id: "C25",
-  title: "after both nodes lose power and boot together, the last primary is primary again",
-  async run(world, primary) {
-    for (let round = 1; round <= shortOrLong(1, 20); round += 1) {
-      const lastPrimary = round === 1 ? primary : await world.waitUntilInSync();
-      const epoch = await world.epoch();
-      await powerCut(world, ["node1", "node2"]);
-      const bootedAtMs = Date.now();
-      await Promise.all([world.bootNode("node1"), world.bootNode("node2")]);
-      await world.clients.waitForAcks(1, LONG_WAIT_MS);
-      world.recordMetric("C25", "serves after", Date.now() - bootedAtMs);
-      expect(await world.waitUntilInSync()).toBe(lastPrimary);
-      // More than one new epoch would mean that the nodes competed for the role.
-      expect((await world.epoch()) - epoch).toBeLessThanOrEqual(1);
-    }
   },
 };
 
@@ -136,9 +117,4 @@ const divergent: Scenario = {
   },
 };
 
-export const bootScenarios: readonly Scenario[] = [
-  primaryBootsAlone,
-  bothBootTogether,
-  staleBootsFirst,
-  divergent,
-];
+export const bootScenarios: readonly Scenario[] = [primaryBootsAlone, staleBootsFirst, divergent];

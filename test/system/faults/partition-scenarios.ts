@@ -1,4 +1,4 @@
-/** Fault scenarios C05 to C10: network partitions in one or both directions, and an unreachable control plane. */
+/** Fault scenarios C05 to C08 and C10: network partitions in one or both directions, and an unreachable control plane. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { shortOrLong } from "#model/testing/length.ts";
@@ -118,25 +118,6 @@ const isolatedPrimary = (outcome: "is replaced" | "gives up"): Scenario => ({
   },
 });
 
-const isolatedSecondary: Scenario = {
-  id: "C09",
-  title: "an isolated secondary waits, and the primary keeps serving",
-  async run(world, primary) {
-    const fromMs = Date.now();
-    await world.expectNoFailover(primary, async () => {
-      await world.isolate(other(primary));
-      await world.waitUntilRecordedAlone(primary);
-      await world.clients.waitForAcks(5, SHORT_WAIT_MS);
-      world.recordMetric("C09", "longest silence", world.clients.longestSilenceMs(fromMs));
-      await sleep(shortOrLong(1_000, 60_000));
-      const idleNode = { hasVip: false, probe: 404, processIds: [], running: [] };
-      expect(await world.observe(other(primary))).toEqual(idleNode);
-      expect((await world.localModule(other(primary)))?.state).toMatch(/WAIT|SECOND/);
-      await world.lab.network.heal();
-    });
-  },
-};
-
 /** A one-way cut must have the same effect as a cut in both directions. */
 const oneWay = (isReversed: boolean): Scenario => ({
   id: "C10",
@@ -178,7 +159,6 @@ export const partitionScenarios: readonly Scenario[] = [
   witnessThenPeer,
   isolatedPrimary("is replaced"),
   asExtra(isolatedPrimary("gives up")),
-  isolatedSecondary,
   oneWay(false),
   asExtra(oneWay(true)),
 ];

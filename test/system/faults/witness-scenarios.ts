@@ -32,6 +32,10 @@ const slowControlPlane: Scenario = {
         "and without the secondary",
         world.clients.longestSilenceMs(isolatedFromMs),
       );
+      await sleep(shortOrLong(1_000, 60_000));
+      const idleNode = { hasVip: false, probe: 404, processIds: [], running: [] };
+      expect(await world.observe(other(primary))).toEqual(idleNode);
+      expect((await world.localModule(other(primary)))?.state).toMatch(/WAIT|SECOND/);
       await world.lab.network.heal();
     });
     world.proxy.fault({ kind: "none" });

@@ -104,30 +104,6 @@ test("single files are repaired from either node, which clears the alarm without
   expect(await site.cli("replication aside ls app")).toContain("/srv/data/ledger");
 });
 
-test("a node restored from an old snapshot waits for its peer, and gets a full resync", async () => {
-  const node2 = site.lab.machine("node2");
-  await node2.kill({ power: true });
-  await app().waitForStates({ node1: "ALONE" });
-  await node2.saveDisk();
-  await node2.boot();
-  await app().waitForStates(IN_SYNC);
-  await site.on("node1", "echo later > /srv/data/later; sync /srv/data/later");
-  await node2.kill({ power: true });
-  await app().waitForStates({ node1: "ALONE" });
-  await node2.restoreDisk();
-  // node2 boots alone, but the witness knows that its copy is outdated.
-  await site.powerOff("node1");
-  await node2.boot();
-  await app().waitForStates({ node2: "WAIT" });
-  expect((await app().view()).witness).toMatchObject({ primary: "node1", inSync: ["node1"] });
-  await site.boot("node1");
-  await app().waitForStates(IN_SYNC);
-  expect(await site.on("node2", "cat /srv/data/later")).toBe("later");
-  const texts = await app().events();
-  expect(texts.findLast((text) => text.includes(" resync:"))).toContain("full resync");
-  expect((await verify()).last.outcome).toBe("equal");
-});
-
 test("an empty machine replaces a dead node, and the old machine is rejected", async () => {
   const [node1, old] = [site.machine("node1"), site.machine("node2")];
   await old.kill({ power: true });

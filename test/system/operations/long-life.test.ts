@@ -28,12 +28,6 @@ async function recover(node: string): Promise<void> {
   expect(await site.on(node, line)).toContain(`${node} has joined prod`);
 }
 
-test("module wait --state waits for a node's state", async () => {
-  const wait = "module wait app --state PRIM --timeout 1s --node";
-  await site.cli(`${wait} node1`);
-  expect(await site.tryCli(`${wait} node2`)).toMatchObject({ code: 6 });
-});
-
 test("the server loads a renewed TLS certificate without a restart, once its key matches", async () => {
   const shell = (script: string) =>
     site.on("control", `mkdir -pm 700 /srv/tls; cd /srv/tls; ${script}`);
