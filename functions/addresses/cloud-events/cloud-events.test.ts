@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import * as z from "zod/mini";
 import { EventBridgeEvent } from "#model/contract/cluster/event-bridge.ts";
 import { EventRecord } from "#model/contract/status/events.ts";
@@ -73,6 +73,9 @@ describe("an event that EventBridge delivers", () => {
   });
 
   test("is rejected with 429 above the rate limit", async () => {
+    // The count starts again with each minute.
+    const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now());
+    onTestFinished(() => clock.mockRestore());
     const statuses = new Set<number>();
     for (let n = 0; n < 70; n += 1) statuses.add((await send("rebalance")).status);
     expect(statuses).toContain(429);
