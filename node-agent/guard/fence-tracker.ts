@@ -79,15 +79,21 @@ export class FenceTracker {
   /**
    * Records the agent's report. A dead agent's module keeps its entry until the new agent reports
    * it: the new agent does not know yet what is running, and the lease expires regardless.
+   * Returns those that the guard has fenced, perhaps after the new agent had cleaned them up.
    */
-  note(report: GuardReport, nowBootMs: BootMs): void {
+  note(report: GuardReport, nowBootMs: BootMs): readonly ModuleId[] {
+    const leftFenced: ModuleId[] = [];
     this.#lastReportBootMs = nowBootMs;
     if (!report.isMainHung) this.#hungSinceBootMs = null;
     else this.#hungSinceBootMs ??= nowBootMs;
     for (const module of report.modules) {
+      const entry = this.#entries.get(module.moduleId);
+      if (module.targets === null && entry?.isOrphan && entry.stage !== "running")
+        leftFenced.push(module.moduleId);
       if (module.targets === null) this.#entries.delete(module.moduleId);
       else this.#entries.set(module.moduleId, this.#nextEntry(module, nowBootMs));
     }
+    return leftFenced;
   }
 
   /** The modules that must be held or taken down now. */

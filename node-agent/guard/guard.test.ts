@@ -252,6 +252,17 @@ describe.runIf(isRoot)("an agent that reports through its heartbeat thread (need
     expect(node.agents).toHaveLength(1);
   });
 
+  test("learns of a hold that came after its cleanup of a dead agent's module", async () => {
+    const node = await startNode("renews", 700, "heartbeat-agent");
+    const startMs = bootMs();
+    await until(() => bootMs() - startMs > 1_500, "the guard has a report");
+    process.kill(node.agents[0] ?? 0, "SIGKILL");
+    await until(() => node.isHeld && node.agents.length === 2, "the next agent runs");
+    const offset = node.output.length;
+    process.kill(node.agents[1] ?? 0, "SIGUSR2");
+    await until(() => node.output.includes("knows of the hold", offset), "the agent is notified");
+  });
+
   test("notices that its guard has died", async () => {
     const node = await startNode("renews", 60_000, "heartbeat-agent");
     node.guard?.kill("SIGKILL");

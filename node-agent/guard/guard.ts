@@ -145,7 +145,7 @@ export class Guard {
     }
     const report = parseGuardReport(line);
     if (report === null) this.#options.log("the agent sent a malformed report");
-    else this.#tracker.note(report, bootMs());
+    else for (const moduleId of this.#tracker.note(report, bootMs())) agent.write(`${moduleId}\n`);
   }
 
   #agentEnded(exitStatus: string, code: number | null): void {

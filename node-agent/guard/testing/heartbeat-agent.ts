@@ -8,7 +8,7 @@ import { GUARD_DESCRIPTOR } from "../agent-process.ts";
 /**
  * A test agent that reports to the guard through the heartbeat thread, like the real one:
  * `heartbeat-agent.ts MODE LEASE_MS TARGETS_JSON MARKER`. Its first run holds a lease, which it renews
- * in mode `renews`. Later runs find the marker file and report no module.
+ * in mode `renews`. Later runs find the marker file and report no module until SIGUSR2, then a stopped one.
  */
 const [mode, leaseMs = "0", targetsJson = "null", marker = ""] = process.argv.slice(2);
 const isFirst = !existsSync(marker);
@@ -44,6 +44,10 @@ if (isFirst) {
   renew();
   heartbeats.guard("shop", JSON.parse(targetsJson));
 }
+process.on("SIGUSR2", () => {
+  heartbeats.setModule({ moduleId: "shop", cell });
+  heartbeats.guard("shop", null);
+});
 process.stdout.write(`agent ${process.pid}\n`);
 setInterval(() => {
   if (mode === "renews") renew();
