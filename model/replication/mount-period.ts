@@ -9,7 +9,7 @@ export type MountRecord = {
   readonly fromMs: number;
   /** When the mounts were last seen in place. */
   readonly lastSeenMs: number;
-  /** When a graceful unmount completed; null before that, and so after a crash. */
+  /** When the mounts are known to have ended; null before that, and so after a crash. */
   readonly closedMs: number | null;
   /** Wall clock minus boot clock. Slewing moves both clocks, so only a step changes it. */
   readonly clockOffsetMs: number;

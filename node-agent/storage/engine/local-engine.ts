@@ -436,6 +436,8 @@ class MirrorEngine implements LocalEngine {
       }
     }
     if (event.kind === "attached") void running?.identity.claim();
+    const isMountLost = event.kind === "localFault" && event.errno === ERRNO.ENODEV;
+    if (isMountLost && this.#role === "primary") running?.mountRecorder.closeIfUnmounted();
     const hasLostPeer = event.kind === "resyncFailed" || event.kind === "detached";
     if (hasLostPeer && this.#role === "primary") void running?.streamEnd.record();
     for (const listener of this.#listeners) listener(event);

@@ -65,6 +65,14 @@ test("offline changes are stored until they are cleared, and follow their direct
   expect(await cycle({ names: ["b", "a"] })).toBe("unchanged");
 });
 
+test("a write just after another program's unmount is an offline change", async () => {
+  const mountRecorder = new MountRecorder(stateDirectory, () => false);
+  mountRecorder.start();
+  shell("sleep 0.02; echo 1 > a/file");
+  mountRecorder.closeIfUnmounted();
+  expect([await cycle(), found()]).toEqual(["changed", ["0/file"]]);
+});
+
 test("an interrupted check is repeated", async () => {
   shell("cd a; touch $(seq 300)");
   expect(await cycle({ isCancelled: true })).toContain("cancelled");

@@ -1,6 +1,6 @@
 /** Records until when the replicated directories were mounted, also across a crash. */
 
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -122,6 +122,22 @@ export class MountRecorder {
       await sleep(TICK_MS_MAX);
       await Promise.race([stored, sleep(CLOSE_MS_MAX, undefined, { ref: false })]);
     };
+  }
+
+  /**
+   * A running application writes to the bare directory as soon as its mount is removed. Every change
+   * since the mounts were last seen then counts as offline, so that a resync sets it aside.
+   */
+  closeIfUnmounted(): void {
+    if (this.#observe()) return;
+    this.#record = { ...this.#record, closedMs: this.#record.lastSeenMs };
+    // A renewal that is in progress could overwrite the record.
+    void this.#writing?.then(() => this.#write());
+    try {
+      writeFileSync(this.#path, this.#encode(), { flag: "r+" });
+    } catch {
+      // The next check still compares those files.
+    }
   }
 
   /** The guard or an operator may remove a mount while this process runs on. */

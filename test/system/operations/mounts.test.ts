@@ -1,4 +1,5 @@
 import { beforeAll, expect, onTestFailed, test } from "vitest";
+import { waitFor } from "../../lab/command.ts";
 import { copyProgram } from "../../site/program.ts";
 import { followRemedy } from "../../site/remedy.ts";
 import { LOOP_DEVICES } from "../../site/site.ts";
@@ -49,7 +50,22 @@ test("the remedy for an unmounted primary keeps the writes that bypassed replica
   await followRemedy(site, /another program unmounted/);
   await site.waitForHealth("layouts", "Protected");
   expect(await site.onNodes("cat /srv/volume/file")).toEqual(["bypassed", "bypassed"]);
+});
+
+test("after the unmount of an unused directory, the node recovers and a write beneath it survives", async () => {
+  const primary = (await site.module("layouts").view()).witness?.primary ?? "";
+  const agentStarts = () => site.journal(primary).match(/S agent agent .* started/g)?.length ?? 0;
+  const before = agentStarts();
+  await site.on(
+    primary,
+    "echo first >/srv/link/file; umount -l /srv/link/; sleep 0.02; echo beneath >>/srv/link/file",
+  );
+  await waitFor("the next agent", () => agentStarts() > before || null, 60_000);
+  await site.waitForView("layouts", ({ health }) => health !== "Protected");
+  await site.waitForHealth("layouts", "Protected");
   await site.cli("module stop layouts");
+  const search = "grep -rlxs beneath /srv/link/ /srv/.mirrorfarm* /var/lib/mirrorfarm";
+  expect((await site.tryOn(primary, search)).stdout).toContain("/file");
 });
 
 test("processes that would bypass the mount are reported and block their node until they exit", async () => {
