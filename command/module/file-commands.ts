@@ -14,7 +14,12 @@ import {
   withValueOptions,
 } from "./module-values.ts";
 import { asideWarnings, removeModule, warnOfHostName } from "./remove-module.ts";
-import { type StartOptions, startInstalled, withStartOptions } from "./start-installed.ts";
+import {
+  applyCommand,
+  type StartOptions,
+  startInstalled,
+  withStartOptions,
+} from "./start-installed.ts";
 
 export function addFileCommands(module: Command, session: Session): void {
   withValueOptions(module.command("validate <file>"))
@@ -129,7 +134,7 @@ export async function installArchive(
     session.terminal.err((await startInstalled(session, response, options)).text);
   } else if (response.stored && response.pending) {
     session.terminal.err(
-      `version ${version} is pending; apply it with: mirrorfarm module restart ${moduleId}`,
+      `version ${version} is pending; apply it with: ${await applyCommand(session, moduleId)}`,
     );
   }
 }

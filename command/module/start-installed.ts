@@ -1,6 +1,7 @@
 import { type Command, Option } from "commander";
 import type { Operation } from "#model/contract/agent/commands.ts";
 import type { ModuleUploadAnswer } from "#model/contract/cluster/configuration.ts";
+import { moduleApi } from "#model/contract/routes/module.ts";
 import { hasCode } from "#model/problems/problem.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followOperation } from "../shared/follow-operation.ts";
@@ -32,6 +33,16 @@ export const withStartOptions = (command: Command): Command =>
     .option("--discard <node>", `with --data-from: ${DISCARD_HELP}`)
     .option("--timeout <time>", "with --start: maximum time to wait", durationOption, 120_000);
 
+/** Without `--data-from`, a version that adds a path with files on the secondary would not start. */
+export async function applyCommand(session: Session, moduleId: string): Promise<string> {
+  const preview = await session
+    .api()
+    .call(moduleApi.previewVersionChange, { m: moduleId })
+    .catch(() => null);
+  const choice = preview?.dataFrom === undefined ? "" : ` --data-from ${preview.dataFrom}`;
+  return `mirrorfarm module restart ${moduleId}${choice}`;
+}
+
 export async function startInstalled(
   session: Session,
   {
@@ -45,7 +56,7 @@ export async function startInstalled(
     throw new CliError(
       EXIT.conflict,
       `${id} is already running, so version ${version} is pending`,
-      `apply it with mirrorfarm module restart ${id}`,
+      `apply it with ${await applyCommand(session, id)}`,
     );
   }
   const api = session.api();

@@ -96,7 +96,7 @@ export const PROBLEMS = {
   mountFailed: service("fix the cause; the mount is retried automatically"),
   mountBypassed: failover(`run ${STOP}, undo the change, then run ${START}`),
   "mountBypassed: primary": failover(
-    "do not switch over, because the other node lacks these writes. Run `mirrorfarm module stop {moduleId}`, undo the change but keep the files written since, then run `mirrorfarm module start {moduleId}`",
+    'do not switch over, because the other node lacks these writes. Run `mirrorfarm module stop {moduleId}`, undo the change but keep the files written since (unmount again if the directory reports "not connected"), then run `mirrorfarm module start {moduleId}`',
   ),
   "mountBypassed: second path": none("unmount {path}, or mount it with --rbind or read-only"),
   directoryMissing: service(
@@ -157,7 +157,7 @@ export const PROBLEMS = {
     "blocksSwitchover",
   ),
   "ownersDiffer: secondary": failover(
-    `run ${STOP}, then \`mirrorfarm node set-ids {account} {ids}\` on {nodeId}, then ${START}`,
+    `run ${STOP} and do the same for that node's other mirrors, then \`mirrorfarm node set-ids {account} {ids}\` on {nodeId}, then ${START}`,
   ),
   ownerCheckFailed: none(""),
 

@@ -81,7 +81,12 @@ function serviceFinding(module: ModuleView, hasCause: boolean): PreflightFinding
   const subject = "service";
   if (maintenance !== null) {
     const text = `in maintenance until ${utcText(maintenance.untilMs)}: automatic failover is disabled`;
-    return red(subject, text, `mirrorfarm module maintenance off ${id}`);
+    const command = `mirrorfarm module maintenance off ${id}`;
+    if (health !== "Down" || module.configuration.mode !== "mirror")
+      return red(subject, text, command);
+    const cause = [maintenance.by, maintenance.reason.slice(0, 500)].filter(Boolean).join(": ");
+    const remedy = `bring the primary back, or allow a failover to the other copy with \`${command}\``;
+    return red(subject, `${text} (${cause})`, remedy);
   }
   if (health === "Protected") return green(subject, why);
   if (health === "Failing over" || starting === true) {

@@ -4,9 +4,11 @@ import type { ModuleConfig } from "#model/module/config.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import type { ModuleVersionState, VersionChange } from "./plan-version-change.ts";
 
+const DIRECTORY = "replicated directory";
+
 const resourcesOf = (config: ModuleConfig): readonly string[] => [
   ...(config.mode === "mirror" ? (config.rfs?.replicated ?? []) : []).map(
-    ({ dir }) => `replicated directory ${dir}`,
+    ({ dir }) => `${DIRECTORY} ${dir}`,
   ),
   ...virtualAddressesOf(config).map(({ addr }) => `virtual IP ${addr}`),
   ...config.service.ports.map((port) => `service port ${port}`),
@@ -45,7 +47,14 @@ export function previewOf(
       : describeSteps(versionState, change);
   const title = `${active.id}: version ${from === to ? from : `${from} -> ${to}`}`;
   const summary = [title, ...differences, ...steps].map((line) => line.slice(0, 900));
-  return { from, to, restarts, summary };
+  const addsPath = differences.some((line) => line.startsWith(`added: ${DIRECTORY}`));
+  return {
+    from,
+    to,
+    restarts,
+    summary,
+    ...(addsPath && primary !== null && { dataFrom: primary }),
+  };
 }
 
 function describeSteps(

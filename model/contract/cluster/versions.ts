@@ -1,6 +1,6 @@
 /** Module versions: the active one, which nodes run, a pending one, and earlier ones. */
 import * as z from "zod/mini";
-import { NodeNames, Sentence, Sha256Hex } from "../common.ts";
+import { NodeName, NodeNames, Sentence, Sha256Hex } from "../common.ts";
 
 export const VersionNumber = z.int().check(z.positive());
 
@@ -37,5 +37,7 @@ export const VersionChangePreview = z.object({
   /** Nodes on which the module is restarted, in order. */
   restarts: NodeNames,
   summary: z.array(Sentence),
+  /** The primary, if the version adds a replicated path, for which the start may need `dataFrom`. */
+  dataFrom: z.optional(NodeName),
 });
 export type VersionChangePreview = z.infer<typeof VersionChangePreview>;

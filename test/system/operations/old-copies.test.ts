@@ -116,8 +116,9 @@ describe("old copies", { timeout: 600_000 }, () => {
     await site.cli(`${configure("blog", "blog", "/srv/blog")} --nodes ${PAIR} --data-from node1`);
     await site.waitForHealth("blog", "Protected");
     await site.on("node1", "systemctl start cache");
-    await site.cli(configure("blog", "blog,cache", "/srv/blog"));
-    await site.cli("module restart blog");
+    await site.onNodes("mkdir /srv/cache; hostname >/srv/cache/file");
+    const { stderr } = await site.tryCli(configure("blog", "blog,cache", "/srv/blog,/srv/cache"));
+    await site.on("control", /apply it with: (.*)/.exec(stderr)?.[1] ?? "false");
     await site.waitForHealth("blog", "Protected");
     expect(await site.on("node1", "cat /root/cache")).toBe("saved");
   });

@@ -332,7 +332,7 @@ export class CopyComparisons {
     return (
       `the copies differ ${more}: ${this.#differenceText(difference)} (${amount}${unverifiedNote}). ${kept}. ` +
       `Decide which is correct, and run: mirrorfarm replication repair ${moduleId} PATH --from NODE. ` +
-      `To keep all of this node's data, run: mirrorfarm replication resync ${moduleId} --full --node ${peer}`
+      `To overwrite all of ${peer}'s copy with the primary's, run: mirrorfarm replication resync ${moduleId} --full --node ${peer}`
     );
   }
 
