@@ -155,8 +155,12 @@ test("every durability call survives a power cut of both nodes, in every sync mo
   for (let round = 0; round < 3 && unproven.size > 0; round += 1) {
     if (round > 0) {
       await site.onNodes("systemctl start mirrorfarm");
-      for (const mode of SYNC_MODES) await site.waitForHealth(mode, "Protected");
-      for (const mode of SYNC_MODES) await site.cli(`module stop ${mode}`);
+      for (const mode of SYNC_MODES) {
+        const { witness } = await site.waitForHealth(mode, "Protected");
+        // Either node can be elected after the power cut.
+        if (witness?.primary !== "node1") await site.cli(`module switch ${mode}`);
+        await site.cli(`module stop ${mode}`);
+      }
     }
     for (const [where, names] of await writeAndCutPower()) {
       const flushed = names.filter((name) => name !== "unsynced");
