@@ -110,6 +110,12 @@ describe.skipIf(!canMount)(
       expect(await resync("delta", "ln linked logs/new")).toEqual([]);
     });
 
+    test("a new hard link does not hide an edit on the stopped primary", async () => {
+      await runAroundUnmount("ln linked logs/new");
+      await shell(pair.a.tree(), "echo LINKED > linked");
+      expect(await resync("delta", "ln linked logs/new")).toContain("linked:linked");
+    });
+
     test("a hard-linked file that was edited just after a crash is set aside", async () => {
       await runAroundUnmount("echo mine > linked");
       expect(await resync("delta", "rm logs/old")).toEqual(["linked:mine", "one/link:mine"]);

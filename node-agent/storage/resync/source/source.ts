@@ -158,6 +158,8 @@ class ResyncSource {
     const requested = withTargetRequest(recorded, this.#target);
     const { plan, untracked } = extendPlan(requested, offlineChanges, targetOfflineChanges);
     this.#postUntracked(untracked);
+    // A path that is listed twice is set aside whatever its other names show (target/linked-names.ts).
+    if (offlineChanges.certain.entries.length > 0) this.#postUntracked(offlineChanges.certain);
     if (plan.kind === "full") this.#prepareFullPass(recorded);
     const { kind, why } = plan;
     progress.comparison = { kind, why };

@@ -2,7 +2,7 @@
  * All names of a hard-linked file share its ctime, but a change record has only the name that the
  * application used. After a crash, the other names would look like unmounted changes.
  */
-import type { DirtyEntry, DirtySnapshot } from "#model/replication/dirty-set.ts";
+import { type DirtyEntry, type DirtySnapshot, keyOf } from "#model/replication/dirty-set.ts";
 import { PathIndex } from "#model/replication/path-index.ts";
 import { S_IFDIR } from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
@@ -12,7 +12,8 @@ const stat = new Stat();
 
 /**
  * Removes the files from `untracked` that a change record explains under another name. `possible`
- * lists the entries of this copy that changed around the end of its last mount.
+ * lists the entries of this copy that changed around the end of its last mount. The source lists
+ * its certain offline changes twice, and those stay.
  */
 export function withoutRecordedLinks(
   trees: readonly Tree[],
@@ -32,6 +33,9 @@ export function withoutRecordedLinks(
   );
   recorded.delete(null);
   if (recorded.size === 0) return untracked;
-  const entries = untracked.entries.filter((entry) => !recorded.has(linkedInodeOf(entry)));
+  const byPath = Map.groupBy(untracked.entries, ({ tree, path }) => keyOf(tree, path));
+  const entries = [...byPath.values()].flatMap((listed) =>
+    listed.filter((entry) => listed.length > 1 || !recorded.has(linkedInodeOf(entry))),
+  );
   return { ...untracked, entries };
 }
