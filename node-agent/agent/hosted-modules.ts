@@ -10,6 +10,7 @@ import { ReplicationSlots } from "../cluster/configuration/replication-slots.ts"
 import { HealthWatch } from "../modules/health/health-watch.ts";
 import { JobNotice } from "../modules/health/job-notice.ts";
 import type { HostedModule } from "../modules/lifecycle/hosted-module.ts";
+import { unblockedCopyWarning } from "../modules/retirement/retire-copy.ts";
 import type { Outcome } from "../platform/reports/outcome.ts";
 import type { AgentContext } from "./agent-parts.ts";
 import { notHosted } from "./command-poller.ts";
@@ -89,6 +90,7 @@ export class HostedModules {
     for (const [id, module] of this.#modules) {
       if (!configured.has(id)) await this.#remove(id, module);
     }
+    if (parts.retireCopy !== undefined) this.#warnOfOldCopies(configuration);
     for (const { code, moduleId } of problems.all) {
       if (moduleId !== undefined && !configured.has(moduleId)) problems.clear(code, moduleId);
     }
@@ -160,6 +162,14 @@ export class HostedModules {
     } catch (error) {
       const remedy = `to release its units, remove /etc/systemd/system/*.d/mirrorfarm-${id}.conf and run systemctl daemon-reload`;
       return `deconfig was skipped, because this copy cannot be retired: ${describeError(error)}; ${remedy}`;
+    }
+  }
+
+  #warnOfOldCopies(configuration: NodeConfiguration): void {
+    const { parts, emit } = this.#context;
+    for (const id of configuration.removed ?? []) {
+      const text = unblockedCopyWarning(parts.modules, parts.nodeId, id, configuration);
+      if (text !== null) emit(null, { kind: "configurationRemoved", severity: "C", text });
     }
   }
 

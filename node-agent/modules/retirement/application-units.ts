@@ -1,8 +1,9 @@
 /** Finds the units and containers that run a module's application, to retire or reinstate them. */
-import { existsSync, realpathSync } from "node:fs";
+import { existsSync } from "node:fs";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { runProgram } from "../../platform/exec-file.ts";
+import { resolveSafely } from "../../platform/safe-path.ts";
 import { hasSystemd, systemctl } from "../../platform/systemd/tools.ts";
 import { unitsOf } from "../processes/fence.ts";
 import { nodeNeed } from "../processes/node-units.ts";
@@ -54,7 +55,9 @@ export async function unneededUnits(
   return claimed.filter((unit) => !needed.includes(unit));
 }
 
-const resolved = (path: string): string => `${existsSync(path) ? realpathSync(path) : path}/`;
+/** Each ends in a slash. Another account's link must not select other applications' containers. */
+export const mountPrefixes = (paths: readonly string[]): Promise<string[]> =>
+  Promise.all(paths.map(async (path) => `${await resolveSafely(path).catch(() => path)}/`));
 
 /** The stopped containers with a mount whose source matches one of the module's directories. */
 async function stoppedContainers(
@@ -62,20 +65,21 @@ async function stoppedContainers(
   config: ModuleConfig,
   matches: (source: string, directory: string) => boolean,
 ): Promise<readonly { id: string; policy: string }[]> {
-  const directories = replicatedPaths(config).map(resolved);
+  const directories = await mountPrefixes(replicatedPaths(config));
   const run = async (...args: string[]): Promise<string[]> =>
     (await runProgram(engine, args, CALL)).stdout.split("\n").filter(Boolean);
   const ids = directories.length === 0 ? [] : await run("ps", "--all", "--quiet");
   if (ids.length === 0) return [];
   const format =
     "{{.Id}}|{{.HostConfig.RestartPolicy.Name}}|{{.State.Running}}{{range .Mounts}}|{{.Source}}{{end}}";
-  return (await run("container", "inspect", "--format", format, ...ids)).flatMap((line) => {
+  const found: { id: string; policy: string }[] = [];
+  for (const line of await run("container", "inspect", "--format", format, ...ids)) {
     const [id = "", policy = "", running, ...sources] = line.split("|");
-    const usesCopy = sources
-      .map(resolved)
-      .some((source) => directories.some((path) => matches(source, path)));
-    return running === "false" && usesCopy ? [{ id, policy }] : [];
-  });
+    const mounted = running === "false" ? await mountPrefixes(sources) : [];
+    if (mounted.some((source) => directories.some((path) => matches(source, path))))
+      found.push({ id, policy });
+  }
+  return found;
 }
 
 /** The stopped containers that Podman would start at boot on the module's directories. */

@@ -2,6 +2,7 @@
  * Retires this node's copy when a module or the package is removed. The agent does this, and not
  * `deconfig`, because an installed module keeps the scripts that it was created with.
  */
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
@@ -58,6 +59,31 @@ function noticeOf(
   );
 }
 
+/** Records that this node has dealt with the module's removal. False if it had, or on a full disk. */
+function recordRemoval(store: ModuleStore, moduleId: ModuleId): boolean {
+  try {
+    writeFileSync(join(store.folder(moduleId), "removal-checked"), "", { flag: "wx" });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Warns once of an old copy that a release before 0.5.0 left. That release kept no list of its units. */
+export function unblockedCopyWarning(
+  store: ModuleStore,
+  nodeId: NodeId,
+  moduleId: ModuleId,
+  removals: Removals,
+): string | null {
+  const wasMirror = existsSync(join(store.folder(moduleId), "quorum.json"));
+  if (!wasMirror || store.isInstalled(moduleId) || !recordRemoval(store, moduleId)) return null;
+  const reason = reasonFor(store, nodeId, moduleId, true, removals);
+  return reason === null
+    ? null
+    : `an earlier release left a copy of ${moduleId} on this node, but ${reason}. A boot may start the application on old data: unless you use this copy, run systemctl disable --now UNIT for each of its units`;
+}
+
 /** Call it after the stop, and before the claims end. Returns notices of what was retired. */
 export async function retireCopy(
   store: ModuleStore,
@@ -66,6 +92,7 @@ export async function retireCopy(
   removals: Removals,
 ): Promise<readonly string[]> {
   const installed = await store.read(moduleId);
+  recordRemoval(store, moduleId);
   // A module that was never started has not touched the application.
   if (installed?.recordFirstStart !== undefined) return [];
   const isMirror = installed === null || installed.config.mode === "mirror";
