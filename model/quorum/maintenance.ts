@@ -33,6 +33,11 @@ export const MAINTENANCE_MS_MAX = 7 * 24 * 3_600_000;
 export const MAINTENANCE_MS_DEFAULT = 3_600_000;
 /** Limits the operator's name, which must fit in a heartbeat. */
 export const BY_CHARS_MAX = 40;
+/**
+ * The id of the short maintenance that keeps a primary's role through its shutdown. An early end
+ * would promote a copy in doubt, so the secondary times it without the primary's wall clock.
+ */
+export const SHUTDOWN_ID = "shutdown";
 
 const ended = (m: Maintenance): Maintenance => ({ ...m, isOver: true });
 
@@ -42,8 +47,11 @@ export function carryOver(
   isSameBoot: boolean,
   nowBootMs: BootMs,
   nowUnixMs: UnixMs | null,
+  isPrimary = false,
 ): Maintenance | null {
   if (previous === null || previous.isOver || isSameBoot) return previous;
+  if (isPrimary && previous.id === SHUTDOWN_ID)
+    return { ...previous, untilBootMs: nowBootMs + previous.forMs };
   const leftMs = nowUnixMs === null ? 0 : previous.untilUnixMs - nowUnixMs;
   if (leftMs <= 0 || leftMs > previous.forMs) return ended(previous);
   return { ...previous, forMs: leftMs, untilBootMs: nowBootMs + leftMs };
@@ -61,12 +69,15 @@ export function mergeMaintenance(
     return ended(own);
   if (published.serial <= serial) return own;
   const forMs = Math.min(published.forMs, MAINTENANCE_MS_MAX);
+  const untilUnixMs =
+    published.id === SHUTDOWN_ID && nowUnixMs !== null ? nowUnixMs + forMs : published.untilUnixMs;
   // The nodes' clocks may differ, so the remaining time is capped at the requested duration.
-  const leftMs = nowUnixMs === null ? forMs : Math.min(published.untilUnixMs - nowUnixMs, forMs);
+  const leftMs = nowUnixMs === null ? forMs : Math.min(untilUnixMs - nowUnixMs, forMs);
   return {
     ...published,
     reason: "",
     forMs,
+    untilUnixMs,
     untilBootMs: nowBootMs + Math.max(0, leftMs),
     isOver: published.isOver || leftMs <= 0,
   };

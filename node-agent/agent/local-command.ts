@@ -19,10 +19,25 @@ export function doubtRefusal(module: HostedModule): string | null {
   return `${DOUBT_TEXTS[doubt]}: run ${doubtRemedy(doubt, moduleId)}, or switch anyway with mirrorfarm --local module switch ${moduleId} --confirm ${moduleId}`;
 }
 
+/** Stopping only the primary is a planned switchover too. */
+export function stopRefusal(hosted: HostedModule | undefined): string | null {
+  if (!(hosted instanceof HostedMirror)) return null;
+  const { target, hearsPeer, isInMaintenance } = hosted.module;
+  const { doubt } = hosted.comparisons;
+  const peer = hosted.peerHeartbeat?.state;
+  if (doubt === null || isInMaintenance || target.state !== "PRIM") return null;
+  // Not `successor`: without the witness, there may be one only once the stop has begun.
+  if (!hearsPeer || peer?.isStartWanted !== true) return null;
+  const { moduleId } = hosted.installed;
+  return `stopping this node would switch over to ${peer.nodeId}, but ${DOUBT_TEXTS[doubt]}: run ${doubtRemedy(doubt, moduleId)}, or first run on ${peer.nodeId}: mirrorfarm --local module stop ${moduleId}`;
+}
+
 export function localRefusal(
   module: HostedModule | undefined,
   { kind, confirm }: CommandRequest,
 ): Outcome | null {
+  const handover = kind === "stop" ? stopRefusal(module) : null;
+  if (handover !== null) return { outcome: "refused", text: handover };
   if (kind !== "switchover" || !(module instanceof HostedMirror)) return null;
   const { moduleId } = module.installed;
   if (confirm === moduleId) return null;

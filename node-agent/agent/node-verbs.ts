@@ -15,7 +15,7 @@ import { HostedMirror } from "../modules/mirror/hosted-mirror.ts";
 import { runProgram } from "../platform/exec-file.ts";
 import { host } from "../platform/host.ts";
 import type { Agent } from "./agent.ts";
-import { doubtRefusal } from "./local-command.ts";
+import { doubtRefusal, stopRefusal } from "./local-command.ts";
 
 /** SafeKit's control verbs are asynchronous: they wait only long enough to report a refusal. */
 const REFUSAL_MS_MAX = 1_000;
@@ -35,13 +35,18 @@ export async function runNodeVerb(agent: Agent, request: VerbRequest): Promise<V
   }
   const doubt = verb === "swap" ? doubtRefusal(module) : null;
   if (doubt !== null) return failure(doubt);
+  const isByOperator = (request.identity ?? request.script) === undefined;
   switch (verb) {
+    case "stopstart":
+    case "wait": {
+      const refusal = isByOperator ? stopRefusal(module) : null;
+      return refusal === null ? module.verb(request) : failure(refusal);
+    }
     case "start":
     case "stop":
     case "restart":
     case "swap":
-      if ((request.identity ?? request.script) !== undefined && verb !== "start")
-        return module.verb(request);
+      if (!isByOperator && verb !== "start") return module.verb(request);
       return await begin(agent, moduleId, { kind: COMMANDS[verb] });
     case "prim":
     case "second":

@@ -88,6 +88,7 @@ function bootDurable(
   const durable = withoutFormerPeers({ ...fresh, hasForgotten: false, ...known }, config.peers[0]);
   const isStartWanted =
     isSameBoot || e.atBoot === "asBefore" ? durable.isStartWanted : e.atBoot === "start";
+  const isPrimary = durable.primary === config.self;
   const mustCompare = e.watermarks !== undefined && durable.primary === config.self;
   const isUnclean = durable.isUnclean || (!isSameBoot && mayHaveLostWrites(durable, config));
   // A restored disk may hold a vote that has since ended. The witness reissues a valid one.
@@ -96,7 +97,7 @@ function bootDurable(
     ...durable,
     standingVotes,
     bootId: e.bootId,
-    maintenance: carryOver(durable.maintenance, isSameBoot, nowMs, e.nowUnixMs ?? null),
+    maintenance: carryOver(durable.maintenance, isSameBoot, nowMs, e.nowUnixMs ?? null, isPrimary),
     isUnclean,
     mayBeOld: isSameBoot ? durable.mayBeOld : standingVotes.length > 0 || mustCompare,
     isStartWanted: isStartWanted,

@@ -132,6 +132,9 @@ describe("old copies", { timeout: 600_000 }, () => {
       "unshare -m sh -ec 'umount -l /srv/web; echo evil >/srv/web/index.html'",
     );
     expect((await site.tryCli("replication verify web")).code).toBe(1);
+    await expect(site.on("node1", "mirrorfarm --local module stop web")).rejects.toThrow(
+      "would switch over to node2",
+    );
     await site.machine("node1").shutDown();
     const { witness } = await site.waitForView(
       "web",
