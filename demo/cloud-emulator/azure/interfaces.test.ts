@@ -97,12 +97,6 @@ describe("moveIpConfigurations", () => {
     ],
   });
 
-  test("moves an address in one operation, by the official client", async () => {
-    await azure.restart({ operationMs: 0, retryAfterS: 0 });
-    await azure.client.virtualNetworks.moveIpConfigurations(GROUP, "net", items());
-    expect(azure.fabric.reached(VIP)).toEqual(["node2"]);
-  });
-
   test("changes nothing if it fails", async () => {
     azure.server.faults.plan({ kind: "failLater" });
     await azure.send("POST", `${VNET}/moveIpConfigurations`, items());

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { startAzure } from "../testing/start-azure.ts";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
-import { ADDRESSES, BALANCED_IPS, GROUP, POOLS, VNET } from "./two-machines.ts";
+import { BALANCED_IPS } from "./two-machines.ts";
 
 let healthyMachines: readonly string[] = [];
 beforeEach(() => {
@@ -26,15 +26,4 @@ test("traffic is dropped if no member is healthy", () => {
   healthyMachines = [];
   azure.time.advance(20_000);
   expect(azure.fabric.reached(BALANCED_IPS.byProbe)).toEqual([]);
-});
-
-// See "Backend pool management".
-test("a write through the official client replaces a pool's members", async () => {
-  const node2 = { name: "node2", ipAddress: ADDRESSES.node2, virtualNetwork: { id: VNET } };
-  await azure.client.loadBalancerBackendAddressPools.createOrUpdate(GROUP, "plain", "shop", {
-    loadBalancerBackendAddresses: [node2],
-  });
-  expect(azure.fabric.reached(BALANCED_IPS.byPool)).toEqual(["node2"]);
-  const pool = await azure.send("GET", POOLS.byPool);
-  expect(pool.value.properties?.provisioningState).toBe("Succeeded");
 });

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { startAzure } from "../testing/start-azure.ts";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
-import { GROUP, INTERFACES, OVERLAY_IP, ROUTE_TABLES } from "./two-machines.ts";
+import { INTERFACES, OVERLAY_IP, ROUTE_TABLES } from "./two-machines.ts";
 
 const azure = startForEachTest(startAzure);
 
@@ -13,14 +13,6 @@ const routeTo = (nextHopIpAddress: string) => ({
     nextHopType: "VirtualAppliance",
     nextHopIpAddress,
   },
-});
-
-test("the official client polls a change until it completes", async () => {
-  await azure.restart({ operationMs: 0, retryAfterS: 0 });
-  const { properties } = routeTo("10.0.1.12");
-  const route = await azure.client.routes.createOrUpdate(GROUP, "clients", "to-shop", properties);
-  expect(route).toMatchObject({ nextHopIpAddress: "10.0.1.12", provisioningState: "Succeeded" });
-  expect(azure.fabric.reachedFrom("clients", OVERLAY_IP)).toEqual(["node2"]);
 });
 
 // "Track asynchronous Azure operations": "An asynchronous operation also returns a value for

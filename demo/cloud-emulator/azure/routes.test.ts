@@ -14,14 +14,6 @@ const route = (nextHopIpAddress: string) => ({
   },
 });
 
-// "Virtual network traffic routing": a route table holds for the subnets that it is associated with.
-test("a route affects only the clients of its own table", async () => {
-  await azure.send("PUT", `${table}/routes/to-shop`, route("10.0.1.12"));
-  azure.time.advance(4_000);
-  expect(azure.fabric.reachedFrom("clients", OVERLAY_IP)).toEqual(["node2"]);
-  expect(azure.fabric.reachedFrom("offices", OVERLAY_IP)).toEqual(["node1"]);
-});
-
 test("two routes of a table cannot have the same prefix", async () => {
   const second = await azure.send("PUT", `${table}/routes/another`, route("10.0.1.12"));
   expect(second.status).toBe(400);

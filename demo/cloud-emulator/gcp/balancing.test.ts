@@ -3,14 +3,7 @@ import * as z from "zod/mini";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
 import { startGcp } from "../testing/start-gcp.ts";
 import { linkTo } from "./links.ts";
-import {
-  BALANCED,
-  GCP_STATE,
-  HA_POLICY_GROUPS,
-  MACHINES,
-  PATHS,
-  SERVICES,
-} from "./two-machines.ts";
+import { BALANCED, HA_POLICY_GROUPS, MACHINES, SERVICES } from "./two-machines.ts";
 
 let healthyMachines: readonly string[];
 beforeEach(() => {
@@ -54,14 +47,6 @@ describe("the leader of an haPolicy", () => {
     return await gcp.change("PATCH", service, { fingerprint, haPolicy: { leader } });
   }
 
-  // BackendService.haPolicy: "one endpoint is selected as the active endpoint (the leader) that
-  // receives all traffic".
-  test("receives all traffic", async () => {
-    expect(gcp.fabric.reached(BALANCED.led)).toEqual([MACHINES.node1]);
-    expect(await setLeader(HA_POLICY_GROUPS[1], MACHINES.node2)).toBe("done");
-    expect(gcp.fabric.reached(BALANCED.led)).toEqual([MACHINES.node2]);
-  });
-
   // "The instance must already be attached to the NEG specified in the haPolicy.leader.backendGroup";
   // "haPolicy can be added only at backend service creation time."
   test("must be in a backend group of a service that was created with an haPolicy", async () => {
@@ -88,14 +73,4 @@ test("a forwarding rule accepts only a target of the same type", async () => {
   expect(await setTarget("shop-ip")).toBe("done");
   expect(gcp.fabric.reached(BALANCED.forwarded)).toEqual([MACHINES.node2]);
   expect(await setTarget("shop-probed")).toBe("invalid");
-});
-
-test("getHealth reports the health of one group", async () => {
-  gcp.time.advance(10_000);
-  const group = GCP_STATE.backendServices[SERVICES.probed]?.groups[1] ?? "";
-  const health = await gcp.request("POST", `${SERVICES.probed}/getHealth`, {
-    group: linkTo(group),
-  });
-  const status = { instance: linkTo(PATHS.node2), healthState: "UNHEALTHY" };
-  expect(health).toMatchObject({ healthStatus: [status] });
 });

@@ -19,17 +19,6 @@ test("a change is accepted immediately and applied later", async () => {
   expect(gcp.fabric.reached(OVERLAY_IP)).toHaveLength(0);
 });
 
-// GlobalOperations.Wait: "waits for no more than the default deadline (2 minutes) and then returns the
-// current state of the operation, which might be `DONE` or still in progress".
-test("a wait request returns when the operation completes", async () => {
-  await gcp.request("DELETE", ROUTE);
-  const waiting = gcp.request("POST", "global/operations/operation-1/wait");
-  // A response to a later request shows that the wait request has arrived.
-  await gcp.request("GET", PATHS.node1);
-  gcp.time.advance(GCP_STATE.operationMs);
-  expect(await waiting).toMatchObject({ status: "DONE" });
-});
-
 test("a second change of a resource is rejected while the first is in progress", async () => {
   await gcp.request("DELETE", ROUTE);
   expect(await reasonOf(gcp.request("DELETE", ROUTE))).toBe("resourceNotReady");

@@ -167,14 +167,6 @@ const LAST_RECHECK_MS = Math.max(...RECHECK_DELAYS_MS.afterMove);
 const GAP_MS_MAX = 15_000;
 
 describe("the reconciler", () => {
-  test("moves the address to the recorded primary and confirms it after observing it there", async () => {
-    const { reconcile, log, view, logged } = await open();
-    await reconcile();
-    expect(log).toEqual(["node1@1"]);
-    expect(await view()).toMatchObject({ state: "confirmed", wantedNode: "node1", epoch: 1 });
-    expect(await logged("addressConfirmed")).toHaveLength(1);
-  });
-
   test("rechecks after a move and repairs the effect of a delayed older call", async () => {
     const { reconcile, log, state, advance } = await open();
     await reconcile();

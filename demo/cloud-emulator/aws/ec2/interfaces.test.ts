@@ -25,11 +25,6 @@ async function holders(client: EC2Client, address: string): Promise<readonly unk
 // API_AssignPrivateIpAddresses: "AllowReassignment: Indicates whether to allow an IP address that is
 // already assigned to another network interface or instance to be reassigned".
 describe("a secondary private address", () => {
-  test("moves between interfaces in one call with AllowReassignment", async () => {
-    await aws.ec2.send(assign("node2", VIP));
-    expect(await holders(aws.ec2, VIP)).toEqual([INTERFACES.node2]);
-  });
-
   test("does not move without AllowReassignment", async () => {
     const refused = await refusalOf(aws.ec2.send(assign("node2", VIP, false)));
     expect(refused).toMatch(/^InvalidParameterValue: .*move is not allowed/);

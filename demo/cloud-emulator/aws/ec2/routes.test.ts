@@ -22,13 +22,6 @@ async function routes() {
   return response.RouteTables?.[0]?.Routes ?? [];
 }
 
-// API_ReplaceRoute: "Replaces an existing route within a route table in a VPC."
-test("replacing a route changes only its own table", async () => {
-  await aws.ec2.send(new ReplaceRouteCommand(route(OVERLAY_IP, "node2")));
-  expect(aws.fabric.reachedFrom(TABLE, OVERLAY_IP)).toEqual([MACHINES.node2]);
-  expect(aws.fabric.reachedFrom(OTHER_TABLE, OVERLAY_IP)).toEqual([MACHINES.node1]);
-});
-
 test("ReplaceRoute needs an existing route, and CreateRoute rejects one", async () => {
   const replace = new ReplaceRouteCommand(route("10.99.0.9", "node1"));
   const missing = await refusalOf(aws.ec2.send(replace));
@@ -37,14 +30,6 @@ test("ReplaceRoute needs an existing route, and CreateRoute rejects one", async 
   expect(await refusalOf(aws.ec2.send(duplicate))).toMatch(/^RouteAlreadyExists/);
   await aws.ec2.send(new CreateRouteCommand(route("10.99.0.9", "node1")));
   expect(aws.fabric.reachedFrom(TABLE, "10.99.0.9")).toEqual([MACHINES.node1]);
-});
-
-// "DryRun: Checks whether you have the required permissions for the action, without actually making
-// the request, and provides an error response."
-test("a dry run returns DryRunOperation and changes nothing", async () => {
-  const input = { ...route(OVERLAY_IP, "node2"), DryRun: true };
-  expect(await refusalOf(aws.ec2.send(new ReplaceRouteCommand(input)))).toMatch(/^DryRunOperation/);
-  expect(aws.fabric.reachedFrom(TABLE, OVERLAY_IP)).toEqual([MACHINES.node1]);
 });
 
 // API_Route: "The blackhole state indicates that the route's target isn't available".

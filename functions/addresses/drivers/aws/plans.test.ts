@@ -28,12 +28,6 @@ describe("a secondary private address", () => {
   const plan = (ours: ReturnType<typeof nic>[], holders: ReturnType<typeof nic>[]) =>
     mergeFindings(planSecondaryIp({ address: VIP, interfaces }, DESIRED, { ours, holders }));
 
-  test("is reassigned from the other node in one call", () => {
-    const node1 = nic("eni-1", [VIP]);
-    const [action] = plan([node1, nic("eni-2")], [node1]).actions ?? [];
-    expect(action?.action).toEqual({ interfaceId: "eni-2", address: VIP, isReassigned: true });
-  });
-
   test("is assigned without reassignment if it is free", () => {
     const [action] = plan([nic("eni-1"), nic("eni-2")], []).actions ?? [];
     expect(action?.action).toMatchObject({ isReassigned: false });

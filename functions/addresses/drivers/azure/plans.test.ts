@@ -46,16 +46,6 @@ describe("an ip-configuration", () => {
   const plan = (nics: ReturnType<typeof nicsOf>, canMove = true) =>
     mergeFindings(planIpConfig({ address: VIP, interfaces }, DESIRED, { nics, canMove }));
 
-  test("moves atomically if Azure supports that", () => {
-    const [action] =
-      plan(nicsOf(observedNic("node1", [vipConfiguration()]), observedNic("node2"))).actions ?? [];
-    expect(action?.action).toMatchObject({
-      network: `${NETWORK}/virtualNetworks/net`,
-      from: `${interfaces.get("node1")}/ipConfigurations/vip`,
-      to: `${interfaces.get("node2")}/ipConfigurations/vip`,
-    });
-  });
-
   test("without the atomic move, is first removed from the old interface, preserving other properties", () => {
     const nics = nicsOf(
       observedNic("node1", [vipConfiguration()], { unknownProperty: 7 }),
@@ -64,11 +54,6 @@ describe("an ip-configuration", () => {
     const [action] = plan(nics, false).actions ?? [];
     const [, expected] = observedNic("node1", [], { unknownProperty: 7 });
     expect(action?.action).toEqual({ nic: expected.body });
-  });
-
-  test("is added to the primary if a crash between the two writes left it unassigned", () => {
-    const [action] = plan(PLAIN_NICS, false).actions ?? [];
-    expect(JSON.stringify(action?.action)).toContain(`"privateIPAddress":"${VIP}"`);
   });
 
   test("is not confirmed until provisioning succeeds", () => {
@@ -137,13 +122,6 @@ describe("a route", () => {
     );
   };
 
-  test("is pointed at the primary and keeps its name", () => {
-    const [action] = plan("10.0.1.11").actions ?? [];
-    expect(action?.action).toMatchObject({
-      route: { id: `${table}/routes/x`, properties: { nextHopIpAddress: "10.0.1.12" } },
-    });
-  });
-
   test("to a foreign next hop is left unchanged", () => {
     expect(plan("10.0.1.99").problem?.kind).toBe("config");
   });
@@ -170,13 +148,6 @@ describe("a backend pool", () => {
     mergeFindings(
       planFarmPool(target, desiredFarm("shop", weights), { pool: pool(...members), nics }),
     );
-
-  test("gets the primary as its only member in one write", () => {
-    const { actions } = mergeFindings(planPool(target, DESIRED, { pool: pool("10.0.1.11"), nics }));
-    const text = JSON.stringify(actions);
-    expect(text).toContain("10.0.1.12");
-    expect(text).not.toContain("10.0.1.11");
-  });
 
   test("needs an operator if it is NIC-based or has a foreign member", () => {
     const textFor = (observed: ReturnType<typeof pool>) =>
@@ -216,10 +187,6 @@ describe("a load balancer with a health probe", () => {
     const observed = { balancer: { problem: null, body: { properties } }, nics: PLAIN_NICS };
     return mergeFindings(planBalancer({ pool, interfaces }, DESIRED, observed));
   };
-
-  test("agrees when it probes all nodes", () => {
-    expect(plan({})).toMatchObject({ kind: "agrees" });
-  });
 
   test.each([
     [

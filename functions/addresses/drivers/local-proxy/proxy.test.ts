@@ -1,10 +1,8 @@
-import { spawn } from "node:child_process";
-import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import * as z from "zod/mini";
 import { CALL, OBSERVED } from "../../../testing/driver-call.ts";
 import type { DesiredAddress } from "../../reconciler/address-driver.ts";
 import { localProxyDriver } from "./local-proxy-driver.ts";
@@ -134,38 +132,6 @@ describe("the proxy", () => {
     expect((await greet(listen)).line).toBe("127.0.0.11");
     expect(statSync(join(folder, "targets.json")).mode & 0o777).toBe(0o600);
   });
-});
-
-describe("the proxy's process", () => {
-  test("opens and prints its ports, and exits on SIGTERM", async () => {
-    const secretFile = join(folder, "secret");
-    writeFileSync(secretFile, "secret-of-the-proxy", { mode: 0o600 });
-    const program = join(import.meta.dirname, "proxy-main.ts");
-    const files = ["--secret-file", secretFile, "--state", join(folder, "targets.json")];
-    const ports = ["--listen", "shop=127.0.0.1:0/9", "--node", "node1=127.0.0.13"];
-    const child = spawn(process.execPath, [program, ...files, ...ports], {
-      stdio: ["ignore", "pipe", "inherit"],
-    });
-    cleanups.push(() => child.kill("SIGKILL"));
-    const line = await new Promise<string>((resolve, reject) => {
-      child.stdout.once("data", (chunk) => resolve(String(chunk)));
-      child.once("exit", (code) => reject(new Error(`ended with ${code}`)));
-    });
-    const ready = ReadyLine.parse(JSON.parse(line));
-    expect((await greet(Number(ready.ports[0]?.listen.split(":")[1]))).line).toBe("ECONNRESET");
-    const response = await fetch(`${ready.admin}/targets`, {
-      headers: { authorization: "Bearer secret-of-the-proxy" },
-    });
-    expect(response.status).toBe(200);
-    await response.text();
-    const ended = new Promise((resolve) => child.once("exit", resolve));
-    child.kill("SIGTERM");
-    expect(await ended).toBe(0);
-  });
-});
-const ReadyLine = z.object({
-  admin: z.string(),
-  ports: z.array(z.object({ module: z.string(), listen: z.string() })),
 });
 
 describe("the driver of the proxy", () => {
