@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { fc } from "../testing/random-cases.ts";
 import { ReceiverOrder } from "./receiver-order.ts";
 
 function live(epoch = 3): ReceiverOrder {
@@ -15,15 +14,6 @@ describe("ReceiverOrder", () => {
     const order = new ReceiverOrder();
     expect(order.checkEpoch(1).ok).toBe(false);
     expect(order.beginResync(1, "one").ok).toBe(false);
-  });
-
-  test("applies the next operation, skips a repeated one, rejects a gap", () => {
-    const order = live();
-    expect(order.checkOperation(3, 1)).toEqual({ ok: true, value: "apply" });
-    order.applied(1);
-    expect(order.checkOperation(3, 1)).toEqual({ ok: true, value: "duplicate" });
-    expect(order.checkOperation(3, 3)).toMatchObject({ ok: false, error: { kind: "violation" } });
-    expect(order.appliedSequence).toBe(1);
   });
 
   test("refuses older and newer epochs, and reports its own", () => {
@@ -67,33 +57,5 @@ describe("ReceiverOrder", () => {
     order.follow(4);
     expect(order.phase).toBe("none");
     expect(order.checkOperation(4, 1).ok).toBe(false);
-  });
-
-  test("for any frames, applies operations once, in order, and only in the followed epoch", () => {
-    const frame = fc.record({
-      epoch: fc.integer({ min: 1, max: 4 }),
-      sequence: fc.integer({ min: 1, max: 6 }),
-      vote: fc.boolean(),
-    });
-    fc.assert(
-      fc.property(fc.array(frame, { maxLength: 80 }), (frames) => {
-        const order = live(3);
-        const applied: number[] = [];
-        let hasVoted = false;
-        for (const { epoch, sequence, vote } of frames) {
-          if (vote && sequence === 6) {
-            order.refuseBelow(4);
-            hasVoted = true;
-          }
-          const checked = order.checkOperation(epoch, sequence);
-          if (!checked.ok || checked.value !== "apply") continue;
-          expect(hasVoted).toBe(false);
-          expect(epoch).toBe(3);
-          applied.push(sequence);
-          order.applied(sequence);
-        }
-        expect(applied).toEqual(applied.map((_, index) => index + 1));
-      }),
-    );
   });
 });

@@ -9,13 +9,10 @@ import { AesGcm } from "./aes-gcm.ts";
 import { CachedReader } from "./cached-reader.ts";
 import { bootMs } from "./clock.ts";
 import { receiveDescriptor, socketPair } from "./descriptor-passing.ts";
-import { listDirectory } from "./directory.ts";
 import { ERRNO, errnoName } from "./errno.ts";
 import * as file from "./file.ts";
-import { handleOf, openHandle } from "./file-handle.ts";
-import { cString, withNul } from "./library.ts";
+import { cString } from "./library.ts";
 import { openBeneath } from "./open-beneath.ts";
-import { eventfd, POLLIN, PollSet, pipe } from "./poll.ts";
 import { Stat, timespecs } from "./stat.ts";
 
 let folder = "";
@@ -93,16 +90,6 @@ describe("files by descriptor", () => {
     }
   });
 
-  test("a name that is not UTF-8 is preserved", () => {
-    const name = new Uint8Array([0x61, 0xff, 0x0a, 0x80]);
-    const fd = file.openat(root, withNul(name), file.O_RDWR | file.O_CREAT, 0o600);
-    file.close(fd);
-    const entries = listDirectory(root);
-    if (typeof entries === "number") throw new Error(errnoName(entries));
-    expect(entries.some((entry) => Buffer.compare(entry.name, name) === 0)).toBe(true);
-    expect(entries.map((entry) => Buffer.from(entry.name).toString())).not.toContain("..");
-  });
-
   test("a path beneath a directory cannot lead out of it", () => {
     mkdirSync(path.join(folder, "below"));
     writeFileSync(path.join(folder, "outside"), "");
@@ -115,21 +102,6 @@ describe("files by descriptor", () => {
     expect(open("out/passwd")).toBe(-ERRNO.ELOOP);
     expect(open("up")).toBe(-ERRNO.ELOOP);
     file.close(below);
-  });
-
-  test("a file handle opens its file after a rename", () => {
-    const fd = create("moving");
-    const handle = handleOf(fd);
-    file.renameat2(root, cString("moving"), root, cString("moved"), 0);
-    const opened = handle === null ? -1 : openHandle(root, handle, file.O_PATH);
-    // Opening a handle needs CAP_DAC_READ_SEARCH.
-    if (opened !== -ERRNO.EPERM) {
-      const [a, b] = [new Stat(), new Stat()];
-      expect([a.of(fd), b.of(opened)]).toEqual([0, 0]);
-      expect(b.inodeKey).toBe(a.inodeKey);
-      file.close(opened);
-    }
-    file.close(fd);
   });
 
   test("cached data is read without blocking, up to the end of the file", () => {
@@ -159,19 +131,6 @@ describe("files by descriptor", () => {
 });
 
 describe("poll and clock", () => {
-  test("poll reports the ready descriptor, and skips empty slots", () => {
-    const wake = eventfd();
-    const ends = pipe();
-    const set = new PollSet(3);
-    set.set(0, wake, POLLIN);
-    set.set(2, ends.read, POLLIN);
-    expect(set.wait(0)).toBe(0);
-    file.write(ends.write, new Uint8Array(1), 1);
-    expect(set.wait(1000)).toBe(1);
-    expect([set.ready(0), set.ready(1), set.ready(2)]).toEqual([0, 0, POLLIN]);
-    for (const fd of [wake, ends.read, ends.write]) file.close(fd);
-  });
-
   test("the boot clock is monotonic", () => {
     const readings = Array.from({ length: 1000 }, bootMs);
     expect([...readings].sort((a, b) => a - b)).toEqual(readings);

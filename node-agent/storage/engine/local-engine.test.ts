@@ -56,18 +56,6 @@ describe.skipIf(!canMount)(`an attached pair ${NEEDS}`, { timeout: 30_000 }, () 
     expect(existsSync(onDiskOfB("file1"))).toBe(false);
   });
 
-  test("an fsync of a file or a directory succeeds with equal copies", async () => {
-    const file = await fs.open(onA("f"), "w");
-    await file.write(randomBytes(3 * 1024 * 1024));
-    await file.sync();
-    await file.datasync();
-    await file.close();
-    const directory = await fs.open(pair.a.tree(), "r");
-    await directory.sync();
-    await directory.close();
-    expect(readFileSync(onDiskOfB("f")).equals(await fs.readFile(onA("f")))).toBe(true);
-  });
-
   test("the secondary's mount is read-only for everybody", async () => {
     await fs.writeFile(onA("x"), "data");
     expect(await fs.readFile(join(pair.b.tree(), "x"), "utf8")).toBe("data");

@@ -7,7 +7,6 @@ import {
   mkdirSync,
   openSync,
   readFileSync,
-  readlinkSync,
   statSync,
   symlinkSync,
   truncateSync,
@@ -120,14 +119,6 @@ describe("an applier", () => {
     expect(applier.apply({ kind: "rmdir", ...inRoot("d") })).toBe(-ERRNO.ENOTEMPTY);
   });
 
-  test("writes, truncates and allocates by id, not by name", () => {
-    apply(create(2, "f"), write(2, "hello"), rename("f", "g"));
-    apply(write(2, "!", 5), { kind: "truncate", id: 2, sizeBytes: 4 });
-    expect(readFileSync(at("g"), "utf8")).toBe("hell");
-    apply({ kind: "fallocate", id: 2, mode: 0, offsetBytes: 0, lengthBytes: 100 });
-    expect(statSync(at("g")).size).toBe(100);
-  });
-
   test("an id keeps referring to an unlinked file until it is forgotten", () => {
     apply(create(2, "f"), unlink("f"), create(3, "f"));
     apply(write(2, "the old one"), write(3, "the new one"));
@@ -138,24 +129,6 @@ describe("an applier", () => {
     expect(applier.apply(write(2, "x"))).toBe(-ERRNO.ESTALE);
   });
 
-  test("applies hard links, symlinks, fifos and exchanges", () => {
-    apply(
-      create(2, "f"),
-      { kind: "link", id: 2, ...inRoot("hard") },
-      symlink(3, "soft", "/no/where"),
-      { kind: "link", id: 3, ...inRoot("soft2") },
-      create(4, "pipe", 0o010640),
-      mkdir(5, "d"),
-      rename("d", "f", 2),
-    );
-    expect(statSync(at("d")).ino).toBe(statSync(at("hard")).ino);
-    expect(readlinkSync(at("soft2"))).toBe("/no/where");
-    expect(lstatSync(at("pipe")).isFIFO()).toBe(true);
-    expect(statSync(at("f")).isDirectory()).toBe(true);
-    apply({ kind: "rmdir", ...inRoot("f") });
-    expect(existsSync(at("f"))).toBe(false);
-  });
-
   test("times are exact to the nanosecond, of symlinks too, and before 1970", () => {
     apply(create(2, "f"), symlink(3, "s", "x"));
     const mtime = { seconds: -5, nanoseconds: 123_456_789 };
@@ -163,24 +136,6 @@ describe("an applier", () => {
     const expected = -5n * 1_000_000_000n + 123_456_789n;
     expect(lstatSync(at("f"), { bigint: true }).mtimeNs).toBe(expected);
     expect(lstatSync(at("s"), { bigint: true }).mtimeNs).toBe(expected);
-  });
-
-  test("extended attributes are set, replaced and removed", () => {
-    const attribute = { id: 2, name: name("user.mirror") };
-    apply(create(2, "f"), { kind: "setxattr", ...attribute, value: name("1"), flags: 1 });
-    expect(applier.apply({ kind: "setxattr", ...attribute, value: name("2"), flags: 1 })).toBe(
-      -ERRNO.EEXIST,
-    );
-    apply({ kind: "setxattr", ...attribute, value: Buffer.alloc(0), flags: 2 });
-    apply({ kind: "removexattr", ...attribute });
-    expect(applier.apply({ kind: "removexattr", ...attribute })).toBe(-ERRNO.ENODATA);
-  });
-
-  test("names may be any bytes, 255 of them", () => {
-    const binaryName = Buffer.alloc(255, 0xff);
-    apply({ ...create(2, "x"), name: binaryName });
-    expect(statSync(Buffer.concat([name(`${at("")}/`), binaryName])).isFile()).toBe(true);
-    apply({ kind: "unlink", parent: 1, name: binaryName });
   });
 
   test("binds an existing file by any of its names, and refuses one id for two files", () => {

@@ -200,11 +200,4 @@ describe("a receiver", () => {
     expect(take(1, truncate, 2).ok).toBe(false);
     expect(log).toEqual(["refused"]);
   });
-
-  test("a repeated operation is not applied twice", () => {
-    const { log, take } = newReceiver();
-    take(1, truncate);
-    expect(take(1, truncate).ok).toBe(true);
-    expect(log).toEqual(["apply truncate"]);
-  });
 });

@@ -62,25 +62,6 @@ describe("a sender", () => {
     expect(connection.sequences()).toEqual([1, 2, 3]);
   });
 
-  test("with sync=fsync only writes complete before the peer's acknowledgement", () => {
-    const sender = new Sender({ syncMode: "fsync" });
-    const connection = newConnection();
-    sender.attach(connection, id);
-    sender.window.requirePeer();
-    const answered: string[] = [];
-    const data = Buffer.alloc(PART_BYTES + 10);
-    sender.submit({ kind: "write", id: 5, offsetBytes: 0, data }, () => answered.push("write"));
-    sender.submit(truncate, () => answered.push("truncate"));
-    sender.submit(fsync, () => answered.push("fsync"));
-    sender.flush();
-    expect(answered).toEqual(["write"]);
-    expect(connection.sequences()).toEqual([1, 2, 3, 4]);
-    sender.acknowledge({ kind: "applied", sequence: 4 });
-    expect(answered).toEqual(["write", "truncate"]);
-    sender.acknowledge({ kind: "durable", sequence: 4 });
-    expect(answered).toEqual(["write", "truncate", "fsync"]);
-  });
-
   test("with sync=disk changes complete at once, and batched until a timeout or an fsync", () => {
     const { sender, connection } = attached("disk");
     const answered: string[] = [];

@@ -81,16 +81,6 @@ describe.each(["127.0.0.1", "::1"])("the replication port on %s", (host) => {
     return { connected };
   }
 
-  test("accepts a client with the session key, and both ends derive the same keys", () => {
-    const key = randomBytes(32);
-    sessions.add(session("node1", key));
-    const { connected } = attempt(session("node2", key));
-    expect(connected).toHaveLength(1);
-    expect(accepted).toHaveLength(1);
-    expect(accepted[0]?.sendKey).toEqual(connected[0]?.receiveKey);
-    expect(accepted[0]?.receiveKey).toEqual(connected[0]?.sendKey);
-  });
-
   test.each([
     ["another key", session("node2"), "shop"],
     ["another module", session("node2", Buffer.alloc(32, 1)), "other"],

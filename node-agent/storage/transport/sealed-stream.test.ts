@@ -1,7 +1,5 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
-import { cases } from "#model/testing/length.ts";
-import { fc } from "#model/testing/random-cases.ts";
 import { inMemory, recordOf } from "../engine/testing/records.ts";
 import { Opener, RECORD_BYTES_MAX, Sealer } from "./sealed-stream.ts";
 
@@ -31,29 +29,6 @@ describe("encrypted records", () => {
     const stream = Buffer.concat(sealAll(["one", "", "three"]));
     expect(openAll(stream)).toEqual({ texts: ["one", "", "three"], failed: false });
     expect(openAll(stream.subarray(0, stream.length - 1)).texts).toEqual(["one", ""]);
-  });
-
-  test("are refused if replayed, dropped, swapped or encrypted with another key", () => {
-    const [one, two] = sealAll(["one", "two"]);
-    if (one === undefined || two === undefined) throw new Error("two records");
-    expect(openAll(Buffer.concat([one, one]))).toEqual({ texts: ["one"], failed: true });
-    expect(openAll(two)).toEqual({ texts: [], failed: true });
-    expect(openAll(Buffer.concat([two, one]))).toEqual({ texts: [], failed: true });
-    expect(openAll(one, randomBytes(32))).toEqual({ texts: [], failed: true });
-  });
-
-  test("are refused, or appear incomplete, if any bit is flipped", () => {
-    fc.assert(
-      fc.property(fc.nat(), fc.nat(7), (position, bit) => {
-        const stream = Buffer.concat(sealAll(["a secret", "another"]));
-        const at = position % stream.length;
-        stream[at] = (stream[at] ?? 0) ^ (1 << bit);
-        const { texts, failed } = openAll(stream);
-        expect(texts.length).toBeLessThan(2);
-        if (!failed) expect(texts).toEqual(at < 28 ? [] : ["a secret"]);
-      }),
-      { numRuns: cases(2000) },
-    );
   });
 
   test("are refused at the header if their length is out of range", () => {

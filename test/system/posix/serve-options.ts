@@ -23,7 +23,6 @@ export type ServeCommand =
   | "openGate"
   | "withhold"
   | "release"
-  | "failPending"
   | "flushTimes"
   | "watch"
   | "report";

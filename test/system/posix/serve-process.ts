@@ -114,9 +114,6 @@ function handleCommand(command: ServeCommand, { server, gate, sink }: Context): 
     case "release":
       sink.release();
       break;
-    case "failPending":
-      server.failPending(5);
-      break;
     case "flushTimes":
       server.flushTimes();
       break;

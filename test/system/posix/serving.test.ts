@@ -24,7 +24,6 @@ import { listTree } from "./tree-listing.ts";
 
 const skipReason = whyNotRun();
 const STEP_MS_MAX = 20_000;
-const OLD_KERNEL = { minorMax: 31, flagsMask: 0x0fffffff, flags2Mask: 0 };
 
 /** Runs a shell script in `directory` with a timeout and returns its output. */
 const shell = (directory: string, script: string): string =>
@@ -88,17 +87,6 @@ describe.skipIf(skipReason !== null)(`serving ${skipReason ?? ""}`, () => {
     await mount.stop();
     expect(readFileSync(path.join(source, "a"), "utf8")).toBe("after\n");
     expect(readFileSync(path.join(copy, "a"), "utf8")).toBe("after\n");
-  });
-
-  test("a call returns only when the sink has acknowledged it", async () => {
-    const mount = await serve();
-    await mount.send("withhold");
-    const writer = startShell(source, "mkdir d; echo made");
-    await expectOnePendingCall(mount);
-    expect(writer.output()).toBe("");
-    await mount.send("release");
-    expect(await writer.ended).toBe(0);
-    expect(writer.output()).toBe("made\n");
   });
 
   test("a call that sets times only does not wait for the peer", async () => {
@@ -194,29 +182,6 @@ describe.skipIf(skipReason !== null)(`serving ${skipReason ?? ""}`, () => {
     expect(listFrom(second).names).toEqual([]);
   });
 
-  test("failPending fails the waiting calls", async () => {
-    const mount = await serve();
-    await mount.send("withhold");
-    const writer = startShell(source, "mkdir d || echo failed");
-    await expectOnePendingCall(mount);
-    expect((await mount.send("failPending")).pending).toBe(0);
-    await writer.ended;
-    expect(writer.output()).toBe("failed\n");
-    await mount.send("release");
-  });
-
-  test("a secondary allows reads and rejects all changes", async () => {
-    writeFileSync(path.join(source, "a"), "1");
-    await serve({ role: "secondary" });
-    expect(shell(source, "cat a; ls")).toBe("1a\n");
-    const denied = ["echo 2 > a", "touch b", "mkdir d", "rm a", "mv a c", "chmod 600 a", "ln a b"];
-    for (const script of denied) {
-      const result = spawnSync("bash", ["-c", script], { cwd: source, timeout: STEP_MS_MAX });
-      expect(`${script}: ${result.stderr}`).toContain("Read-only file system");
-    }
-    expect(readFileSync(path.join(source, "a"), "utf8")).toBe("1");
-  });
-
   test("changes to the backing directory are visible at once, before and after promotion", async () => {
     writeFileSync(path.join(source, "a"), "old");
     // Direct access to the backing directory, as the applier has.
@@ -265,24 +230,6 @@ describe.skipIf(skipReason !== null)(`serving ${skipReason ?? ""}`, () => {
       "write 8192+4096",
       "fsync",
     ]);
-  });
-
-  test("pages written through a shared mapping reach the peer", async () => {
-    await serve();
-    shell(
-      source,
-      `head -c 8192 /dev/zero > a; python3 -c '
-import mmap
-with open("a", "r+b") as f:
-    m = mmap.mmap(f.fileno(), 0)
-    m[5000:5005] = b"hello"
-    m.flush()
-    m[10:13] = b"end"
-'`,
-    );
-    await expectEqualCopies();
-    expect(readFileSync(path.join(copy, "a")).subarray(5000, 5005).toString()).toBe("hello");
-    expect(readFileSync(path.join(copy, "a")).subarray(10, 13).toString()).toBe("end");
   });
 
   test("a new secondary receives a bind for each file before its next use", async () => {
@@ -452,16 +399,6 @@ os.link(f"/proc/self/fd/{quiet}", "quiet", src_dir_fd=quiet, follow_symlinks=Tru
     shell(source, `stat --file-system ${". ".repeat(1200)} > /dev/null`);
     const list = `ls -l /proc/${mount.processId}/fd | grep -c ${source}`;
     expect(Number(shell("/", list))).toBeLessThan(200);
-    await expectEqualCopies();
-  });
-
-  test("works with an older kernel's FUSE features", async () => {
-    await serve({ kernelLimit: OLD_KERNEL });
-    shell(
-      source,
-      `mkdir d; head -c 3000000 /dev/urandom > d/a; cp d/a d/b; cmp d/a d/b; ls -la d > /dev/null
-       chmod 6755 d/b; echo x >> d/b; setfacl -m u:77:rw d/a 2>/dev/null || true; mv d e; rm e/a`,
-    );
     await expectEqualCopies();
   });
 

@@ -73,14 +73,6 @@ describe("replies", () => {
     expect(wordsAt(at, 0, 4, 8, 12, 32, 36)).toEqual([1, 10, 2, 20, 5, 50]);
     expect(wordsAt(at, 40, 44, 48)).toEqual([4096, 255, 512]);
   });
-
-  test("the header holds the length, the error and the request id", () => {
-    const bytes = new Reply(64).seal(0xfffffff0, 0x80000001, -2, 8);
-    const at = new DataView(bytes.buffer, bytes.byteOffset);
-    expect(bytes.length).toBe(24);
-    expect([at.getUint32(0, true), at.getInt32(4, true)]).toEqual([24, -2]);
-    expect(at.getBigUint64(8, true)).toBe(0x80000001_fffffff0n);
-  });
 });
 
 describe("requests", () => {

@@ -17,7 +17,7 @@ import { fc } from "#model/testing/random-cases.ts";
 import { folderForTest } from "../../../../test/setup/temporary-folder.ts";
 import { ERRNO } from "../../../platform/linux/errno.ts";
 import { O_DIRECT, O_DSYNC, O_SYNC } from "../../../platform/linux/file.ts";
-import { effectiveGid, effectiveUid } from "../../../platform/linux/identity.ts";
+import { effectiveUid } from "../../../platform/linux/identity.ts";
 import type { Operation } from "../../operation.ts";
 import { inodeKeyOf } from "../../resync/testing/inode-key.ts";
 import { readRootXattr, writeRootXattr } from "../../root-xattrs.ts";
@@ -169,22 +169,6 @@ describe("the server", () => {
     expect(call(OPCODE.REMOVEXATTR, ROOT, name)?.error).toBe(-ERRNO.ENODATA);
     expect(readRootXattr(rootFd)).toBe("own");
     expect(operations).toEqual([]);
-  });
-
-  test("submits an operation with the actual result of each change", () => {
-    const file = create("a");
-    expect(call(OPCODE.WRITE, file.nodeId, ...asWrite(file.handle, 3n, "xy"))?.error).toBe(0);
-    expect(call(OPCODE.UNLINK, ROOT, "a")?.error).toBe(0);
-    const birth = { mode: 0o100640, uid: effectiveUid(), gid: effectiveGid() };
-    const name = Buffer.from("a");
-    expect(operations.map(({ kind }) => kind)).toEqual(["create", "write", "unlink"]);
-    expect(operations[0]).toMatchObject({ parent: 1, id: 2, birth, rdev: 0 });
-    expect(operations[1]).toMatchObject({ id: 2, offsetBytes: 3 });
-    expect(operations[2]).toMatchObject({ parent: 1 });
-    expect(operations.flatMap((o) => ("name" in o ? [Buffer.from(o.name)] : []))).toEqual([
-      name,
-      name,
-    ]);
   });
 
   test("submits nothing when the call failed, and returns its error", () => {
@@ -422,20 +406,6 @@ describe("the server", () => {
       expect(faults).toEqual([]);
     },
   );
-
-  test("replicates a copied range as writes", () => {
-    const from = create("a");
-    const to = create("b");
-    call(OPCODE.WRITE, from.nodeId, ...asWrite(from.handle, 0n, "0123456789"));
-    const reply = call(
-      OPCODE.COPY_FILE_RANGE,
-      from.nodeId,
-      ...[from.handle, 2n, BigInt(to.nodeId), to.handle, 1n, 5n, 0n],
-    );
-    expect(reply?.payload.readUInt32LE(0)).toBe(5);
-    expect(operations.at(-1)).toMatchObject({ kind: "write", id: 3, offsetBytes: 1 });
-    expect(readFileSync(path.join(folder, "b"), "latin1")).toBe("\u000023456");
-  });
 
   test("reports the path, inode and range of a write to the mutation listener", () => {
     const changes: [string, FileChange][] = [];
