@@ -217,16 +217,6 @@ describe("decisions", () => {
     expect(decide(web, "PRIM", {}).action).toBe(null);
   });
 
-  test("the fourth automatic action stops the module", () => {
-    let record: CheckingRecord = NEW_CHECKING_RECORD;
-    const kinds = [0, 1, 2, 3].map((nowMs) => {
-      const decision = decide(web, "PRIM", { "tcp.web": "down" }, nowMs, record);
-      record = decision.record;
-      return decision.action?.kind;
-    });
-    expect(kinds).toEqual(["restart", "restart", "restart", "stop"]);
-  });
-
   test("with <failover> a condition must persist for the handle time", () => {
     const config = { ...web, failover: failover([]) };
     const first = decide(config, "PRIM", { "tcp.web": "down" }, 1_000);

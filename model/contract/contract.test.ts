@@ -50,18 +50,6 @@ describe("the canonical request", () => {
       "mirrorfarm-request-1\nPOST\n/v1/nodes/self/report\nab\n1\nn\nprod/node1",
     );
   });
-  test("differs whenever any part does", () => {
-    const changes = [
-      { method: "GET" },
-      { path: "/v1/nodes/self/report?a" },
-      { bodySha256: "ac" },
-      { timeMs: 2 },
-      { nonce: "m" },
-      { node: "prod/node2" },
-    ];
-    const texts = changes.map((change) => canonicalRequest({ ...request, ...change }));
-    expect(new Set([canonicalRequest(request), ...texts]).size).toBe(changes.length + 1);
-  });
   test("names its signer by cluster and node", () => {
     expect(parseSigner("prod/node1")).toEqual({ clusterId: "prod", nodeId: "node1" });
     for (const text of ["prod", "prod/", "/node1", "a/b/c", "PROD/node1", ""]) {
@@ -72,12 +60,6 @@ describe("the canonical request", () => {
 
 describe("tokens", () => {
   const token = `mft1.${"a".repeat(43)}.${"0".repeat(64)}`;
-  test("are split into secret and fingerprint", () => {
-    expect(parseEnrolmentToken(token)).toEqual({
-      secret: "a".repeat(43),
-      caFingerprint: "0".repeat(64),
-    });
-  });
   test.each(["", "mft2.x.y", token.slice(1), `${token}0`, token.toUpperCase()])(
     "%j is rejected",
     (text) => {

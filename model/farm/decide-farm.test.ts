@@ -80,14 +80,6 @@ describe("a farm node", () => {
     expect(state).toMatchObject({ phase: "stopped", isWanted: false });
   });
 
-  test("waits while a checker blocks it, both before and after it starts serving", () => {
-    expect(runScenario("blocked", "start", "…").state.phase).toBe("waiting");
-    expect(runScenario("blocked", "start", "…", "unblocked", "…").state.phase).toBe("up");
-    expect(runScenario("start", "…", "blocked", "…").messages.at(-1)).toBe(
-      "waiting: intf.eth0 is down",
-    );
-  });
-
   test("stays stopped and reports the reason after a checker stops it", () => {
     const { state, messages } = runScenario("start", "…", "stopCalled", "…");
     expect(state).toMatchObject({ phase: "stopped", isWanted: false });

@@ -1,7 +1,7 @@
 /** Tracks the leases that a primary holds from its peer, and when each one expires. */
 import { HOLDER_SHARE } from "#model/quorum/timers.ts";
 import type { BootMs, Epoch, ModuleId } from "#model/shared/ids.ts";
-import type { GrantedLease, LeaseRequest } from "./granted-leases.ts";
+import type { GrantedLease } from "./granted-leases.ts";
 
 /** Unacknowledged heartbeats to track. Beyond this, the oldest is dropped. */
 export const OUTSTANDING_MAX = 512;
@@ -39,12 +39,6 @@ export function requestLease(
     held: { ...others, [moduleId]: { epoch, untilBootMs: 0, sentAtBootMs: 0 } },
   };
 }
-
-/** The lease requests of the next heartbeat, sorted by module. */
-export const leaseRequestsOf = (leases: HeldLeases): readonly LeaseRequest[] =>
-  Object.entries(leases.held)
-    .map(([moduleId, { epoch }]) => ({ moduleId, epoch }))
-    .sort((a, b) => (a.moduleId < b.moduleId ? -1 : 1));
 
 /** Must be called before the heartbeat is passed to the socket. */
 export function noteSent(leases: HeldLeases, number: number, sentAtBootMs: BootMs): HeldLeases {

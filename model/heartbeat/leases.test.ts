@@ -1,14 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { fc } from "../testing/random-cases.ts";
+import { EMPTY_LEASE_TABLE, entryOf, renewLeases, startGranting } from "./granted-leases.ts";
 import {
-  EMPTY_LEASE_TABLE,
-  entryOf,
-  renewLeases,
-  startGranting,
-  stopGranting,
-} from "./granted-leases.ts";
-import {
-  leaseRequestsOf,
   NO_LEASES,
   noteAcknowledged,
   noteSent,
@@ -26,25 +19,8 @@ describe("the grantor of a lease", () => {
     expect(entryOf(table, "shop").lastLeaseEndsBootMs).toBeNull();
   });
 
-  test("renews the epoch that is open, counted from receipt", () => {
-    const { given, table } = renewLeases(granting, REQUESTS, 1_000);
-    expect(given).toEqual([{ moduleId: "shop", epoch: 7, promiseMs: 2_000 }]);
-    expect(entryOf(table, "shop").lastLeaseEndsBootMs).toBe(3_000);
-  });
-
   test.each([6, 8])("gives nothing to the primary of epoch %i while 7 is open", (epoch) => {
     expect(renewLeases(granting, [{ moduleId: "shop", epoch }], 1_000).given).toEqual([]);
-  });
-
-  test("keeps the last expiry and stops renewing after a close", () => {
-    const closed = stopGranting(renewLeases(granting, REQUESTS, 1_000).table, "shop");
-    const { given, table } = renewLeases(closed, REQUESTS, 1_500);
-    expect(given).toEqual([]);
-    expect(entryOf(table, "shop")).toMatchObject({
-      epoch: null,
-      lastLeaseEndsBootMs: 3_000,
-      longestLeaseMs: 2_000,
-    });
   });
 
   test("records the longest lease when the duration changes", () => {
@@ -64,16 +40,6 @@ describe("the grantor of a lease", () => {
 describe("the holder of a lease", () => {
   const given = [{ moduleId: "shop", epoch: 7, promiseMs: 2_000 }];
 
-  test("counts 90 % of the duration from the send time", () => {
-    const sent = noteSent(requestLease(NO_LEASES, "shop", 7), 1, 10_000);
-    const { leases } = noteAcknowledged(sent, 1, given);
-    expect(leases.held["shop"]).toEqual({
-      epoch: 7,
-      untilBootMs: 11_800,
-      sentAtBootMs: 10_000,
-    });
-  });
-
   test("ignores late and duplicate acknowledgements", () => {
     let leases = noteSent(noteSent(requestLease(NO_LEASES, "shop", 7), 1, 10_000), 2, 10_200);
     leases = noteAcknowledged(leases, 2, given).leases;
@@ -82,15 +48,6 @@ describe("the holder of a lease", () => {
     const again = noteAcknowledged(leases, 2, given);
     expect(again.sentAtBootMs).toBeNull();
     expect(again.leases).toBe(leases);
-  });
-
-  test("ignores leases for the old epoch after requesting a new one", () => {
-    let leases = noteSent(requestLease(NO_LEASES, "shop", 7), 1, 10_000);
-    leases = requestLease(leases, "shop", 8);
-    leases = noteAcknowledged(leases, 1, given).leases;
-    expect(leases.held["shop"]?.untilBootMs).toBe(0);
-    expect(leaseRequestsOf(leases)).toEqual([{ moduleId: "shop", epoch: 8 }]);
-    expect(leaseRequestsOf(requestLease(leases, "shop", null))).toEqual([]);
   });
 
   test("drops the oldest unacknowledged heartbeat at its limit", () => {

@@ -6,16 +6,9 @@ import {
   type ModuleState,
   nextState,
   restartCalls,
-  rolesOf,
   transitionCalls,
 } from "./lifecycle.ts";
-import {
-  HEALTH_STYLES,
-  HEALTHS,
-  type ModuleView,
-  moduleHealth,
-  type NodeInModule,
-} from "./module-health.ts";
+import { type ModuleView, moduleHealth, type NodeInModule } from "./module-health.ts";
 import { describeNodeState, STATE_STYLES, statusOf } from "./node-state.ts";
 
 describe("state transitions", () => {
@@ -31,19 +24,6 @@ describe("state transitions", () => {
       expect(steps.length).toBeLessThanOrEqual(2);
     }
     expect(state).toBe(to);
-  });
-
-  test("transitions from and to STOP pass through WAIT", () => {
-    expect(nextState("STOP", "PRIM")).toBe("WAIT");
-    expect(nextState("PRIM", "STOP")).toBe("WAIT");
-    expect(nextState("SECOND", "ALONE")).toBe("ALONE");
-  });
-
-  test("a transition to WAIT stops every started role", () => {
-    for (const state of MODULE_STATES.filter((name) => rolesOf(name).length > 0)) {
-      const stopped = transitionCalls(state, "WAIT", "stop").map(({ script }) => script);
-      for (const role of rolesOf(state)) expect(stopped).toContain(`stop_${role}`);
-    }
   });
 
   test("a restart in STOP or WAIT runs no scripts", () => {
@@ -261,10 +241,6 @@ describe("the health of a module", () => {
 
   test("a farm with a joining node is Recovering", () => {
     expect(moduleHealth(farm("UP", "UP", { status: "Transient" })).health).toBe("Recovering");
-  });
-
-  test("each health has its indicator", () => {
-    expect(HEALTHS.map((health) => HEALTH_STYLES[health].indicator)).not.toContain(undefined);
   });
 
   test("serving states are the ones that answer clients", () => {

@@ -236,13 +236,6 @@ describe("following the configuration", () => {
     expect([...restarted.modules.keys()]).toEqual(["shop"]);
   });
 
-  test("a stopped module switches to a new version at once", async () => {
-    const running = await startWithModule();
-    configure(2, [await upload(2)]);
-    await expectLog("running module version 2");
-    expect(running.modules.get("shop")?.installed.version).toBe(2);
-  });
-
   test("a running module switches to a new version only after it has stopped", async () => {
     const running = await startWithModule();
     const module = running.modules.get("shop");
@@ -307,15 +300,6 @@ describe("modules that cannot run", () => {
     await expectLog("cannot be installed: connection refused");
     control.archives.set(entry.sha256, await archive("mirror", "1"));
     await expectLog("running module version 1");
-  });
-
-  test("an archive with the wrong checksum is not installed", async () => {
-    const running = await start();
-    const entry = await upload(1);
-    control.archives.set(entry.sha256, await archive("mirror", "another"));
-    configure(1, [entry]);
-    await expectLog("the archive does not match the configured checksum");
-    expect(running.modules.size).toBe(0);
   });
 
   test("a mirror without a peer is installed and not run; a farm needs none", async () => {

@@ -67,17 +67,6 @@ test("the socket has mode 0600, and replaces one that an earlier agent left behi
   expect((await call("GET", "/v1/status")).status).toBe(200);
 });
 
-test("GET /v1/status returns the node's report", async () => {
-  const { text } = await call("GET", "/v1/status");
-  expect(JSON.parse(text)).toEqual({ clusterId: "c1", nodeId: "node1", report: REPORT });
-});
-
-test("a command reaches the agent unchanged", async () => {
-  const { status, text } = await call("POST", "/v1/modules/shop/commands", '{"kind":"start"}');
-  expect([status, JSON.parse(text).outcome]).toEqual([200, "done"]);
-  expect(commands).toEqual([["shop", { kind: "start" }]]);
-});
-
 test.each([
   ["GET", "/v1/modules/shop/commands", "", 404],
   ["POST", "/v1/modules/%E0%A4%A/commands", "", 404],

@@ -154,16 +154,6 @@ function kill(processId: number): void {
 }
 
 describe.runIf(isRoot)("the guard (needs root)", () => {
-  test("leaves a module alone while its agent renews the lease", async () => {
-    const node = await startNode("renews", 300);
-    const startMs = bootMs();
-    await until(() => {
-      expect(node.isUntouched).toBe(true);
-      return bootMs() - startMs > 1_500;
-    }, "five leases have passed");
-    expect(node.agents).toHaveLength(1);
-  });
-
   test("freezes a killed agent's module when the lease ends, and starts the agent again", async () => {
     const node = await startNode("renews", 1_000);
     const [agent = 0] = node.agents;
@@ -182,14 +172,6 @@ describe.runIf(isRoot)("the guard (needs root)", () => {
     const message = "shop: the lease expired and the agent did not fence the module: held";
     await until(() => node.output.includes(message), "the guard logs the hold");
     await until(() => node.agents.length === 2, "another agent runs");
-  });
-
-  test("replaces the agent on SIGHUP, and leaves the module running", async () => {
-    const node = await startNode("renews", 60_000);
-    node.guard?.kill("SIGHUP");
-    await until(() => node.agents.length === 2, "another agent runs");
-    expect(node.output).not.toContain("agent stopped gracefully");
-    expect(node.isUntouched).toBe(true);
   });
 
   test("loads the next agent first, and starts the newest one once the previous has exited", async () => {

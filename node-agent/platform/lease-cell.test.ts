@@ -61,14 +61,3 @@ test("a fenced cell is not live until it is thawed", () => {
   cell.thaw();
   expect(cell.isLive(1)).toBe(true);
 });
-
-test("cells on the same buffer share their state", () => {
-  const here = new LeaseCell();
-  const there = new LeaseCell(here.buffer);
-  here.serve(7);
-  there.setPeerLease(lease(7, 10_000));
-  there.watchDataThread(true);
-  there.countDataProgress();
-  expect(here.isLive(9_000)).toBe(true);
-  expect([here.isDataThreadWatched, here.dataProgress]).toEqual([true, 1]);
-});

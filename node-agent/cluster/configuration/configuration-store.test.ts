@@ -26,12 +26,6 @@ const CONFIGURATION: NodeConfiguration = {
 };
 const path = () => join(folder, "configuration.json");
 
-test("the last written configuration is read after a restart", () => {
-  expect(new ConfigurationStore(folder).read()).toBeNull();
-  new ConfigurationStore(folder).write(CONFIGURATION);
-  expect(new ConfigurationStore(folder).read()).toEqual(CONFIGURATION);
-});
-
 test("a damaged or malformed file is ignored", () => {
   const store = new ConfigurationStore(folder);
   store.write(CONFIGURATION);

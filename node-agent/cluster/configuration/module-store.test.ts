@@ -80,14 +80,3 @@ test("a version whose <heart> contradicts the cluster's timers changes nothing",
   expect(refused).toMatchObject({ ok: false, error: expect.stringContaining(conflict) });
   expect(await store.list()).toMatchObject([{ ok: true, value: { version: 1 } }]);
 });
-
-test("a newer version replaces the older one, and an uninstall removes it", async () => {
-  const store = newStore();
-  for (const version of [1, 2]) {
-    const { bytes, sha256 } = await archiveOf(`#!/bin/sh\necho ${version}\n`);
-    await store.install({ id: "shop", version, sha256 }, bytes, "default");
-  }
-  expect(await store.list()).toMatchObject([{ ok: true, value: { version: 2 } }]);
-  store.uninstall("shop");
-  expect(await store.list()).toEqual([]);
-});

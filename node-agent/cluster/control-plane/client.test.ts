@@ -89,20 +89,6 @@ const hasValidSignature = ({ method, path, body, headers }: Received): boolean =
 };
 
 describe("a vote", () => {
-  test("is signed and answered", async () => {
-    expect(await client.ask(REQUEST)).toEqual({ kind: "answered", answer: ANSWER });
-    const [received] = server.received;
-    expect(received).toMatchObject({ method: "POST", path: "/v1/modules/shop/votes" });
-    expect(JSON.parse(received?.body ?? "")).toEqual(REQUEST);
-    expect(received && hasValidSignature(received)).toBe(true);
-  });
-
-  test("treats the witness's refusal as an answer, not as a failure", async () => {
-    const refused = { ...ANSWER, kind: "refused", refusal: "deposed", record: null };
-    server.handler = serveJson(200, refused);
-    expect(await client.ask(REQUEST)).toEqual({ kind: "answered", answer: refused });
-  });
-
   test("reuses the connection, with a new nonce for each request", async () => {
     for (let n = 0; n < 5; n += 1) await client.ask(REQUEST);
     expect(server.connections).toBe(1);

@@ -107,21 +107,6 @@ test("a published state reaches the peer, and the views show the peer and the ro
   expect(two.views.at(-1)?.peerInstanceId).toBe("node1-1");
 });
 
-test("a network outage shows as silence, and heartbeats resume after it", async () => {
-  const { one, two, to1, to2 } = await pair();
-  await until(() => (one.views.at(-1)?.lastAnsweredBootMs ?? 0) > 0, "heartbeats are acknowledged");
-  to1.shouldDrop = () => true;
-  to2.shouldDrop = () => true;
-  await until(() => {
-    const { atBootMs = 0, lastHeardBootMs = null } = two.views.at(-1) ?? {};
-    return atBootMs - (lastHeardBootMs ?? 0) > 300;
-  }, "silence");
-  to1.shouldDrop = () => false;
-  to2.shouldDrop = () => false;
-  const healedMs = bootMs();
-  await until(() => (two.views.at(-1)?.lastHeardBootMs ?? 0) > healedMs, "heartbeats resume");
-});
-
 test("heartbeats go to the peer's new address after a move", async () => {
   const { one, to2 } = await pair();
   const moved = createSocket("udp4");

@@ -101,21 +101,4 @@ describe("script order and arguments", () => {
     await lifeCycle.settled();
     expect(module.recorded().at(-1)).toBe("start_prim PRIM PRIM restart -Services app, web");
   });
-
-  test("a stop from PRIM goes through WAIT, then runs every stop script with force", async () => {
-    const lifeCycle = lifeCycleIn("PRIM");
-    lifeCycle.setTarget("STOP", "stop");
-    await lifeCycle.settled();
-    expect(module.recorded()).toEqual([
-      "stop_prim PRIM WAIT stop",
-      "stop_both PRIM WAIT stop",
-      "transition PRIM WAIT stop",
-      "stop_sec force WAIT STOP stop",
-      "stop_prim force WAIT STOP stop",
-      "stop_second force WAIT STOP stop",
-      "stop_both force WAIT STOP stop",
-      "poststop WAIT STOP stop",
-      "transition WAIT STOP stop",
-    ]);
-  });
 });

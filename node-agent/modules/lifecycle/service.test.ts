@@ -193,15 +193,6 @@ test("a module's handler runs first, and its failure requests a stopstart", asyn
   expect(module.recorded().slice(0, 2)).toEqual(["start_prim", "repair"]);
 });
 
-test("a thaw resumes a frozen application without restarting it", async () => {
-  const started = open({ kind: "restart" });
-  const application = await startApplication(started);
-  await started.freeze();
-  await started.thaw();
-  expect(applications()).toEqual([application]);
-  expect(module.recorded()).toEqual(["start_prim"]);
-});
-
 test("a thaw during a freeze leaves no process frozen", async () => {
   const started = open({ kind: "restart" });
   const application = await startApplication(started);

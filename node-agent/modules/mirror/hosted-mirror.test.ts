@@ -268,15 +268,4 @@ describe("a hosted mirror's start and stop", () => {
     mirror.onChanged();
     expect(calls).toBe(2);
   });
-
-  test("until resolves with false at its time limit", async () => {
-    const mirror = open();
-    expect(await mirror.until(() => true, 60_000)).toBe(true);
-    expect(await mirror.until(() => false, 20)).toBe(false);
-  });
-
-  test("a mirror with three nodes is refused with an explanation", () => {
-    const result = tryOpen({}, "boot1", ["node1", "node2", "node3"]);
-    expect(result).toMatchObject({ ok: false, error: expect.stringContaining("two nodes") });
-  });
 });

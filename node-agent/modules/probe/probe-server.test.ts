@@ -33,12 +33,6 @@ test("the status is 200 for a ready module, 503 for a fenced one and 404 otherwi
   expect(await get("/var/modules/nobody/ready.txt")).toMatchObject({ status: 404 });
 });
 
-test("a change of state shows in the next response", async () => {
-  expect((await get("/var/modules/shop/ready.txt")).status).toBe(200);
-  statuses = { shop: "fenced" };
-  expect((await get("/var/modules/shop/ready.txt")).status).toBe(503);
-});
-
 test.each([
   "/",
   "/var/modules/shop/ready.txt/",

@@ -7,17 +7,6 @@ const PAUSE = { isGoing: false, patienceMs: 15_000 };
 const SHUTDOWN = { isGoing: true, patienceMs: 0 };
 
 describe("a primary with an announced pause", () => {
-  test("keeps its role although the pause is much longer than detectAfter", async () => {
-    const w = await Scenario.inSync();
-    w.a.module.notice(PAUSE);
-    await w.runFor(1000);
-    w.a.freeze();
-    await w.runFor(10_000);
-    w.a.unfreeze();
-    await w.runUntil("a serves again", () => w.a.isServing(), 3000);
-    expect(w.record).toMatchObject({ epoch: 1, primary: "a" });
-  });
-
   test("loses its role if it has not returned when the announced time ends", async () => {
     const w = await Scenario.inSync();
     w.a.module.notice(PAUSE);

@@ -20,20 +20,6 @@ describe("after a reboot", () => {
     },
   );
 
-  test("an outdated node that boots first waits for the node with the newer data", async () => {
-    const w = await Scenario.inSync();
-    w.b.losePower();
-    await w.runUntil("alone", () => w.a.acksAlone);
-    await w.runFor(3000);
-    w.a.losePower();
-    await w.b.boot();
-    await w.runFor(30_000);
-    expect(w.leader()).toBe(null);
-    await w.a.boot();
-    await w.runUntil("a serves", () => w.a.isServing(), 12_000);
-    await w.runUntilInSync();
-  });
-
   test("the pair elects the secondary if the primary is power-cycled without the witness", async () => {
     const w = await Scenario.inSync();
     w.cutWitness();

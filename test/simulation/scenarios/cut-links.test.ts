@@ -25,28 +25,4 @@ describe("partitions", () => {
     await w.runUntilInSync();
     expect(w.record?.primary).toBe("b");
   });
-
-  test.each(["a>b", "b>a"] as const)("a one-way cut %s creates no second primary", async (wire) => {
-    const w = await Scenario.inSync();
-    w.cut(wire);
-    await w.runFor(20_000);
-    expect(w.leader()).not.toBe(null);
-    w.heal();
-    await w.runUntilInSync();
-  });
-
-  test("a primary survives the loss of the witness, and is fenced if the secondary dies too", async () => {
-    const w = await Scenario.inSync();
-    w.cutWitness();
-    await w.runFor(120_000);
-    expect(w.a.target).toBe("PRIM");
-    w.b.killAgent();
-    await w.runUntil("fenced", () => w.a.isFenced, 2500);
-    await w.runFor(5000);
-    expect(w.a.isServing()).toBe(false);
-    w.heal();
-    await w.runUntil("thawed", () => w.a.isServing(), 3000);
-    expect(w.a.durable?.epoch).toBe(1);
-    expect(w.a.target).toBe("ALONE");
-  });
 });

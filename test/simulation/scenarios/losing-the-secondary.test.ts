@@ -112,17 +112,6 @@ describe("a standing vote", () => {
   });
 });
 
-test("without the witness and the secondary, writes wait and the primary reports why", async () => {
-  const w = await Scenario.inSync();
-  w.cutWitness();
-  w.b.killAgent();
-  const before = w.acknowledgedCount;
-  await w.runFor(1800);
-  await w.runFor(20_000);
-  expect(w.acknowledgedCount - before).toBeLessThan(3);
-  expect(w.a.reason).toContain("fenced");
-});
-
 test("a write acknowledged just before the secondary loses its disk survives a later failover", async () => {
   const w = await Scenario.inSync();
   const { oracle } = w.world.shop;

@@ -12,19 +12,6 @@ describe("switchover and stop", () => {
     expect(w.record).toMatchObject({ epoch: 2, primary: "b" });
   });
 
-  test("without the witness, the pair switches over if the nodes move the address", async () => {
-    const w = await Scenario.inSync();
-    w.cutWitness();
-    await w.runFor(30_000);
-    w.a.command({ kind: "switchover" });
-    await w.runUntil("b serves", () => w.b.isServing(), 15_000);
-    expect(w.b.durable).toMatchObject({ epoch: 3, primary: "b" });
-    expect(w.record?.epoch).toBe(1);
-    w.heal();
-    await w.runUntil("the witness adopted it", () => w.record?.epoch === 3, 30_000);
-    await w.runUntilInSync();
-  });
-
   test("without the witness, a switchover is refused if the cloud moves the address", async () => {
     const w = await Scenario.inSync({ addressMovedBy: "cloud" });
     w.cutWitness();

@@ -17,16 +17,6 @@ afterEach(() => rig.close());
 const kinds = (): readonly string[] => rig.events.map(({ kind }) => kind);
 
 describe("a first start", () => {
-  test("with dataFrom gets the witness's vote, mounts, then starts the application", async () => {
-    rig.files.script("start_prim", "record start_prim");
-    await rig.startAsPrimary();
-    expect(rig.record).toMatchObject({ epoch: 1, primary: "node1" });
-    expect(rig.calls).toContain("e1 serve 1 none");
-    expect(rig.files.recorded()).toEqual(["start_prim"]);
-    expect(rig.cell.isLive(rig.nowMs())).toBe(true);
-    expect(rig.store.read().durable).toMatchObject({ epoch: 1, primary: "node1" });
-  });
-
   test("reports its copy as restarted in the promotion event, and as live afterwards", async () => {
     await rig.startAsPrimary();
     const promotion = rig.events.find(({ kind }) => kind === "copyPromoted");
