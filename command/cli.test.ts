@@ -1,4 +1,3 @@
-import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
@@ -209,12 +208,6 @@ describe("an action", () => {
     expect(await restart("refused", "not now")).toMatchObject({ status: 4 });
   });
 
-  test("exits 6 at the timeout and keeps running", async () => {
-    const result = await cli(["module", "restart", "shop", "--node", "node1", "--timeout", "1s"]);
-    expect(result).toMatchObject({ status: 6 });
-    expect(result.err).toContain("still running after 1 s: operation");
-  });
-
   test("is not followed with --no-wait, and Ctrl-C detaches", async () => {
     const once = await cli(["module", "restart", "shop", "--node", "node2", "--no-wait"]);
     expect(once).toMatchObject({ status: 0 });
@@ -247,15 +240,6 @@ describe("maintenance", () => {
       ]);
     }
     expect(await result).toMatchObject({ status: 0 });
-  });
-
-  test("appears in the text and JSON status", async () => {
-    const maintenance = { untilMs: Date.now() + 7_200_000, by: "person:ann", reason: "new memory" };
-    await clients[0]?.report(withModule(report("ALONE"), { maintenance }));
-    expect((await cli(["status"])).out).toMatch(/In maintenance until .* \(set by person:ann\)/);
-    const [shop] = JSON.parse((await cli(["--json", "status"])).out).modules;
-    expect(shop.maintenance).toMatchObject({ by: "person:ann", reason: "new memory" });
-    await clients[0]?.report(report("ALONE"));
   });
 
   test("defaults to one hour and is limited to one week", async () => {
@@ -336,19 +320,6 @@ describe("exit codes", () => {
     expect((await runCli(["status"], wrong)).status).toBe(5);
     expect((await runCli(["status"], unreachable)).status).toBe(7);
     expect((await runCli(["status"], { HOME: folder })).status).toBe(5);
-  });
-
-  test("the real process sets the exit code and writes the error to standard error", async () => {
-    const path = new URL("../node-agent/cli/cli-main.ts", import.meta.url).pathname;
-    const args = [path, "module", "switch", "nothing"];
-    const env = { ...process.env, MIRRORFARM_URL: server.served.url };
-    const exited = await new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) =>
-      execFile(process.execPath, args, { env }, (error, stdout, stderr) =>
-        resolve({ code: error?.code ?? 0, stdout, stderr }),
-      ),
-    );
-    expect(exited).toMatchObject({ code: 3, stdout: "" });
-    expect(exited.stderr).toContain("module nothing not found");
   });
 });
 

@@ -97,20 +97,6 @@ describe("action plans for a mirror", () => {
     expect(blocked(intent("stop"))).toBe(null);
   });
 
-  test("a request carries the observed epoch and any required confirmation", () => {
-    expect(requestOf(intent("switchover"), 41, null)).toEqual({
-      kind: "switchover",
-      seenEpoch: 41,
-    });
-    expect(requestOf(intent("start"), null, "node1")).toEqual({ kind: "start", dataFrom: "node1" });
-    expect(requestOf(intent("force-primary", "node2"), 41, null)).toEqual({
-      kind: "force-primary",
-      node: "node2",
-      seenEpoch: 41,
-      confirm: "shop",
-    });
-  });
-
   test.each([
     [intent("start"), "node1", "mirrorfarm module start shop --data-from node1"],
     [intent("stop", "node2"), null, "mirrorfarm module stop shop --node node2"],

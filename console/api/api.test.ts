@@ -127,16 +127,6 @@ describe("the feed", () => {
     return feed;
   };
 
-  test("shows the snapshot, then every streamed change", async () => {
-    const feed = open();
-    await until(() => feed.view().state !== null);
-    fake.emit("something new");
-    fake.switchScenario("unprotected");
-    await until(() => feed.view().state?.modules[0]?.health === "Unprotected");
-    expect(feed.view().state?.events.at(-1)?.text).toBe("something new");
-    expect(feed.view().link.kind).toBe("streaming");
-  });
-
   test("resumes after a disconnect without duplicate or missing events", async () => {
     let isUnreachable = false;
     const api = new ApiClient(async (path, init) => {

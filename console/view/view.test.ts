@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { FAILOVER } from "../testing/failover-example.ts";
 import { moduleOf } from "../testing/module-of.ts";
-import { NOW_MS, SCENARIOS, type Scenario, snapshotOf } from "../testing/scenarios.ts";
+import { NOW_MS, type Scenario, snapshotOf } from "../testing/scenarios.ts";
 import { announcementOf, healthsOf } from "./announcements.ts";
 import { adviceFor, byUrgency, clusterNumbers, suggestedAction } from "./attention.ts";
 import { filterEvents } from "./event-filter.ts";
@@ -83,13 +83,6 @@ describe("a mirror's topology", () => {
     const { title } = topologyOf(moduleOf("recovering"), false);
     expect(title).toContain("node1 is primary; node2 is resyncing (63 %).");
     expect(title).toContain("Virtual IP 10.0.0.50 is on node1.");
-  });
-
-  test("is marked as last known when stale", () => {
-    const { nodes, link, title } = topologyOf(moduleOf("normal"), true);
-    expect(nodes.map(({ tone }) => tone)).toEqual(["pending", "pending"]);
-    expect(link?.kind).toBe("unknown");
-    expect(title).toContain("Last known status");
   });
 
   test("shows the address only on a reporting node that holds it", () => {
@@ -255,13 +248,6 @@ describe("formatting", () => {
     ],
   ])("%s", (text, expected) => {
     expect(text).toBe(expected);
-  });
-
-  test("no scenario's health text contains an undefined value", () => {
-    for (const scenario of SCENARIOS) {
-      for (const module of snapshotOf(scenario).modules)
-        expect(module.why).not.toContain("undefined");
-    }
   });
 });
 

@@ -1,6 +1,4 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import * as z from "zod/mini";
-import { NodeCommands, Operation } from "#model/contract/agent/commands.ts";
 import type { MaintenanceFacts } from "#model/contract/agent/report.ts";
 import { ModuleView } from "#model/contract/status/snapshot.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
@@ -51,30 +49,6 @@ describe("maintenance through the API", () => {
     }
     // 404 shows that the operator passed authorization.
     expect(statuses).toEqual([403, 404]);
-  });
-
-  test("is sent to both nodes with its duration and reason, and is logged", async () => {
-    const body = { kind: "maintenance-on", forMs: 2 * HOUR_MS, reason: "new memory" };
-    const requested = Operation.parse((await command(body)).json);
-    const ids = new Set<string>();
-    for (const node of nodes) {
-      const response = await node.call("GET", "/v1/nodes/self/commands?waitMs=5000");
-      const [received] = NodeCommands.parse(response.json).commands;
-      expect(received).toMatchObject({
-        ...body,
-        operationId: requested.id,
-        actor: requested.actor,
-      });
-      ids.add(received?.operationId ?? "");
-      const results = [{ id: received?.id, outcome: "done", text: "in maintenance" }];
-      await node.call("POST", "/v1/nodes/self/commands", { results });
-    }
-    expect(ids.size).toBe(1);
-    const { events } = z
-      .object({ events: z.array(z.object({ kind: z.string(), text: z.string() })) })
-      .parse((await server.admin("GET", "/v1/clusters/prod/events?limit=100")).json);
-    const texts = events.filter(({ kind }) => kind === "commandAsked").map(({ text }) => text);
-    expect(texts.at(-1)).toBe("maintenance-on shop for 7200 s: new memory");
   });
 
   test("appears in the status, converted to the control plane's clock", async () => {

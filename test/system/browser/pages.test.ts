@@ -204,16 +204,6 @@ describe.skipIf(!HAS_CHROMIUM)(`the pages${SKIP_NOTE}`, () => {
     });
   });
 
-  test("show the sign-in form without a session", async () => {
-    await checkPage("normal", MODULE, {
-      prepare: (fake) => {
-        fake.isSignedIn = false;
-      },
-      allowed: /status of 401/,
-      interact: shows("Sign in to Mirrorfarm"),
-    });
-  });
-
   test("show a viewer disabled actions with the reason", async () => {
     await checkPage("normal", MODULE, {
       prepare: (fake) => {

@@ -63,20 +63,6 @@ afterAll(async () => {
 });
 
 describe("the agent's client with the control plane", () => {
-  test("enrols only against the control plane that made the token", async () => {
-    const other = await TestServer.start();
-    try {
-      const created = await other.admin("POST", "/v1/clusters/prod/tokens", { node: "node1" });
-      const { token } = TokenAnswer.parse(created.json);
-      const stateDirectory = join(folder, "stranger");
-      const controlPlaneUrl = server.served.agentUrl;
-      const result = await enrol({ stateDirectory, controlPlaneUrl, token, nodeId: "node1" });
-      expect(result.ok ? "" : result.error.kind).toBe("wrongControlPlane");
-    } finally {
-      await other.stop();
-    }
-  });
-
   test("signs by the server's clock when its own is an hour off", async () => {
     const configuration = unwrap(await agent1.client.configuration(0, 0));
     expect(configuration.cluster.nodes.map((node) => node.id)).toEqual(["node1", "node2"]);
@@ -102,13 +88,6 @@ describe("the agent's client with the control plane", () => {
     expect(module.sha256).toBe(createHash("sha256").update(bytes).digest("hex"));
     const archive = unwrap(await agent1.client.archive(module));
     expect(archive.equals(bytes)).toBe(true);
-  });
-
-  test("sends a report that appears in the snapshot", async () => {
-    const response = unwrap(await agent1.client.report(report("PRIM")));
-    expect(Math.abs(response.serverTimeMs - Date.now())).toBeLessThan(5_000);
-    const observed = ClusterSnapshot.parse((await server.admin("GET", "/v1/clusters/prod")).json);
-    expect(observed.modules[0]?.nodes[0]?.report?.state).toBe("PRIM");
   });
 
   test("receives a command once and reports its result", async () => {

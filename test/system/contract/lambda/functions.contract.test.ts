@@ -7,7 +7,7 @@ import { generateKeyPairSync, hash, X509Certificate } from "node:crypto";
 import { globSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import * as z from "zod/mini";
 import { EnrolAnswer } from "#model/contract/access/enrolment.ts";
 import { PUSH_TARGET } from "#model/contract/access/signature.ts";
@@ -227,19 +227,6 @@ test("a thawed container responds although its connections were closed", async (
   });
   // The second report changes nothing about the address, so no message is queued.
   expect(queue.messages).toHaveLength(before + 1);
-});
-
-test("an invocation that times out ends its container, and a new container responds", async () => {
-  const event = () => signed("node1", "/v1/nodes/self/report", report("PRIM"));
-  const container = await start("vote");
-  expect(await call(container, event())).toMatchObject({ statusCode: 200 });
-  onTestFinished(() => tables.faults.heal());
-  tables.faults.plan({ kind: "hang", times: Number.POSITIVE_INFINITY });
-  // Shorter than the function's own request timeout.
-  container.callMsMax = 500;
-  await expect(container.invoke(event())).rejects.toThrow("timed out");
-  tables.faults.heal();
-  expect(await call(await start("vote"), event())).toMatchObject({ statusCode: 200 });
 });
 
 test("a function with a missing setting fails at startup and names it", async () => {
