@@ -29,7 +29,10 @@ const run = { options, history, commit };
 
 /** Puts a slice of the rotation before the core, which starts the longest jobs of a stage first. */
 function withSlice(core: readonly Job[]): readonly Job[] {
-  const slices = slicesOf(core, durations);
+  // By their names, the stages also have the files whose core runs in `smoke`.
+  const names = STAGES.filter(({ suite }) => suite === "system").map(({ name }) => name);
+  const candidates = options.names.length > 0 ? core : jobsOf({ ...options, names });
+  const slices = slicesOf(candidates, durations);
   if (options.slice === 0 || slices.length === 0) return core;
   const at = (options.slice ? options.slice - 1 : Number.parseInt(commit, 16)) % slices.length;
   const slice = slices[at] ?? [];

@@ -4,7 +4,7 @@
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +12,7 @@ import { createInterface } from "node:readline";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
+import { EXTRA } from "#model/testing/length.ts";
 import { whyNoFuse } from "../../../demo/fuse-check.ts";
 import { readIfThere } from "../../lab/read-if-there.ts";
 import { lacking, whyNoChromium } from "../../setup/needs.ts";
@@ -37,6 +38,8 @@ beforeAll(async () => {
   if (!HAS_CHROMIUM || !HAS_FUSE) return;
   browser = await launch();
   folder = join(mkdtempSync(join(tmpdir(), "playground-")), "farm");
+  // PostgreSQL runs as its own user.
+  chmodSync(join(folder, ".."), 0o755);
 });
 afterEach(async () => {
   await Promise.all(children.splice(0).map((child) => waitForExit(child, "SIGTERM")));
@@ -197,10 +200,11 @@ describe.skipIf(!HAS_CHROMIUM || !HAS_FUSE)(`the playground${SKIP_NOTE}`, () => 
     TEST_MS_MAX,
   );
 
-  test(
-    "shows the emulated cloud's address following a failover",
+  test.runIf(process.getuid?.() === 0)(
+    "keeps PostgreSQL's commits, and moves an emulated cloud's address (needs root)",
+    EXTRA,
     async () => {
-      const running = startPlayground(["--cloud", "gcp"]);
+      const running = startPlayground(["--cloud", "gcp", "--module", "postgresql"]);
       const { page, context, errors } = await openPage(browser);
       try {
         await page.goto(await running.started);
@@ -210,6 +214,7 @@ describe.skipIf(!HAS_CHROMIUM || !HAS_FUSE)(`the playground${SKIP_NOTE}`, () => 
         await press(page, `Kill ${first}`);
         await waitForText(page, "cloud", `203.0.113.5 routes to ${otherThan(first)}`);
         await expectNewOrders(page);
+        expect(await page.locator("#lost").isHidden()).toBe(true);
         expect(await problemsOn(page)).toEqual([]);
         expect(errors).toEqual([]);
       } finally {
@@ -218,10 +223,9 @@ describe.skipIf(!HAS_CHROMIUM || !HAS_FUSE)(`the playground${SKIP_NOTE}`, () => 
       expect(await waitForExit(running.child, "SIGINT")).toBe(0);
       expect(leftovers()).toEqual([]);
     },
-    TEST_MS_MAX,
   );
 
-  test("exits and cleans up when interrupted during startup", async () => {
+  test("exits and cleans up when interrupted during startup", EXTRA, async () => {
     const running = startPlayground();
     // The control plane starts before the nodes, so startup is still in progress.
     await expect.poll(() => existsSync(join(folder, "control.log")), bounded).toBe(true);
@@ -229,7 +233,7 @@ describe.skipIf(!HAS_CHROMIUM || !HAS_FUSE)(`the playground${SKIP_NOTE}`, () => 
     expect(leftovers()).toEqual([]);
   });
 
-  test("reports a port conflict and suggests an option", async () => {
+  test("reports a port conflict and suggests an option", EXTRA, async () => {
     const running = startPlayground();
     const { port } = new URL(await running.started);
     const sibling = `${folder}-2`;
