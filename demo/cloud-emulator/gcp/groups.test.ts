@@ -6,7 +6,6 @@ import { HA_POLICY_GROUPS, PATHS } from "./two-machines.ts";
 
 const gcp = startForEachTest(startGcp);
 
-const instances = (path: string) => ({ instances: [{ instance: linkTo(path) }] });
 const endpoints = (path: string) => ({ networkEndpoints: [{ instance: linkTo(path) }] });
 
 // BackendServiceHAPolicyLeader: "This network endpoint cannot be detached from the NEG specified in the

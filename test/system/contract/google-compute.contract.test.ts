@@ -1,17 +1,11 @@
-/** Every Compute Engine call of the drivers, through the SDK. */
+/** How the drivers' Compute Engine calls behave through the SDK. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { linkTo, PROJECT } from "../../../demo/cloud-emulator/gcp/links.ts";
+import { PROJECT } from "../../../demo/cloud-emulator/gcp/links.ts";
 import {
   startTokenService,
   type TokenService,
 } from "../../../demo/cloud-emulator/gcp/token-service.ts";
-import {
-  GCP_STATE,
-  MACHINES,
-  PATHS,
-  SERVICES,
-  ZONES,
-} from "../../../demo/cloud-emulator/gcp/two-machines.ts";
+import { MACHINES, ZONES } from "../../../demo/cloud-emulator/gcp/two-machines.ts";
 import { startGcp } from "../../../demo/cloud-emulator/testing/start-gcp.ts";
 import type { Compute } from "../../../functions/addresses/drivers/gcp/compute.ts";
 import { ComputeRefusal } from "../../../functions/addresses/drivers/gcp/compute.ts";
@@ -35,9 +29,6 @@ afterEach(async () => {
 });
 
 const NEVER_ABORTED = new AbortController().signal;
-const { aliases, accessConfig, subnetwork } = GCP_STATE.instances[PATHS.node1] ?? {};
-const { groups, policy } = GCP_STATE.backendServices[SERVICES.led] ?? {};
-const instance = linkTo(PATHS.node2);
 
 function openCompute(): Compute {
   const target = { project: PROJECT, endpoint: gcp.server.endpoint };

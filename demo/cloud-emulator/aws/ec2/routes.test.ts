@@ -10,7 +10,7 @@ import { INTERFACES, MACHINES, OVERLAY_IP, ROUTE_TABLES } from "../two-machines.
 
 const aws = startForEachTest(startAws);
 
-const [TABLE, OTHER_TABLE] = ROUTE_TABLES;
+const [TABLE] = ROUTE_TABLES;
 const route = (address: string, node: "node1" | "node2") => ({
   RouteTableId: TABLE,
   DestinationCidrBlock: `${address}/32`,
