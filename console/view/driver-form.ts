@@ -1,4 +1,5 @@
 /** Derives an address driver's form from the JSON Schema of its settings. Pure. */
+import type { AddressPreflight } from "#model/contract/cluster/address-drivers.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { needsVip } from "#model/states/address-gap.ts";
 import { capitalized } from "./form-text.ts";
@@ -129,11 +130,11 @@ function objectAt(root: Settings, path: readonly string[]): Settings {
   }, root);
 }
 
-/** Empty fields are left out, and so is a module without any value. Fails with a field's id. */
+/** Empty fields are left out, and so is a module without any value. Fails with a field. */
 export function driverSettings(
   fields: readonly Field[],
   texts: FieldTexts,
-): Result<Settings, string> {
+): Result<Settings, Field> {
   const settings: Settings = { modules: {} };
   for (const field of fields) {
     const { id, path } = field;
@@ -144,19 +145,16 @@ export function driverSettings(
     try {
       objectAt(settings, path.slice(0, -1))[path.at(-1) ?? ""] = parseText(field, text);
     } catch {
-      return err(id);
+      return err(field);
     }
   }
   return ok(settings);
 }
 
 /** The message of the first problem that names this field or one of its items. */
-export function problemAt(
-  { id }: Field,
-  problems: readonly { text: string }[],
-): string | undefined {
-  const prefix = `addressSettings.${id}`;
-  return problems
-    .find(({ text }) => text.startsWith(prefix) && /^[.:]/.test(text.slice(prefix.length)))
-    ?.text.replace(/^\S+: /, "");
-}
+export const problemAt = (
+  { path }: Field,
+  problems: AddressPreflight["problems"],
+): string | undefined =>
+  problems.find(({ setting }) => path.every((name, index) => setting?.path[index] === name))
+    ?.setting?.message;

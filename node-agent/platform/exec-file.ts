@@ -21,6 +21,12 @@ type ProgramResult = {
   readonly stderr: string;
 };
 
+export class ProgramTimeout extends Error {
+  constructor(program: string) {
+    super(`${program} timed out`);
+  }
+}
+
 /** Runs a program with empty input. Never rejects. */
 export function runProgram(
   program: string,

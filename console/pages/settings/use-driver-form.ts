@@ -12,6 +12,7 @@ import { useRequest } from "../../shell/use-request.ts";
 import {
   driverFields,
   driverSettings,
+  type Field,
   type FieldTexts,
   storedText,
   suggestedText,
@@ -77,8 +78,14 @@ export function useDriverForm(state: ClusterState, drivers: AddressDrivers["driv
   };
 }
 
-const invalidJson = (id: string): AddressPreflight => ({
-  problems: [{ text: `addressSettings.${id}: invalid JSON`, remedy: "" }],
+const invalidJson = ({ id, path }: Field): AddressPreflight => ({
+  problems: [
+    {
+      text: `addressSettings.${id}: invalid JSON`,
+      remedy: "",
+      setting: { path: [...path], message: "invalid JSON" },
+    },
+  ],
   findings: [],
   permissions: null,
 });

@@ -46,6 +46,7 @@ interface CloudDriver {
 export interface SettingsProblem {
   readonly text: string;
   readonly remedy: string;
+  readonly setting?: { readonly path: string[]; readonly message: string };
 }
 
 const cloud = <T>(
@@ -147,10 +148,9 @@ export const findCloudDriver = (kind: string): CloudDriver | null =>
   Object.hasOwn(CLOUD_DRIVERS, kind) ? (CLOUD_DRIVERS[kind] ?? null) : null;
 
 const issuesOf = (schema: z.ZodMiniType, settings: unknown): readonly SettingsProblem[] =>
-  (schema.safeParse(settings).error?.issues ?? []).map((issue) => ({
-    text: textOf(issue),
-    remedy: SEE_DOCS,
-  }));
+  (schema.safeParse(settings).error?.issues ?? []).map((issue) =>
+    problemOfSetting(issue.path.map(String), messageOf(issue), SEE_DOCS),
+  );
 
 /** The cloud permissions that the control plane needs for a cluster; null if there are none. */
 export function permissionsOf(settings: ClusterSettings): Record<string, unknown> | null {
@@ -221,17 +221,21 @@ function problemsOfNodes(
       text: `addressSettings.nodes lacks ${node}: the virtual IP cannot move to that node`,
       remedy: `add an entry for ${node}`,
     })),
-    ...unknown.map((name) => ({
-      text: `addressSettings.nodes.${name}: the cluster has no such node`,
-      remedy: nodes.length === 0 ? "add the node first" : `use one of: ${nodes.join(", ")}`,
-    })),
+    ...unknown.map((name) =>
+      problemOfSetting(
+        ["nodes", name],
+        "the cluster has no such node",
+        nodes.length === 0 ? "add the node first" : `use one of: ${nodes.join(", ")}`,
+      ),
+    ),
   ];
 }
 
-function textOf(issue: z.core.$ZodIssue): string {
-  const path = ["addressSettings", ...issue.path].join(".");
-  if (issue.code === "unrecognized_keys") {
-    return `${path}: unknown setting ${issue.keys.join(", ")}`;
-  }
-  return `${path}: ${issue.message}`;
-}
+const problemOfSetting = (path: string[], message: string, remedy: string): SettingsProblem => ({
+  text: `${["addressSettings", ...path].join(".")}: ${message}`,
+  remedy,
+  setting: { path, message },
+});
+
+const messageOf = (issue: z.core.$ZodIssue): string =>
+  issue.code === "unrecognized_keys" ? `unknown setting ${issue.keys.join(", ")}` : issue.message;

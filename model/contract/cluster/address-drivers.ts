@@ -23,7 +23,14 @@ export type AddressProposal = z.infer<typeof AddressProposal>;
 
 export const AddressPreflight = z.object({
   /** Invalid settings. If there are any, the cloud was not contacted. */
-  problems: z.array(z.object({ text: z.string(), remedy: Sentence })),
+  problems: z.array(
+    z.object({
+      text: z.string(),
+      remedy: Sentence,
+      /** The parts of `text`, if the problem concerns one setting. */
+      setting: z.optional(z.object({ path: z.array(z.string()), message: z.string() })),
+    }),
+  ),
   findings: z.array(PreflightFinding),
   /** The policy or role that these settings need. */
   permissions: z.nullable(z.record(z.string(), z.unknown())),

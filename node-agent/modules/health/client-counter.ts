@@ -99,14 +99,14 @@ export function nftClientCounter(
       countedScope = scope;
       const script = `${deletion}\n${table} {${rulesOf(ports, scope, isFarm)}\n}`;
       const loaded = await runTool("nft", [script]);
-      return loaded.ok ? null : loaded.error;
+      return loaded.ok ? null : loaded.error.message;
     },
     async read(isOpenLocally) {
       const [listing, sockets] = await Promise.all([
         runTool("nft", [`list ${table}`]),
         readServiceSockets(ports, countedScope, isOpenLocally),
       ]);
-      if (!listing.ok) return listing;
+      if (!listing.ok) return err(listing.error.message);
       if (!listing.value.includes("counter packets"))
         return err(`another program flushed the nftables ${table}`);
       return sockets.ok ? ok({ ...trafficIn(listing.value), ...sockets.value }) : sockets;

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, openSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { ProgramTimeout } from "../../platform/exec-file.ts";
 import { O_PATH } from "../../platform/linux/file.ts";
 import { POLLIN, PollSet } from "../../platform/linux/poll.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
@@ -54,7 +55,7 @@ async function runClient(mountFd: number, directory: string): Promise<void> {
     output += data.toString();
   });
   const [code, signal] = await once(client, "close").catch((cause: unknown) => {
-    throw client.killed ? new Error("file operations timed out") : cause;
+    throw client.killed ? new ProgramTimeout("file operations") : cause;
   });
   if (code !== 0) throw new Error(/^\w*Error: (.*)/m.exec(output)?.[1] ?? `exit ${signal ?? code}`);
 }

@@ -1,8 +1,10 @@
 /** The results of a node's self-test, as lines of `node check` and as problems for doctor. */
+
 import * as z from "zod/mini";
 import { newProblem, type Problem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { type Check, failed, passed, warning } from "../../cluster/checks/check.ts";
+import { ProgramTimeout } from "../../platform/exec-file.ts";
 
 export const SelfTestResult = z.object({
   step: z.enum(["Unit", "Address", "PortRules", "FarmRules", "Mount"]),
@@ -40,7 +42,7 @@ const ERROR_LENGTH_MAX = 400;
 /** A timeout may only mean that the machine is busy, so it is not a failure. */
 export function resultOfError(step: Step, cause: unknown): SelfTestResult {
   const error = describeError(cause).slice(0, ERROR_LENGTH_MAX);
-  return { step, outcome: error.endsWith("timed out") ? "unknown" : "failed", error };
+  return { step, outcome: cause instanceof ProgramTimeout ? "unknown" : "failed", error };
 }
 
 export function checkOf({ step, outcome, error }: SelfTestResult): Check {

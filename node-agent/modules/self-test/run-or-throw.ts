@@ -4,5 +4,6 @@ import { runTool } from "../vip/network-tool.ts";
 export async function runOrThrow(program: string, ...args: readonly string[]): Promise<string> {
   const result = await runTool(program, args);
   if (result.ok) return result.value;
-  throw new Error(result.error.startsWith(program) ? result.error : `${program}: ${result.error}`);
+  const { message } = result.error;
+  throw message.startsWith(program) ? result.error : new Error(`${program}: ${message}`);
 }

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { ProgramTimeout } from "../../platform/exec-file.ts";
 import { systemctl, systemdRun } from "../../platform/systemd/tools.ts";
 import type { Systemd } from "../../platform/systemd/unit-control.ts";
 import { readUnitStatus } from "../../platform/systemd/unit-properties.ts";
@@ -56,9 +57,8 @@ async function waitForState(unit: string, expected: string): Promise<void> {
     const { state } = await readUnitStatus(unit);
     if (state === expected) return;
     if (performance.now() > deadlineMs) {
-      throw new Error(
-        state === "" ? "systemctl timed out" : `${unit} is ${state}, not ${expected}`,
-      );
+      if (state === "") throw new ProgramTimeout("systemctl");
+      throw new Error(`${unit} is ${state}, not ${expected}`);
     }
     await sleep(POLL_MS);
   }

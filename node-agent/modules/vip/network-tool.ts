@@ -1,5 +1,5 @@
 import { err, ok, type Result } from "#model/shared/result.ts";
-import { runProgram } from "../../platform/exec-file.ts";
+import { ProgramTimeout, runProgram } from "../../platform/exec-file.ts";
 
 const RUN_MS_MAX = 5_000;
 const ERROR_LENGTH_MAX = 300;
@@ -11,11 +11,11 @@ const ERROR_LENGTH_MAX = 300;
 export async function runTool(
   program: string,
   args: readonly string[],
-): Promise<Result<string, string>> {
+): Promise<Result<string, Error>> {
   const options = { timeout: RUN_MS_MAX, env: { ...process.env, LC_ALL: "C" } };
   const { error, stdout, stderr } = await runProgram(program, args, options);
   if (error === null) return ok(stdout);
-  if (error.code === "ENOENT") return err(`${program} is not installed`);
-  if (error.killed) return err(`${program} timed out`);
-  return err((stderr.split("\n")[0] || error.message).slice(0, ERROR_LENGTH_MAX));
+  if (error.code === "ENOENT") return err(new Error(`${program} is not installed`));
+  if (error.killed) return err(new ProgramTimeout(program));
+  return err(new Error((stderr.split("\n")[0] || error.message).slice(0, ERROR_LENGTH_MAX)));
 }

@@ -123,7 +123,7 @@ export class NftTables {
 
 async function nft(script: string): Promise<string | null> {
   const result = await runTool("nft", [script]);
-  return result.ok ? null : result.error;
+  return result.ok ? null : result.error.message;
 }
 
 /** Without set elements. Empty if the table does not exist; null if nft fails. */
@@ -131,5 +131,5 @@ async function listTable(table: string): Promise<string | null> {
   const result = await runTool("nft", ["--terse", `list table ${table}`]);
   // Newer versions print a set's number of elements in a comment.
   if (result.ok) return result.value.replace(/\s*# count \d+/g, "");
-  return /No such file|does not exist/.test(result.error) ? "" : null;
+  return /No such file|does not exist/.test(result.error.message) ? "" : null;
 }

@@ -1,6 +1,6 @@
 /** Runs systemd's command-line tools. */
 import { existsSync } from "node:fs";
-import { runProgram, runProgramSync } from "../exec-file.ts";
+import { ProgramTimeout, runProgram, runProgramSync } from "../exec-file.ts";
 
 const DEFAULTS = { cwd: "/", timeout: 5_000, maxBuffer: 32 * 2 ** 20 };
 const ERROR_LENGTH_MAX = 300;
@@ -26,7 +26,7 @@ export class SystemdTool {
   async output(args: readonly string[], limits: ToolLimits = {}): Promise<string> {
     const { error, stdout, stderr } = await this.run(args, limits);
     if (error === null) return stdout;
-    if (error.killed) throw new Error(`${this.#program} timed out`);
+    if (error.killed) throw new ProgramTimeout(this.#program);
     const reason = (stderr.trim() || error.message.trim()).replaceAll("\n", " ");
     throw new Error(`${this.#program}: ${reason.slice(0, ERROR_LENGTH_MAX)}`);
   }

@@ -1,12 +1,13 @@
 import { expect, test } from "vitest";
 import { checkOf, resultOfError, type SelfTestResult } from "../../modules/self-test/results.ts";
+import { ProgramTimeout } from "../../platform/exec-file.ts";
 import { ProblemList } from "../../platform/reports/problem-list.ts";
 import type { SelfTestRecord } from "./self-test.ts";
 import { SelfTestWatch } from "./self-test-watch.ts";
 
 const PASSED: SelfTestResult = { step: "PortRules", outcome: "passed" };
 const FAILED = resultOfError("PortRules", new Error("nft: Operation not supported"));
-const TIMED_OUT = resultOfError("PortRules", new Error("nft timed out"));
+const TIMED_OUT = resultOfError("PortRules", new ProgramTimeout("nft"));
 
 class TestNode {
   system = "old";

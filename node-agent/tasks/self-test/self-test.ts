@@ -1,11 +1,12 @@
 /** Runs the self-test in a process of its own, and keeps the last results in the state directory. */
+
 import { readFile, stat, writeFile } from "node:fs/promises";
 import { release, version } from "node:os";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { PROGRAM_FOLDERS, withSystemPath } from "../../cluster/checks/machine-checks.ts";
 import { resultOfError, SelfTestResult, STEPS } from "../../modules/self-test/results.ts";
-import { runProgram } from "../../platform/exec-file.ts";
+import { ProgramTimeout, runProgram } from "../../platform/exec-file.ts";
 import { host } from "../../platform/host.ts";
 import { hasSystemd } from "../../platform/systemd/tools.ts";
 
@@ -63,6 +64,6 @@ async function runSelfTestProgram(stateDirectory: string): Promise<string> {
     options,
   );
   if (error === null) return stdout;
-  if (error.killed) throw new Error("the self-test timed out");
+  if (error.killed) throw new ProgramTimeout("the self-test");
   throw new Error(/^\w*Error.*/m.exec(stderr)?.[0] ?? error.signal ?? error.message);
 }

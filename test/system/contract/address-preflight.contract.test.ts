@@ -35,7 +35,12 @@ test("the preflight needs a global admin and valid settings, and stores nothing"
   const local = await server.key("local", { prod: "admin" });
   expect((await server.asUser(local, "POST", PATH, proposal(INTERFACES.node2))).status).toBe(403);
   expect(await check("eth0")).toMatchObject({
-    problems: [{ text: expect.stringContaining("addressSettings.nodes.node2.interface: ") }],
+    problems: [
+      {
+        text: expect.stringContaining("addressSettings.nodes.node2.interface: "),
+        setting: { path: ["nodes", "node2", "interface"] },
+      },
+    ],
     findings: [],
   });
   await expect.poll(() => outcomes(INTERFACES.node2), { timeout: 40_000 }).toContain("green");

@@ -6,7 +6,10 @@ import type { PeerAddress } from "../../../storage/engine-port.ts";
 import type { DataPlaneEvent } from "./data-plane.ts";
 import { RESYNC_STALLED, ResyncStall } from "./resync-stall.ts";
 
-/** The engine has already retried these for several seconds before it reports them. */
+/**
+ * The engine has already retried these for several seconds before it reports them. They are matched
+ * as text because a data process of 0.4.0, which outlives an agent upgrade, reports no code.
+ */
 const CONNECT_ERROR = /timed out|ETIMEDOUT|ECONNREFUSED|E(HOST|NET)UNREACH/;
 
 /**
