@@ -1,18 +1,22 @@
 /** The checks of `cluster create --cloud`, against the emulated accounts' catalog on a loopback port. */
+
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
+import { DescribeAutoScalingGroupsCommand } from "@aws-sdk/client-auto-scaling";
 import { serve } from "@hono/node-server";
 import { Hono } from "hono";
-import { beforeAll, expect, test, vi } from "vitest";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { inspect as aws } from "../command/cloud/checks/aws.ts";
 import { inspect as azure } from "../command/cloud/checks/azure.ts";
 import { Findings } from "../command/cloud/checks/findings.ts";
 import { inspect as gcp } from "../command/cloud/checks/gcp.ts";
 import { choose, templateModule } from "../command/cloud/choices.ts";
 import { discardStack, hasStack } from "../command/cloud/first-stack.ts";
+import { AwsClients } from "../command/cloud/operate/aws-clients.ts";
 import type { CloudOptions } from "../command/cloud/options.ts";
 import { chooseSettings, defaultSettings } from "../command/cloud/settings.ts";
 import type { Session } from "../command/shared/session.ts";
+import type { Terminal } from "../command/shared/terminal.ts";
 import {
   awsQuota,
   awsXml,
@@ -59,6 +63,7 @@ const AWS: Actions = {
       { volumeId: "root", createTime: "2026-02-01T00:01:00Z" },
     ],
   }),
+  DescribeAutoScalingGroups: () => ({ DescribeAutoScalingGroupsResult: {} }),
   DeleteVolume: ({ VolumeId }) => ({ count: deleted.push(VolumeId) }),
   DeleteStack: ({ StackName }) => ({ count: deleted.push(StackName) }),
 };
@@ -212,4 +217,21 @@ test("only a rolled-back creation is discarded, with the root disks that it crea
     true,
   ]);
   expect(deleted).toEqual(["root", "mirrorfarm-cluster-shop"]);
+});
+
+test.each([
+  ["AUTOSCALING", "SERVICEQUOTAS"],
+  ["AUTO_SCALING", "SERVICE_QUOTAS"],
+])("AWS_ENDPOINT_URL_%s and _%s override the general endpoint", async (...services) => {
+  const expected = await check("aws", {});
+  const url = environment["AWS_ENDPOINT_URL"];
+  vi.stubEnv("AWS_ENDPOINT_URL", `${url}missing`);
+  for (const service of ["EC2", ...services]) {
+    vi.stubEnv(`AWS_ENDPOINT_URL_${service}`, url);
+    onTestFinished(() => void vi.stubEnv(`AWS_ENDPOINT_URL_${service}`, undefined));
+  }
+  onTestFinished(() => void vi.stubEnv("AWS_ENDPOINT_URL", url));
+  expect.soft(await check("aws", {})).toEqual(expected);
+  const { autoScaling } = new AwsClients({} as Terminal, REGION);
+  await autoScaling.send(new DescribeAutoScalingGroupsCommand());
 });

@@ -12,7 +12,7 @@ import {
   paginateDescribeInstances,
 } from "@aws-sdk/client-ec2";
 import { GetServiceQuotaCommand, ServiceQuotasClient } from "@aws-sdk/client-service-quotas";
-import { requestHandler } from "../aws-sdk.ts";
+import { legacyEndpoint, requestHandler } from "../aws-sdk.ts";
 import type { Placement } from "../choices.ts";
 import { placeInVpc, type VpcFacts } from "./aws-network.ts";
 import {
@@ -100,7 +100,11 @@ async function checkQuotas(
   { choices, settings }: Subject,
   findings: Findings,
 ): Promise<void> {
-  const quotas = new ServiceQuotasClient({ region: choices.region, requestHandler });
+  const quotas = new ServiceQuotasClient({
+    region: choices.region,
+    requestHandler,
+    ...legacyEndpoint("SERVICEQUOTAS"),
+  });
   const limitOf = async (ServiceCode: string, QuotaCode: string): Promise<number> => {
     const { Quota } = await quotas.send(new GetServiceQuotaCommand({ ServiceCode, QuotaCode }));
     if (Quota?.Value === undefined) throw new Error("AWS reports no value");

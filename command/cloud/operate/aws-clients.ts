@@ -1,4 +1,5 @@
 /** The AWS clients of the cluster commands. All their requests are safe to repeat. */
+
 import { AutoScalingClient } from "@aws-sdk/client-auto-scaling";
 import { CloudFormationClient } from "@aws-sdk/client-cloudformation";
 import { EC2Client } from "@aws-sdk/client-ec2";
@@ -8,7 +9,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import { pause } from "../../shared/pause.ts";
 import type { Terminal } from "../../shared/terminal.ts";
-import { requestHandler } from "../aws-sdk.ts";
+import { legacyEndpoint, requestHandler } from "../aws-sdk.ts";
 
 const ATTEMPTS = 4;
 const POLL_MS = 2_000;
@@ -36,7 +37,7 @@ export class AwsClients {
     const settings = { region, requestHandler, retryStrategy };
     this.ec2 = new EC2Client(settings);
     this.ec2.middlewareStack.add(reportAs("ec2"));
-    this.autoScaling = new AutoScalingClient(settings);
+    this.autoScaling = new AutoScalingClient({ ...settings, ...legacyEndpoint("AUTOSCALING") });
     this.autoScaling.middlewareStack.add(reportAs("autoscaling"));
     this.cloudFormation = new CloudFormationClient(settings);
     this.cloudFormation.middlewareStack.add(reportAs("cloudformation"));
