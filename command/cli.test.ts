@@ -1,16 +1,16 @@
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import type { ModuleReport, NodeReport } from "#model/contract/agent/report.ts";
 import { ARCHIVE_BYTES_MAX, PIECE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
+import { serverForFile } from "../functions/testing/server-for-file.ts";
 import { report, usage } from "../functions/testing/test-report.ts";
-import { TestServer } from "../functions/testing/test-server.ts";
 import { ControlPlaneClient } from "../node-agent/cluster/control-plane/client.ts";
 import { loadIdentity } from "../node-agent/cluster/identity/identity-store.ts";
+import { folderForFile, folderForTest } from "../test/setup/temporary-folder.ts";
 import { writeModuleFile } from "./testing/module-file.ts";
 import { runCli } from "./testing/run-cli.ts";
 
@@ -22,8 +22,7 @@ const USERCONFIG = `<safe>
   <rfs><replicated dir="/srv/shop"/></rfs>
 </service></safe>`;
 
-let server: TestServer;
-let folder: string;
+const folder = folderForFile("mirrorfarm-cli-");
 let archive: string;
 let state: (nodeId: string) => string;
 const clients: ControlPlaneClient[] = [];
@@ -57,17 +56,14 @@ function withModule(base: NodeReport, change: Partial<ModuleReport>): NodeReport
   return { ...base, modules: base.modules.map((module) => ({ ...module, ...change })) };
 }
 
+const server = await serverForFile();
 beforeAll(async () => {
-  server = await TestServer.start();
-  folder = mkdtempSync(join(tmpdir(), "mirrorfarm-cli-"));
   state = (nodeId) => join(folder, nodeId);
   archive = join(folder, "shop.safe");
   await writeModuleFile(archive, USERCONFIG);
 });
-afterAll(async () => {
+afterAll(() => {
   for (const client of clients) client.close();
-  await server.stop();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 describe("first steps, in sequence", () => {
@@ -329,7 +325,7 @@ describe("--local", () => {
   const requests: string[] = [];
   const bodies: unknown[] = [];
   beforeEach(async () => {
-    directory = mkdtempSync(join(tmpdir(), "mirrorfarm-agent-"));
+    directory = folderForTest("mirrorfarm-agent-");
     agent = createServer((incoming, response) => {
       requests.push(`${incoming.method} ${incoming.url}`);
       incoming.on("data", (bytes) => bodies.push(JSON.parse(String(bytes))));
@@ -341,7 +337,6 @@ describe("--local", () => {
   });
   afterEach(async () => {
     await new Promise((resolve) => agent.close(resolve));
-    rmSync(directory, { recursive: true });
   });
 
   test("doctor checks this node, and is inconclusive at best", async () => {

@@ -2,6 +2,7 @@
  * Runs every option of every command and checks its effect on the requests or the output. A recorder
  * in front of a real control plane stands in for the nodes, the identity provider and the cloud.
  */
+
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
@@ -12,9 +13,10 @@ import type { Command } from "commander";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { SHOP_PLAN } from "#model/testing/protection-plan.ts";
+import { serverForFile } from "../functions/testing/server-for-file.ts";
 import { TestNode } from "../functions/testing/test-node.ts";
 import { report } from "../functions/testing/test-report.ts";
-import { call, TestServer } from "../functions/testing/test-server.ts";
+import { call } from "../functions/testing/test-server.ts";
 import { buildProgram, run } from "./command-tree.ts";
 import type { RunPorts } from "./shared/session.ts";
 import { writeModuleFile } from "./testing/module-file.ts";
@@ -449,8 +451,6 @@ const STUBS: readonly (readonly [RegExp, (body: string) => unknown])[] = [
   [/\/computeMetadata\//, () => `${"a".repeat(40)}.b.c`],
 ];
 
-let server: TestServer;
-let node: TestNode;
 let transcript = "";
 const variables = new Map<string, string>();
 const recorder = createServer((request, response) => void record(request, response));
@@ -499,9 +499,9 @@ function ports(isInterrupted: boolean): RunPorts {
   };
 }
 
+const server = await serverForFile();
+const node = await TestNode.enrolled(server, "node1");
 beforeAll(async () => {
-  server = await TestServer.start();
-  node = await TestNode.enrolled(server, "node1");
   const port = await listenOnLoopback(recorder);
   await once(agent.listen(join(server.folder, "agent.sock")), "listening");
   writeFileSync(join(server.folder, "values"), "ports=8080");
@@ -518,10 +518,9 @@ beforeAll(async () => {
     .set("AGENTS", server.served.agentUrl)
     .set("CA", server.served.caFingerprint);
 });
-afterAll(async () => {
+afterAll(() => {
   recorder.close();
   agent.close();
-  await server.stop();
 });
 
 for (const [line, status, ...expected] of CASES) {

@@ -1,14 +1,14 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { afterAll, expect, test } from "vitest";
+import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { NEWER_RESPONSES } from "#model/testing/newer-release.ts";
 import { run } from "./command-tree.ts";
 import { processTerminal } from "./shared/terminal.ts";
 
 const server = createServer(({ url = "" }, response) =>
   response.end(JSON.stringify(NEWER_RESPONSES[url])),
-).listen(0, "127.0.0.1");
+);
 await once(server, "listening");
 afterAll(() => void server.close());
 
@@ -24,7 +24,7 @@ test.each([
   const status = await run(line.split(" "), {
     terminal: { ...processTerminal(new AbortController().signal), out: print, err: print },
     environment: {
-      MIRRORFARM_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      MIRRORFARM_URL: `http://127.0.0.1:${await listenOnLoopback(server)}`,
       MIRRORFARM_SECRET: "secret",
       MIRRORFARM_CLUSTER: "prod",
     },

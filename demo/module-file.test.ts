@@ -1,19 +1,15 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
+import { folderForFile } from "../test/setup/temporary-folder.ts";
 import { readModuleFile } from "./module-file.ts";
 import { TcpMonitor } from "./tcp-monitor.ts";
 
-let folder = "";
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), "module-file-"));
-});
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const folder = folderForFile("module-file-");
 
 const GOOD = `<safe>
   <service mode="mirror">

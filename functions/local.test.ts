@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { get } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
+import { folderForTest } from "../test/setup/temporary-folder.ts";
 import { call } from "./testing/test-server.ts";
 
 const PROGRAM = join(import.meta.dirname, "local.ts");
@@ -19,11 +19,10 @@ const Started = z.object({
 let folder = "";
 const children: ChildProcess[] = [];
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "local-"));
+  folder = folderForTest("local-");
 });
 afterEach(() => {
   for (const child of children.splice(0)) child.kill("SIGKILL");
-  rmSync(folder, { recursive: true, force: true });
 });
 
 function run(...args: string[]): ChildProcess {

@@ -2,18 +2,14 @@ import { execFile } from "node:child_process";
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { TestServer } from "../../functions/testing/test-server.ts";
+import { describe, expect, test } from "vitest";
+import { serverForFile } from "../../functions/testing/server-for-file.ts";
 import type { Environment } from "../shared/context.ts";
 import { runCli } from "../testing/run-cli.ts";
 
 /** Accounts, keys and the audit log by the command line, against a real control plane. */
 
-let server: TestServer;
-beforeAll(async () => {
-  server = await TestServer.start();
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
 
 const cli = (args: readonly string[], options: { environment?: Environment; input?: string }) =>
   runCli(args, { HOME: server.folder, ...options.environment }, { input: options.input ?? "" });

@@ -1,13 +1,14 @@
 /** Rollouts and `status --all` across clusters, as users with different grants. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { SECRET, serveAgents } from "../../functions/testing/serve-agents.ts";
 import { shopArchive, TestAgents } from "../../functions/testing/test-agents.ts";
+import { folderForFile } from "../../test/setup/temporary-folder.ts";
 import { runCli } from "../testing/run-cli.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "rollout-"));
+const folder = folderForFile("rollout-");
 const file = join(folder, "shop.safe");
 writeFileSync(file, await shopArchive("new"));
 const agents = new TestAgents();
@@ -15,10 +16,7 @@ await agents.addSite("a", "vip=10.0.0.1");
 await agents.addSite("b", "vip=10.0.0.2");
 const listener = await serveAgents(agents, folder);
 
-afterAll(async () => {
-  await listener.close();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => listener.close());
 
 const cli = (line: string, secret = SECRET) =>
   runCli(line.split(" "), {

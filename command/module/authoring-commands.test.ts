@@ -1,12 +1,12 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { moduleSecrets, whyWithheld } from "#model/diagnostics/module-secrets.ts";
 import { loadModule } from "#model/module-file/load-module.ts";
+import { serverForFile } from "../../functions/testing/server-for-file.ts";
 import { TestNode } from "../../functions/testing/test-node.ts";
 import { report } from "../../functions/testing/test-report.ts";
-import { TestServer } from "../../functions/testing/test-server.ts";
 import { scriptEnvironment } from "../../node-agent/modules/scripts/script-environment.ts";
 import { Api } from "../shared/api.ts";
 import { runCli } from "../testing/run-cli.ts";
@@ -14,11 +14,7 @@ import { unpack } from "./module-authoring.ts";
 import { listTemplates } from "./module-templates.ts";
 
 const { signal } = new AbortController();
-let server: TestServer;
-beforeAll(async () => {
-  server = await TestServer.start();
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
 
 /** Runs `mirrorfarm module LINE`, where ~ is a scratch folder, and returns all output. */
 async function cli(line: string, status = 0, ...words: string[]): Promise<string> {

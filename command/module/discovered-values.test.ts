@@ -1,22 +1,17 @@
 import { gzipSync } from "node:zlib";
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { NodeCommands } from "#model/contract/agent/commands.ts";
 import { ModuleSource } from "#model/contract/cluster/drafts.ts";
 import type { Installation } from "#model/contract/protect/installations.ts";
+import { serverForFile } from "../../functions/testing/server-for-file.ts";
 import { TestNode } from "../../functions/testing/test-node.ts";
 import { report } from "../../functions/testing/test-report.ts";
-import { TestServer } from "../../functions/testing/test-server.ts";
 import { Api } from "../shared/api.ts";
 import { runCli } from "../testing/run-cli.ts";
 
 const MODULES = "/v1/clusters/prod/modules";
-let server: TestServer;
-let nodes: TestNode[];
-beforeAll(async () => {
-  server = await TestServer.start();
-  nodes = [await TestNode.enrolled(server, "node1"), await TestNode.enrolled(server, "node2")];
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
+const nodes = [await TestNode.enrolled(server, "node1"), await TestNode.enrolled(server, "node2")];
 
 const debian = (version: number, port = 5432, isRunning = true): Installation => ({
   isRunning,

@@ -1,17 +1,15 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { TestServer } from "../../functions/testing/test-server.ts";
+import { beforeAll, expect, test } from "vitest";
+import { serverForFile } from "../../functions/testing/server-for-file.ts";
 import { runCli } from "../testing/run-cli.ts";
 
-let server: TestServer;
+const server = await serverForFile();
 beforeAll(async () => {
-  server = await TestServer.start();
   await cli("cluster create acme node1=10.0.0.11 node2=2001:db8:0::12", 0);
   mkdirSync(join(server.folder, "broken/conf"), { recursive: true });
   writeFileSync(join(server.folder, "broken/conf/userconfig.xml"), "<safe>");
 });
-afterAll(() => server.stop());
 
 /** Runs `mirrorfarm LINE`, where ~ is a scratch folder, and returns all output. */
 async function cli(line: string, status: number): Promise<string> {

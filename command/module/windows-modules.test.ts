@@ -1,21 +1,20 @@
 /** Windows modules in `validate` and `install`, with node1 on Windows and node2 on Linux. */
+
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
+import { serverForFile } from "../../functions/testing/server-for-file.ts";
 import { TestNode } from "../../functions/testing/test-node.ts";
 import { report } from "../../functions/testing/test-report.ts";
-import { TestServer } from "../../functions/testing/test-server.ts";
 import { runCli } from "../testing/run-cli.ts";
 
-let server: TestServer;
+const server = await serverForFile();
 beforeAll(async () => {
-  server = await TestServer.start();
   for (const [name, system] of Object.entries({ node1: "windows", node2: undefined })) {
     const node = await TestNode.enrolled(server, name);
     await node.call("POST", "/v1/nodes/self/report", { ...report("STOP"), modules: [], system });
   }
 });
-afterAll(() => server.stop());
 
 /** The exit code, followed by all output. */
 async function cli(line: string): Promise<string> {

@@ -1,6 +1,6 @@
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
+import { serverForFile } from "../../functions/testing/server-for-file.ts";
 import { TestNode } from "../../functions/testing/test-node.ts";
-import { TestServer } from "../../functions/testing/test-server.ts";
 import {
   LOOPBACK,
   WEBHOOK_SECRET,
@@ -8,16 +8,9 @@ import {
 } from "../../functions/testing/webhook-receiver.ts";
 import { runCli } from "../testing/run-cli.ts";
 
-let server: TestServer;
-let receiver: WebhookReceiver;
-beforeAll(async () => {
-  server = await TestServer.start({ alertAllow: LOOPBACK });
-  receiver = await WebhookReceiver.start();
-});
-afterAll(async () => {
-  await server.stop();
-  receiver.stop();
-});
+const server = await serverForFile({ alertAllow: LOOPBACK });
+const receiver = await WebhookReceiver.start();
+afterAll(() => receiver.stop());
 
 /** The exit status, then all output. */
 async function cli(line: string, input = ""): Promise<string> {

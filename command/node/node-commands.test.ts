@@ -1,13 +1,9 @@
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { TestServer } from "../../functions/testing/test-server.ts";
+import { expect, test } from "vitest";
+import { serverForFile } from "../../functions/testing/server-for-file.ts";
 import { runCli } from "../testing/run-cli.ts";
 
-let server: TestServer;
-beforeAll(async () => {
-  server = await TestServer.start();
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
 
 async function cli(line: string) {
   const environment = { MIRRORFARM_URL: server.served.url, HOME: server.folder };

@@ -1,16 +1,14 @@
-import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
-import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import * as z from "zod/mini";
+import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { EXIT } from "./exit.ts";
 import { callJson, type HttpRequest } from "./http-json.ts";
 
 async function failureOf(listener: RequestListener, request: Partial<HttpRequest>) {
-  const server = createServer(listener).listen(0, "127.0.0.1");
+  const server = createServer(listener);
   onTestFinished(() => void server.close().closeAllConnections());
-  await once(server, "listening");
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = `http://127.0.0.1:${await listenOnLoopback(server)}`;
   const full = { method: "POST", path: "/v1/keys", timeoutMs: 10_000, ...request };
   return await callJson({ kind: "http", url, secret: "s" }, full, z.object({})).catch(
     (error: unknown) => error,

@@ -1,7 +1,6 @@
-import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
+import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { Api } from "./api.ts";
 import { type FailedAttempt, retryDelayMs } from "./retry.ts";
 
@@ -18,10 +17,9 @@ test.each([
   const server = createServer((request, response) => {
     keys.push(request.headers["idempotency-key"]);
     response.writeHead(keys.length === 1 ? status : 200).end("{}");
-  }).listen(0, "127.0.0.1");
+  });
   onTestFinished(() => void server.close());
-  await once(server, "listening");
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = `http://127.0.0.1:${await listenOnLoopback(server)}`;
   const api = new Api({ url, secret: "s", cluster: null }, new AbortController().signal);
   const [outcome] = await Promise.allSettled([api.send(method, path, undefined)]);
   expect(outcome.status).toBe(count === 2 ? "fulfilled" : "rejected");
@@ -46,10 +44,9 @@ test("retries are bounded, follow Retry-After and skip the control plane's own l
 test("lasting throttling is reported as an overload", async () => {
   const server = createServer((_, response) =>
     response.writeHead(429, { "retry-after": "3600" }).end(),
-  ).listen(0, "127.0.0.1");
+  );
   onTestFinished(() => void server.close());
-  await once(server, "listening");
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = `http://127.0.0.1:${await listenOnLoopback(server)}`;
   const api = new Api({ url, secret: "s", cluster: null }, new AbortController().signal);
   await expect(api.send("GET", "/v1/clusters", undefined)).rejects.toThrow("overloaded");
 });

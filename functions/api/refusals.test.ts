@@ -1,15 +1,13 @@
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { KeyList } from "#model/contract/access/users.ts";
 import { failure } from "#model/contract/errors.ts";
-import { call, TestServer } from "../testing/test-server.ts";
+import { serverForFile } from "../testing/server-for-file.ts";
+import { call } from "../testing/test-server.ts";
 import { REFUSAL_LINES_MAX, RefusalLog } from "./http/refusal-log.ts";
 
-let server: TestServer;
 let log = "";
 
-beforeAll(async () => {
-  server = await TestServer.start();
-});
+const server = await serverForFile();
 beforeEach(() => {
   log = "";
   const write = vi.spyOn(process.stderr, "write").mockImplementation((text) => {
@@ -18,7 +16,6 @@ beforeEach(() => {
   });
   return () => write.mockRestore();
 });
-afterAll(() => server.stop());
 
 const JSON_TYPE = { "content-type": "application/json" };
 const signIn = (name: string) =>

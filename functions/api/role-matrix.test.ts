@@ -2,12 +2,14 @@
  * Tests every route with every kind of caller. Routes come from the server's OpenAPI document, so
  * new ones are covered automatically.
  */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+
+import { beforeAll, describe, expect, test } from "vitest";
 import * as z from "zod/mini";
 import type { Grants } from "#model/contract/access/grants.ts";
 import { KeyList } from "#model/contract/access/users.ts";
+import { serverForFile } from "../testing/server-for-file.ts";
 import { TestNode } from "../testing/test-node.ts";
-import { type Answer, call, TestServer } from "../testing/test-server.ts";
+import { type Answer, call } from "../testing/test-server.ts";
 
 const Description = z.object({
   paths: z.record(
@@ -44,14 +46,12 @@ const GRANTS: Readonly<Record<string, Grants>> = {
 };
 const CALLERS = ["nobody", "wrong secret", "node", ...Object.keys(GRANTS)];
 
-let server: TestServer;
-let node: TestNode;
 let routes: readonly DocumentedRoute[] = [];
 const secrets = new Map<string, string>([["wrong secret", "x".repeat(43)]]);
 
+const server = await serverForFile();
+const node = await TestNode.enrolled(server, "node1");
 beforeAll(async () => {
-  server = await TestServer.start();
-  node = await TestNode.enrolled(server, "node1");
   for (const [name, grants] of Object.entries(GRANTS)) {
     secrets.set(name, await server.key(name, grants));
   }
@@ -67,7 +67,6 @@ beforeAll(async () => {
     })),
   );
 });
-afterAll(() => server.stop());
 
 /** Names nonexistent resources, so that authorized requests change nothing. */
 const pathOf = ({ path }: DocumentedRoute): string =>

@@ -1,6 +1,6 @@
 /** Puts a secret wherever one can be stored, and reads every route of the table without the admin role. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
@@ -10,6 +10,7 @@ import * as z from "zod/mini";
 import { NodeCommands } from "#model/contract/agent/commands.ts";
 import { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { SHOP_PLAN } from "#model/testing/protection-plan.ts";
+import { folderForFile } from "../../test/setup/temporary-folder.ts";
 import { installMirror } from "../testing/install-mirror.ts";
 import { TestNode } from "../testing/test-node.ts";
 import { report } from "../testing/test-report.ts";
@@ -43,7 +44,7 @@ const ANSWERS: Readonly<Record<string, unknown>> = {
 let server: TestServer;
 let agents: Promise<unknown>;
 let isRunning = true;
-const folder = mkdtempSync(join(tmpdir(), "viewer-secrets-"));
+const folder = folderForFile("viewer-secrets-");
 const ids: string[] = [];
 
 async function answerQueries(node: TestNode): Promise<void> {
@@ -114,7 +115,6 @@ afterAll(async () => {
   isRunning = false;
   await agents;
   await server.stop();
-  rmSync(folder, { recursive: true });
 });
 
 /** Unpacks an archive, and reads a stream up to the end of its snapshot. */

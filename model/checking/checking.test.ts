@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { CheckConfig, MirrorConfig, ModuleConfig, ProcConfig } from "../module/config.ts";
+import type { CheckConfig, ModuleConfig } from "../module/config.ts";
 import type { FailoverExpression, FailoverRule, ResourceState } from "../module/failover/rule.ts";
 import type { ModuleState } from "../states/lifecycle.ts";
+import { MIRROR, PROC } from "../testing/samples.ts";
 import { type CheckingRecord, decideChecks, NEW_CHECKING_RECORD } from "./decide-checks.ts";
 import { evaluate, readsInitial } from "./evaluate.ts";
 import type { Resources } from "./resources.ts";
@@ -17,28 +18,6 @@ const equal = (name: string, state: ResourceState, scope: "local" | "remote" = "
   } satisfies FailoverExpression;
 };
 
-const MIRROR: MirrorConfig = {
-  mode: "mirror",
-  heart: { port: null, pulseMs: null, timeoutMs: null, permanentArp: true, heartbeats: [] },
-  rfs: null,
-  service: {
-    boot: "ignore",
-    bootDelayMs: 0,
-    failover: true,
-    defaultPrim: { kind: "alone" },
-    maxLoop: 3,
-    loopIntervalMs: 86_400_000,
-    automaticReboot: false,
-    ports: [],
-  },
-  vip: null,
-  user: null,
-  vhost: null,
-  errd: null,
-  checks: [],
-  failover: null,
-  macros: [],
-};
 const TCP: CheckConfig = {
   kind: "tcp",
   ident: "web",
@@ -57,18 +36,6 @@ const PING: CheckConfig = {
   addr: "10.0.0.1",
   intervalMs: 10_000,
   timeoutMs: 5_000,
-};
-const PROC: ProcConfig = {
-  name: "app",
-  isService: false,
-  nameRegex: null,
-  argRegex: null,
-  atLeast: 1,
-  atMost: -1,
-  class: "prim",
-  action: { kind: "restart" },
-  restartServices: null,
-  startAfter: 0,
 };
 const failover = (rules: readonly FailoverRule[], extendsDefaults = true) => ({
   extendsDefaults,

@@ -2,12 +2,12 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import type { AnnouncedEvent } from "#model/announcements/announced-event.ts";
 import type { NodeReport } from "#model/contract/agent/report.ts";
 import type { ModuleEntry, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { assert } from "#model/shared/assert.ts";
 import { err, ok } from "#model/shared/result.ts";
+import { REBOOT } from "#model/testing/samples.ts";
 import type { AnnouncedEvents } from "../cluster/cloud-events/announced-events.ts";
 import { ConfigurationStore } from "../cluster/configuration/configuration-store.ts";
 import { ModuleStore } from "../cluster/configuration/module-store.ts";
@@ -353,15 +353,6 @@ test("a farm node drains before it acknowledges an announced reboot", async () =
   isAnnounced = false;
   await expect.poll(() => running.probe("shop"), { timeout: 15_000 }).toBe("ready");
 });
-
-const REBOOT: AnnouncedEvent = {
-  id: "1",
-  impact: "end",
-  name: "Reboot",
-  notBeforeMs: null,
-  lastsMs: null,
-  isAcknowledgeable: true,
-};
 
 test("a stopping agent stops its modules gracefully and sends a final report", async () => {
   const running = await startWithModule();

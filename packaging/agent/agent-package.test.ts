@@ -1,14 +1,13 @@
 import { execFileSync } from "node:child_process";
-import { chmodSync, existsSync, mkdtempSync, rmSync, utimesSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, existsSync, utimesSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
+import { folderForFile } from "../../test/setup/temporary-folder.ts";
 import { writeTarball } from "./archive.ts";
 import { hashFile, writeFile } from "./files.ts";
 import { download } from "./runtime.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "agent-package-"));
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const folder = folderForFile("agent-package-");
 
 test("the tarball does not depend on the workstation's file modes or times", () => {
   const [tree, file] = [join(folder, "tree"), join(folder, "agent.tar.gz")];

@@ -1,14 +1,13 @@
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { editMainFile } from "./edit-settings.ts";
 import { packProject, unpackProject } from "./project-copy.ts";
 
 function folder(files: Record<string, string> = {}): string {
-  const root = mkdtempSync(join(tmpdir(), "project-"));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = folderForTest("project-");
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);

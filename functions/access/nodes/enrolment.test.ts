@@ -1,15 +1,11 @@
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { CONTROL_PLANE_DNS_NAME, nodeUri, TokenAnswer } from "#model/contract/access/enrolment.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
-import { TestServer } from "../../testing/test-server.ts";
 
-let server: TestServer;
-beforeAll(async () => {
-  server = await TestServer.start();
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
 
 async function token(node: string, overrides: object = {}): Promise<string> {
   const created = await server.admin("POST", "/v1/clusters/prod/tokens", { node, ...overrides });

@@ -1,18 +1,18 @@
 /** Tests sign-in, cookies and the audit log against the real listener. */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+
+import { beforeAll, describe, expect, test } from "vitest";
 import { AuditPage, KeyWithSecret, Me, PersonWithPassword } from "#model/contract/access/users.ts";
-import { type Answer, call, TestServer } from "../../testing/test-server.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
+import { type Answer, call } from "../../testing/test-server.ts";
 
 const NAME = "farm.example";
 const PASSWORD = "seven small boats at sea";
 
-let server: TestServer;
 let host = "";
-beforeAll(async () => {
-  server = await TestServer.start({ names: [NAME] });
+const server = await serverForFile({ names: [NAME] });
+beforeAll(() => {
   host = `${NAME}:${new URL(server.served.apiUrl).port}`;
 });
-afterAll(() => server.stop());
 
 /** A remote browser with a cookie jar, behind a TLS-terminating proxy. */
 class Browser {

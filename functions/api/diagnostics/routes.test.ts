@@ -1,21 +1,15 @@
 import { gzipSync } from "node:zlib";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { NodeCommands } from "#model/contract/agent/commands.ts";
 import type { NodeQuery } from "#model/contract/agent/node-queries.ts";
 import { Logs } from "#model/contract/diagnostics/logs.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
-import { TestServer } from "../../testing/test-server.ts";
 
-let server: TestServer;
-let node1: TestNode;
-let node2: TestNode;
-beforeAll(async () => {
-  server = await TestServer.start();
-  node1 = await TestNode.enrolled(server, "node1");
-  node2 = await TestNode.enrolled(server, "node2");
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
+const node1 = await TestNode.enrolled(server, "node1");
+const node2 = await TestNode.enrolled(server, "node2");
 
 const ENTRY = {
   id: "node1/shop/1",

@@ -1,24 +1,17 @@
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
-import { TestServer } from "../../testing/test-server.ts";
 import { LOOPBACK, WEBHOOK_SECRET, WebhookReceiver } from "../../testing/webhook-receiver.ts";
 
 const CHANNELS = "/v1/clusters/prod/alert-channels";
 const MAIL = { kind: "smtp", host: "127.0.0.1", from: "a@example.com", to: ["b@example.com"] };
 const WAIT = { timeout: 30_000 };
 
-let server: TestServer;
-let receiver: WebhookReceiver;
-beforeAll(async () => {
-  server = await TestServer.start({ alertAllow: LOOPBACK });
-  receiver = await WebhookReceiver.start();
-});
-afterAll(async () => {
-  await server.stop();
-  receiver.stop();
-});
+const server = await serverForFile({ alertAllow: LOOPBACK });
+const receiver = await WebhookReceiver.start();
+afterAll(() => receiver.stop());
 
 test("a channel's secrets appear in no response or audit entry", async () => {
   const url = `http://user:in-userinfo@127.0.0.1:${receiver.port}/in-path?in-query`;

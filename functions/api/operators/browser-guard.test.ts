@@ -3,13 +3,13 @@ import { type IncomingMessage, request } from "node:http";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { text as readText } from "node:stream/consumers";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, TestServer } from "../../testing/test-server.ts";
+import { beforeAll, describe, expect, test } from "vitest";
+import { serverForFile } from "../../testing/server-for-file.ts";
+import { call } from "../../testing/test-server.ts";
 
-let server: TestServer;
 let cookie = "";
+const server = await serverForFile();
 beforeAll(async () => {
-  server = await TestServer.start();
   const folder = join(server.folder, "console");
   mkdirSync(join(folder, "assets"), { recursive: true });
   writeFileSync(join(folder, "index.html"), "<!doctype html><title>console</title>");
@@ -18,7 +18,6 @@ beforeAll(async () => {
   const signIn = await call("GET", server.served.url);
   cookie = String(signIn.headers["set-cookie"]?.[0]).split(";")[0] ?? "";
 });
-afterAll(() => server.stop());
 
 const get = (path: string, headers: Record<string, string> = {}) =>
   call("GET", `${server.served.apiUrl}${path}`, { headers });

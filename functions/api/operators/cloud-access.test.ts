@@ -1,5 +1,5 @@
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import { TestServer } from "../../testing/test-server.ts";
+import { beforeEach, expect, test } from "vitest";
+import { serverForFile } from "../../testing/server-for-file.ts";
 
 const PATH = "/v1/clusters/shop";
 const DRIVER = "aws-secondary-ip";
@@ -16,16 +16,11 @@ const APPROVED = {
   addressSettings: SETTINGS,
 };
 
-let server: TestServer;
-let clusterAdmin: string;
-beforeAll(async () => {
-  server = await TestServer.start();
-  clusterAdmin = await server.key("customer", { shop: "admin", "*": "operator" });
-});
+const server = await serverForFile();
+const clusterAdmin = await server.key("customer", { shop: "admin", "*": "operator" });
 beforeEach(async () => {
   expect((await server.admin("PUT", PATH, APPROVED)).status).toBe(200);
 });
-afterAll(() => server.stop());
 
 test.each([
   { roleArn: "arn:aws:iam::123456789012:role/mirrorfarm/bank" },

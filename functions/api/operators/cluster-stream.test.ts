@@ -1,15 +1,11 @@
 import { request } from "node:http";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import * as z from "zod/mini";
 import { Changes, ClusterSnapshot } from "#model/contract/status/snapshot.ts";
-import { TestServer } from "../../testing/test-server.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { STREAMS_MAX } from "./change-routes.ts";
 
-let server: TestServer;
-beforeAll(async () => {
-  server = await TestServer.start();
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
 
 interface Frame {
   readonly event: string;

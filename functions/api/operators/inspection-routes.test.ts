@@ -1,18 +1,13 @@
 import { gzipSync } from "node:zlib";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { NodeCommands } from "#model/contract/agent/commands.ts";
 import { type Recording, recording } from "#model/protect/testing/recordings.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
-import { TestServer } from "../../testing/test-server.ts";
 
-let server: TestServer;
-let nodes: TestNode[];
-beforeAll(async () => {
-  server = await TestServer.start();
-  nodes = [await TestNode.enrolled(server, "node1"), await TestNode.enrolled(server, "node2")];
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
+const nodes = [await TestNode.enrolled(server, "node1"), await TestNode.enrolled(server, "node2")];
 
 /** Requests a plan while each node gives its answers in turn. Null: the agent lacks the question. */
 async function plan(

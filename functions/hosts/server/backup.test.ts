@@ -1,20 +1,19 @@
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestServer } from "../../testing/test-server.ts";
 import { adopt, backUp, restore } from "./backup.ts";
 
-let server: TestServer;
 let key = "";
 const path = (name: string): string => join(server.folder, name);
 
+const server = await serverForFile();
 beforeAll(async () => {
-  server = await TestServer.start();
   key = await server.key("ci", { "*": "viewer" });
   backUp(path("state"), path("backup"));
 });
-afterAll(() => server.stop());
 
 test("an online backup restores the data and the CA under a new store id", async () => {
   expect(statSync(path("backup")).mode & 0o777).toBe(0o600);

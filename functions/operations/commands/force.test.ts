@@ -1,26 +1,22 @@
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import * as z from "zod/mini";
 import { NodeCommands, Operation } from "#model/contract/agent/commands.ts";
 import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
 import { EventRecord } from "#model/contract/status/events.ts";
 import { ModuleView } from "#model/contract/status/snapshot.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
-import { TestServer } from "../../testing/test-server.ts";
 
 const MODULE = "/v1/clusters/prod/modules/shop";
 
-let server: TestServer;
-let node1: TestNode;
-let node2: TestNode;
+const server = await serverForFile();
+const node1 = await TestNode.enrolled(server, "node1");
+const node2 = await TestNode.enrolled(server, "node2");
 beforeAll(async () => {
-  server = await TestServer.start();
-  node1 = await TestNode.enrolled(server, "node1");
-  node2 = await TestNode.enrolled(server, "node2");
   await installMirror(server);
 });
-afterAll(() => server.stop());
 
 let votes = 0;
 /** Sends a vote as node1, based on the record's current version. */

@@ -1,23 +1,20 @@
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import type { MaintenanceFacts } from "#model/contract/agent/report.ts";
 import { ModuleView } from "#model/contract/status/snapshot.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
-import { TestServer } from "../../testing/test-server.ts";
 
 const MODULE = "/v1/clusters/prod/modules/shop";
 const HOUR_MS = 3_600_000;
 
-let server: TestServer;
-let nodes: TestNode[];
+const server = await serverForFile();
+const nodes = [await TestNode.enrolled(server, "node1"), await TestNode.enrolled(server, "node2")];
 beforeAll(async () => {
-  server = await TestServer.start();
-  nodes = [await TestNode.enrolled(server, "node1"), await TestNode.enrolled(server, "node2")];
   await installMirror(server);
   for (const node of nodes) await sendReport(node, null);
 });
-afterAll(() => server.stop());
 
 /** `aheadMs` simulates an error in the node's clock. */
 async function sendReport(

@@ -1,12 +1,13 @@
 import { createHash } from "node:crypto";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { NodeCommands, Operation } from "#model/contract/agent/commands.ts";
 import { ModuleUploadAnswer, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
-import { type Answer, call, TestServer } from "../../testing/test-server.ts";
+import { type Answer, call } from "../../testing/test-server.ts";
 
 const USER_CONFIG = `<!DOCTYPE safe>
 <safe>
@@ -21,15 +22,9 @@ async function archive(xml = USER_CONFIG): Promise<Uint8Array> {
   return await writeModuleArchive([{ path: "conf/userconfig.xml", bytes, mode: 0o644 }]);
 }
 
-let server: TestServer;
-let node1: TestNode;
-let node2: TestNode;
-beforeAll(async () => {
-  server = await TestServer.start();
-  node1 = await TestNode.enrolled(server, "node1");
-  node2 = await TestNode.enrolled(server, "node2");
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
+const node1 = await TestNode.enrolled(server, "node1");
+const node2 = await TestNode.enrolled(server, "node2");
 
 const MODULES = "/v1/clusters/prod/modules";
 const upload = (bytes: Uint8Array, query = "", module = "shop"): Promise<Answer> =>

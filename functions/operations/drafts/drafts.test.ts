@@ -1,5 +1,6 @@
 /** Drafts through the API of a real control plane. */
-import { afterAll, beforeAll, expect, test } from "vitest";
+
+import { expect, test } from "vitest";
 import * as z from "zod/mini";
 import { ModuleUploadAnswer, PieceAnswer } from "#model/contract/cluster/configuration.ts";
 import {
@@ -11,13 +12,10 @@ import {
 } from "#model/contract/cluster/drafts.ts";
 import { CONFIGURATION_PATH } from "#model/module-file/module-files.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
-import { call, TestServer } from "../../testing/test-server.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
+import { call } from "../../testing/test-server.ts";
 
-let server: TestServer;
-beforeAll(async () => {
-  server = await TestServer.start();
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
 
 const path = (moduleId: string, rest: string) => `/v1/clusters/prod/modules/${moduleId}/${rest}`;
 const validate = async (moduleId: string, draft: ModuleDraft) =>

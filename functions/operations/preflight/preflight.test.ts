@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
 import { Preflight, type PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
@@ -7,10 +7,10 @@ import { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { outcomeOf } from "#model/states/findings.ts";
 import type { AddressDriver } from "../../addresses/reconciler/address-driver.ts";
 import { installMirror } from "../../testing/install-mirror.ts";
+import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestAgents } from "../../testing/test-agents.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
-import { TestServer } from "../../testing/test-server.ts";
 import { withBackupFinding } from "./backup-finding.ts";
 import { evaluatePreflight, preflightSummary } from "./evaluate-preflight.ts";
 import { Preflights } from "./preflights.ts";
@@ -18,16 +18,13 @@ import { Preflights } from "./preflights.ts";
 const MODULE = "/v1/clusters/prod/modules/shop";
 const SCRIPTS: PreflightFinding = { subject: "scripts", outcome: "green", text: "executable" };
 
-let server: TestServer;
-let nodes: TestNode[];
+const server = await serverForFile();
+const nodes = [await TestNode.enrolled(server, "node1"), await TestNode.enrolled(server, "node2")];
 beforeAll(async () => {
-  server = await TestServer.start();
-  nodes = [await TestNode.enrolled(server, "node1"), await TestNode.enrolled(server, "node2")];
   await installMirror(server);
   await sendReport(0, "PRIM");
   await sendReport(1, "SECOND");
 });
-afterAll(() => server.stop());
 
 async function sendReport(
   index: number,

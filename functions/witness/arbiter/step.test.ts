@@ -1,11 +1,10 @@
 import { generateKeyPairSync, sign } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { decideVote } from "#model/quorum/decide-vote.ts";
 import { releaseText } from "#model/quorum/pair.ts";
 import type { VoteAnswer, VoteRequest } from "#model/quorum/votes.ts";
+import { folderForFile } from "../../../test/setup/temporary-folder.ts";
 import { isSignedBy } from "../../access/nodes/node-signature.ts";
 import { ClusterEvents } from "../../state/event-log.ts";
 import type { EventLog, RecordStore } from "../../state/ports.ts";
@@ -16,11 +15,10 @@ import { sqliteEventLog, sqliteRecordStore } from "../../state/stores/sqlite/sql
 import { systemTimers } from "../../state/system-ports.ts";
 import { openArbiter, type VoteContext } from "./step.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "arbiter-"));
+const folder = folderForFile("arbiter-");
 const databases: Database[] = [];
 afterAll(() => {
   for (const database of databases) database.close();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 const nodeKeys = new Map(

@@ -6,7 +6,8 @@ import { type Duplex, pipeline } from "node:stream";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import { TokenAnswer } from "#model/contract/access/enrolment.ts";
-import { TestServer } from "../../../functions/testing/test-server.ts";
+import { listenOnLoopback } from "#model/testing/loopback.ts";
+import { serverForFile } from "../../../functions/testing/server-for-file.ts";
 import { enrol } from "../enrolment/enrol.ts";
 import { HttpsCaller } from "./https-call.ts";
 import { proxyFor } from "./proxy-settings.ts";
@@ -22,7 +23,6 @@ const HEALTH = {
   responseBytesMax: 100,
 };
 
-let server: TestServer;
 let proxyHost = "";
 let isHung = false;
 let tunnels: Duplex[] = [];
@@ -41,21 +41,18 @@ const proxy = createServer().on("connect", ({ url, headers }, socket) => {
   );
 });
 
+const server = await serverForFile();
 beforeAll(async () => {
-  server = await TestServer.start();
-  await once(proxy.listen(0, "127.0.0.1"), "listening");
-  const address = proxy.address();
-  proxyHost = `127.0.0.1:${typeof address === "object" && address?.port}`;
+  proxyHost = `127.0.0.1:${await listenOnLoopback(proxy)}`;
 });
 beforeEach(() => {
   vi.stubEnv("https_proxy", `ann:p%40ss@${proxyHost}`).stubEnv("no_proxy", "other.example");
   tunnels = [];
   isHung = false;
 });
-afterAll(async () => {
+afterAll(() => {
   vi.unstubAllEnvs();
   proxy.close();
-  await server.stop();
 });
 
 function openCaller(): HttpsCaller {

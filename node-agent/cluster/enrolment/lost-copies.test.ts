@@ -1,16 +1,8 @@
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { freshDurableState } from "#model/quorum/durable-state.ts";
+import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
 import { handoverFolder, saveHandover } from "../../storage/change-log/handover.ts";
 import { fullWantedMarker, incompleteMarker } from "../../storage/change-log/incomplete-marker.ts";
@@ -20,8 +12,7 @@ const MODULE = { id: "db", isWanted: true };
 
 /** A stopped secondary, its data disk, and the empty state directory of its replacement. */
 function setUp() {
-  const root = mkdtempSync(join(tmpdir(), "handover-"));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = folderForTest("handover-");
   const [old = "", disk = "", state = ""] = ["old", "disk", "state"].map((name) =>
     join(root, name),
   );

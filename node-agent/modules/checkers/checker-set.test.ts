@@ -1,5 +1,6 @@
 import { createServer } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { moduleConfig, procConfig } from "../lifecycle/testing/test-config.ts";
 import { TestModule, until } from "../lifecycle/testing/test-module.ts";
 import type { CheckResult } from "./checker.ts";
@@ -34,9 +35,7 @@ const proc = procConfig("app");
 
 test("a checker runs only in its role, and its resource is cleared when the role ends", async () => {
   const server = createServer((socket) => socket.destroy());
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const address = server.address();
-  const port = typeof address === "object" && address !== null ? address.port : 0;
+  const port = await listenOnLoopback(server);
   const common = { ident: "web", when: "prim", action: "restart", intervalMs: 5 } as const;
   const checks = [{ ...common, kind: "tcp", addr: "127.0.0.1", port, timeoutMs: 1_000 }] as const;
   const checkers = open({ checks });

@@ -2,10 +2,11 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import { createServer as createSecureServer } from "node:https";
-import { type AddressInfo, connect } from "node:net";
+import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { HttpCheck } from "#model/module/config.ts";
+import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { onProcessExit } from "../../platform/linux/process-exit.ts";
 import { withoutChildren } from "../processes/unit-processes.ts";
 import { down, type PolledChecker, up } from "./checker.ts";
@@ -61,8 +62,7 @@ test.each<[string, Partial<HttpCheck>, string]>([
       ? createServer(respond)
       : createSecureServer({ key: pem, cert: pem }, respond);
   onTestFinished(() => void server.close());
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const url = `${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
+  const url = `${scheme}://127.0.0.1:${await listenOnLoopback(server)}${path}`;
   expect(await resultOf(http(url, options))).toMatch(new RegExp(`^${expected}`));
 });
 
@@ -115,8 +115,7 @@ test("a failed application's recovery is detected before the next interval", asy
 test("a timed-out server is reported as busy once its late response arrives", async () => {
   const server = createServer();
   onTestFinished(() => void server.close().closeAllConnections());
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const url = `http://127.0.0.1:${await listenOnLoopback(server)}/`;
   const checker = http(url, { timeoutMs: 100 });
   const first = once(server, "request");
   expect([await resultOf(checker), await resultOf(checker)]).toEqual(

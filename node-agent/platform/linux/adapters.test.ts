@@ -1,9 +1,9 @@
 import { createCipheriv, randomBytes } from "node:crypto";
-import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import koffi from "koffi";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { folderForFile } from "../../../test/setup/temporary-folder.ts";
 import { parseMounts } from "../proc/mounts.ts";
 import { AesGcm } from "./aes-gcm.ts";
 import { CachedReader } from "./cached-reader.ts";
@@ -15,15 +15,13 @@ import { cString } from "./library.ts";
 import { openBeneath } from "./open-beneath.ts";
 import { Stat, timespecs } from "./stat.ts";
 
-let folder = "";
+const folder = folderForFile("mf-adapters-");
 let root = -1;
 beforeAll(() => {
-  folder = mkdtempSync(path.join(tmpdir(), "mf-adapters-"));
   root = file.openat(file.AT_FDCWD, cString(folder), file.O_RDONLY | file.O_DIRECTORY, 0);
 });
 afterAll(() => {
   file.close(root);
-  rmSync(folder, { recursive: true, force: true });
 });
 
 const create = (name: string) =>

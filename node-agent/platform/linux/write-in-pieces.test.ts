@@ -1,14 +1,13 @@
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { closeSync, openSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
+import { folderForFile } from "../../../test/setup/temporary-folder.ts";
 import { ERRNO } from "./errno.ts";
 import { PIECE_BYTES, writeInPieces } from "./write-in-pieces.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "mirrorfarm-pieces-"));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = folderForFile("mirrorfarm-pieces-");
 
 test.each([
   [0, PIECE_BYTES],

@@ -1,7 +1,7 @@
-import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { closeSync, openSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { folderForFile } from "../../../test/setup/temporary-folder.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import { FLUSHES_MAX } from "../../platform/linux/kernel-flushes.ts";
 import { POLLIN, PollSet } from "../../platform/linux/poll.ts";
@@ -25,17 +25,15 @@ const textOf = (pipe: ReplyPipe | null): string => Buffer.from(pipe?.take() ?? [
 
 describe("BlockingPool", () => {
   const pool = new BlockingPool({ threads: 2 });
-  let folder = "";
+  const folder = folderForFile("mf-pool-");
   let fd = -1;
   beforeAll(() => {
-    folder = mkdtempSync(path.join(tmpdir(), "mf-pool-"));
     writeFileSync(path.join(folder, "a"), "0123456789");
     fd = openSync(path.join(folder, "a"), "r+");
   });
   afterAll(() => {
     pool.close();
     closeSync(fd);
-    rmSync(folder, { recursive: true, force: true });
   });
 
   test("runs calls and reports their results", () => {

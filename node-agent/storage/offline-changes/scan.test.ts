@@ -1,8 +1,8 @@
 import { execSync } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { Tree } from "../resync/tree.ts";
 import { Scan } from "./scan.ts";
 
@@ -11,12 +11,11 @@ const NEVER_MOUNTED = { fromMs: 0, certainUntilMs: 0, possibleUntilMs: 0, isCloc
 test.skipIf(process.getuid?.() !== 0)(
   "directories that overlayfs renumbers at a mount are not changes (needs root)",
   ({ onTestFinished }) => {
-    const cwd = mkdtempSync(join(tmpdir(), "overlay-"));
+    const cwd = folderForTest("overlay-");
     const shell = (script: string): unknown => execSync(`set -e; ${script}`, { cwd });
     shell("mkdir -p lower/a lower/b top root; mount -t tmpfs none top; mkdir top/upper top/work");
     onTestFinished(() => {
       shell("umount top");
-      rmSync(cwd, { recursive: true });
     });
     const scanAfter = (script: string, inventory: readonly number[]): Scan => {
       const layers = "lowerdir=lower,upperdir=top/upper,workdir=top/work,xino=off";

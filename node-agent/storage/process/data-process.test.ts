@@ -152,6 +152,13 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
     return { id, isNew };
   }
 
+  async function firstAgent(): Promise<{ first: Child; id: number }> {
+    const first = await agent();
+    const { id } = await opened(first);
+    await first.printed("ready");
+    return { first, id };
+  }
+
   const application = (): Child => start(APPLICATION, tree);
 
   async function finished(app: Child): Promise<void> {
@@ -179,9 +186,7 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
   });
 
   test("the next agent waits for a data process that gets no CPU for seconds", async () => {
-    const first = await agent();
-    const { id } = await opened(first);
-    await first.printed("ready");
+    const { first, id } = await firstAgent();
     const app = application();
     await logGrows();
     await first.kill();
@@ -197,9 +202,7 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
   });
 
   test("holds replies after the lease expires without an agent, until the next agent adopts it", async () => {
-    const first = await agent();
-    const { id } = await opened(first);
-    await first.printed("ready");
+    const { first, id } = await firstAgent();
     const app = application();
     await logGrows();
     await first.kill();
@@ -217,9 +220,7 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
   });
 
   test("that is killed gives the application errors, and can be replaced", async () => {
-    const first = await agent();
-    const { id } = await opened(first);
-    await first.printed("ready");
+    const { first, id } = await firstAgent();
     const app = application();
     await logGrows();
     signal(id, "SIGKILL");
@@ -240,9 +241,7 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
     ],
     ["another node", (standIn) => ({ ...standIn, open: { ...standIn.open, nodeId: "node3" } })],
   ])("that was opened with %s is replaced", async (_what, change) => {
-    const first = await agent();
-    const { id } = await opened(first);
-    await first.printed("ready");
+    const { first, id } = await firstAgent();
     await first.kill();
     const next = await agent(change(options));
     expect(await opened(next)).toMatchObject({ isNew: true });
@@ -250,9 +249,7 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
   });
 
   test("is adopted by a new agent even while the old one is connected", async () => {
-    const first = await agent();
-    const { id } = await opened(first);
-    await first.printed("ready");
+    const { first, id } = await firstAgent();
     const next = await agent();
     expect(await opened(next)).toEqual({ id, isNew: false });
     expect(await first.printed("localFault")).toMatchObject({ errno: ERRNO.ENODEV });
@@ -262,9 +259,7 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
   });
 
   test("after SIGTERM, serves its current agent and exits with it", async () => {
-    const first = await agent();
-    const { id } = await opened(first);
-    await first.printed("ready");
+    const { first, id } = await firstAgent();
     const app = application();
     await logGrows();
     signal(id, "SIGTERM");

@@ -1,19 +1,11 @@
 import { expect, test, vi } from "vitest";
 import type { AnnouncedEvent } from "#model/announcements/announced-event.ts";
+import { REBOOT } from "#model/testing/samples.ts";
 import { AnnouncementWatch } from "../../../node-agent/cluster/cloud-events/announcement-watch.ts";
 import type { SimNode } from "../sim/sim-node.ts";
 import { pairInSync } from "../sim/testing/pair.ts";
 
 /** The agents' announcement watch runs against a fake platform whose events occur as announced. */
-
-const REBOOT: AnnouncedEvent = {
-  id: "1",
-  impact: "end",
-  name: "Reboot",
-  notBeforeMs: null,
-  lastsMs: null,
-  isAcknowledgeable: true,
-};
 
 /** Returns the platform's announced events, and the ids of those that the agent has approved. */
 function watch({ agent, shop, machine }: SimNode) {

@@ -1,19 +1,16 @@
 /** The preflight of unsaved address settings, through the API, against the emulated AWS. */
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+
+import { expect, onTestFinished, test } from "vitest";
 import { AddressPreflight } from "#model/contract/cluster/address-drivers.ts";
 import { INTERFACES, REGION, VIP } from "../../../demo/cloud-emulator/aws/two-machines.ts";
 import { startAws } from "../../../demo/cloud-emulator/testing/start-aws.ts";
-import { TestServer } from "../../../functions/testing/test-server.ts";
+import { serverForFile } from "../../../functions/testing/server-for-file.ts";
 
 Object.assign(process.env, { AWS_ACCESS_KEY_ID: "AKIDEXAMPLE", AWS_SECRET_ACCESS_KEY: "none" });
 
 const PATH = "/v1/clusters/prod/address-preflight";
 
-let server: TestServer;
-beforeAll(async () => {
-  server = await TestServer.start();
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
 
 test("the preflight needs a global admin and valid settings, and stores nothing", async () => {
   const aws = await startAws();

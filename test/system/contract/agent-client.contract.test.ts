@@ -2,6 +2,7 @@
  * Tests the real agent client against the real control plane. Neither imports the other, so only
  * these tests check that they are compatible.
  */
+
 import { createHash, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -11,8 +12,9 @@ import { PIECE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
 import { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
+import { serverForFile } from "../../../functions/testing/server-for-file.ts";
 import { report } from "../../../functions/testing/test-report.ts";
-import { call, TestServer } from "../../../functions/testing/test-server.ts";
+import { call } from "../../../functions/testing/test-server.ts";
 import type { AgentRun } from "../../../model/quorum/incumbent.ts";
 import { releaseText } from "../../../model/quorum/pair.ts";
 import type { VoteRequest } from "../../../model/quorum/votes.ts";
@@ -30,7 +32,6 @@ const USER_CONFIG = `<!DOCTYPE safe>
 /** Longer than an upload takes on a busy machine. */
 const POLL_MS = 25_000;
 
-let server: TestServer;
 const folder = folderForFile("agent-client-");
 /** The node's clock is an hour behind. */
 const wrongClock = () => Date.now() - 3_600_000;
@@ -51,15 +52,14 @@ async function joinAs(nodeId: string): Promise<Agent> {
   return { identity, client: new ControlPlaneClient(identity, ports) };
 }
 
+const server = await serverForFile();
 beforeAll(async () => {
-  server = await TestServer.start();
   agent1 = await joinAs("node1");
   agent2 = await joinAs("node2");
 });
-afterAll(async () => {
+afterAll(() => {
   agent1.client.close();
   agent2.client.close();
-  await server.stop();
 });
 
 describe("the agent's client with the control plane", () => {

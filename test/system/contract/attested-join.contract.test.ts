@@ -2,9 +2,8 @@
  * Tests attested joins with the real agent and control plane, emulated cloud services and test
  * keys.
  */
+
 import { createHash } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import {
@@ -32,6 +31,7 @@ import {
   createCertificateRequest,
   createNodeKey,
 } from "../../../node-agent/cluster/identity/certificate-request.ts";
+import { folderForFile } from "../../setup/temporary-folder.ts";
 
 type Cloud = Evidence["cloud"];
 /** The defect to inject into an identity proof. */
@@ -55,7 +55,7 @@ let azureWrongName: AzureSigner;
 let google: GoogleSigner;
 let googleForged: GoogleSigner;
 let server: TestServer;
-let folder = "";
+const folder = folderForFile("attested-join-");
 const metadata = new Map<string, MetadataServer>();
 
 beforeAll(async () => {
@@ -83,12 +83,10 @@ beforeAll(async () => {
       google: googleKeys(google.keysUrl),
     },
   });
-  folder = mkdtempSync(join(tmpdir(), "attested-join-"));
 });
 afterAll(async () => {
   for (const service of metadata.values()) await service.stop();
   await Promise.all([server.stop(), aws.stop(), google.stop(), googleForged.stop()]);
-  rmSync(folder, { recursive: true, force: true });
 });
 
 /** A machine whose metadata service gives proofs with this flaw. */

@@ -1,7 +1,6 @@
 /** The witness must still accept a dead node's signatures after its key is revoked or replaced. */
+
 import { randomUUID } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { TokenAnswer } from "#model/contract/access/enrolment.ts";
@@ -13,6 +12,7 @@ import { ControlPlaneClient } from "../../../node-agent/cluster/control-plane/cl
 import { enrol } from "../../../node-agent/cluster/enrolment/enrol.ts";
 import type { NodeIdentity } from "../../../node-agent/cluster/identity/identity-store.ts";
 import { signingKey, signText } from "../../../node-agent/cluster/identity/node-signature.ts";
+import { folderForTest } from "../../setup/temporary-folder.ts";
 
 const BOTH = ["node1", "node2"];
 const GRANT: WitnessIntent = { kind: "grant", epoch: 2, inSync: ["node2"] };
@@ -66,7 +66,7 @@ function decision(signerForNode1: NodeIdentity = dead): PairDecision {
 
 beforeEach(async () => {
   server = await TestServer.start();
-  folder = mkdtempSync(join(tmpdir(), "changed-peer-"));
+  folder = folderForTest("changed-peer-");
   await installMirror(server);
   dead = await joinAs("node1");
   survivor = await joinAs("node2");
@@ -75,7 +75,6 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await server.stop();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 const revokeKey = (action: string) =>

@@ -1,20 +1,17 @@
 /** Each driver's settings survive a round trip through the form that the console derives for it. */
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+
+import { expect, onTestFinished, test } from "vitest";
 import { AddressDrivers } from "#model/contract/cluster/address-drivers.ts";
 import { driverFields, driverSettings, storedText } from "../../../console/view/driver-form.ts";
 import { ManualTime } from "../../../demo/cloud-emulator/core/time.ts";
-import { TestServer } from "../../../functions/testing/test-server.ts";
+import { serverForFile } from "../../../functions/testing/server-for-file.ts";
 import { AWS_RIGS } from "./address-drivers/aws-rigs.ts";
 import { AZURE_RIGS } from "./address-drivers/azure-rigs.ts";
 import { GCP_RIGS } from "./address-drivers/gcp-rigs.ts";
 import { SCRIPT_RIG } from "./address-drivers/local-proxy-rig.ts";
 import { MODULE, NODES } from "./address-drivers/rig.ts";
 
-let server: TestServer;
-beforeAll(async () => {
-  server = await TestServer.start();
-});
-afterAll(() => server.stop());
+const server = await serverForFile();
 
 test.each([...AWS_RIGS, ...AZURE_RIGS, ...GCP_RIGS, SCRIPT_RIG])("$name", async (rig) => {
   const world = await rig.open(new ManualTime());

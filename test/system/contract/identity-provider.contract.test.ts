@@ -1,15 +1,15 @@
 /** Tests single sign-on against a real OpenID provider, including invalid and forged tokens. */
+
 import { generateKeyPair, type JWTPayload } from "jose";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { Me, ProviderUrl } from "#model/contract/access/users.ts";
-import { type Answer, call, TestServer } from "../../../functions/testing/test-server.ts";
+import { serverForFile } from "../../../functions/testing/server-for-file.ts";
+import { type Answer, call } from "../../../functions/testing/test-server.ts";
 import { CLIENT, TestProvider } from "./oidc/identity-provider.ts";
 
-let server: TestServer;
-let provider: TestProvider;
+const server = await serverForFile();
+const provider = await TestProvider.start(`${server.served.apiUrl}/signed-in`);
 beforeAll(async () => {
-  server = await TestServer.start();
-  provider = await TestProvider.start(`${server.served.apiUrl}/signed-in`);
   const configured = await server.admin("PUT", "/v1/provider", {
     name: "Our company",
     issuer: provider.issuer,
@@ -25,10 +25,7 @@ afterEach(() => {
   provider.rejects = null;
   provider.user = { sub: "ann", groups: ["dba"] };
 });
-afterAll(async () => {
-  await provider.stop();
-  await server.stop();
-});
+afterAll(() => provider.stop());
 
 const cookieOf = ({ headers }: Answer): string =>
   [headers["set-cookie"] ?? []]

@@ -1,7 +1,7 @@
 /** A node's state directory moves from a lost control plane to a new one, over real connections. */
+
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { TokenAnswer } from "#model/contract/access/enrolment.ts";
@@ -19,6 +19,7 @@ import {
   type NodeIdentity,
 } from "../../../node-agent/cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../../node-agent/cluster/identity/quorum-store.ts";
+import { folderForTest } from "../../setup/temporary-folder.ts";
 
 const RECOVERY = { node: "node1", isRecovery: true };
 const TOKENS = "/v1/clusters/prod/tokens";
@@ -50,7 +51,7 @@ async function loseControlPlane(): Promise<void> {
 
 beforeEach(async () => {
   server = await TestServer.start();
-  stateDirectory = mkdtempSync(join(tmpdir(), "recovery-"));
+  stateDirectory = folderForTest("recovery-");
   await server.admin("PUT", "/v1/clusters/prod", { timers: "tolerant" });
   await installMirror(server, {
     path: "bin/three-pieces",
@@ -68,7 +69,6 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await server.stop();
-  rmSync(stateDirectory, { recursive: true, force: true });
 });
 
 test("the new control plane serves the same settings and archives, under a higher version", async () => {

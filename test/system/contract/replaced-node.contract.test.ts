@@ -9,8 +9,9 @@ import { TokenAnswer } from "#model/contract/access/enrolment.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { freePort } from "#model/testing/free-port.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
+import { serverForFile } from "../../../functions/testing/server-for-file.ts";
 import { report } from "../../../functions/testing/test-report.ts";
-import { call, TestServer } from "../../../functions/testing/test-server.ts";
+import { call } from "../../../functions/testing/test-server.ts";
 import { ControlPlaneClient } from "../../../node-agent/cluster/control-plane/client.ts";
 import { enrol } from "../../../node-agent/cluster/enrolment/enrol.ts";
 import type { NodeIdentity } from "../../../node-agent/cluster/identity/identity-store.ts";
@@ -32,7 +33,6 @@ interface Machine {
   readonly log: string[];
 }
 
-let server: TestServer;
 const folder = folderForFile("replaced-node-");
 let port = 0;
 const machines: Machine[] = [];
@@ -73,8 +73,8 @@ const tokenFor = async (node: string) => {
 const waitForLink = (first: Machine, second: Machine) =>
   expect.poll(() => first.link.isUp && second.link.isUp, { timeout: 20_000 }).toBe(true);
 
+const server = await serverForFile();
 beforeAll(async () => {
-  server = await TestServer.start();
   port = await freePort("tcp", "127.0.0.12");
   const bytes = await writeModuleArchive([
     { path: "conf/userconfig.xml", mode: 0o644, bytes: Buffer.from(USER_CONFIG) },
@@ -90,7 +90,6 @@ afterAll(async () => {
     client.close();
     await link.close();
   }
-  await server.stop();
 });
 
 test("a replaced machine is rejected everywhere, and its successor starts as outdated", async () => {

@@ -1,18 +1,10 @@
 /** Installs the npm package outside the checkout, with the host's own Node and npm. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import {
-  cpSync,
-  existsSync,
-  globSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, existsSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
 import { whyNoFuse } from "../../../demo/fuse-check.ts";
 import manifest from "../../../package.json" with { type: "json" };
@@ -20,13 +12,14 @@ import { hashFile } from "../../../packaging/agent/files.ts";
 import { ROOT } from "../../../packaging/sources.ts";
 import { must, waitFor } from "../../lab/command.ts";
 import { lacking } from "../../setup/needs.ts";
+import { folderForFile } from "../../setup/temporary-folder.ts";
 
 const NO_FUSE = lacking("FUSE", whyNoFuse());
 const INSTALL = "npm install --no-audit --no-fund --prefer-offline";
 /** Without a network, the CDK CLI cannot look for credentials. */
 const OFFLINE = "AWS_EC2_METADATA_DISABLED=true unshare --map-root-user --net";
 
-const folder = mkdtempSync(join(tmpdir(), "npm-"));
+const folder = folderForFile("npm-");
 const hostPath = (process.env["PATH"] ?? "")
   .split(":")
   .filter((path) => !path.includes("node_modules"));
@@ -39,7 +32,6 @@ beforeAll(async () => {
   const tarball = await shell(`cd "${ROOT}"; npm pack --silent --pack-destination ${folder}`);
   await shell(`${INSTALL} --global --prefix ${folder}/global ./${tarball}`);
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 async function expectProtectedDemo(command: string): Promise<void> {
   const args = "demo --json --network 240 --port 0 --service-port 0 --control-port 0".split(" ");

@@ -1,13 +1,13 @@
 /** The user data's shell functions, with real curl and mkfs. moto lacks SignalResource. */
+
 import { execFile } from "node:child_process";
-import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { CreateVolumeCommand, DescribeVolumesCommand, EC2Client } from "@aws-sdk/client-ec2";
 import { expect, onTestFinished, test } from "vitest";
+import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { folderForTest } from "../../setup/temporary-folder.ts";
 import { createInstances, createRole, sessionOf, withAuthentication, ZONE } from "./aws-account.ts";
 import { LACKING, startMoto } from "./tools.ts";
@@ -29,10 +29,9 @@ async function startInstance(id: string, credentials: object) {
     if (request.method === "GET" && request.headers["x-aws-ec2-metadata-token"] !== "token")
       response.statusCode = 401;
     response.end(request.method === "PUT" ? "token" : pages[request.url ?? ""]);
-  }).listen(0, "127.0.0.1");
+  });
   onTestFinished(() => void server.close());
-  await once(server, "listening");
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = `http://127.0.0.1:${await listenOnLoopback(server)}`;
   const variables = `metadata_url=${url} cloudformation_url=${url}/ region=eu-west-1 stack=arn:a/b resource=Group`;
   const env = { PATH: process.env["PATH"] };
   return {

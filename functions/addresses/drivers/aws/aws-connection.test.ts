@@ -1,8 +1,7 @@
-import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { GetCallerIdentityCommand, STSClient } from "@aws-sdk/client-sts";
 import { expect, onTestFinished, test } from "vitest";
+import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { CALL } from "../../../testing/driver-call.ts";
 import { AwsConnection } from "./aws-connection.ts";
 
@@ -13,10 +12,9 @@ test("the SDK retries reads but not writes, and clusters share sockets", async (
     response
       .writeHead(500)
       .end("<ErrorResponse><Error><Code>InternalError</Code></Error></ErrorResponse>");
-  }).listen(0, "127.0.0.1");
+  });
   onTestFinished(() => void server.close());
-  await once(server, "listening");
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const endpoint = `http://127.0.0.1:${await listenOnLoopback(server)}`;
   const credentials = { accessKeyId: "testing", secretAccessKey: "testing" };
   const request = (operation: string) =>
     new AwsConnection(

@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { folderForTest } from "../../../../test/setup/temporary-folder.ts";
 import { CALL, OBSERVED } from "../../../testing/driver-call.ts";
 import type { DesiredAddress } from "../../reconciler/address-driver.ts";
 import { localProxyDriver } from "./local-proxy-driver.ts";
@@ -13,11 +13,10 @@ const TIMEOUT_MS = 5_000;
 let folder = "";
 const cleanups: (() => unknown)[] = [];
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "proxy-"));
+  folder = folderForTest("proxy-");
 });
 afterEach(async () => {
   for (const step of cleanups.splice(0).reverse()) await step();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 /** A node's service: greets with its name and echoes. All nodes listen on the same port. */

@@ -1,7 +1,7 @@
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
+import { folderForFile } from "../../../../test/setup/temporary-folder.ts";
 import { CALL, DESIRED, OBSERVED } from "../../../testing/driver-call.ts";
 import { checkAddressSettings } from "../cloud-drivers.ts";
 import { scriptDriver } from "./script-driver.ts";
@@ -9,11 +9,7 @@ import { scriptDriver } from "./script-driver.ts";
 const desired = { ...DESIRED, nodeAddress: "10.0.0.2" };
 const SETTINGS = { script: "mine", modules: { shop: { address: "10.0.0.50", token: "hunter2" } } };
 
-let folder: string;
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), "script-driver-"));
-});
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = folderForFile("script-driver-");
 
 function driver(body: string, mode = 0o755) {
   const path = join(folder, "script");

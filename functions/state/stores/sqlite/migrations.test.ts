@@ -1,8 +1,8 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { folderForTest } from "../../../../test/setup/temporary-folder.ts";
 import { Database } from "./database.ts";
 import { checkSchema, MIGRATIONS, migrate } from "./migrations.ts";
 
@@ -23,8 +23,7 @@ test.each([
   ["DELETE", ["db"]],
   ["WAL", ["db", "db-wal"]],
 ])("a newer database in journal mode %s is refused untouched", (mode, files) => {
-  const folder = mkdtempSync(join(tmpdir(), "migrations-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = folderForTest("migrations-");
   using newer = new DatabaseSync(join(folder, "live-db"));
   newer.exec(`PRAGMA journal_mode=${mode}`);
   migrate(newer, NEXT);

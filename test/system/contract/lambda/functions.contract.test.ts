@@ -4,8 +4,7 @@
  */
 
 import { generateKeyPairSync, hash, X509Certificate } from "node:crypto";
-import { globSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { globSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import * as z from "zod/mini";
@@ -53,6 +52,7 @@ import {
 import { coldGrant } from "../../../bench/control-plane/cold-grant.ts";
 import { copyBundle } from "../../../setup/shared-builds.ts";
 import { signedHeaders } from "../../../setup/signed-request.ts";
+import { folderForFile } from "../../../setup/temporary-folder.ts";
 
 const VOTE_BYTES_MAX = 450_000;
 const TABLE_ID = "table-id";
@@ -60,7 +60,7 @@ const official = await officialClient();
 const keys = generateKeyPairSync("ec", { namedCurve: "P-256" });
 const publicKey = keys.publicKey.export({ format: "der", type: "spki" }).toString("base64");
 
-const folder = mkdtempSync(join(tmpdir(), "functions-"));
+const folder = folderForFile("functions-");
 const containers: Container[] = [];
 const inputs = new Map<FunctionName, readonly string[]>();
 let tables: EmulatedTables;
@@ -93,7 +93,6 @@ afterAll(async () => {
   await queue.stop();
   await caKey.stop();
   await tables.stop();
-  rmSync(folder, { recursive: true, force: true });
 });
 
 async function makeCluster(): Promise<void> {
