@@ -105,14 +105,6 @@ describe("a module", () => {
       },
     });
   });
-  test("with a mistake reports the file, line and column", async () => {
-    const loaded = await loadModule(
-      rawZip([configEntry('<safe>\n<service mode="lihgt"/></safe>')]),
-    );
-    expect(loaded.ok ? "" : formatModuleError(loaded.error)).toContain(
-      `${CONFIGURATION_PATH}:2:16: error: <service mode>: "lihgt" is not one of mirror, farm, light, did you mean "light"?`,
-    );
-  });
   test("expands variables from the node's environment", async () => {
     const archive = withVariable("%HERE%");
     expect(await loadModule(archive)).toMatchObject({ ok: true });

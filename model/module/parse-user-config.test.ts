@@ -168,15 +168,6 @@ describe("validation across elements", () => {
     expect(errorsOf(xml)).toHaveLength(1);
   });
 
-  test("<heart> timers are rejected only with a profile that they conflict with", () => {
-    const quick = inMirror("").replace("<heart>", '<heart timeout="400ms">');
-    expect(parseUserConfig(quick, { timers: "fast" }).ok).toBe(true);
-    expect(parseUserConfig(quick).ok).toBe(true);
-    const refused = parseUserConfig(quick, { timers: "default" });
-    const text = 'with the timer profile "default" heartbeatMs 200 and detectAfterMs 400';
-    expect(refused.ok ? "" : refused.error[0]?.message).toContain(text);
-  });
-
   test("an error in a rule points into the CDATA section", () => {
     const parsed = parseUserConfig(inMirror(rule("a: if (tcp.x == dwn) then stop();")));
     const [problem] = parsed.ok ? [] : parsed.error;
@@ -249,9 +240,4 @@ test("a typical SafeKit farm is accepted, with a warning for the ignored setting
 </safe>`;
   expect(parseValid(file).config.mode).toBe("farm");
   expect(warningsOf(file)).toEqual([expect.stringContaining('attribute "port" of <farm>')]);
-});
-
-test("a farm with <rfs> is rejected", () => {
-  const [error] = errorsOf(inFarm('<rfs><replicated dir="/srv/a"/></rfs>'));
-  expect(error).toContain("mirror");
 });

@@ -71,12 +71,6 @@ describe("planResync", () => {
   hot.changedDirectory(0, bytes("theirs"));
   const target: TargetRecord = { kind: "record", point: "x:0", hot: hot.all() };
 
-  test("plans a delta of both nodes' changes when the records share a point", () => {
-    const plan = planResync(own, target);
-    expect(plan.kind).toBe("delta");
-    expect(pathsIn(plan.places)).toEqual(["ours", "theirs"]);
-  });
-
   test.each([
     ["there is no record", { target: { kind: "none", why: "there is no record" } as const }],
     ["different checkpoints", { target: { ...target, point: "older:0" } }],

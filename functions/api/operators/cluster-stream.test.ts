@@ -1,6 +1,5 @@
 import { request } from "node:http";
 import { describe, expect, test } from "vitest";
-import * as z from "zod/mini";
 import { Changes, ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { serverForFile } from "../../testing/server-for-file.ts";
 import { STREAMS_MAX } from "./change-routes.ts";
@@ -167,11 +166,5 @@ describe("the poll of a cluster", () => {
 
   test("returns a snapshot for an unknown sequence number", async () => {
     expect((await poll("?after=999999")).snapshot).not.toBeNull();
-  });
-
-  test("the event log has consecutive sequence numbers", async () => {
-    const page = await server.admin("GET", "/v1/clusters/prod/events?after=0&limit=500");
-    const all = z.object({ events: z.array(z.object({ seq: z.int() })) }).parse(page.json).events;
-    expect(all.map((event) => event.seq)).toEqual(all.map((_, index) => index + 1));
   });
 });

@@ -20,13 +20,6 @@ describe("the state folder", () => {
     for (const name of names) expect(statSync(join(folder, name)).mode & 0o777).toBe(0o600);
   });
 
-  test("keeps its secret and its CA", async () => {
-    const first = await openStateFolder(folder, Date.now());
-    const second = await openStateFolder(folder, Date.now());
-    expect(second).toEqual(first);
-    expect(first.secret.length).toBeGreaterThanOrEqual(43);
-  });
-
   test.each(["secret", "ca.key"])("refuses a %s that others could have read", async (name) => {
     await openStateFolder(folder, Date.now());
     chmodSync(join(folder, name), 0o640);

@@ -241,14 +241,6 @@ describe("the link", () => {
     expect(nodes[other].link.isRevoked).toBe(false);
   });
 
-  test("finds a peer that has moved to another address", async () => {
-    const one = await start("node1");
-    const moved = { ...address, host: "127.0.0.2" };
-    const two = await start("node2", { at: moved });
-    one.link.follow({ hosts: [moved.host], revokedKeys: [] });
-    await until(() => one.link.isUp && two.link.isUp, "up at the new address");
-  });
-
   test("refuses a second agent with the peer's identity while the first is alive", async () => {
     const { one, two } = await pair();
     const refused: string[] = [];

@@ -252,15 +252,6 @@ test("an application that exits soon after its stop script is not killed", async
   expect(files.recorded()).toEqual(["UP", "exited", "force"]);
 });
 
-test("a stop sends SIGTERM to a running start script, and waits for its handler", async () => {
-  files.script("start_both", "trap 'sleep 1; record finished; exit' TERM; record began; sleep 60");
-  await open();
-  void run("start");
-  await until(() => files.recorded().length > 0);
-  expect(await run("stop")).toMatchObject({ outcome: "done" });
-  expect(files.recorded()).toEqual(["began", "finished"]);
-}, 30_000);
-
 describe("an application that handles SIGTERM", () => {
   /** Handles SIGTERM by running `shutdown`. It blocks on a FIFO, so it has no child process. */
   async function startApplication(

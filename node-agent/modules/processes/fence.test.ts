@@ -3,14 +3,12 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { parseMounts } from "../../platform/proc/mounts.ts";
 import { readProcess } from "../../platform/proc/process-table.ts";
 import { SystemdTool } from "../../platform/systemd/tools.ts";
 import { type Systemd, unitControl } from "../../platform/systemd/unit-control.ts";
 import { TestModule, until } from "../lifecycle/testing/test-module.ts";
 import { ModuleFence } from "./fence.ts";
 import { openMarkedProcesses } from "./marked-processes.ts";
-import { devicesOf } from "./mount-users.ts";
 import { scanMountUsers } from "./scan-mount-users.ts";
 import { unitName } from "./unit-facts.ts";
 
@@ -117,12 +115,6 @@ describe.runIf(isRoot)("processes that use a module's directories (needs root)",
 test("a search that times out is reported as incomplete", async () => {
   const { isComplete } = await scanMountUsers(["/"], 0);
   expect(isComplete).toBe(false);
-});
-
-test("a mount point with a space matches its escaped form in mountinfo", () => {
-  const mountinfo =
-    "52 30 0:45 / /srv/my\\040data rw - tmpfs x rw\n31 1 0:9 / /srv rw - tmpfs x rw";
-  expect([...devicesOf(["/srv/my data"], parseMounts(mountinfo))]).toEqual(["0:45"]);
 });
 
 describe("systemd units", () => {

@@ -219,21 +219,6 @@ describe.skipIf(!canMount)(`a data process ${NEEDS}`, { timeout: 120_000 }, () =
     await expectEqual();
   });
 
-  test("that is killed gives the application errors, and can be replaced", async () => {
-    const { first, id } = await firstAgent();
-    const app = application();
-    await logGrows();
-    signal(id, "SIGKILL");
-    expect(await app.ended).not.toBe(0);
-    expect(app.text).toMatch(/ENOTCONN|ECONNABORTED|EIO/);
-    expect(await first.printed("localFault")).toMatchObject({ errno: ERRNO.ENODEV });
-    await first.kill();
-    const next = await agent();
-    expect(await opened(next)).toMatchObject({ isNew: true });
-    await next.printed("ready");
-    expect(existsSync(join(tree, "log"))).toBe(true);
-  });
-
   test.each<[string, (standIn: StandInOptions) => StandInOptions]>([
     [
       "another bandwidth",

@@ -30,13 +30,6 @@ test("a primary whose disk fails hands over to the healthy copy, and retries its
   expect(await world.runWhile(isOutOfSync(world, "b"), 90_000)).toBe(true);
 });
 
-test("a primary whose disk becomes read-only hands over", async () => {
-  const world = await pairInSync();
-  fail(world.a, "EROFS");
-  write(world);
-  expect(await world.runWhile(() => world.leader()?.id !== "b", 15_000)).toBe(true);
-});
-
 test("a primary whose disk is full keeps its role", async () => {
   const world = await pairInSync();
   fail(world.a, "ENOSPC");

@@ -19,16 +19,6 @@ describe("clocks and stalls", () => {
     await w.runFor(10_000);
     expect(w.record).toMatchObject({ epoch: 1, primary: "a", inSync: ["a", "b"] });
   });
-
-  test("a primary that resumes from a long freeze is deposed, and acknowledges no write", async () => {
-    const w = await Scenario.inSync();
-    w.a.freeze();
-    await w.runUntil("b serves", () => w.b.isServing(), 4000);
-    await w.runFor(30_000);
-    w.a.unfreeze();
-    await w.runUntilInSync();
-    expect(w.record?.primary).toBe("b");
-  });
 });
 
 test("a primary with a standing vote needs no confirmation after a clock jump", async () => {

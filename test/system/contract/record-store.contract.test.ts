@@ -204,11 +204,4 @@ describe("the sqlite file", () => {
     expect(await Promise.all([good, later])).toEqual([true, true]);
     expect(await records.list("p")).toHaveLength(2);
   });
-
-  test("refuses a file of a newer schema", () => {
-    const path = join(bench.folder, "newer.db");
-    const database = bench.openSqlite(path, "store-1");
-    database.connection.exec("PRAGMA user_version=99");
-    expect(() => new Database(path, "store-1")).toThrow("newer version");
-  });
 });

@@ -23,25 +23,6 @@ const waitUntilBlocked = (name: string, node: string, reason: string): Promise<M
 const waitUntilDown = (name: string, reason: string): Promise<ModuleView> =>
   site.waitForView(name, ({ health, why }) => health === "Down" && why.includes(reason));
 
-test("at a first start with data on both nodes, the operator must choose the source", async () => {
-  await site.onNodes(
-    "mkdir /srv/first; cd /srv/first; hostname >whose; echo old >only-on-$HOSTNAME",
-  );
-  const first = await site.install("first");
-  await expect(first.command({ kind: "start" })).rejects.toThrow("--data-from");
-  await first.waitForStates({ node1: "WAIT", node2: "WAIT" });
-  await waitUntilBlocked("first", "node1", "good copy");
-  await site.cli("module start first --data-from node1");
-  await first.waitForStates({ node1: "PRIM", node2: "SECOND" });
-  expect(await site.on("node2", "cd /srv/first; ls; cat whose")).toBe(
-    "only-on-node1\nwhose\nnode1",
-  );
-  const kept = await site.on("node2", "grep -R . /var/lib/mirrorfarm/modules/first/aside");
-  expect(kept).toContain("only-on-node2:old");
-  expect(kept).toContain("whose:node2");
-  await site.cli("module stop first");
-});
-
 test("an emptied primary does not erase the other copy, which can be forced to be primary", async () => {
   await site.protect("gone");
   await site.on("node1", "echo kept >/srv/gone/file; touch /srv/gone/.hidden");

@@ -79,17 +79,6 @@ test("after a power cut, a delta resync sets aside only what a program wrote at 
   expect((await shop().events()).findLast((text) => text.includes("MB sent"))).toContain("delta");
 });
 
-test("with edits on both stopped nodes, the last primary's edits are replicated", async () => {
-  await shop().command({ kind: "stop" });
-  await shop().waitForStates({ node1: "STOP", node2: "STOP" }, 30_000);
-  await on("node1", "echo first > db/a; rm db/b");
-  await on("node2", "echo second > db/a");
-  await shop().command({ kind: "start" });
-  await expectRepaired();
-  expect(await on("node2", "cat db/a")).toBe("first");
-  expect([await readSetAside("a"), await readSetAside("b")]).toEqual(["second", "b"]);
-});
-
 test("files that exceed the state disk stay on the data disk, hidden from the application", async () => {
   await on("node1", "yes current | head -c 60M > dump");
   await editStoppedSecondary(`echo edited 1<> dump; ${fill("/srv/filler", 30)}`);

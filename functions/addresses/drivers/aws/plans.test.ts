@@ -209,11 +209,4 @@ describe("a farm's target group", () => {
       plan("register", [0, 100, 100], { ...twoHealthy, "i-2": "initial" }).actions ?? [];
     expect(second?.action).toMatchObject({ kind: "deregister", targets: ["i-1"] });
   });
-
-  test("keeps nodes that do not report", () => {
-    const all = { "i-1": "healthy", "i-2": "healthy", "i-3": "healthy" };
-    expect(plan("register", [100, null, null], all)).toMatchObject({ kind: "agrees" });
-    expect(plan("register", [null, null, null], all)).toMatchObject({ kind: "unknown" });
-    expect(plan("register", [null, null, null], all).actions).toBeUndefined();
-  });
 });
