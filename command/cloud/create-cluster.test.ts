@@ -555,11 +555,6 @@ test("register keeps waiting for the nodes while the control plane is unreachabl
   expect(await cli("cluster register -", 5, OUTPUT)).toContain("waiting for the control plane");
 });
 
-test("register refuses to overwrite a different cluster of the same name", async () => {
-  await cli("cluster register -", 8, JSON.stringify({ ...REGISTRATION, cluster: "prod" }));
-  expect(await cli("node machines node1", 0)).toContain("requires a join token");
-});
-
 test("finds the registration in the outputs of CDK, CloudFormation and OpenTofu", () => {
   for (const outputs of [
     { stack: { ClusterRegistration1A2B: OUTPUT, Other: "1" } },

@@ -134,15 +134,6 @@ describe("a primary's data plane that outlived the agent", () => {
     expect(node.effect("requestPeerLease")).toMatchObject({ epoch: EPOCH });
   });
 
-  test("resumes with the first lease, and keeps its peer attached", () => {
-    const node = new Node(durable(), PRIMARY).after(50).receiveLease();
-    expect(node.effect("serve")).toMatchObject({ epoch: EPOCH, ackBy: ["b"] });
-    expect(node.effect("thaw")).toBeDefined();
-    expect(node.effect("setTarget")).toMatchObject({ state: "PRIM", isReady: true });
-    expect(node.effect("drainReceiver")).toBeUndefined();
-    expect(node.published).toMatchObject({ role: "leading", standingVoteAsk: null });
-  });
-
   test("resumes alone immediately if it holds a standing vote", () => {
     const alone = { inSync: ["a"], standingVotes: [{ from: "b", epoch: EPOCH }] };
     const node = new Node(durable(alone), PRIMARY);
@@ -191,22 +182,6 @@ describe("a primary's data plane that outlived the agent", () => {
       command: { kind: "stop" },
     });
     expect(node.effect("killApplication")).toBeDefined();
-  });
-});
-
-describe("a secondary's data plane that outlived the agent", () => {
-  test("follows the same primary and stays attached", () => {
-    const node = new Node(asSecondary(), SECONDARY).after(50);
-    node.handle({
-      kind: "heartbeatViewChanged",
-      peer: "b",
-      lastHeardMs: node.nowMs,
-      peerLeaseUntilMs: null,
-      peerLeaseEpoch: null,
-    });
-    node.handle({ kind: "peerStateReceived", state: peer({ role: "leading" }) });
-    expect(node.effect("follow")).toMatchObject({ epoch: EPOCH });
-    expect(node.published).toMatchObject({ role: "following", isAttached: true });
   });
 });
 

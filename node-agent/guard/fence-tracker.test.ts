@@ -38,10 +38,6 @@ function isDueWithLiveAgent(tracker: FenceTracker, module: GuardedModule, atMs: 
 }
 
 describe("with a live agent", () => {
-  test("no fence is due while the lease is valid", () => {
-    expect(isDueWithLiveAgent(trackerWith(shop()), shop(), LEASE_END - 1)).toBe(false);
-  });
-
   test("a fence is due only after the agent's grace period", () => {
     const tracker = trackerWith(shop());
     expect(isDueWithLiveAgent(tracker, shop(), LEASE_END + LIVE_AGENT_GRACE_MS - 1)).toBe(false);

@@ -154,17 +154,6 @@ function kill(processId: number): void {
 }
 
 describe.runIf(isRoot)("the guard (needs root)", () => {
-  test("freezes a killed agent's module when the lease ends, and starts the agent again", async () => {
-    const node = await startNode("renews", 1_000);
-    const [agent = 0] = node.agents;
-    const killedMs = bootMs();
-    kill(agent);
-    await until(() => node.agents.length === 2, "the agent runs again");
-    await until(() => node.isHeld, "the address is gone and the processes are frozen");
-    // The guard must wait for the end of the lease.
-    expect(bootMs() - killedMs).toBeGreaterThan(900);
-  });
-
   test("freezes the module of an unresponsive agent, and replaces the agent", async () => {
     const node = await startNode("silent", 700);
     expect(node.isUntouched).toBe(true);

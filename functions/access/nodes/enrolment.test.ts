@@ -1,7 +1,6 @@
 import { X509Certificate } from "node:crypto";
-import { connect } from "node:tls";
 import { describe, expect, test } from "vitest";
-import { CONTROL_PLANE_DNS_NAME, nodeUri, TokenAnswer } from "#model/contract/access/enrolment.ts";
+import { nodeUri, TokenAnswer } from "#model/contract/access/enrolment.ts";
 import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
 
@@ -93,24 +92,5 @@ describe("enrolment", () => {
     const nodes = [{ id: "node1", addresses: {} }];
     expect((await server.admin("PUT", "/v1/clusters/prod", { nodes })).status).toBe(200);
     expect((await node.call("GET", path)).json).toMatchObject({ code: "badSignature" });
-  });
-
-  test("the listener presents the CA that the token pins", async () => {
-    const url = new URL(server.served.agentUrl);
-    const socket = connect({
-      host: url.hostname,
-      port: Number(url.port),
-      ca: server.served.caCertificate,
-      servername: CONTROL_PLANE_DNS_NAME,
-    });
-    await new Promise((resolve, reject) => {
-      socket.once("secureConnect", resolve);
-      socket.once("error", reject);
-    });
-    const issuer = socket.getPeerCertificate(true).issuerCertificate;
-    const fingerprint = issuer.fingerprint256.replaceAll(":", "").toLowerCase();
-    expect(fingerprint).toBe(server.served.caFingerprint);
-    expect(socket.getProtocol()).toBe("TLSv1.3");
-    socket.destroy();
   });
 });

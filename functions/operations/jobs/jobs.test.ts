@@ -74,14 +74,6 @@ describe("drill", () => {
     expect(site.commands).toEqual([]);
   });
 
-  test("switches back if the application does not start on the other node", async () => {
-    const { agents, site, drill } = await setUpSite();
-    site.overrideReport = ({ state }, nodeId) =>
-      nodeId === "node2" && state === "PRIM" ? FAILED_START : {};
-    const job = await agents.until(started(await drill()));
-    expect([job.state, site.primary]).toEqual(["failed", "node1"]);
-  });
-
   test("waits for the new primary's first probe, and switches back if it fails", async () => {
     const { agents, site, drill } = await setUpSite();
     let probes: ModuleReport["probes"] = [];

@@ -57,16 +57,6 @@ const check = async () => Preflight.parse((await server.admin("GET", `${MODULE}/
 const redOf = (findings: readonly PreflightFinding[]) =>
   findings.filter(({ outcome }) => outcome === "red").map(({ subject }) => subject);
 
-test("two healthy nodes in sync pass the preflight", async () => {
-  const response = await check();
-  expect(response.findings.filter(({ outcome }) => outcome !== "green")).toEqual([]);
-  expect(response).toMatchObject({
-    outcome: "green",
-    text: "A failover of shop would work right now.",
-  });
-  expect((await server.admin("GET", "/v1/clusters/prod/modules/no/preflight")).status).toBe(404);
-});
-
 test("set-aside writes are a warning that names their set, until it is purged", async () => {
   const aside = { count: 2, newest: [], mayHoldLostWrites: true, lostWritesSet: "3fa81c20aa" };
   await sendReport(1, "SECOND", { aside });

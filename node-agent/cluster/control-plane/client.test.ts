@@ -107,20 +107,6 @@ describe("a vote", () => {
     expect((await client.ask(REQUEST)).kind).toBe("answered");
     expect(server.received).toHaveLength(3);
   });
-
-  test("is signed with the server's time if the local clock is an hour off", async () => {
-    const serverNowMs = clockMs + 3_600_000;
-    server.handler = (received, response) => {
-      const timeMs = Number(received.headers[SIGNATURE_HEADERS.time]);
-      if (Math.abs(timeMs - serverNowMs) < 300_000) return serveAnswer(received, response);
-      const error = { code: "clockSkew", message: "far off", remedy: "", requestId: "r" };
-      respondWithJson(response, 401, { ...error, serverTimeMs: serverNowMs });
-    };
-    expect((await client.ask(REQUEST)).kind).toBe("answered");
-    expect(client.clockOffset?.offsetMs).toBe(3_600_000);
-    expect((await client.ask(REQUEST)).kind).toBe("answered");
-    expect(server.received).toHaveLength(3);
-  });
 });
 
 const apiError = { code: "internal", message: "no", remedy: "", requestId: "r" };

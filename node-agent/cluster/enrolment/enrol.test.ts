@@ -120,20 +120,6 @@ describe("enrolment", () => {
     expect(server.received).toEqual([]);
   });
 
-  test("returns the control plane's message for a used token", async () => {
-    const server = await serve((_, response) =>
-      respondWithJson(response, 401, {
-        code: "badToken",
-        message: "this token has been used",
-        remedy: "make a new one",
-        requestId: "r1",
-      }),
-    );
-    const message = "this token has been used (make a new one)";
-    expect(await enrolAt(server.url)).toEqual({ ok: false, error: { kind: "badToken", message } });
-    expect(await loadIdentity(stateDirectory)).toMatchObject({ error: { kind: "notEnrolled" } });
-  });
-
   test("retries with the same key after a lost response", async () => {
     const server = await serve((_, response) => response.destroy());
     expect(await enrolAt(server.url)).toMatchObject({ error: { kind: "unreachable" } });

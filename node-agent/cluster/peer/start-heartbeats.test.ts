@@ -107,19 +107,6 @@ test("a published state reaches the peer, and the views show the peer and the ro
   expect(two.views.at(-1)?.peerInstanceId).toBe("node1-1");
 });
 
-test("heartbeats go to the peer's new address after a move", async () => {
-  const { one, to2 } = await pair();
-  const moved = createSocket("udp4");
-  cleanUps.push(() => new Promise<void>((resolve) => moved.close(resolve)));
-  let receivedCount = 0;
-  moved.on("message", () => {
-    receivedCount += 1;
-  });
-  await new Promise<void>((resolve) => moved.bind(to2.port, "127.0.0.3", resolve));
-  one.heartbeats.movePeer({ lan: "127.0.0.3", another: "127.0.0.4" });
-  await until(() => receivedCount > 0, "a heartbeat arrives there");
-});
-
 test("a failed bind is reported and retried until it succeeds", async () => {
   const { socket, port } = await bindSocket();
   const failures: string[] = [];

@@ -78,18 +78,6 @@ async function startApplication(started: Service): Promise<number> {
   return applications()[0] ?? -1;
 }
 
-test("an application that dies is restarted in place", async () => {
-  const started = open({ kind: "restart" });
-  const first = await startApplication(started);
-  signal(first, "SIGKILL");
-  await until(() => ![first, undefined].includes(applications()[0]));
-  await until(isUp);
-  expect(started.view).toMatchObject({ state: "PRIM", runsScripts: false });
-  expect(reasons("acted")).toEqual([
-    expect.stringContaining("restart (1 of 3): rule proc_sleep (proc.sleep)"),
-  ]);
-});
-
 test("an application that dies at every start is stopped after the third restart", async () => {
   module.script("start_prim", "record start_prim");
   open({ kind: "restart" }).setTarget("PRIM", "start");

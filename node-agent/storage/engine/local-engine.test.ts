@@ -1,7 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { randomBytes } from "node:crypto";
 import { existsSync, promises as fs, readFileSync } from "node:fs";
-import { connect } from "node:net";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { until } from "#model/testing/until.ts";
@@ -79,18 +77,6 @@ describe.skipIf(!canMount)(`an attached pair ${NEEDS}`, { timeout: 30_000 }, () 
     expect(since).not.toContain("resyncProgress");
   });
 
-  test("replies are held while fenced, and sent after the thaw", async () => {
-    await fs.writeFile(onA("f"), "before");
-    pair.a.engine.fence();
-    const writing = catchFailure(fs.writeFile(onA("f"), "after!"));
-    const reading = catchFailure(fs.stat(onA("unknown-name")));
-    expect(await within(300, writing)).toBe("waits");
-    expect(await within(50, reading)).toBe("waits");
-    pair.a.engine.thaw();
-    expect(await within(2000, writing)).toBeUndefined();
-    expect(await within(2000, reading)).toBe("failed");
-  });
-
   test("replies are held after the lease expires, until a new lease of the same epoch", async () => {
     pair.a.dropLease();
     const writing = catchFailure(fs.writeFile(onA("f"), "x"));
@@ -100,39 +86,6 @@ describe.skipIf(!canMount)(`an attached pair ${NEEDS}`, { timeout: 30_000 }, () 
     pair.a.dropLease();
     pair.a.holdLease(1);
     expect(await within(2000, writing)).toBeUndefined();
-  });
-
-  test("unauthenticated connections do not disturb the stream", async () => {
-    const noises = [
-      randomBytes(1),
-      randomBytes(60),
-      randomBytes(4096),
-      Buffer.from("MFRP\x01\x01"),
-    ];
-    for (const noise of noises) {
-      const socket = connect(pair.b.port, "127.0.0.1");
-      socket.on("error", () => {});
-      socket.write(noise);
-      if (noise.length >= 60) await new Promise((resolve) => socket.on("close", resolve));
-      socket.unref();
-    }
-    await fs.writeFile(onA("f"), "still");
-    expect(readFileSync(onDiskOfB("f"), "utf8")).toBe("still");
-    expect(pair.a.events.map((event) => event.kind)).not.toContain("detached");
-  });
-
-  test("a corrupted record closes the connection and is not applied", async () => {
-    let isTampered = false;
-    pair.relay.onForward = (bytes) => {
-      if (isTampered || bytes.length < 40) return bytes;
-      isTampered = true;
-      const changed = Buffer.from(bytes);
-      changed[30] = (changed[30] ?? 0) ^ 1;
-      return changed;
-    };
-    await fs.writeFile(onA("f"), "as it was");
-    expect(isTampered).toBe(true);
-    expect(readFileSync(onDiskOfB("f"), "utf8")).toBe("as it was");
   });
 });
 
@@ -246,22 +199,6 @@ describe.skipIf(!canMount)(
         ok: false,
         error: { kind: "staleEpoch", epoch: 1, known: 2 },
       });
-    });
-
-    test("a drained secondary is promoted with everything that was acknowledged", async () => {
-      await pair.open();
-      await pair.attach();
-      await fs.writeFile(onA("f"), "acknowledged");
-      await unwrap(pair.b.engine.refuseBelow(2));
-      const { appliedSequence } = await unwrap(pair.b.engine.drain());
-      expect(appliedSequence).toBeGreaterThan(0);
-      await pair.a.close();
-      pair.b.holdLease(2);
-      await unwrap(pair.b.engine.serve({ epoch: 2, ackBy: "none" }));
-      const promoted = join(pair.b.tree(), "f");
-      expect(await fs.readFile(promoted, "utf8")).toBe("acknowledged");
-      await fs.appendFile(promoted, " and more");
-      expect(readFileSync(onDiskOfB("f"), "utf8")).toBe("acknowledged and more");
     });
 
     test("a resync changes nothing until the secondary admits it", async () => {

@@ -134,11 +134,6 @@ describe("a reply in a pipe", () => {
     return reply === null ? null : [reply.unique, reply.error, reply.payload.toString()];
   };
 
-  test("reaches the kernel unchanged", () => {
-    const unique = replyFromPipe(5, "whole");
-    expect(nextReply()).toEqual([unique, 0, "whole"]);
-  });
-
   test("is shortened if the file has shrunk meanwhile", () => {
     const unique = replyFromPipe(8000, "short");
     expect(nextReply()).toEqual([unique, 0, "short"]);

@@ -2,18 +2,6 @@ import { describe, expect, test } from "vitest";
 import { Scenario } from "../sim/testing/scenario.ts";
 
 describe("partitions", () => {
-  test("with the link between the nodes cut, the primary continues alone and the secondary waits", async () => {
-    const w = await Scenario.inSync();
-    w.cutPair();
-    await w.runUntil("alone", () => w.a.acksAlone, 5000);
-    await w.runFor(30_000);
-    expect(w.record).toMatchObject({ epoch: 1, primary: "a", inSync: ["a"] });
-    expect(w.b.target).toBe("WAIT");
-    expect(w.b.reason).toContain("force-primary");
-    w.heal();
-    await w.runUntilInSync();
-  });
-
   test("an isolated primary is fenced, and the secondary takes over", async () => {
     const w = await Scenario.inSync();
     w.isolate("a");

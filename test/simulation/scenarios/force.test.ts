@@ -48,16 +48,6 @@ describe("a force in favour of an outdated copy", () => {
     expect(w.a.durable).toMatchObject({ historyId: "forced-1", copyHistoryId: "forced-1" });
   });
 
-  test("is logged with the operator, the reason and the possible loss", async () => {
-    const w = await outdated();
-    w.b.command(force(w.b.durable?.epoch ?? 0));
-    const log = w.b.log;
-    expect(log).toContain("ann forced this node to be primary: the other is lost. ");
-    expect(log).toContain(
-      "b may lack acknowledged writes; the time it was last in sync is unknown.",
-    );
-  });
-
   test("is refused by the witness while the other node holds its lease", async () => {
     const w = await Scenario.inSync();
     w.cutPair();

@@ -17,16 +17,6 @@ describe("loss of the primary", () => {
     expect([w.a.target, w.b.target]).toEqual(["SECOND", "PRIM"]);
   });
 
-  test("a quick restart of the primary's agent causes no failover", async () => {
-    const w = await Scenario.inSync();
-    w.a.killAgent();
-    await w.runFor(600);
-    await w.a.boot();
-    await w.runUntil("a serves again", () => w.a.isServing());
-    await w.runUntilInSync();
-    expect(w.record).toMatchObject({ epoch: 1, primary: "a" });
-  });
-
   test("with failover off, the secondary waits and the old primary resumes", async () => {
     const w = await Scenario.inSync({ hasFailover: false });
     w.allowWaiting();

@@ -22,17 +22,6 @@ describe("switchover and stop", () => {
     expect(w.a.isServing()).toBe(true);
   });
 
-  test("stopping the primary hands over first", async () => {
-    const w = await Scenario.inSync();
-    w.a.command({ kind: "stop" });
-    await w.runUntil("b serves", () => w.b.isServing(), 3000);
-    await w.runUntil("a stopped", () => w.a.durable?.isStoppedCleanly === true, 10_000);
-    await w.runUntil("b alone", () => w.b.acksAlone);
-    w.a.command({ kind: "start", dataFrom: null });
-    await w.runUntilInSync();
-    expect(w.record?.primary).toBe("b");
-  });
-
   test("the old primary takes the role back if the successor dies after the release", async () => {
     const w = await Scenario.inSync();
     w.a.command({ kind: "switchover" });

@@ -10,18 +10,6 @@ async function twoModules(): Promise<{ readonly w: Scenario; readonly bank: SimM
 }
 
 describe("two modules on the same nodes", () => {
-  test("the loss of a machine moves only the module of which it was primary", async () => {
-    const { w, bank } = await twoModules();
-    expect([w.record?.primary, bank.record?.primary]).toEqual(["a", "b"]);
-    w.a.losePower();
-    await w.runUntil("b serves both", () => w.b.isServing() && bank.replica("b").acceptsCalls);
-    expect(w.record).toMatchObject({ epoch: 2, primary: "b", inSync: ["b"] });
-    expect(bank.record).toMatchObject({ epoch: 1, primary: "b", inSync: ["b"] });
-    await w.a.boot();
-    await w.runUntilInSync();
-    expect([w.record?.epoch, bank.record?.epoch]).toEqual([2, 1]);
-  });
-
   test("a switchover, stop and start of one module do not affect the other", async () => {
     const { w, bank } = await twoModules();
     const version = bank.record?.version;

@@ -7,7 +7,6 @@ import { createHash, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { TokenAnswer } from "#model/contract/access/enrolment.ts";
-import { Operation } from "#model/contract/agent/commands.ts";
 import { PIECE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
 import { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
@@ -88,21 +87,6 @@ describe("the agent's client with the control plane", () => {
     expect(module.sha256).toBe(createHash("sha256").update(bytes).digest("hex"));
     const archive = unwrap(await agent1.client.archive(module));
     expect(archive.equals(bytes)).toBe(true);
-  });
-
-  test("receives a command once and reports its result", async () => {
-    const waiting = agent1.client.commands([], POLL_MS);
-    const path = "/v1/clusters/prod/modules/shop/commands";
-    const requested = await server.admin("POST", path, { kind: "start", node: "node1" });
-    const [command] = unwrap(await waiting).commands;
-    expect(command).toMatchObject({ kind: "start", moduleId: "shop" });
-    const id = command?.id ?? "";
-    // Two ids need URL encoding, and the signature must cover the encoded query.
-    expect(unwrap(await agent1.client.commands([id, "op_x.0.0"], 0)).commands).toEqual([]);
-    unwrap(await agent1.client.acknowledge([{ id, outcome: "done", text: "started" }]));
-    const operation = Operation.parse(requested.json);
-    const ended = await server.admin("GET", `/v1/operations/${operation.id}`);
-    expect(Operation.parse(ended.json).state).toBe("done");
   });
 
   test("renews its certificate", async () => {

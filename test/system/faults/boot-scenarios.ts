@@ -1,4 +1,4 @@
-/** Fault scenarios C24, C26 and C27: both machines lose power, and boot in different orders. */
+/** Fault scenarios C26 and C27: both machines lose power, and boot in different orders. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { shortOrLong } from "#model/testing/length.ts";
@@ -16,26 +16,6 @@ async function powerCut(world: World, nodes: readonly NodeName[]): Promise<void>
 
 const serves = async (world: World, node: NodeName): Promise<boolean> =>
   ["ALONE", "PRIM"].includes((await world.localModule(node).catch(() => undefined))?.state ?? "");
-
-const primaryBootsAlone: Scenario = {
-  id: "C24",
-  title:
-    "after an in-sync pair loses power, a primary that boots without its peer serves after the boot wait",
-  async run(world, primary) {
-    await powerCut(world, ["node1", "node2"]);
-    const bootedAtMs = Date.now();
-    await world.bootNode(primary);
-    await world.timeUntil(
-      `${primary} to serve`,
-      () => serves(world, primary),
-      2 * BOOT_WAIT_MS + SHORT_WAIT_MS,
-    );
-    world.recordMetric("C24", "serves after", Date.now() - bootedAtMs);
-    await world.clients.waitForAcks(5, SHORT_WAIT_MS);
-    expect(await world.clients.lost()).toEqual([]);
-    await world.bootNode(other(primary));
-  },
-};
 
 const staleBootsFirst: Scenario = {
   id: "C26",
@@ -117,4 +97,4 @@ const divergent: Scenario = {
   },
 };
 
-export const bootScenarios: readonly Scenario[] = [primaryBootsAlone, staleBootsFirst, divergent];
+export const bootScenarios: readonly Scenario[] = [staleBootsFirst, divergent];

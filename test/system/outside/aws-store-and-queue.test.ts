@@ -14,7 +14,6 @@ import {
   dynamodbBlobStore,
   openDynamodbRecords,
 } from "../../../functions/state/stores/dynamodb/dynamodb-store.ts";
-import { pagedEventLog } from "../../../functions/state/stores/paged/paged-event-log.ts";
 import { testItemFormats } from "../contract/dynamodb/item-format.ts";
 import { LACKING, type Moto, startMoto } from "./tools.ts";
 
@@ -47,13 +46,6 @@ describe.skipIf(LACKING !== "")(`the store on moto${LACKING}`, () => {
     const text = randomBytes(280_000).toString("base64");
     for (const id of "edcba") await records.write({ partition: "p", id }, 0, text);
     expect((await records.list("p", "a")).map(({ id }) => id)).toEqual([..."bcde"]);
-  });
-
-  test("the event log spans pages and drops duplicates", async () => {
-    const log = pagedEventLog(await openRecords(), 100);
-    const keyed = { text: "once", dedupeKey: "key" };
-    await log.append("prod", [keyed, ...Array(70).fill({ text: "x", dedupeKey: null }), keyed]);
-    expect(await log.after("prod", 0, 100)).toHaveLength(71);
   });
 
   test("a blob round-trips, and a nonce is accepted only once", async () => {

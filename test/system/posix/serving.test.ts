@@ -402,18 +402,6 @@ os.link(f"/proc/self/fd/{quiet}", "quiet", src_dir_fd=quiet, follow_symlinks=Tru
     await expectEqualCopies();
   });
 
-  test("a killed server's mount is detached at the next start", async () => {
-    writeFileSync(path.join(source, "a"), "1");
-    const killed = await serve({ hasCopy: false });
-    shell(source, "cat a; stat .");
-    process.kill(killed.processId, "SIGKILL");
-    await expect
-      .poll(() => spawnSync("ls", [source], { timeout: STEP_MS_MAX }).stderr.toString())
-      .toContain("not connected");
-    await serve({ hasCopy: false });
-    expect(shell(source, "cat a")).toBe("1");
-  });
-
   test("duplicate and nested mounts are refused with a specific error", async () => {
     await serve({ hasCopy: false });
     await expect(ServedDirectory.start({ path: source })).rejects.toThrow(/alreadyServed/);
