@@ -2,7 +2,7 @@
 import "reflect-metadata";
 import { createHash, KeyObject, randomBytes, sign, webcrypto } from "node:crypto";
 import { Pkcs10CertificateRequestGenerator } from "@peculiar/x509";
-import { EnrolAnswer, TokenAnswer } from "#model/contract/access/enrolment.ts";
+import { EnrolAnswer } from "#model/contract/access/enrolment.ts";
 import {
   canonicalRequest,
   SIGNATURE_HEADERS,
@@ -39,9 +39,7 @@ export class TestNode {
 
   static async enrolled(server: TestServer, nodeId: string, clusterId = "prod"): Promise<TestNode> {
     const node = await TestNode.make(server, nodeId, clusterId);
-    const path = `/v1/clusters/${clusterId}/tokens`;
-    const created = TokenAnswer.parse((await server.admin("POST", path, { node: nodeId })).json);
-    const response = await node.enrol(created.token);
+    const response = await node.enrol(await server.token(nodeId, clusterId));
     node.#certificate = EnrolAnswer.parse(response.json);
     return node;
   }

@@ -3,6 +3,7 @@ import { request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { TokenAnswer } from "#model/contract/access/enrolment.ts";
 import type { Grants } from "#model/contract/access/grants.ts";
 import { KeyWithSecret } from "#model/contract/access/users.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
@@ -125,6 +126,11 @@ export class TestServer {
   async key(name: string, grants: Grants): Promise<string> {
     const created = await this.admin("POST", "/v1/keys", { name, grants, expiresInMs: 3_600_000 });
     return KeyWithSecret.parse(created.json).secret;
+  }
+
+  async token(node: string, clusterId = "prod"): Promise<string> {
+    const created = await this.admin("POST", `/v1/clusters/${clusterId}/tokens`, { node });
+    return TokenAnswer.parse(created.json).token;
   }
 
   asUser(secret: string, method: string, path: string, body?: object): Promise<Answer> {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { REBOOT as UNSCHEDULED } from "../testing/samples.ts";
 import type { AnnouncedEvent } from "./announced-event.ts";
 import {
   decideAnnounced,
@@ -18,14 +19,7 @@ const PRIMARY: LocalMirror = {
   patienceMs: 0,
 };
 const SECONDARY: LocalMirror = { ...PRIMARY, role: "secondary", successor: null };
-const REBOOT: AnnouncedEvent = {
-  id: "1",
-  impact: "end",
-  name: "Reboot",
-  notBeforeMs: NOW_MS + 600_000,
-  lastsMs: null,
-  isAcknowledgeable: true,
-};
+const REBOOT: AnnouncedEvent = { ...UNSCHEDULED, notBeforeMs: NOW_MS + 600_000 };
 const FREEZE: AnnouncedEvent = { ...REBOOT, impact: "pause", name: "Freeze", lastsMs: 9000 };
 
 const decide = (event: AnnouncedEvent, local: LocalModule, nowMs = NOW_MS) =>

@@ -2,7 +2,9 @@
  * Issues Google tokens to the unmodified official credentials, as a metadata server ("Access tokens
  * from the metadata server") and in exchange for an AWS identity ("Workload identity federation").
  */
-import { createServer, type IncomingMessage } from "node:http";
+
+import { createServer } from "node:http";
+import { bodyOf } from "../core/cloud-server.ts";
 
 export const TOKEN = "ya29.emulated";
 const LIFETIME_S = 3600;
@@ -64,12 +66,6 @@ export async function startTokenService(): Promise<TokenService> {
       await closed;
     },
   };
-}
-
-async function bodyOf(request: IncomingMessage): Promise<string> {
-  let text = "";
-  for await (const chunk of request.setEncoding("utf8")) text += String(chunk);
-  return text;
 }
 
 /** A file for GOOGLE_APPLICATION_CREDENTIALS, as `gcloud iam workload-identity-pools` writes it. */

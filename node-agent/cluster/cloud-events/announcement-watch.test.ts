@@ -2,17 +2,11 @@ import { beforeEach, describe, expect, test } from "vitest";
 import type { AnnouncedEvent } from "#model/announcements/announced-event.ts";
 import type { LocalMirror } from "#model/announcements/decide-announced.ts";
 import type { MachineNotice } from "#model/quorum/peer-state.ts";
+import { REBOOT as UNSCHEDULED } from "#model/testing/samples.ts";
 import type { AnnouncedEvents } from "./announced-events.ts";
 import { AnnouncementWatch, type CloudEventTarget } from "./announcement-watch.ts";
 
-const REBOOT: AnnouncedEvent = {
-  id: "1",
-  impact: "end",
-  name: "Reboot",
-  notBeforeMs: 600_000,
-  lastsMs: null,
-  isAcknowledgeable: true,
-};
+const REBOOT: AnnouncedEvent = { ...UNSCHEDULED, notBeforeMs: 600_000 };
 
 class Module implements CloudEventTarget {
   here: LocalMirror = {

@@ -9,6 +9,7 @@ import {
   ipConfigRole,
 } from "../../../functions/addresses/drivers/azure/ip-config/settings.ts";
 import type { Call } from "../../../functions/addresses/reconciler/address-driver.ts";
+import { DESIRED } from "../../../functions/testing/driver-call.ts";
 import { NODES, startAzure } from "./preflight-findings.ts";
 
 const tokens = await startTokenService();
@@ -17,14 +18,6 @@ delete process.env["AWS_REGION"];
 
 const { signal } = new AbortController();
 const CALL: Call = { signal, request: (send) => send(signal), pause: async () => undefined };
-const DESIRED = {
-  clusterId: "shop",
-  moduleId: "shop",
-  epoch: 2,
-  nodeId: "node2",
-  nodeAddress: null,
-  nodes: NODES,
-};
 const SETTINGS = IpConfigSettings.parse({
   nodes: Object.fromEntries(NODES.map((node) => [node, { interface: INTERFACES[node] }])),
   modules: { shop: { address: VIP } },

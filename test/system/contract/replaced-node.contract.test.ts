@@ -6,12 +6,11 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { TokenAnswer } from "#model/contract/access/enrolment.ts";
-import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { freePort } from "#model/testing/free-port.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
+import { installMirror } from "../../../functions/testing/install-mirror.ts";
 import { serverForFile } from "../../../functions/testing/server-for-file.ts";
 import { report } from "../../../functions/testing/test-report.ts";
-import { call } from "../../../functions/testing/test-server.ts";
 import { ControlPlaneClient } from "../../../node-agent/cluster/control-plane/client.ts";
 import { enrol } from "../../../node-agent/cluster/enrolment/enrol.ts";
 import type { NodeIdentity } from "../../../node-agent/cluster/identity/identity-store.ts";
@@ -20,10 +19,6 @@ import { LinkListener } from "../../../node-agent/cluster/peer/link-listener.ts"
 import { startLink } from "../../../node-agent/cluster/peer/tls-link.ts";
 import { thisMachine } from "../../../node-agent/modules/mirror/machine-ports.ts";
 import { folderForFile } from "../../setup/temporary-folder.ts";
-
-const USER_CONFIG = `<!DOCTYPE safe>
-<safe><service mode="mirror"><heart><heartbeat name="default"/></heart><user/></service></safe>
-`;
 
 interface Machine {
   readonly folder: string;
@@ -66,24 +61,13 @@ async function start(name: string, nodeId: string, host: string, token: string):
   return machine;
 }
 
-const tokenFor = async (node: string) => {
-  const created = await server.admin("POST", "/v1/clusters/prod/tokens", { node });
-  return TokenAnswer.parse(created.json).token;
-};
 const waitForLink = (first: Machine, second: Machine) =>
   expect.poll(() => first.link.isUp && second.link.isUp, { timeout: 20_000 }).toBe(true);
 
 const server = await serverForFile();
 beforeAll(async () => {
   port = await freePort("tcp", "127.0.0.12");
-  const bytes = await writeModuleArchive([
-    { path: "conf/userconfig.xml", mode: 0o644, bytes: Buffer.from(USER_CONFIG) },
-  ]);
-  const path = "/v1/clusters/prod/modules/shop/configuration";
-  await call("PUT", `${server.served.apiUrl}${path}`, {
-    headers: { authorization: `Bearer ${server.secret}`, "content-type": "application/zip" },
-    body: bytes,
-  });
+  await installMirror(server);
 });
 afterAll(async () => {
   for (const { client, link } of machines) {
@@ -93,8 +77,8 @@ afterAll(async () => {
 });
 
 test("a replaced machine is rejected everywhere, and its successor starts as outdated", async () => {
-  const old = await start("old", "node2", "127.0.0.12", await tokenFor("node2"));
-  const peer = await start("peer", "node1", "127.0.0.11", await tokenFor("node1"));
+  const old = await start("old", "node2", "127.0.0.12", await server.token("node2"));
+  const peer = await start("peer", "node1", "127.0.0.11", await server.token("node1"));
   await waitForLink(old, peer);
   unwrap(await old.client.report(report("PRIM")));
   const before = unwrap(await peer.client.configuration(0, 0));
@@ -131,7 +115,7 @@ test("a replaced machine is rejected everywhere, and its successor starts as out
 });
 
 test("a revoked machine cannot rejoin with an old token or its old key", async () => {
-  const token = await tokenFor("node1");
+  const token = await server.token("node1");
   const peer = machines.find(({ identity }) => identity.nodeId === "node1");
   const path = "/v1/clusters/prod/nodes/node1/revocation";
   expect((await server.admin("POST", path, { confirm: "node1" })).status).toBe(200);
@@ -144,7 +128,7 @@ test("a revoked machine cannot rejoin with an old token or its old key", async (
       nodeId: "node1",
     });
   expect(await rejoin(token)).toMatchObject({ error: { kind: "badToken" } });
-  const again = await rejoin(await tokenFor("node1"));
+  const again = await rejoin(await server.token("node1"));
   expect(again.ok ? "" : again.error.message).toContain("this key was revoked");
   expect((await server.admin("POST", path, { confirm: "node1" })).status).toBe(404);
 });

@@ -2,17 +2,10 @@ import { beforeEach, expect, test } from "vitest";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import type { NodeConfig, NodeEffect, NodeEvent } from "#model/quorum/types.ts";
+import { QUORUM } from "../testing/module-rig.ts";
 import { QuorumLoop } from "./quorum-loop.ts";
 
-const CONFIG: NodeConfig = {
-  moduleId: "shop",
-  self: "node1",
-  peers: ["node2"],
-  timers: TIMER_PROFILES.default,
-  hasFailover: true,
-  defaultPrimary: { kind: "alone" },
-  addressMovedBy: "nodes",
-};
+const CONFIG: NodeConfig = { ...QUORUM, timers: TIMER_PROFILES.default };
 const STARTED: NodeEvent = {
   kind: "started",
   durable: null,

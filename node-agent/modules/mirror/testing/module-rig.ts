@@ -10,6 +10,7 @@ import type { NodeConfig } from "#model/quorum/types.ts";
 import { assert } from "#model/shared/assert.ts";
 import { QuorumStore } from "../../../cluster/identity/quorum-store.ts";
 import type { Heartbeats } from "../../../cluster/peer/heartbeats.ts";
+import { samplePeerState } from "../../../cluster/peer/testing/sample-peer-state.ts";
 import { LeaseCell } from "../../../platform/lease-cell.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import { systemTimers } from "../../../platform/timers.ts";
@@ -23,7 +24,7 @@ import { LifeCycleWord } from "../quorum/life-cycle-word.ts";
 import { MirrorModule } from "../quorum/mirror-module.ts";
 import { FakeEngine } from "./fake-engine.ts";
 
-const QUORUM: NodeConfig = {
+export const QUORUM: NodeConfig = {
   moduleId: "shop",
   self: "node1",
   peers: ["node2"],
@@ -113,30 +114,11 @@ export class ModuleRig {
     const fresh = freshDurableState("shop", "node1", "boot1", false);
     this.store.write({ ...fresh, ...known, copyHistoryId: "h1", isStartWanted: true });
     this.peer = {
-      protocol: 1,
-      moduleId: "shop",
-      nodeId: "node2",
-      role: "leading",
+      ...samplePeerState("shop", "node2"),
       ...known,
       copyHistoryId: "h1",
-      outdated: false,
-      isUnclean: false,
-      joining: null,
-      asked: 0,
-      pairVote: null,
-      pairDecision: null,
-      release: null,
-      data: "hasData",
-      isStartWanted: true,
-      isLeaving: false,
-      hearsPeer: true,
-      witnessIsAway: false,
       standingVoteAsk: null,
-      standingVoteGiven: null,
-      isStandingVoteHeld: false,
-      isAttached: false,
       isReady: false,
-      fault: null,
     };
     await this.module.start("asBefore");
     await this.waitFor(() => this.calls.includes("e1 follow 3"));

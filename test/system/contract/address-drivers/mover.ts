@@ -1,4 +1,5 @@
 /** Moves an address with the real reconciler and drivers. The stores are in memory, and the test sets the primary. */
+
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import type { CloudTime } from "../../../../demo/cloud-emulator/core/time.ts";
 import { openDrivers } from "../../../../functions/addresses/drivers/open-drivers.ts";
@@ -9,6 +10,7 @@ import type { ControlPlane } from "../../../../functions/state/control-plane.ts"
 import { EVERYWHERE } from "../../../../functions/state/records.ts";
 import { memoryControlPlane } from "../../../../functions/testing/memory-control-plane.ts";
 import { moduleEntry, putClusterWith } from "../../../../functions/testing/put-cluster.ts";
+import { witnessRecord } from "../../../../functions/testing/witness-record.ts";
 import { type DriverWorld, MODULE, NODES, type Node } from "./rig.ts";
 
 const CLUSTER = "prod";
@@ -104,16 +106,5 @@ export class Mover {
   }
 }
 
-const recordOf = (epoch: number, primary: string): WitnessRecord => ({
-  moduleId: MODULE,
-  storeId: "store-1",
-  version: epoch,
-  epoch,
-  historyId: "h",
-  primary,
-  inSync: [primary],
-  grant: null,
-  requests: [],
-  isRecovering: false,
-  reports: [],
-});
+const recordOf = (epoch: number, primary: string): WitnessRecord =>
+  witnessRecord(epoch, primary, { moduleId: MODULE, inSync: [primary] });
