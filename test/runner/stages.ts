@@ -28,6 +28,7 @@ export const SMOKE = [
 const AGENT = [
   "node-agent/storage/{engine,process}/*.test.ts",
   "node-agent/storage/{offline-changes/repair,repair/repair,resync/resync,verify/comparison}.test.ts",
+  "node-agent/{storage/fuse/mounting,tasks/protect/account-ids}.test.ts",
   "node-agent/tasks/backup/*.test.ts",
   "node-agent/modules/lifecycle/application{,-evidence}.test.ts",
   "node-agent/{guard/guard,platform/compiled-code/compiled-code}.test.ts",
