@@ -268,13 +268,14 @@ describe("rollout", () => {
   test("survives a crash before any one of its writes", async () => {
     for (let crashAt = 1; crashAt <= 16; crashAt += 1) {
       const { agents, a, rollOut } = await setUp(undefined, 1);
+      for (const unused of ["b", "c"]) agents.sites.delete(unused);
       const { records } = agents.cp;
       const { write } = records;
       let writes = 0;
       records.write = (key, ...rest) => {
         const isOfJob = /^(jobs|clusters|operations|wanted|activity)\//.test(key.partition);
-        const isReport = new Error().stack?.includes("saveResult");
-        if (!isOfJob || isReport || ++writes !== crashAt + 1) return write(key, ...rest);
+        const isReport = () => new Error().stack?.includes("saveResult");
+        if (!isOfJob || isReport() || ++writes !== crashAt + 1) return write(key, ...rest);
         throw new StoreError("notApplied", "crash");
       };
       const first = started(await rollOut().catch(() => rollOut()));
