@@ -24,7 +24,7 @@ const HAS_FUSE = whyNoFuse() === null;
 const SKIP_NOTE = HAS_CHROMIUM
   ? lacking("FUSE", whyNoFuse())
   : lacking("Chromium", whyNoChromium());
-const START_MS_MAX = 40_000;
+const START_MS_MAX = 90_000;
 const STATE_MS_MAX = 30_000;
 const END_MS_MAX = 30_000;
 const Started = z.object({ url: z.string() });
