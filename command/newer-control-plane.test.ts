@@ -1,4 +1,3 @@
-import { once } from "node:events";
 import { createServer } from "node:http";
 import { afterAll, expect, test } from "vitest";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
@@ -9,7 +8,7 @@ import { processTerminal } from "./shared/terminal.ts";
 const server = createServer(({ url = "" }, response) =>
   response.end(JSON.stringify(NEWER_RESPONSES[url])),
 );
-await once(server, "listening");
+const port = await listenOnLoopback(server);
 afterAll(() => void server.close());
 
 test.each([
@@ -24,7 +23,7 @@ test.each([
   const status = await run(line.split(" "), {
     terminal: { ...processTerminal(new AbortController().signal), out: print, err: print },
     environment: {
-      MIRRORFARM_URL: `http://127.0.0.1:${await listenOnLoopback(server)}`,
+      MIRRORFARM_URL: `http://127.0.0.1:${port}`,
       MIRRORFARM_SECRET: "secret",
       MIRRORFARM_CLUSTER: "prod",
     },
