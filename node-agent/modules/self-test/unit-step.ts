@@ -57,7 +57,7 @@ async function waitForState(unit: string, expected: string): Promise<void> {
     const { state } = await readUnitStatus(unit);
     if (state === expected) return;
     if (performance.now() > deadlineMs) {
-      if (state === "") throw new ProgramTimeout("systemctl");
+      if (state === "") throw new ProgramTimeout("systemctl show");
       throw new Error(`${unit} is ${state}, not ${expected}`);
     }
     await sleep(POLL_MS);
