@@ -210,7 +210,8 @@ describe.skipIf(!HAS_CHROMIUM || !HAS_FUSE)(`the playground${SKIP_NOTE}`, () => 
         await page.goto(await running.started);
         const first = await serving(page);
         await waitForText(page, "cloud", `203.0.113.5 routes to ${first}`);
-        await expectNewOrders(page);
+        // The first start runs initdb.
+        await expect.poll(() => acknowledged(page), { timeout: START_MS_MAX }).toBeGreaterThan(0);
         await press(page, `Kill ${first}`);
         await waitForText(page, "cloud", `203.0.113.5 routes to ${otherThan(first)}`);
         await expectNewOrders(page);
