@@ -316,7 +316,7 @@ export class Supervisor {
       shape: appearance.shape,
       word: appearance.word,
       tone: TONES[appearance.tone] ?? "",
-      serves,
+      serves: serves && report.readiness === "Ready",
       replication: replicationText(serves, attached, percent, report.quorum?.outdated ?? false),
     };
   }

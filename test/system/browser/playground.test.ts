@@ -208,10 +208,10 @@ describe.skipIf(!HAS_CHROMIUM || !HAS_FUSE)(`the playground${SKIP_NOTE}`, () => 
       const { page, context, errors } = await openPage(browser);
       try {
         await page.goto(await running.started);
-        const first = await serving(page);
-        await waitForText(page, "cloud", `203.0.113.5 routes to ${first}`);
         // The first start runs initdb.
         await expect.poll(() => acknowledged(page), { timeout: START_MS_MAX }).toBeGreaterThan(0);
+        const first = await serving(page);
+        await waitForText(page, "cloud", `203.0.113.5 routes to ${first}`);
         await press(page, `Kill ${first}`);
         await waitForText(page, "cloud", `203.0.113.5 routes to ${otherThan(first)}`);
         await expectNewOrders(page);
