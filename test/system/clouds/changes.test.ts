@@ -174,10 +174,11 @@ describe.each(CLOUDS)("a mirror on $name", ({ name, region, retained, ...values 
     });
     const login = `user=app password=${password} sslmode=verify-full sslrootcert=mirrorfarm-shop/ca.crt`;
     expect(output).toContain(`Endpoint: ${PUBLIC_BALANCER}:5432`);
-    for (const host of [PUBLIC_BALANCER, BALANCER])
-      expect(await type(`psql "host=${host} ${login}" -Atc "SELECT 'verified'" | cat`)).toBe(
-        "verified\n",
-      );
+    // Until its probes find the restarted primary, an AWS balancer also sends clients to the secondary.
+    for (const host of [PUBLIC_BALANCER, BALANCER]) {
+      const query = `psql "host=${host} ${login}" -Atc "SELECT 'verified'" | cat`;
+      await eventually(() => type(query)).toBe("verified\n");
+    }
     // The emulated AWS balancers have addresses, which the certificate's wildcard does not cover.
     expect(count).toBe(name === "azure" ? 0 : 1);
   });
