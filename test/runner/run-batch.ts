@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { resolve } from "node:path";
+import { withNiceness } from "../lab/priority.ts";
 import { emptyResult, type Job, type Result, type Selection } from "./job.ts";
 import type { Message } from "./reporter.ts";
 
@@ -16,13 +17,7 @@ type BatchOptions = {
   onResult(job: Job, result: Result): void;
 };
 
-/** With autogroups, nice(1) alone has no effect between sessions (sched(7)). */
-const LOW_PRIORITY = [
-  "sh",
-  "-c",
-  'echo 5 2>/dev/null >/proc/self/autogroup; exec nice -n 5 "$@"',
-  "sh",
-];
+const LOW_PRIORITY = withNiceness(5);
 const KILL_AFTER_MS = 20_000;
 const running = new Set<ChildProcess>();
 

@@ -5,6 +5,7 @@ import { closeSync, globSync, mkdirSync, openSync, readFileSync } from "node:fs"
 import { join } from "node:path";
 import { type Finished, must, waitFor } from "../../lab/command.ts";
 import type { Lab } from "../../lab/lab.ts";
+import { withNiceness } from "../../lab/priority.ts";
 import { readIfThere } from "../../lab/read-if-there.ts";
 import { debianPackage } from "../../setup/shared-builds.ts";
 
@@ -69,7 +70,12 @@ export class Guest {
       -netdev tap,id=lab,ifname=${TAP},script=no,downscript=no
       -device virtio-net-pci,netdev=lab,romfile= -device virtio-rng-pci`.split(/\s+/);
     const kernel = globSync(join(this.#root, "boot/vmlinuz-*")).join();
-    const enter = ["nsenter", `--net=${this.#lab.network.namespacePath("switch")}`];
+    // Emulation with only part of a core misses the agent's deadlines.
+    const enter = [
+      ...withNiceness(-10),
+      "nsenter",
+      `--net=${this.#lab.network.namespacePath("switch")}`,
+    ];
     const log = openSync(join(this.#folder, "console.log"), "a");
     this.#qemu = spawn(
       "setpriv",
