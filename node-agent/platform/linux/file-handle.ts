@@ -2,6 +2,7 @@
  * File handles (open_by_handle_at(2)): a few bytes that name an inode for as long as it exists, so
  * that a file can be remembered without keeping it open. Opening one needs CAP_DAC_READ_SEARCH.
  */
+import { ERRNO } from "./errno.ts";
 import { systemCall } from "./library.ts";
 
 const nameToHandleAt = systemCall<
@@ -22,10 +23,12 @@ const AT_EMPTY_PATH = 0x1000;
 /** Asks for a handle that identifies the file but may not open it (Linux 6.5). */
 export const AT_HANDLE_FID = 0x200;
 const EMPTY = new Uint8Array(1);
+const RETRY_DELAYS_MS = [1, 2, 5, 10, 20, 50, 100, 200, 500];
 
 const scratch = new Uint8Array(HEAD_BYTES + OWN_BYTES_MAX);
 const scratchWords = new Uint32Array(scratch.buffer);
 const mountId = new Uint8Array(4);
+const neverNotified = new Int32Array(new SharedArrayBuffer(4));
 
 /** The handle of a descriptor's file, which may be O_PATH. Null if the file system has none. */
 export function handleOf(fd: number, flags = 0): Uint8Array | null {
@@ -42,5 +45,11 @@ export function openHandle(mount: number, handle: Uint8Array, flags: number): nu
   scratch.set(handle, HEAD_BYTES - 1);
   scratchWords[0] = handle.length - 1;
   scratchWords[1] = handle[0] ?? 0;
+  for (const delayMs of RETRY_DELAYS_MS) {
+    const fd = openByHandleAt(mount, scratch, flags);
+    // ext4 returns ENOMEM while another process creates a file with the same inode number.
+    if (fd !== -ERRNO.ENOMEM) return fd;
+    Atomics.wait(neverNotified, 0, 0, delayMs);
+  }
   return openByHandleAt(mount, scratch, flags);
 }

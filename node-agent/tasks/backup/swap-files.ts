@@ -117,6 +117,7 @@ export async function settleInterrupted(target: RestoreTarget): Promise<string |
   } catch (error) {
     throw new Error(
       `cannot roll back the unfinished restore (${describeError(error)}): repeat the restore. To give up the previous files instead, empty ${path} first`,
+      { cause: error },
     );
   }
   await discardJournal(target.folder, journal);
@@ -187,8 +188,12 @@ export async function swapFiles(
     await finish(folder, applied);
     return unsupportedText(result.unsupported);
   } catch (error) {
-    const isRolledBack = (await settleInterrupted(target).catch(() => undefined)) !== undefined;
-    const state = isRolledBack ? "The files are as they were" : "Repeat the restore";
+    const state = await settleInterrupted(target).then(
+      (rolledBack) =>
+        rolledBack === undefined ? "Repeat the restore" : "The files are as they were",
+      (failure: Error) =>
+        `Repeat the restore: it is unfinished (${describeError(failure.cause ?? failure)})`,
+    );
     throw new Error(`${describeError(error)}. ${state}`);
   }
 }
