@@ -45,6 +45,15 @@ describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a full %s disk (needs root)"
     expect(await shell(pair.a.real(), "cksum image")).toBe(sum);
   });
 
+  test("a direct write that fits only in part fails with ENOSPC", async () => {
+    const pair = await DiskPair.create(type, 12);
+    await pair.start();
+    await pair.run("truncate -s 1G sparse");
+    const write = "dd if=/dev/urandom of=sparse bs=1M count=30 conv=notrunc oflag=direct";
+    await expect(pair.run(write)).rejects.toThrow(FULL);
+    await pair.expectInSync();
+  });
+
   for (const cachesWrites of [false, true])
     for (const calls of [[CALLS.join("\n")], CALLS])
       test(

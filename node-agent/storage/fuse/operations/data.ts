@@ -94,7 +94,7 @@ export const write: Handler = (tree, node) => {
   }
   const data = request.data(WRITE_DATA_AT, size);
   if (isCachedWrite(request))
-    return writeCached(tree, handle, { kind: "write", id, offsetBytes, data });
+    return writeOrFail(tree, handle, { kind: "write", id, offsetBytes, data }, 0);
   const written = tree.space.write(handle.fd, data, offsetBytes);
   // Even a write that fails with ENOSPC updates the mtime.
   tree.times.mark(node);
@@ -102,6 +102,8 @@ export const write: Handler = (tree, node) => {
     tree.reports.attributes(node);
     return written;
   }
+  if (written < size && (request.u32(FLAGS_AT) & O_DIRECT) !== 0)
+    return writeOrFail(tree, handle, { kind: "write", id, offsetBytes, data }, written);
   // A full disk can cause a short write. Replicate only the written part.
   const stored = written === size ? data : data.subarray(0, written);
   const outcome = replicateWrite(tree, handle, { kind: "write", id, offsetBytes, data: stored });
@@ -112,23 +114,26 @@ export const write: Handler = (tree, node) => {
 };
 
 /**
- * Writes pages from the kernel's cache. The kernel ignores a short count here
- * (fuse_writepage_end()), so a short write must fail. The request has no uid, so the opener's uid
- * decides whether quotas apply.
+ * Completes a write that must not be short. The kernel ignores a short count for pages from its
+ * cache (fuse_writepage_end()), and turns it into EIO with O_DIRECT (fuse_get_res_by_io()). A
+ * request for cached pages has no uid, so the opener's uid decides whether quotas apply.
  */
-function writeCached(
+function writeOrFail(
   tree: TreeContext,
   handle: Handle,
   operation: Extract<Operation, { kind: "write" }>,
+  doneBytes: number,
 ): number {
   const { fd, node, uid } = handle;
   const { id, offsetBytes, data } = operation;
-  let total = 0;
+  const isCached = isCachedWrite(tree.request);
+  let total = doneBytes;
   let written = 1;
   const writeRest = (): number => tree.space.write(fd, data.subarray(total), offsetBytes + total);
   while (total < data.length && written > 0) {
     written = writeRest();
-    if (written === -ERRNO.EDQUOT && uid === 0) written = tree.caller.ignoringQuotas(writeRest);
+    if (written === -ERRNO.EDQUOT && isCached && uid === 0)
+      written = tree.caller.ignoringQuotas(writeRest);
     total += Math.max(written, 0);
   }
   tree.times.mark(node);
@@ -136,10 +141,12 @@ function writeCached(
   if (!isComplete && total > 0 && id > 0)
     tree.submit({ ...operation, data: data.subarray(0, total) });
   const outcome = isComplete ? replicateWrite(tree, handle, operation) : written || -ERRNO.EIO;
-  if (!isComplete) tree.cache.fail(node, outcome);
-  restoreWriteTime(node, fd);
+  if (isCached) {
+    if (!isComplete) tree.cache.fail(node, outcome);
+    restoreWriteTime(node, fd);
+    tree.duplicates?.transferred(handle, 0, offsetBytes, total);
+  }
   tree.reports.file(node, offsetBytes, total);
-  tree.duplicates?.transferred(handle, 0, offsetBytes, total);
   return outcome;
 }
 
