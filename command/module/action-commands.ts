@@ -167,10 +167,13 @@ export async function act(
     ];
     await confirmDanger(terminal, moduleId, consequence, confirmationOf(options));
   }
+  // A restart that names no node must also get through while a broken version keeps failing over.
+  const isWholeRestart = kind === "restart" && (node ?? options.dataFrom) === undefined;
+  const checksEpoch = dependsOnEpoch(request) && !isWholeRestart;
   const operation = await api.command(moduleId, {
     ...request,
     // The control plane rejects the command if the epoch has changed since the operator saw it.
-    ...(view.witness === null || !dependsOnEpoch(request) ? {} : { seenEpoch: view.witness.epoch }),
+    ...(view.witness === null || !checksEpoch ? {} : { seenEpoch: view.witness.epoch }),
     ...(kind === "force-primary" || kind === "full-resync" ? { confirm: moduleId } : {}),
     ...(kind === "switchover" && options.confirm === moduleId ? { confirm: moduleId } : {}),
   });
