@@ -176,8 +176,14 @@ export class Workstation {
       child.stdin.write(`${prompt[1] ?? "yes"}\n`);
     });
     const [status] = await Promise.race([once(child, "close"), this.#failure.promise]);
-    if (status !== 0) throw new Error(`exit ${status}: ${commands}\n${output.slice(-3_000)}`);
-    return output;
+    if (status === 0) return output;
+    // The progress of a removal would hide the error that led to it.
+    const end = output.replace(
+      /^.*: (Still destroying|Destroying|Destruction|Refreshing).*\n/gm,
+      "",
+    );
+    const errors = output.match(/^.*\berror\b.*$/gim)?.slice(0, 20) ?? [];
+    throw new Error([`exit ${status}: ${commands}`, ...errors, end.slice(-3_000)].join("\n"));
   }
 
   /** The names of all resources in an account. */

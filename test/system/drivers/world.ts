@@ -45,6 +45,7 @@ export class DriversWorld {
   readonly cluster: LabCluster;
   readonly packets: Packets;
   readonly #destinations: readonly Destination[];
+  readonly #addGateway: (node: NodeName) => Promise<void>;
   readonly #probeClient: NamespaceFetch;
   readonly #prober: NodeJS.Timeout;
   #snapshot: { readonly atMs: number; readonly taken: Promise<ClusterSnapshot> } | null = null;
@@ -54,8 +55,10 @@ export class DriversWorld {
     clouds: Clouds,
     cluster: LabCluster,
     destinations: readonly Destination[],
+    addGateway: (node: NodeName) => Promise<void>,
   ) {
     this.lab = lab;
+    this.#addGateway = addGateway;
     this.clouds = clouds;
     this.cluster = cluster;
     this.#destinations = destinations;
@@ -68,7 +71,9 @@ export class DriversWorld {
     const lab = await Lab.up();
     try {
       const router = await LabRouter.open(lab.network, ["client"]);
-      for (const node of NODES) await router.serveAsGateway(node, options.platform === "gcp");
+      const addGateway = (node: NodeName) =>
+        router.serveAsGateway(node, options.platform === "gcp");
+      for (const node of NODES) await addGateway(node);
       const controlNamespace = lab.network.namespacePath("control");
       const clouds = await Clouds.open(controlNamespace, options.platform, options.timeFactor);
       const addresses = new Map(
@@ -97,7 +102,7 @@ export class DriversWorld {
       });
       for (const name of NODES) startEcho(lab, name, destinations);
       await withLogs(cluster, install(cluster, destinations, options.defaultPrimary));
-      const world = new DriversWorld(lab, clouds, cluster, destinations);
+      const world = new DriversWorld(lab, clouds, cluster, destinations, addGateway);
       const starts = destinations.map(({ module }) =>
         cluster.of(module).command({ kind: "start" }),
       );
@@ -143,6 +148,7 @@ export class DriversWorld {
 
   async boot(node: NodeName): Promise<void> {
     await this.lab.machine(node).boot();
+    await this.#addGateway(node);
     startAgent(this.lab, node);
     startEcho(this.lab, node, this.#destinations);
   }

@@ -131,14 +131,23 @@ async function syncfsAndAwaitDurablePoint(directory: string): Promise<void> {
   }
 }
 
+function runCases(directory: string, path?: string): void {
+  process.chdir(directory);
+  for (const { name, openFlags, run } of CASES) {
+    const result = run(openSync(path ?? name, O_RDWR | openFlags));
+    if (result < 0) throw new Error(`${name}: errno ${-result}`);
+  }
+}
+
 if (import.meta.main) {
   const directories = process.argv.slice(2);
-  await Promise.all(directories.map(syncfsAndAwaitDurablePoint));
+  // An emulator translates code on its first use, which can take until the next periodic flush.
   for (const directory of directories) {
-    process.chdir(directory);
-    for (const { name, openFlags, run } of CASES) {
-      const result = run(openSync(name, O_RDWR | openFlags));
-      if (result < 0) throw new Error(`${name}: errno ${-result}`);
-    }
+    for (const name of [".source", ".rehearsal"]) writeFileSync(join(directory, name), data);
+    runCases(directory, ".rehearsal");
   }
+  await Promise.all(directories.map(syncfsAndAwaitDurablePoint));
+  const startMs = performance.now();
+  for (const directory of directories) runCases(directory);
+  console.log(`the calls took ${Math.round(performance.now() - startMs)} ms`);
 }

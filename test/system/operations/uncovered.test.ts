@@ -104,7 +104,7 @@ test("without room on either disk, the resync stops until a purge or --discard",
   expect(await site.cli("replication aside ls shop")).toContain(`${DATA}/old-dump`);
   const SET = await site.on(
     "node2",
-    "cd /var/lib/mirrorfarm/modules/shop/aside; find -L * -name old-dump | cut -d/ -f1",
+    "cd /var/lib/mirrorfarm/modules/shop/aside; grep -l old-dump */LIST | cut -d/ -f1",
   );
   await followRemedy(site, /resync stopped|no space for the resync/, {
     only: "aside",

@@ -112,6 +112,10 @@ async function replaceFiles(node: string, commit?: string): Promise<void> {
 
 async function upgradeNode(node: string, commit?: string): Promise<void> {
   const machine = site.lab.machine(node);
+  // The sources are missing for a moment, so a verification's thread could not load them.
+  await site.waitForView("shop", ({ nodes }) =>
+    nodes.every(({ report }) => report?.replication?.comparison?.running == null),
+  );
   const offset = machine.log("agent").length;
   await replaceFiles(node, commit);
   await site.on(node, "kill -HUP $(cat /run/guard.pid)");
@@ -238,9 +242,12 @@ for (const { version, route } of UPGRADES)
       test("the upgraded cluster verifies the mirror, and can repair a file", async () => {
         // A mirror of a release before 0.4.0 is verified without a command.
         if (!lacksRepairs) await site.cli("replication verify shop");
-        await site.waitForView("shop", ({ nodes }) =>
-          nodes.every(({ report }) => report?.replication?.comparison?.last?.result?.unkept === 0),
-        );
+        const verified = { last: { result: { unkept: 0 } } };
+        await eventually(async () =>
+          (await site.module("shop").view()).nodes.map(
+            ({ report }) => report?.replication?.comparison,
+          ),
+        ).toMatchObject([verified, verified]);
         await site.on("node1", "echo good >/srv/shop/damaged; sync /srv/shop/damaged");
         await site.on(
           "node2",

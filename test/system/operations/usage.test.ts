@@ -49,7 +49,7 @@ describe("usage", () => {
   test("a hung data disk becomes unknown while its node keeps reporting", async () => {
     await site.powerOff("node2");
     await site.waitForHealth("app", "Unprotected");
-    expect(await nodeOf("node2")).not.toHaveProperty("usage");
+    await eventually(() => nodeOf("node2")).not.toHaveProperty("usage");
     const id = dataProcessId(site.machine("node1"));
     if (id === null) throw new Error("node1 has no data process");
     process.kill(id, "SIGSTOP");

@@ -16,6 +16,13 @@ const TESTS = [
   "node-agent/storage/transport/acceptor.test.ts",
   "node-agent/storage/fuse/{blocking-pool,server/server}.test.ts",
 ];
+/** QEMU 7.2 implements neither openat2(2) nor io_setup(2), and its Node cannot start another one. */
+const NOT_EMULATED = [
+  "a path beneath a directory",
+  "runs many flushes at once",
+  "refuses jobs when it is full",
+  "a larger write returns",
+];
 
 test.skipIf(!existsSync(QEMU))("system calls work on arm64 (needs qemu-user)", async () => {
   const folder = folderForTest("arm64-");
@@ -32,8 +39,7 @@ test.skipIf(!existsSync(QEMU))("system calls work on arm64 (needs qemu-user)", a
   );
   const options = {
     include: TESTS,
-    // QEMU 7.2 does not implement openat2(2), and the emulated Node cannot start another one.
-    testNamePattern: "^(?!.*(a path beneath a directory|a larger write returns))",
+    testNamePattern: `^(?!.*(${NOT_EMULATED.join("|")}))`,
     pool: "forks",
     maxWorkers: 1,
     testTimeout: 60_000,

@@ -69,10 +69,11 @@ describe.each(KERNELS)("Linux %s", (version, release) => {
       names.map((name) => site.cli(`module start ${name} --data-from ${GUEST} --no-wait`)),
     );
     for (const name of names) await waitUntilProtected(site, name);
-    await guest.run(`mount --bind --make-private -o ro /srv /run/beneath
+    const duration = await guest.run(`mount --bind --make-private -o ro /srv /run/beneath
       echo 3 > /proc/sys/vm/drop_caches
       ${NODE} /opt/tests/test/system/operations/durable-writes.js /srv/{${names}}`);
     await Promise.all([guest.kill(), site.powerOff("node1")]);
+    console.log(duration);
 
     await site.boot("node1");
     const listLostWrites = `grep -L N {${names}}/{${DURABILITY_FILES}}`;

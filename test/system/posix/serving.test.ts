@@ -36,7 +36,7 @@ function startShell(directory: string, script: string) {
   child.stdout.on("data", (text: Buffer) => {
     output += text.toString();
   });
-  const ended = new Promise<number | null>((resolve) => child.once("exit", resolve));
+  const ended = new Promise<number | null>((resolve) => child.once("close", resolve));
   return { child, ended, output: () => output };
 }
 
