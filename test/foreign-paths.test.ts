@@ -12,22 +12,23 @@ import {
   resolveSafely,
   writeSafely,
 } from "../node-agent/platform/safe-path.ts";
+import { createPart } from "../node-agent/storage/aside/aside-disk.ts";
 import { AsideStore } from "../node-agent/storage/aside/aside-store.ts";
 import { checkDirectories } from "../node-agent/storage/directories/check.ts";
 import { openDirectory } from "../node-agent/storage/files/file-version.ts";
 import { isSingleFile } from "../node-agent/storage/files/is-single-file.ts";
 import { runSync } from "../node-agent/storage/flush-steps.ts";
 import { discardTree, mountTree } from "../node-agent/storage/fuse/mount-tree.ts";
-import { createPart, withDirectory } from "../node-agent/storage/resync/aside-disk.ts";
+import { copyDirectory } from "../node-agent/storage/restore/copy-directory.ts";
+import { exportTree } from "../node-agent/storage/restore/delta-export.ts";
+import { SourceReader } from "../node-agent/storage/restore/delta-source.ts";
+import { directoryOrigin } from "../node-agent/storage/restore/directory-origin.ts";
+import { openDirectories } from "../node-agent/storage/restore/restore-disk.ts";
+import { openWorking } from "../node-agent/storage/restore/stage-restore.ts";
 import { readCopies, writeCopy } from "../node-agent/storage/state/data-disk-copy.ts";
+import { withDirectory } from "../node-agent/storage/tree/tree.ts";
 import { RESTORE_FOLDER } from "../node-agent/storage/undo-port.ts";
-import { copyDirectory } from "../node-agent/tasks/backup/copy-directory.ts";
-import { exportTree } from "../node-agent/tasks/backup/delta-export.ts";
-import { SourceReader } from "../node-agent/tasks/backup/delta-source.ts";
 import { Restic } from "../node-agent/tasks/backup/restic.ts";
-import { openDirectories } from "../node-agent/tasks/backup/restore-disk.ts";
-import { directoryOrigin } from "../node-agent/tasks/backup/restore-origins.ts";
-import { openWorking } from "../node-agent/tasks/backup/stage-restore.ts";
 import { Sightings } from "../node-agent/tasks/inspection/sightings.ts";
 import { LocalDisk } from "../node-agent/tasks/path-watch/local-disk.ts";
 import { folderForTest } from "./setup/temporary-folder.ts";

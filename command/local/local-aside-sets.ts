@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { AsideFacts, AsideSet } from "#model/contract/status/aside.ts";
-import { describeSet, storedSets } from "../../node-agent/storage/resync/aside-sets.ts";
+import { describeSet, storedSets } from "../../node-agent/storage/aside/aside-sets.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { localAgent } from "./local-agent.ts";

@@ -42,6 +42,14 @@ export const SEGMENT_NAME = /^([0-9a-f]{16})-(\d{9})\.seg$/;
 export const segmentName = (log: string, number: number): string =>
   `${log}-${String(number).padStart(9, "0")}.seg`;
 
+/** The only directory of a log's snapshot. */
+export const LOG_FOLDER = "log";
+/** restic stores a directory's whole listing again if one entry changes. */
+const SEGMENTS_PER_FOLDER = 64;
+
+export const segmentPath = (log: string, number: number): string =>
+  `${LOG_FOLDER}/${Math.floor(number / SEGMENTS_PER_FOLDER)}/${segmentName(log, number)}`;
+
 export function encodeBlock(plain: Buffer, compresses: boolean): Buffer[] {
   const params = { [constants.ZSTD_c_compressionLevel]: 1 };
   const compressed = compresses ? zstdCompressSync(plain, { params, chunkSize: 262_144 }) : plain;

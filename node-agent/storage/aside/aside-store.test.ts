@@ -3,9 +3,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { Aside } from "../resync/aside.ts";
-import { withDirectory } from "../resync/aside-disk.ts";
-import { OPEN_TO_READ, Tree } from "../resync/tree.ts";
+import { OPEN_TO_READ, Tree, withDirectory } from "../tree/tree.ts";
+import { Aside } from "./aside.ts";
 import { AsideStore } from "./aside-store.ts";
 import { evacuateFullDisks } from "./evacuate.ts";
 

@@ -21,7 +21,7 @@ import { sentence } from "../../platform/reports/sentence.ts";
 import { discardMarker } from "../change-log/incomplete-marker.ts";
 import { beforePurge } from "../change-log/rollback-state.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
-import { withPart } from "../resync/aside-disk.ts";
+import { withPart } from "./aside-disk.ts";
 import {
   describeSet,
   findLostWritesSet,
@@ -32,7 +32,7 @@ import {
   partsOf,
   type StoredSet,
   storedSets,
-} from "../resync/aside-sets.ts";
+} from "./aside-sets.ts";
 import type { RestoreCounts, RestoreJob } from "./restore-thread.ts";
 
 /** Keeps a report small whatever the file names are. */

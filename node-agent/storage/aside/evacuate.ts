@@ -5,11 +5,11 @@ import { syncDirectory } from "../../platform/atomic-file.ts";
 import { spareBytes } from "../../platform/linux/disk-space.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
-import { copyDurably, removePartialCopy, requireRoom } from "../resync/aside.ts";
-import { withDirectory, withDiskRoot } from "../resync/aside-disk.ts";
-import { EVACUATED, ON_DATA_DISK } from "../resync/aside-sets.ts";
-import { copyEntry } from "../resync/local-copy.ts";
-import { check, Tree } from "../resync/tree.ts";
+import { copyEntry } from "../tree/copy.ts";
+import { check, Tree, withDirectory } from "../tree/tree.ts";
+import { copyDurably, removePartialCopy, requireRoom } from "./aside.ts";
+import { withDiskRoot } from "./aside-disk.ts";
+import { EVACUATED, ON_DATA_DISK } from "./aside-sets.ts";
 
 const UNFINISHED = "evacuating";
 

@@ -5,8 +5,7 @@ import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { DIRECTORY, openSafelySync } from "../../platform/safe-path.ts";
-import { removePartialCopy } from "../resync/aside.ts";
-import { copyEntry } from "../resync/local-copy.ts";
+import { copyEntry } from "../tree/copy.ts";
 import {
   check,
   FileFailure,
@@ -15,8 +14,9 @@ import {
   OPEN_TO_READ,
   showPath,
   Tree,
-} from "../resync/tree.ts";
-import { childrenOf, flushBelow } from "../resync/visit.ts";
+} from "../tree/tree.ts";
+import { childrenOf, flushBelow } from "../tree/visit.ts";
+import { removePartialCopy } from "./aside.ts";
 
 export type RestoreJob = {
   readonly copies: readonly { readonly from: string; readonly to: string }[];

@@ -11,9 +11,10 @@ import type { ResyncPlan, TargetRecord } from "#model/replication/decide-resync.
 import type { DirtySnapshot } from "#model/replication/dirty-set.ts";
 import { write } from "../../platform/linux/file.ts";
 import type { CopyNotice, PeerAddress, SessionKey } from "../engine-port.ts";
-import type { Extent, PinnedFile, ResyncProgress, SentBlocks } from "../resync/resync.ts";
+import type { PinnedFile, ResyncProgress, SentBlocks } from "../resync/resync.ts";
 import type { BlocksToSave } from "../resync/saved-blocks.ts";
 import type { Established } from "../transport/pollable.ts";
+import type { Extent } from "../tree/content.ts";
 import type { SharedUndo } from "../undo-port.ts";
 
 /** The data thread normally responds within one turn of its loop. A timeout cancels the run. */

@@ -3,7 +3,7 @@
 import { workerData } from "node:worker_threads";
 import type { UsableRollbackState } from "../change-log/rollback-state.ts";
 import { rollBack } from "../rollback/roll-back.ts";
-import { describeFailure } from "../undo/inodes.ts";
+import { describeFailure } from "../tree/tree.ts";
 import type { Copy } from "../undo/rollback-store.ts";
 
 export type RollbackStart = {

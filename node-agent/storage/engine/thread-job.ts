@@ -3,10 +3,11 @@
 import { type MessagePort, parentPort } from "node:worker_threads";
 import { bootMs } from "../../platform/linux/clock.ts";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
-import type { FileLocation, ResyncClock, ResyncError } from "../resync/resync.ts";
-import { showPath } from "../resync/tree.ts";
+import type { ResyncClock, ResyncError } from "../resync/resync.ts";
 import type { Purpose } from "../transport/hello.ts";
 import { connectBlocking, SealedChannel } from "../transport/sealed-channel.ts";
+import type { FileLocation } from "../tree/tree.ts";
+import { showPath } from "../tree/tree.ts";
 import { DataThreadLink, type ResyncFailure, type ResyncSpec } from "./resync-link.ts";
 
 type SourceSpec = Extract<ResyncSpec, { role: "source" | "comparisonSource" }>;

@@ -11,9 +11,9 @@ import {
 } from "#model/directories/single-file.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { storeOf } from "../../platform/file-stores.ts";
+import { storedSets } from "../aside/aside-sets.ts";
 import { diskMountPoints, mountPointOf } from "../directories/facts.ts";
 import { readDirectoryRecords } from "../directories/records.ts";
-import { storedSets } from "../resync/aside-sets.ts";
 import {
   createStore,
   readFileRecord,

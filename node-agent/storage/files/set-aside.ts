@@ -4,10 +4,10 @@ import { basename, dirname, join } from "node:path";
 import { LOST_WRITES_FILE } from "#model/replication/lost-writes-file.ts";
 import { writeFileDurablyAsync } from "../../platform/atomic-file.ts";
 import { flushDirectory } from "../directories/records.ts";
-import { showPath } from "../resync/tree.ts";
+import { showPath } from "../tree/tree.ts";
 import { type FileVersion, writeVersion } from "./file-version.ts";
 
-/** Writes a set in the format of resync/aside.ts. The same version always gets the same set. */
+/** Writes a set in the format of aside/aside.ts. The same version always gets the same set. */
 export async function setAside(
   folder: string,
   path: string,

@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { type DirtySnapshot, EVERYTHING, NOTHING } from "#model/replication/dirty-set.ts";
 import { NO_OFFLINE_CHANGES, type OfflineChanges } from "#model/replication/offline-changes.ts";
-import { pathKey } from "../resync/tree.ts";
 import { StateFile } from "../state/state-file.ts";
+import { pathKey } from "../tree/tree.ts";
 
 const FILE = "uncovered";
 

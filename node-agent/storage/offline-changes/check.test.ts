@@ -7,7 +7,7 @@ import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { notePointNow, readRecordNow, writeRecordNow } from "../change-log/change-store.ts";
 import { incompleteMarker, joinedMarker } from "../change-log/incomplete-marker.ts";
 import { subtreeEntry } from "../resync/find-names.ts";
-import { showPath } from "../resync/tree.ts";
+import { showPath } from "../tree/tree.ts";
 import { parkLog } from "./carried-log.ts";
 import { clearOfflineChanges, readOfflineChanges } from "./changes-file.ts";
 import { checkOfflineChanges } from "./check.ts";

@@ -28,9 +28,9 @@ import { unloggedSinceMs, withRecentEntries } from "../change-log/recovery.ts";
 import { rollbackStateFile } from "../change-log/rollback-state.ts";
 import type { CopyNotice } from "../engine-port.ts";
 import { isPattern } from "../exclusions.ts";
-import type { FileLocation } from "../resync/resync.ts";
-import { FileFailure, showPath, Tree } from "../resync/tree.ts";
 import { discardResyncProgress, removeJournal } from "../resync-journal/journal-file.ts";
+import type { FileLocation } from "../tree/tree.ts";
+import { FileFailure, showPath, Tree } from "../tree/tree.ts";
 import { discardRollbackLog } from "../undo/rollback-store.ts";
 import { resumeParkedLog } from "./carried-log.ts";
 import {

@@ -3,7 +3,7 @@ import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { Tree } from "../resync/tree.ts";
+import { Tree } from "../tree/tree.ts";
 import { Scan } from "./scan.ts";
 
 const NEVER_MOUNTED = { fromMs: 0, certainUntilMs: 0, possibleUntilMs: 0, isClockStepped: false };

@@ -14,9 +14,9 @@ import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
-import { entriesOf } from "../resync/read-directory.ts";
-import type { FileLocation } from "../resync/resync.ts";
-import { check, isGone, joinPath, OPEN_DIRECTORY, type Tree } from "../resync/tree.ts";
+import { entriesOf } from "../tree/read-directory.ts";
+import type { FileLocation } from "../tree/tree.ts";
+import { check, isGone, joinPath, OPEN_DIRECTORY, type Tree } from "../tree/tree.ts";
 import { fingerprintOf, isInInventory } from "./inventory.ts";
 
 /**

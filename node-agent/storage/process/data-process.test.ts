@@ -25,7 +25,7 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import { readProcess, signal } from "../../platform/proc/process-table.ts";
 import { canMount, TestNode, unwrap } from "../engine/testing/pair.ts";
 import { differencesOf } from "../resync/testing/tree-digest.ts";
-import { Tree } from "../resync/tree.ts";
+import { Tree } from "../tree/tree.ts";
 import { keyText } from "./protocol.ts";
 import type { StandInOptions } from "./testing/agent-stand-in.ts";
 

@@ -6,11 +6,11 @@ import { randomBytes } from "node:crypto";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
+import { removePartialCopy } from "../aside/aside.ts";
 import { GUARD_ATTRIBUTE, type GuardCommand } from "../fuse/server/repair-guard.ts";
-import { removePartialCopy } from "../resync/aside.ts";
-import { readAt, writeAt } from "../resync/content.ts";
-import { copyEntry } from "../resync/local-copy.ts";
-import { isSameMeta, setMtime } from "../resync/metadata.ts";
+import { BLOCK_BYTES, readAt, writeAt } from "../tree/content.ts";
+import { copyEntry } from "../tree/copy.ts";
+import { isSameMeta, setMtime } from "../tree/metadata.ts";
 import {
   check,
   FileFailure,
@@ -21,9 +21,8 @@ import {
   OPEN_TO_READ,
   splitPath,
   type Tree,
-} from "../resync/tree.ts";
-import { flushBelow, forEachBelow } from "../resync/visit.ts";
-import { BLOCK_BYTES } from "../resync/wire.ts";
+} from "../tree/tree.ts";
+import { flushBelow, forEachBelow } from "../tree/visit.ts";
 import type { RepairStep } from "../verify/repair-round.ts";
 
 type Patch = Extract<RepairStep, { kind: "patch" }>;

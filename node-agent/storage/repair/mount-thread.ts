@@ -5,8 +5,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
-import { withDirectory } from "../resync/aside-disk.ts";
-import { check, FileFailure, Tree } from "../resync/tree.ts";
+import { check, FileFailure, Tree, withDirectory } from "../tree/tree.ts";
 import type { RepairStep } from "../verify/repair-round.ts";
 import { applyPatch, applyReplacement, commandGuard, refreshName } from "./apply-step.ts";
 

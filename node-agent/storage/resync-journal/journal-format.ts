@@ -12,7 +12,7 @@ import {
   NOTHING,
 } from "#model/replication/dirty-set.ts";
 import type { Checkpoint } from "../resync/resync.ts";
-import { pathKey } from "../resync/tree.ts";
+import { pathKey } from "../tree/tree.ts";
 
 /** The directories carry `id` and `number` too, which reveals a restored or replaced disk. */
 export type StoredCheckpoint = Checkpoint & { readonly id: string; readonly number: number };

@@ -1,9 +1,9 @@
 /** Aborts a run from any depth. `outcomeOf` catches it and returns a Result. */
 import { err, type Result } from "#model/shared/result.ts";
 import { ChannelClosed } from "../transport/record-channel.ts";
+import { FileFailure } from "../tree/tree.ts";
 import { SaveInterrupted } from "../undo-port.ts";
 import type { ResyncError } from "./resync.ts";
-import { FileFailure } from "./tree.ts";
 
 export class Stop extends Error {
   override readonly name = "Stop";

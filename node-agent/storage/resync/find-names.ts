@@ -4,8 +4,8 @@ import { listedNumbersOf } from "#model/replication/inode-set.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { forEachEntry } from "./read-directory.ts";
-import { joinPath, OPEN_DIRECTORY, type Tree } from "./tree.ts";
+import { forEachEntry } from "../tree/read-directory.ts";
+import { joinPath, OPEN_DIRECTORY, type Tree } from "../tree/tree.ts";
 
 /** getdents64(2) reports a type as `mode >> 12`, or as 0 if it is unknown. */
 const DIRECTORY_HINT = file.S_IFDIR >> 12;

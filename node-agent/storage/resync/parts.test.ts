@@ -3,11 +3,11 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
+import { depthOf, isWithin, joinPath, showPath, splitPath, Tree } from "../tree/tree.ts";
 import type { ResyncProgress } from "./resync.ts";
 import { Bandwidth } from "./source/bandwidth.ts";
 import { Links } from "./source/hard-links.ts";
 import { Progress } from "./source/progress.ts";
-import { depthOf, isWithin, joinPath, showPath, splitPath, Tree } from "./tree.ts";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 

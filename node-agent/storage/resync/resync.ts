@@ -38,19 +38,11 @@ import type { Result } from "#model/shared/result.ts";
 import type { IncompleteMarker } from "../change-log/incomplete-marker.ts";
 import type { OfferedActivity } from "../change-log/recovery.ts";
 import type { RecordChannel } from "../transport/record-channel.ts";
-import type { TreeUndo } from "../undo-port.ts";
+import type { Extent } from "../tree/content.ts";
+import type { FileLocation, TreeRoot } from "../tree/tree.ts";
 import type { BlocksToSave } from "./saved-blocks.ts";
 
 export const RECORD_BYTES_MAX = 1024 * 1024;
-
-export type ResyncTree = {
-  /** A readable descriptor of the real directory, opened before anything was mounted over it. */
-  readonly rootFd: number;
-  /** Paths relative to the root, as bytes, that stay local to each node (`<notreplicated>`). */
-  readonly exclusions: readonly Uint8Array[];
-  /** Saves the old state before every change. Set if an unfinished resync can be rolled back. */
-  readonly undo?: TreeUndo | undefined;
-};
 
 export interface ResyncClock {
   /** Must be monotonic. */
@@ -79,12 +71,6 @@ export interface DataThreadCalls {
 
 /** A backlog file that both nodes hold open. Messages identify it by its index in the list. */
 export type PinnedFile = FileLocation & { readonly fd: number; readonly inode: InodeKey };
-
-export type Extent = {
-  readonly offsetBytes: number;
-  readonly lengthBytes: number;
-  readonly isHole: boolean;
-};
 
 export type SentBlocks = {
   /** 0, or why the file could not be read. */
@@ -164,9 +150,6 @@ export type ResyncProgress = {
   readonly waitsFor: "bandwidthLimit" | "target" | "targetDisk" | "core" | null;
 };
 
-/** A tree's index and a path relative to its root. */
-export type FileLocation = { readonly tree: number; readonly path: Uint8Array };
-
 export type ResyncError =
   | { readonly kind: "cancelled" }
   | { readonly kind: "channelClosed" }
@@ -196,7 +179,7 @@ export type ResyncSummary = {
 };
 
 export type ResyncSourceOptions = {
-  readonly trees: readonly ResyncTree[];
+  readonly trees: readonly TreeRoot[];
   readonly channel: RecordChannel;
   readonly dataThread: DataThreadCalls;
   /** Changes to this copy that bypassed the mount. @default none */
@@ -257,7 +240,7 @@ export interface TargetJournal {
 }
 
 export type ResyncTargetOptions = {
-  readonly trees: readonly ResyncTree[];
+  readonly trees: readonly TreeRoot[];
   readonly channel: RecordChannel;
   readonly record: OfferedRecord;
   readonly journal: TargetJournal;

@@ -14,9 +14,8 @@ import { spareBytes } from "../../platform/linux/disk-space.ts";
 import * as file from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { allocatedLength, type FileId, type Operation } from "../operation.ts";
+import { BLOCK_BYTES, hasData, PAGE_BYTES } from "../tree/content.ts";
 import type { TreeUndo } from "../undo-port.ts";
-import { hasData } from "./content.ts";
-import { BLOCK_BYTES, PAGE_BYTES } from "./wire.ts";
 
 /** The `ranges` of the open file `fromFd` are copied to `toFd` before they are overwritten. */
 export type BlocksToSave = {

@@ -4,7 +4,9 @@
  */
 import { assertNever } from "#model/shared/assert.ts";
 import type { WireReader, WireWriter } from "../transport/wire.ts";
-import type { Checkpoint, Extent, FileLocation } from "./resync.ts";
+import type { Extent } from "../tree/content.ts";
+import type { FileLocation } from "../tree/tree.ts";
+import type { Checkpoint } from "./resync.ts";
 import { HASH_BYTES, readLocation, readMany } from "./wire-entry.ts";
 
 /** Files of one backfill. Each takes a descriptor on both nodes, and time in the pause. */

@@ -1,8 +1,8 @@
 /** Encodes and validates the directory entries, metadata and paths in resync messages. */
 
-import type { FileTime } from "../../platform/linux/stat.ts";
 import type { WireReader, WireWriter } from "../transport/wire.ts";
-import type { FileLocation } from "./resync.ts";
+import { type Meta, SYMLINK_BYTES_MAX, type Xattr } from "../tree/metadata.ts";
+import type { FileLocation } from "../tree/tree.ts";
 
 /** 16 times PATH_MAX. */
 export const PATH_BYTES_MAX = 64 * 1024;
@@ -10,28 +10,10 @@ export const PATH_BYTES_MAX = 64 * 1024;
 export const HASH_BYTES = 32;
 /** NAME_MAX, and PATH_MAX without its NUL (limits.h). */
 export const NAME_BYTES_MAX = 255;
-export const SYMLINK_BYTES_MAX = 4095;
-/** The total for one file. More fails with E2BIG. */
-export const XATTR_BYTES_MAX = 256 * 1024;
 /** XATTR_SIZE_MAX, XATTR_NAME_MAX (linux/limits.h). */
 const XATTR_VALUE_BYTES_MAX = 64 * 1024;
 const XATTR_NAME_BYTES_MAX = 255;
 const LINK_PATH_BYTES_MAX = 64 * 1024;
-
-export type Xattr = { readonly name: Uint8Array; readonly value: Uint8Array };
-
-export type Meta = {
-  /** Type and permission bits as in stat(2). */
-  readonly mode: number;
-  readonly uid: number;
-  readonly gid: number;
-  readonly sizeBytes: number;
-  readonly mtime: FileTime;
-  /** A device file's number, as for mknod(2); otherwise 0. */
-  readonly rdev: number;
-  /** Sorted by name. ACLs are among them. */
-  readonly xattrs: readonly Xattr[];
-};
 
 export type Entry = {
   readonly name: Uint8Array;

@@ -1,7 +1,7 @@
 /** The resync protocol's messages that save space on the target. They change no content and get no response. */
 import type { ByteRange } from "#model/replication/byte-ranges.ts";
 import type { WireReader, WireWriter } from "../transport/wire.ts";
-import type { FileLocation } from "./resync.ts";
+import type { FileLocation } from "../tree/tree.ts";
 import { readLocation } from "./wire-entry.ts";
 
 export const SPACE_KINDS = ["shared", "unallocated"] as const;

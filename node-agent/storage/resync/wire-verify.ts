@@ -4,7 +4,7 @@
  */
 import type { ByteRange } from "#model/replication/byte-ranges.ts";
 import type { WireReader, WireWriter } from "../transport/wire.ts";
-import type { FileLocation } from "./resync.ts";
+import type { FileLocation } from "../tree/tree.ts";
 import {
   type Entry,
   isName,

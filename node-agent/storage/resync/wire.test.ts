@@ -2,8 +2,9 @@ import { describe, expect, test } from "vitest";
 import { cases } from "#model/testing/length.ts";
 import { fc } from "#model/testing/random-cases.ts";
 import { WireWriter } from "../transport/wire.ts";
+import { BLOCK_BYTES } from "../tree/content.ts";
 import { RECORD_BYTES_MAX } from "./resync.ts";
-import { BLOCK_BYTES, COMPARE, decodeRecord, type Message, writeMessage } from "./wire.ts";
+import { COMPARE, decodeRecord, type Message, writeMessage } from "./wire.ts";
 import { isName, isRelativePath } from "./wire-entry.ts";
 
 const bytes = (lengthMax: number, lengthMin = 0) =>

@@ -13,7 +13,9 @@ import { POSSIBLE_LOSSES, type PossibleLoss } from "#model/replication/supersede
 import { assertNever } from "#model/shared/assert.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { WireReader, type WireWriter } from "../transport/wire.ts";
-import type { FileLocation } from "./resync.ts";
+import { BLOCK_BYTES } from "../tree/content.ts";
+import type { Meta } from "../tree/metadata.ts";
+import type { FileLocation } from "../tree/tree.ts";
 import {
   BACKFILL_KINDS,
   type BackfillRequest,
@@ -23,7 +25,7 @@ import {
   readBackfillMessage,
   writeBackfillMessage,
 } from "./wire-backfill.ts";
-import type { Entry, Meta } from "./wire-entry.ts";
+import type { Entry } from "./wire-entry.ts";
 import {
   HASH_BYTES,
   isName,
@@ -56,10 +58,6 @@ import {
 
 /** A target replies with this version, also if the source offers a later one. */
 export const RESYNC_VERSION = 5;
-/** The unit in which a differing block is compared again: the smallest typical database write. */
-export const PAGE_BYTES = 4096;
-/** Content is hashed and sent in blocks of this size; files up to it are "small". */
-export const BLOCK_BYTES = 128 * 1024;
 export const LIST_ENTRIES_MAX = 512;
 export const NAMES_MAX = 4096;
 export const RANGES_MAX = 256;

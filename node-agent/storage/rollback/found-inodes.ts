@@ -1,9 +1,9 @@
 /** Opens inodes for a rollback where the kernel cannot open them by handle: one walk finds them all. */
 import { ERRNO } from "../../platform/linux/errno.ts";
 import { close, O_PATH } from "../../platform/linux/file.ts";
-import { OPEN_ENTRY, Tree } from "../resync/tree.ts";
-import { forEachBelow } from "../resync/visit.ts";
-import { checkCall, type InodeId, idOf, NO_PATH, reopen } from "../undo/inodes.ts";
+import { checkCall, NO_PATH, OPEN_ENTRY, Tree } from "../tree/tree.ts";
+import { forEachBelow } from "../tree/visit.ts";
+import { type InodeId, idOf, reopen } from "../undo/inodes.ts";
 import type { UndoLog } from "../undo/undo-log.ts";
 
 export class FoundInodes {

@@ -13,23 +13,25 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString, withNul } from "../../platform/linux/library.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
-import { withDirectory } from "../resync/aside-disk.ts";
-import { hasData, punchHole, writeAt } from "../resync/content.ts";
-import { applyMeta } from "../resync/metadata.ts";
-import { OPEN_ENTRY, Tree } from "../resync/tree.ts";
-import { forEachBelow } from "../resync/visit.ts";
-import { PAGE_BYTES } from "../resync/wire.ts";
+import { writeSparsely } from "../tree/content.ts";
+import { applyMeta } from "../tree/metadata.ts";
 import {
-  type Attributes,
   bytesOf,
   checkCall,
+  NO_PATH,
+  OPEN_ENTRY,
+  Tree,
+  withDirectory,
+  withOpened,
+} from "../tree/tree.ts";
+import { forEachBelow } from "../tree/visit.ts";
+import {
+  type Attributes,
   type InodeId,
   idOf,
-  NO_PATH,
   openInode,
   statOf,
   withEntry,
-  withOpened,
 } from "../undo/inodes.ts";
 import { CHUNK_BYTES, type SavedName, type UndoLog } from "../undo/undo-log.ts";
 import { FoundInodes } from "./found-inodes.ts";
@@ -37,7 +39,6 @@ import { FoundInodes } from "./found-inodes.ts";
 /** A file's saved blocks are freed as soon as it is restored, if that is worth three flushes. */
 const FREED_BYTES_MIN = CHUNK_BYTES;
 
-const ZERO_PAGE = Buffer.alloc(PAGE_BYTES);
 const stat = new Stat();
 const buffer = new Uint8Array(CHUNK_BYTES);
 
@@ -202,26 +203,6 @@ export class TreeRestorer {
       log.dropPages(id, sizeBytes);
     };
     this.#withInode(id, restore, file.O_RDWR);
-  }
-}
-
-/** Pages of zeros become holes, so that the old state needs no more space than it had. */
-export function writeSparsely(
-  fd: number,
-  bytes: Uint8Array,
-  offsetBytes: number,
-  sizeBytes: number,
-): void {
-  const isZero = (at: number): boolean => {
-    const page = bytes.subarray(at, at + PAGE_BYTES);
-    return ZERO_PAGE.subarray(0, page.length).equals(page);
-  };
-  for (let start = 0, end = 0; start < bytes.length; start = end) {
-    const isHole = isZero(start);
-    while (end < bytes.length && isZero(end) === isHole) end += PAGE_BYTES;
-    const [run, at] = [bytes.subarray(start, end), offsetBytes + start];
-    if (!isHole) writeAt(fd, run, at, NO_PATH);
-    else if (hasData(fd, at, run.length)) punchHole(fd, at, run.length, sizeBytes, NO_PATH);
   }
 }
 

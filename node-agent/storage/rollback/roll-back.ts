@@ -1,13 +1,13 @@
 /** Restores a copy to its state before an unfinished resync. Safe to repeat after a crash. */
 
 import { syncfs } from "../../platform/linux/file.ts";
+import { removeEmptyAsideFolder } from "../aside/aside-disk.ts";
 import { removeRecordNow } from "../change-log/change-store.ts";
 import { incompleteMarker } from "../change-log/incomplete-marker.ts";
 import { type UsableRollbackState, writeRollbackState } from "../change-log/rollback-state.ts";
-import { removeEmptyAsideFolder } from "../resync/aside-disk.ts";
 import { removeJournal } from "../resync-journal/journal-file.ts";
 import { removeCheckpointXattr } from "../root-xattrs.ts";
-import { checkCall } from "../undo/inodes.ts";
+import { checkCall } from "../tree/tree.ts";
 import { type Copy, removeStores } from "../undo/rollback-store.ts";
 import { TreeRestorer } from "./restore-tree.ts";
 import { openRollbackLog, removeRollbackLog } from "./rollback-log.ts";

@@ -16,7 +16,7 @@ import {
   writeRollbackState,
 } from "../change-log/rollback-state.ts";
 import { readRootXattr } from "../root-xattrs.ts";
-import { checkCall, describeFailure } from "../undo/inodes.ts";
+import { checkCall, describeFailure } from "../tree/tree.ts";
 import {
   type Copy,
   createStore,

@@ -6,21 +6,17 @@
  */
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
-import { readAt } from "../resync/content.ts";
-import { entriesOf } from "../resync/read-directory.ts";
-import { pathKey } from "../resync/tree.ts";
+import { readAt } from "../tree/content.ts";
+import { entriesOf } from "../tree/read-directory.ts";
+import { bytesOf, checkCall, NO_PATH, pathKey, withOpened } from "../tree/tree.ts";
 import {
   type Attributes,
-  bytesOf,
-  checkCall,
   type InodeId,
   idOf,
-  NO_PATH,
   openInode,
   readAttributes,
   reopen,
   withEntry,
-  withOpened,
 } from "../undo/inodes.ts";
 import type { UndoLog } from "../undo/undo-log.ts";
 

@@ -4,7 +4,7 @@
  */
 import * as file from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { BLOCK_BYTES } from "../resync/wire.ts";
+import { BLOCK_BYTES } from "../tree/content.ts";
 import { reopen } from "../undo/inodes.ts";
 import { NO_ROOM, PINS_MAX, type UndoSet } from "../undo/undo-set.ts";
 

@@ -9,14 +9,14 @@ import { pathThrough, readLink } from "../../platform/proc/links.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { commandLineOf, processIds } from "../../platform/proc/process-table.ts";
 import { DIRECTORY, inDirectory, openSafelySync } from "../../platform/safe-path.ts";
+import { isOwnProcess, openAsideFolder } from "../aside/aside-disk.ts";
 import { mountPointOf } from "../directories/facts.ts";
 import { readDirectoryRecords } from "../directories/records.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { type FlushSteps, flushed } from "../flush-steps.ts";
 import { MOUNT_TYPE } from "../fuse/mount-table.ts";
-import { isOwnProcess, openAsideFolder, withDirectory } from "../resync/aside-disk.ts";
-import { OPEN_ENTRY } from "../resync/tree.ts";
 import { readRootXattr, writeRootXattr } from "../root-xattrs.ts";
+import { OPEN_ENTRY, withDirectory } from "../tree/tree.ts";
 
 /** Modules can share a data disk. */
 const nameOf = (path: string): string =>

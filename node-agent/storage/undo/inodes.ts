@@ -1,15 +1,14 @@
 /** Inodes by file handle, which survives renames and reboots and is not reused like an inode number. */
+
 import { statfsSync } from "node:fs";
-import { describeError } from "#model/shared/describe-error.ts";
-import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
+import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { AT_HANDLE_FID, handleOf, openHandle } from "../../platform/linux/file-handle.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
-import { symlinkTarget, xattrsOf } from "../resync/metadata.ts";
-import type { FileLocation } from "../resync/resync.ts";
-import { check, FileFailure, OPEN_ENTRY, pathKey } from "../resync/tree.ts";
+import { symlinkTarget, xattrsOf } from "../tree/metadata.ts";
+import { checkCall, NO_PATH, OPEN_ENTRY, pathKey, withOpened } from "../tree/tree.ts";
 
 /** A file handle in hexadecimal. */
 export type InodeId = string;
@@ -22,21 +21,10 @@ export type Attributes = {
   readonly target: string;
 };
 
-export const NO_PATH: FileLocation = { tree: 0, path: new Uint8Array() };
 const NO_HANDLES = "the file system does not support file handles";
 const OVERLAYFS_MAGIC = 0x794c7630;
 const STATX_WORDS = 36;
 const stat = new Stat();
-
-export const checkCall = (result: number, operation: string): number =>
-  check(result, operation, NO_PATH);
-
-export const bytesOf = (latin1: string): Buffer => Buffer.from(latin1, "latin1");
-
-export const describeFailure = (error: unknown): string =>
-  error instanceof FileFailure
-    ? `${error.operation}: ${errnoName(error.errno)}`
-    : describeError(error);
 
 export function idOf(fd: number): InodeId {
   const handle = handleOf(fd) ?? handleOf(fd, AT_HANDLE_FID);
@@ -55,17 +43,6 @@ export const reopen = (fd: number, flags: number): number =>
   file.openat(file.AT_FDCWD, file.descriptorPath(fd), flags | file.O_NONBLOCK | file.O_CLOEXEC, 0);
 
 export const reopenToRead = (fd: number): number => reopen(fd, file.O_RDONLY | file.O_NOATIME);
-
-/** Uses and closes the result of an open call. Null if the file does not exist. */
-export function withOpened<T>(fd: number, use: (fd: number) => T): T | null {
-  if (fd === -ERRNO.ENOENT || fd === -ERRNO.ESTALE) return null;
-  checkCall(fd, "open");
-  try {
-    return use(fd);
-  } finally {
-    file.close(fd);
-  }
-}
 
 export function withEntry<T>(
   directoryFd: number,

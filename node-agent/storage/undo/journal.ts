@@ -8,9 +8,9 @@
  */
 import { crc32 } from "node:zlib";
 import * as file from "../../platform/linux/file.ts";
-import { readAt, writeAt } from "../resync/content.ts";
+import { readAt, writeAt } from "../tree/content.ts";
+import { checkCall, NO_PATH } from "../tree/tree.ts";
 import type { SharedJournal } from "../undo-port.ts";
-import { checkCall, NO_PATH } from "./inodes.ts";
 
 const FIRST_OFFSET = 4;
 const HEADER_BYTES = 12;

@@ -7,11 +7,11 @@ import * as file from "../../platform/linux/file.ts";
 import { cString, withNul } from "../../platform/linux/library.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
-import { extentsOf, readAt, writeAt } from "../resync/content.ts";
-import { applyMeta, metaOf } from "../resync/metadata.ts";
-import { FileFailure, OPEN_DIRECTORY } from "../resync/tree.ts";
+import { extentsOf, readAt, writeAt } from "../tree/content.ts";
+import { applyMeta, metaOf } from "../tree/metadata.ts";
+import { checkCall, FileFailure, NO_PATH, OPEN_DIRECTORY, withOpened } from "../tree/tree.ts";
 import type { TreeUndo } from "../undo-port.ts";
-import { checkCall, NO_PATH, reopen, reopenToRead, withOpened } from "./inodes.ts";
+import { reopen, reopenToRead } from "./inodes.ts";
 
 /** The new file is staged in a hidden folder, so that a crash leaves nothing in the copy. */
 const STAGING_FOLDER = cString(ASIDE_FOLDER);

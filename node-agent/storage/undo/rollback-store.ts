@@ -12,14 +12,21 @@ import { cString } from "../../platform/linux/library.ts";
 import { mountIdOf } from "../../platform/proc/descriptors.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
 import { requirePrivate } from "../../platform/safe-path.ts";
+import { createPart, withDiskRoot } from "../aside/aside-disk.ts";
 import { invalidateRollbackLog } from "../change-log/rollback-state.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
-import { createPart, withDirectory, withDiskRoot } from "../resync/aside-disk.ts";
-import { entriesOf } from "../resync/read-directory.ts";
-import { remove } from "../resync/remove.ts";
-import { OPEN_DIRECTORY, OPEN_TO_CHANGE, Tree } from "../resync/tree.ts";
+import { entriesOf } from "../tree/read-directory.ts";
+import { remove } from "../tree/remove.ts";
+import {
+  checkCall,
+  NO_PATH,
+  OPEN_DIRECTORY,
+  OPEN_TO_CHANGE,
+  Tree,
+  withDirectory,
+} from "../tree/tree.ts";
 import type { SharedUndoLog } from "../undo-port.ts";
-import { checkCall, idOf, NO_PATH, requireHandles } from "./inodes.ts";
+import { idOf, requireHandles } from "./inodes.ts";
 import { shareJournal } from "./journal.ts";
 
 export type Copy = { readonly stateDirectory: string; readonly rootFds: readonly number[] };

@@ -15,9 +15,10 @@
 import { fstatSync } from "node:fs";
 import * as file from "../../platform/linux/file.ts";
 import { effectiveUid } from "../../platform/linux/identity.ts";
-import { hasData, punchHole, readAt, writeAt } from "../resync/content.ts";
+import { hasData, punchHole, readAt, writeAt } from "../tree/content.ts";
+import { checkCall, NO_PATH } from "../tree/tree.ts";
 import type { SharedUndoLog } from "../undo-port.ts";
-import { type Attributes, checkCall, type InodeId, NO_PATH, opensHandles } from "./inodes.ts";
+import { type Attributes, type InodeId, opensHandles } from "./inodes.ts";
 import { Journal, LIST_PREFIX } from "./journal.ts";
 
 export const CHUNK_BYTES = 1024 * 1024;

@@ -9,8 +9,9 @@
 import { spareBytes } from "../../platform/linux/disk-space.ts";
 import * as file from "../../platform/linux/file.ts";
 import { invalidateRollbackLog } from "../change-log/rollback-state.ts";
+import { bytesOf, describeFailure } from "../tree/tree.ts";
 import { SaveInterrupted, type SharedUndo, type SharedUndoLog } from "../undo-port.ts";
-import { bytesOf, describeFailure, idOf, withEntry } from "./inodes.ts";
+import { idOf, withEntry } from "./inodes.ts";
 import { emptyFolder } from "./rollback-store.ts";
 import { UndoLog } from "./undo-log.ts";
 

@@ -13,10 +13,9 @@ import { cString } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { mountIdOf } from "../../platform/proc/descriptors.ts";
 import { addRollbackAsideSet } from "../change-log/rollback-state.ts";
-import { pathKey } from "../resync/tree.ts";
+import { checkCall, pathKey, withOpened } from "../tree/tree.ts";
 import { type SavedSlice, SaveInterrupted, type TreeUndo } from "../undo-port.ts";
 import {
-  checkCall,
   type InodeId,
   idOf,
   readAttributes,
@@ -24,7 +23,6 @@ import {
   reopenToRead,
   statOf,
   withEntry,
-  withOpened,
 } from "./inodes.ts";
 import { CHUNK_BYTES, type UndoLog } from "./undo-log.ts";
 import type { UndoSet } from "./undo-set.ts";

@@ -12,7 +12,7 @@ import { clipRanges } from "#model/replication/byte-ranges.ts";
 import type { ByteRange, DirtyEntry, DirtySnapshot } from "#model/replication/dirty-set.ts";
 import { DIRTY_LIMITS } from "#model/replication/dirty-set.ts";
 import type { InodeKey } from "#model/replication/inode-set.ts";
-import { isWithin, splitPath } from "../resync/tree.ts";
+import { isWithin, splitPath } from "../tree/tree.ts";
 
 /** `missing` exists only on the primary, and `extra` only on the secondary. */
 export type DifferenceKind = "missing" | "extra" | "attributes" | "content";

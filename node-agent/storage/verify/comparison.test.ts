@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { canMount, type TestNode, TestPair, unwrap } from "../engine/testing/pair.ts";
-import { setMtime } from "../resync/metadata.ts";
+import { setMtime } from "../tree/metadata.ts";
 
 const NEEDS = "(needs root and FUSE)";
 const DATABASE_BYTES = 4 * 1024 * 1024;

@@ -13,8 +13,9 @@
  * that a resync does not replicate.
  */
 import type { DirtySnapshot } from "#model/replication/dirty-set.ts";
-import type { ResyncClock, ResyncProgress, ResyncTree } from "../resync/resync.ts";
+import type { ResyncClock, ResyncProgress } from "../resync/resync.ts";
 import type { RecordChannel } from "../transport/record-channel.ts";
+import type { TreeRoot } from "../tree/tree.ts";
 
 /** The source's interface to the data thread. All calls block briefly. */
 export interface ComparisonCalls {
@@ -29,7 +30,7 @@ export interface ComparisonCalls {
 
 export type ComparisonSourceOptions = {
   readonly stateDirectory: string;
-  readonly trees: readonly ResyncTree[];
+  readonly trees: readonly TreeRoot[];
   readonly channel: RecordChannel;
   readonly dataThread: ComparisonCalls;
   readonly clock: ResyncClock;
@@ -40,7 +41,7 @@ export type ComparisonSourceOptions = {
 
 export type ComparisonTargetOptions = {
   readonly stateDirectory: string;
-  readonly trees: readonly ResyncTree[];
+  readonly trees: readonly TreeRoot[];
   readonly channel: RecordChannel;
   readonly isCancelled: () => boolean;
 };

@@ -3,14 +3,14 @@ import { deserialize, serialize } from "node:v8";
 import type { InodeKey } from "#model/replication/inode-set.ts";
 import * as file from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { readAt } from "../resync/content.ts";
-import { metaOf, symlinkTarget } from "../resync/metadata.ts";
 import type { Outbox, TargetResponse } from "../resync/source/outbox.ts";
 import { malformed } from "../resync/target/serve-source.ts";
-import { check, OPEN_ENTRY, OPEN_TO_READ, splitPath, type Tree } from "../resync/tree.ts";
-import { childrenOf } from "../resync/visit.ts";
 import type { Entry } from "../resync/wire-entry.ts";
 import { CHILDREN_MAX, READ_BYTES_MAX } from "../resync/wire-verify.ts";
+import { readAt } from "../tree/content.ts";
+import { metaOf, symlinkTarget } from "../tree/metadata.ts";
+import { check, OPEN_ENTRY, OPEN_TO_READ, splitPath, type Tree } from "../tree/tree.ts";
+import { childrenOf } from "../tree/visit.ts";
 
 export interface CopyReader {
   entry(tree: Tree, path: Uint8Array): Entry | null;

@@ -3,8 +3,7 @@ import { join } from "node:path";
 import { beforeEach, describe, expect, test } from "vitest";
 import { type ByteRange, rangeAt } from "#model/replication/byte-ranges.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { withDirectory } from "../resync/aside-disk.ts";
-import { Tree } from "../resync/tree.ts";
+import { Tree, withDirectory } from "../tree/tree.ts";
 import { Evidence } from "./evidence.ts";
 
 const SECOND_BLOCK = rangeAt(131_072, 131_072);

@@ -8,11 +8,11 @@ import { join } from "node:path";
 import type { ByteRange } from "#model/replication/byte-ranges.ts";
 import { keyOf } from "#model/replication/dirty-set.ts";
 import { S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
-import { Aside } from "../resync/aside.ts";
-import { extentsOf } from "../resync/content.ts";
-import { OPEN_TO_READ, type Tree } from "../resync/tree.ts";
-import { forEachBelow } from "../resync/visit.ts";
+import { Aside } from "../aside/aside.ts";
 import type { Entry } from "../resync/wire-entry.ts";
+import { extentsOf } from "../tree/content.ts";
+import { OPEN_TO_READ, type Tree } from "../tree/tree.ts";
+import { forEachBelow } from "../tree/visit.ts";
 import { inodeOf, localCopy, typeOf } from "./copy-reader.ts";
 
 /** A file in each set with a hash of each stored version, so that later verifications skip them. */

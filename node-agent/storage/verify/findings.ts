@@ -5,8 +5,9 @@
 import type { ByteRange } from "#model/replication/byte-ranges.ts";
 import type { Outbox } from "../resync/source/outbox.ts";
 import { verdictsOf } from "../resync/source/send-file.ts";
-import type { Tree } from "../resync/tree.ts";
-import { BLOCK_BYTES, VERDICT } from "../resync/wire.ts";
+import { VERDICT } from "../resync/wire.ts";
+import { BLOCK_BYTES } from "../tree/content.ts";
+import type { Tree } from "../tree/tree.ts";
 import type { Suspect } from "./classify-difference.ts";
 import { localCopy, remoteCopy } from "./copy-reader.ts";
 import { Evidence } from "./evidence.ts";

@@ -8,8 +8,8 @@ import * as z from "zod/mini";
 import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { keyOf } from "#model/replication/dirty-set.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
-import type { FileLocation } from "../resync/resync.ts";
-import { pathKey, splitPath, type Tree } from "../resync/tree.ts";
+import type { FileLocation } from "../tree/tree.ts";
+import { pathKey, splitPath, type Tree } from "../tree/tree.ts";
 import { inodeOf } from "./copy-reader.ts";
 
 const Stored = z.object({

@@ -5,8 +5,9 @@ import type { Outbox, TargetResponse } from "../resync/source/outbox.ts";
 import { Progress } from "../resync/source/progress.ts";
 import { readEntry, type SourceEntry, SourceRun } from "../resync/source/run-state.ts";
 import { sendFile, verdictsOf } from "../resync/source/send-file.ts";
-import { OPEN_DIRECTORY, OPEN_ENTRY, splitPath, type Tree } from "../resync/tree.ts";
-import { BLOCK_BYTES, COMPARE, VERDICT } from "../resync/wire.ts";
+import { COMPARE, VERDICT } from "../resync/wire.ts";
+import { BLOCK_BYTES } from "../tree/content.ts";
+import { OPEN_DIRECTORY, OPEN_ENTRY, splitPath, type Tree } from "../tree/tree.ts";
 import type { Suspect } from "./classify-difference.ts";
 
 type Dependencies = { readonly trees: readonly Tree[]; readonly outbox: Outbox };

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { deserialize, serialize } from "node:v8";
 import type { ByteRange } from "#model/replication/byte-ranges.ts";
 import type { InodeKey } from "#model/replication/inode-set.ts";
-import type { FileLocation } from "../resync/resync.ts";
-import type { Meta } from "../resync/wire-entry.ts";
+import type { Meta } from "../tree/metadata.ts";
+import type { FileLocation } from "../tree/tree.ts";
 
 export type RepairRound = {
   readonly paths: readonly FileLocation[];

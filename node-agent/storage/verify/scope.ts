@@ -1,7 +1,7 @@
 /** Which paths a repair compares: those that the operator named, and all other known differences. Pure. */
 
-import type { FileLocation } from "../resync/resync.ts";
-import { isWithin } from "../resync/tree.ts";
+import type { FileLocation } from "../tree/tree.ts";
+import { isWithin } from "../tree/tree.ts";
 import type { FlaggedPath } from "./flagged-paths.ts";
 import type { RepairRound } from "./repair-round.ts";
 

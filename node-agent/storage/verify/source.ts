@@ -9,7 +9,6 @@ import {
 } from "#model/contract/status/comparison.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import { outcomeOf, Stop } from "../resync/abort-run.ts";
-import { withDirectory } from "../resync/aside-disk.ts";
 import type { ResyncError } from "../resync/resync.ts";
 import { Bandwidth } from "../resync/source/bandwidth.ts";
 import { countTree } from "../resync/source/estimate-work.ts";
@@ -25,9 +24,16 @@ import {
 } from "../resync/source/run-state.ts";
 import { verdictsOf } from "../resync/source/send-file.ts";
 import { count, finishPendingFiles, walk } from "../resync/source/walk.ts";
-import { joinPath, OPEN_DIRECTORY, showPath, splitPath, Tree } from "../resync/tree.ts";
 import { COMPARE, type RangeItem, VERDICT } from "../resync/wire.ts";
 import { VERIFY_VERSION } from "../resync/wire-verify.ts";
+import {
+  joinPath,
+  OPEN_DIRECTORY,
+  showPath,
+  splitPath,
+  Tree,
+  withDirectory,
+} from "../tree/tree.ts";
 import { classifyDifference, type Suspect, type Verdict } from "./classify-difference.ts";
 import type { ComparisonSourceOptions } from "./comparison.ts";
 import { inodeOf, remoteCopy } from "./copy-reader.ts";

@@ -8,23 +8,9 @@ import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { outcomeOf } from "../resync/abort-run.ts";
-import { extentsOf, hashOf, readAt } from "../resync/content.ts";
-import { isSameMeta, metaOf, symlinkTarget } from "../resync/metadata.ts";
-import { forEachEntry } from "../resync/read-directory.ts";
-import type { FileLocation, ResyncError } from "../resync/resync.ts";
+import type { ResyncError } from "../resync/resync.ts";
 import { malformed, SourceConnection } from "../resync/target/serve-source.ts";
 import {
-  check,
-  isGone,
-  joinPath,
-  OPEN_DIRECTORY,
-  OPEN_ENTRY,
-  OPEN_TO_READ,
-  pathKey,
-  Tree,
-} from "../resync/tree.ts";
-import {
-  BLOCK_BYTES,
   EXTRA_NAMES_MAX,
   type Message,
   type RangeItem,
@@ -34,8 +20,23 @@ import {
   VERDICT,
   type Verdict,
 } from "../resync/wire.ts";
-import type { Entry, Meta } from "../resync/wire-entry.ts";
+import type { Entry } from "../resync/wire-entry.ts";
 import { CHILDREN_MAX, VERIFY_VERSION, type VerifyRequest } from "../resync/wire-verify.ts";
+import { BLOCK_BYTES, extentsOf, hashOf, readAt } from "../tree/content.ts";
+import type { Meta } from "../tree/metadata.ts";
+import { isSameMeta, metaOf, symlinkTarget } from "../tree/metadata.ts";
+import { forEachEntry } from "../tree/read-directory.ts";
+import type { FileLocation } from "../tree/tree.ts";
+import {
+  check,
+  isGone,
+  joinPath,
+  OPEN_DIRECTORY,
+  OPEN_ENTRY,
+  OPEN_TO_READ,
+  pathKey,
+  Tree,
+} from "../tree/tree.ts";
 import type { ComparisonTargetOptions } from "./comparison.ts";
 import { localCopy } from "./copy-reader.ts";
 import { Evidence } from "./evidence.ts";

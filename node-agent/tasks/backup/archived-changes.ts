@@ -1,4 +1,5 @@
 /** Leads a restore from a base to a later time. Every segment is checked before any file changes. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempDisposable, writeFile } from "node:fs/promises";
@@ -10,14 +11,16 @@ import type { Logs } from "#model/backup/archive-logs.ts";
 import { assert } from "#model/shared/assert.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { utcText } from "#model/shared/utc-text.ts";
-import { SegmentReader, type Trailer } from "../../storage/archive/segment.ts";
+import { IN_BACKGROUND } from "../../platform/helper-priority.ts";
+import { SegmentReader, segmentPath, type Trailer } from "../../storage/archive/segment.ts";
+import type { FurtherChanges, Progress } from "../../storage/restore/origin.ts";
+import type { ReplayTask } from "../../storage/restore/replay-main.ts";
+import { replayText } from "../../storage/restore/replay-step.ts";
+import { requireSpace } from "../../storage/restore/restore-disk.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
-import type { ReplayTask } from "./replay-main.ts";
-import { IN_BACKGROUND, type Restic } from "./restic.ts";
+import type { Restic } from "./restic.ts";
 import { hasCause } from "./restic-error.ts";
-import { requireSpace } from "./restore-disk.ts";
-import type { FurtherChanges, Progress } from "./restore-source.ts";
-import { type StoredLog, segmentPath } from "./stored-logs.ts";
+import type { StoredLog } from "./stored-logs.ts";
 
 const PLAN = "plan.json";
 const READS_MAX = 3;
@@ -122,7 +125,7 @@ async function firstTrailer({ restic }: BackupRepository, log: StoredLog): Promi
 
 /** A child process, so that a hung disk cannot block the agent's exit. */
 async function runReplay(task: ReplayTask, onLine: Progress): Promise<void> {
-  const program = fileURLToPath(new URL("./replay-main.ts", import.meta.url));
+  const program = fileURLToPath(new URL("../../storage/restore/replay-main.ts", import.meta.url));
   const command = [...IN_BACKGROUND, process.execPath, program, JSON.stringify(task)];
   const child = spawn("nice", command, {
     stdio: ["ignore", "pipe", "pipe"],
@@ -136,9 +139,6 @@ async function runReplay(task: ReplayTask, onLine: Progress): Promise<void> {
   const [code, signal] = await once(child, "close");
   if (code !== 0) throw new Error(error || `the replay ended with ${signal ?? code}`);
 }
-
-export const replayText = (reachedMs: number): string =>
-  `Replaying the archive: at ${utcText(reachedMs)}`;
 
 /** Rejects unless the archive leads from `backup` to `atMs` without a gap. */
 export async function archivedChanges(

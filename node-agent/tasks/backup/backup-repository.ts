@@ -13,11 +13,11 @@ import type { Backup } from "#model/contract/jobs/backups.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import type { MountedSnapshot } from "../../storage/engine-port.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
+import { runAttributeTask, unsupportedText } from "../../storage/restore/restore-disk.ts";
+import type { Corrections } from "../../storage/restore/source-tree.ts";
 import { type Hold, holdsIn } from "./backup-holds.ts";
 import type { Restic } from "./restic.ts";
 import { hasCause, RepositoryLost, ResticError } from "./restic-error.ts";
-import { runAttributeTask, unsupportedText } from "./restore-disk.ts";
-import type { Corrections } from "./source-tree.ts";
 import { largeSparseFiles, restoreSparseFile, type SparseFile } from "./sparse-files.ts";
 import { type StoredLog, storedLogs } from "./stored-logs.ts";
 

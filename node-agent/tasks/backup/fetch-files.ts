@@ -3,9 +3,9 @@ import { lstat, mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
-import type { BackupRepository } from "./backup-repository.ts";
-import { runInChild } from "./delta-process.ts";
-import { extractPath } from "./replay-step.ts";
+import { runInChild } from "../../storage/restore/delta-process.ts";
+import type { FurtherChanges, Progress } from "../../storage/restore/origin.ts";
+import { extractPath } from "../../storage/restore/replay-step.ts";
 import {
   exists,
   makeRestoreFolder,
@@ -17,16 +17,12 @@ import {
   resolved,
   runTool,
   withCopyProgress,
-} from "./restore-disk.ts";
+} from "../../storage/restore/restore-disk.ts";
+import { NEEDS_COPY } from "../../storage/restore/source-tree.ts";
+import { areNested } from "../../storage/restore/tree-list.ts";
+import type { BackupRepository } from "./backup-repository.ts";
 import { backupOrigin } from "./restore-origins.ts";
-import {
-  type FurtherChanges,
-  nameOf,
-  type Progress,
-  type RestoreSource,
-} from "./restore-source.ts";
-import { NEEDS_COPY } from "./source-tree.ts";
-import { areNested } from "./tree-list.ts";
+import { nameOf, type RestoreSource } from "./restore-source.ts";
 
 const NOT_FOUND = "is not in this backup: give the full path of a replicated file or folder";
 

@@ -8,8 +8,8 @@ import { incompleteMarker } from "../../storage/change-log/incomplete-marker.ts"
 import { readRollbackState, writeRollbackState } from "../../storage/change-log/rollback-state.ts";
 import { digestAt } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
-import { runInChild } from "./delta-process.ts";
-import { isInterrupted } from "./swap-files.ts";
+import { runInChild } from "../../storage/restore/delta-process.ts";
+import { isInterrupted } from "../../storage/restore/swap-files.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
 const PREVIOUS = ["./a:old", "./gone:old", "./same:same", "./sub/b:old"];

@@ -5,14 +5,22 @@ import { describeError } from "#model/shared/describe-error.ts";
 import type { RestoreSets } from "../../storage/aside/aside-store.ts";
 import type { RestoreCounts } from "../../storage/aside/restore-thread.ts";
 import { restoreJournalPath } from "../../storage/change-log/incomplete-marker.ts";
-import { addHold } from "./backup-holds.ts";
-import type { BackupRepository } from "./backup-repository.ts";
-import type { RunTask } from "./delta-process.ts";
-import type { Bases } from "./delta-source.ts";
-import { exists } from "./restore-disk.ts";
-import { type HoldBackup, type Origin, setBackup, setOrigin } from "./restore-origins.ts";
-import { backupIdsOf, needsSource, openBases, partBase, restoreSets } from "./restore-sets.ts";
-import { type RestoreTarget, type Staged, stageRestore } from "./stage-restore.ts";
+import type { RunTask } from "../../storage/restore/delta-process.ts";
+import type { Bases } from "../../storage/restore/delta-source.ts";
+import type { Origin } from "../../storage/restore/origin.ts";
+import { exists } from "../../storage/restore/restore-disk.ts";
+import {
+  backupIdsOf,
+  needsSource,
+  openBases,
+  partBase,
+  restoreSets,
+} from "../../storage/restore/restore-sets.ts";
+import {
+  type RestoreTarget,
+  type Staged,
+  stageRestore,
+} from "../../storage/restore/stage-restore.ts";
 import {
   finishedSet,
   isInterrupted,
@@ -20,7 +28,10 @@ import {
   type SwapTarget,
   settleInterrupted,
   swapFiles,
-} from "./swap-files.ts";
+} from "../../storage/restore/swap-files.ts";
+import { addHold } from "./backup-holds.ts";
+import type { BackupRepository } from "./backup-repository.ts";
+import { type HoldBackup, setBackup, setOrigin } from "./restore-origins.ts";
 
 /** A job that is cancelled between its steps tells the node nothing. */
 const STAGED_MS_MAX = 3_600_000;

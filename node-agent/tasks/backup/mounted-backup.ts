@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runProgram } from "../../platform/exec-file.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
+import type { Bases } from "../../storage/restore/delta-source.ts";
+import { pathOf, resolved } from "../../storage/restore/restore-disk.ts";
+import { NEEDS_COPY } from "../../storage/restore/source-tree.ts";
+import { logBase } from "../../storage/restore/tree-list.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
-import type { Bases } from "./delta-source.ts";
 import { hasCause, ResticError } from "./restic-error.ts";
-import { pathOf, resolved } from "./restore-disk.ts";
-import { NEEDS_COPY } from "./source-tree.ts";
 import type { StoredLog } from "./stored-logs.ts";
-import { logBase } from "./tree-list.ts";
 
 const POLL_MS = 50;
 const EXIT_MS_MAX = 5_000;

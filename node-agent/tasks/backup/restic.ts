@@ -1,4 +1,5 @@
 /** Runs the distribution's restic, version 0.11 or later, at a low priority and within bounds. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtempDisposable, writeFile } from "node:fs/promises";
@@ -7,6 +8,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import * as z from "zod/mini";
 import type { Repository } from "#model/contract/jobs/backups.ts";
+import { IN_BACKGROUND } from "../../platform/helper-priority.ts";
 import { readProgress } from "../../platform/proc/process-io.ts";
 import { commandOf, tuneProcess } from "../../platform/proc/process-table.ts";
 import { addSecrets } from "../../platform/redaction.ts";
@@ -29,10 +31,6 @@ const FREE_SPACE_POLL_MS = 250;
 const LOCKS_READ_MAX = 100;
 const Lock = z.object({ hostname: z.string(), pid: z.number() });
 const INHERITED = /^(PATH|HOME|SSL_CERT_(FILE|DIR)|(https?|no)_proxy)$/i;
-/** The arguments of `nice`. A helper must neither outlive the agent nor compete with a running application. */
-export const helperPrefix = (isServiceDown: boolean): string[] =>
-  `-n ${isServiceDown ? 0 : 10} setsid setpriv --pdeathsig INT`.split(" ");
-export const IN_BACKGROUND: readonly string[] = helperPrefix(false);
 
 export type ResticOptions = {
   readonly cwd?: string;

@@ -12,8 +12,8 @@ import {
   MIB,
 } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount, unwrap } from "../../storage/engine/testing/pair.ts";
+import { runInChild } from "../../storage/restore/delta-process.ts";
 import { randomOf } from "../../storage/resync/testing/random-writer.ts";
-import { runInChild } from "./delta-process.ts";
 import { restoreToDirectory } from "./fetch-files.ts";
 import { findSource } from "./restore-source.ts";
 import { ArchiveRig } from "./testing/archive-rig.ts";

@@ -4,13 +4,15 @@ import type { BackupOrder } from "#model/contract/jobs/backups.ts";
 import type { ConfigurationScripts } from "../../modules/lifecycle/configuration-scripts.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { checkDirectories } from "../../storage/directories/check.ts";
+import { runInChild } from "../../storage/restore/delta-process.ts";
+import { directoryOrigin } from "../../storage/restore/directory-origin.ts";
+import type { Progress } from "../../storage/restore/origin.ts";
+import type { RestoreTarget } from "../../storage/restore/stage-restore.ts";
 import type { BackupRepository } from "./backup-repository.ts";
-import { runInChild } from "./delta-process.ts";
 import { requireOutside, restoreToDirectory } from "./fetch-files.ts";
 import type { ModuleRestores, RestoreJob } from "./module-restores.ts";
-import { backupOrigin, directoryOrigin, type HoldBackup } from "./restore-origins.ts";
-import { findSource, type Progress } from "./restore-source.ts";
-import type { RestoreTarget } from "./stage-restore.ts";
+import { backupOrigin, type HoldBackup } from "./restore-origins.ts";
+import { findSource } from "./restore-source.ts";
 
 const STOP_MS_MAX = 30_000;
 

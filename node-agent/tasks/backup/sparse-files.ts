@@ -4,8 +4,8 @@ import { dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { createGunzip } from "node:zlib";
 import * as z from "zod/mini";
+import { keepingMtime } from "../../storage/restore/restore-disk.ts";
 import type { Restic } from "./restic.ts";
-import { keepingMtime } from "./restore-disk.ts";
 
 /** Limited, because each file adds an argument to `restic restore` and needs its own restic run. */
 const FILES_MAX = 256;

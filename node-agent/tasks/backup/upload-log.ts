@@ -9,13 +9,15 @@ import * as z from "zod/mini";
 import type { LogSummary } from "#model/backup/archive-logs.ts";
 import {
   DamagedSegment,
+  LOG_FOLDER,
   SEGMENT_NAME,
   SegmentReader,
   segmentName,
+  segmentPath,
 } from "../../storage/archive/segment.ts";
 import type { Restic } from "./restic.ts";
 import { hasCause } from "./restic-error.ts";
-import { LOG_FOLDER, logTags, type StoredLog, segmentPath } from "./stored-logs.ts";
+import { logTags, type StoredLog } from "./stored-logs.ts";
 
 const STALL_MS = 60_000;
 

@@ -6,10 +6,9 @@ import { release } from "node:os";
 import { join } from "node:path";
 import * as file from "../../../platform/linux/file.ts";
 import { cString, systemCall } from "../../../platform/linux/library.ts";
-import { withDirectory } from "../../resync/aside-disk.ts";
 import { RandomWriter, randomOf } from "../../resync/testing/random-writer.ts";
 import { digestOf } from "../../resync/testing/tree-digest.ts";
-import { Tree } from "../../resync/tree.ts";
+import { Tree, withDirectory } from "../../tree/tree.ts";
 
 export const MIB = 1024 * 1024;
 /** Plain, keep size, punch, collapse, zero, zero and keep size, insert. */

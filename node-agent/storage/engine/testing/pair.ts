@@ -8,7 +8,7 @@ import { LeaseCell } from "../../../platform/lease-cell.ts";
 import { bootMs } from "../../../platform/linux/clock.ts";
 import type { EngineEvent, OpenOptions, ReplicationEngine } from "../../engine-port.ts";
 import { differencesOf } from "../../resync/testing/tree-digest.ts";
-import { Tree } from "../../resync/tree.ts";
+import { Tree } from "../../tree/tree.ts";
 import { newReplicationEngine } from "../local-engine.ts";
 import { Relay } from "./relay.ts";
 

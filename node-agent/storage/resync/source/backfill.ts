@@ -9,10 +9,11 @@
 import { eachRange } from "#model/replication/byte-ranges.ts";
 import type { DirtyEntry } from "#model/replication/dirty-set.ts";
 import * as file from "../../../platform/linux/file.ts";
+import type { Extent } from "../../tree/content.ts";
+import { extentsOf, hasData, hashOf, PAGE_BYTES, readAt } from "../../tree/content.ts";
 import { Stop } from "../abort-run.ts";
-import { extentsOf, hasData, hashOf, readAt } from "../content.ts";
-import type { BackfillCalls, Extent, PinnedFile } from "../resync.ts";
-import { PAGE_BYTES, RANGES_MAX } from "../wire.ts";
+import type { BackfillCalls, PinnedFile } from "../resync.ts";
+import { RANGES_MAX } from "../wire.ts";
 import { DIGESTS_MAX, type Digest } from "../wire-backfill.ts";
 import { type Backlog, type BacklogFile, dataBytesOf, rangesEntry } from "./backlog.ts";
 import type { SourceCheckpoints } from "./checkpoints.ts";

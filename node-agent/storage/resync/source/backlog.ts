@@ -8,9 +8,9 @@ import type { DirtyEntry } from "#model/replication/dirty-set.ts";
 import type { InodeKey } from "#model/replication/inode-set.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import { BLOCK_BYTES } from "../../tree/content.ts";
+import { check, OPEN_ENTRY, type Tree } from "../../tree/tree.ts";
 import { findNames } from "../find-names.ts";
-import { check, OPEN_ENTRY, type Tree } from "../tree.ts";
-import { BLOCK_BYTES } from "../wire.ts";
 import { PINNED_MAX } from "../wire-backfill.ts";
 
 /** The first pass leaves room for large files, and for the files that the application is writing. */

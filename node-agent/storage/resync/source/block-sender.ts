@@ -9,10 +9,10 @@ import { withNul } from "../../../platform/linux/library.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
 import type { FileIdAllocator } from "../../fuse/ports.ts";
 import type { FileId, Operation } from "../../operation.ts";
-import { extentsOf, readAt } from "../content.ts";
-import type { BlockSource, Extent, PinnedFile, SentBlocks } from "../resync.ts";
-import { check, FileFailure, pathKey, splitPath } from "../tree.ts";
-import { BLOCK_BYTES } from "../wire.ts";
+import type { Extent } from "../../tree/content.ts";
+import { BLOCK_BYTES, extentsOf, readAt } from "../../tree/content.ts";
+import { check, FileFailure, pathKey, splitPath } from "../../tree/tree.ts";
+import type { BlockSource, PinnedFile, SentBlocks } from "../resync.ts";
 
 /** Keeps one call, during which no request is served, under a millisecond. */
 const TURN_BYTES_MAX = 512 * 1024;

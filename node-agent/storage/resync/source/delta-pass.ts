@@ -8,9 +8,8 @@ import { type DirtyEntry, type DirtySnapshot, NOTHING } from "#model/replication
 import { PathIndex } from "#model/replication/path-index.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { findNames, subtreeEntry } from "../find-names.ts";
-import { metaOf } from "../metadata.ts";
-import { forEachEntry } from "../read-directory.ts";
+import { metaOf } from "../../tree/metadata.ts";
+import { forEachEntry } from "../../tree/read-directory.ts";
 import {
   check,
   depthOf,
@@ -20,7 +19,8 @@ import {
   pathKey,
   splitPath,
   type Tree,
-} from "../tree.ts";
+} from "../../tree/tree.ts";
+import { findNames, subtreeEntry } from "../find-names.ts";
 import { COMPARE, NAMES_MAX, type TypedName, VERDICT } from "../wire.ts";
 import type { LinkGroup } from "./hard-links.ts";
 import { readEntry, type SourceEntry, type SourceRun, type TreePath } from "./run-state.ts";

@@ -4,8 +4,8 @@ import type { DirtySnapshot } from "#model/replication/dirty-set.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { withNul } from "../../../platform/linux/library.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { forEachEntry } from "../read-directory.ts";
-import { check, joinPath, OPEN_DIRECTORY, OPEN_ENTRY, type Tree } from "../tree.ts";
+import { forEachEntry } from "../../tree/read-directory.ts";
+import { check, joinPath, OPEN_DIRECTORY, OPEN_ENTRY, type Tree } from "../../tree/tree.ts";
 import type { SourceRun } from "./run-state.ts";
 
 /** Limits of the final pass, which pauses the application: a fraction of a second's work. */

@@ -12,7 +12,7 @@
  * `recheck` queues the file to be compared through its other paths.
  */
 import type { InodeKey } from "#model/replication/inode-set.ts";
-import { pathKey } from "../tree.ts";
+import { pathKey } from "../../tree/tree.ts";
 
 export type LinkGroup = {
   /** Its number on the wire; from 1. */

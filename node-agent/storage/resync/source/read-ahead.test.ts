@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { BLOCK_BYTES } from "../wire.ts";
+import { BLOCK_BYTES } from "../../tree/content.ts";
 import { ADVICE_BYTES, LEAD_BYTES, ReadAhead } from "./read-ahead.ts";
 
 test("read-ahead covers a file once, and stays a bounded distance ahead of the copy", () => {

@@ -10,12 +10,12 @@ import {
 } from "#model/replication/byte-ranges.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import { BLOCK_BYTES, extentsOf, hashOf, PAGE_BYTES, readAt } from "../../tree/content.ts";
+import { metaOf } from "../../tree/metadata.ts";
+import type { FileLocation } from "../../tree/tree.ts";
+import { check, type Tree } from "../../tree/tree.ts";
 import { Stop } from "../abort-run.ts";
-import { extentsOf, hashOf, readAt } from "../content.ts";
-import { metaOf } from "../metadata.ts";
-import type { FileLocation } from "../resync.ts";
-import { check, type Tree } from "../tree.ts";
-import { BLOCK_BYTES, PAGE_BYTES, RANGES_MAX, type RangeItem, VERDICT } from "../wire.ts";
+import { RANGES_MAX, type RangeItem, VERDICT } from "../wire.ts";
 import type { TargetResponse } from "./outbox.ts";
 import { ReadAhead } from "./read-ahead.ts";
 import {

@@ -1,7 +1,7 @@
 /** Finds, by their disk addresses, the files that share blocks (reflinks). */
 import type { ByteRange } from "#model/replication/byte-ranges.ts";
 import type { DiskExtent } from "../../../platform/linux/allocation.ts";
-import type { FileLocation } from "../resync.ts";
+import type { FileLocation } from "../../tree/tree.ts";
 
 export type SharingFile = {
   readonly device: number;

@@ -25,6 +25,7 @@ import {
 } from "#model/replication/offline-changes.ts";
 import { possibleLoss, supersededPaths } from "#model/replication/superseded.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { Tree } from "../../tree/tree.ts";
 import { outcomeOf, Stop } from "../abort-run.ts";
 import type {
   ResyncError,
@@ -32,7 +33,6 @@ import type {
   ResyncSummary,
   RunResyncSource,
 } from "../resync.ts";
-import { Tree } from "../tree.ts";
 import { RESYNC_VERSION, splitIntoParts } from "../wire.ts";
 import { requestPaths } from "./ask-for-paths.ts";
 import { Backfill } from "./backfill.ts";

@@ -7,10 +7,10 @@ import {
 } from "../../../platform/linux/allocation.ts";
 import { close } from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import { BLOCK_BYTES } from "../../tree/content.ts";
+import type { FileLocation } from "../../tree/tree.ts";
+import { check, OPEN_TO_READ, type Tree } from "../../tree/tree.ts";
 import { Stop } from "../abort-run.ts";
-import type { FileLocation } from "../resync.ts";
-import { check, OPEN_TO_READ, type Tree } from "../tree.ts";
-import { BLOCK_BYTES } from "../wire.ts";
 import { countTree } from "./estimate-work.ts";
 import type { SourceRun, SpaceReports } from "./run-state.ts";
 import { chooseOriginals, SharedExtents, type SharingFile } from "./shared-extents.ts";

@@ -2,8 +2,8 @@
 import type { Ranges } from "#model/replication/byte-ranges.ts";
 import { type DirtySnapshot, keyOf } from "#model/replication/dirty-set.ts";
 import { PathIndex } from "#model/replication/path-index.ts";
-import type { FileLocation } from "../resync.ts";
-import { pathKey, splitPath } from "../tree.ts";
+import type { FileLocation } from "../../tree/tree.ts";
+import { pathKey, splitPath } from "../../tree/tree.ts";
 
 /** The walk lists a directory's entries by name, and then enters its subdirectories by name. */
 function walkOrder({ tree, path }: FileLocation): string {

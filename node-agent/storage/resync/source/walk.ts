@@ -2,10 +2,10 @@
 
 import * as file from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { metaOf } from "../metadata.ts";
-import { entriesOf, forEachEntry } from "../read-directory.ts";
-import type { FileLocation } from "../resync.ts";
-import { check, joinPath, OPEN_DIRECTORY, pathKey, type Tree } from "../tree.ts";
+import { metaOf } from "../../tree/metadata.ts";
+import { entriesOf, forEachEntry } from "../../tree/read-directory.ts";
+import type { FileLocation } from "../../tree/tree.ts";
+import { check, joinPath, OPEN_DIRECTORY, pathKey, type Tree } from "../../tree/tree.ts";
 import { COMPARE, LIST_ENTRIES_MAX, type TypedName, VERDICT } from "../wire.ts";
 import { entryBytesMax } from "../wire-entry.ts";
 import type { TargetResponse } from "./outbox.ts";

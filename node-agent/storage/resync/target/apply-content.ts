@@ -1,11 +1,11 @@
 /** The target's content handlers: compare ranges, write blocks, set size and attributes. */
 import { rangeAt } from "#model/replication/byte-ranges.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { hasData, hashOf, readAt } from "../content.ts";
-import type { FileLocation } from "../resync.ts";
-import { check, OPEN_DIRECTORY, splitPath, type Tree } from "../tree.ts";
-import { BLOCK_BYTES, type RangeItem, type SourceMessage, VERDICT } from "../wire.ts";
-import type { Meta } from "../wire-entry.ts";
+import { BLOCK_BYTES, hasData, hashOf, readAt } from "../../tree/content.ts";
+import type { Meta } from "../../tree/metadata.ts";
+import type { FileLocation } from "../../tree/tree.ts";
+import { check, OPEN_DIRECTORY, splitPath, type Tree } from "../../tree/tree.ts";
+import { type RangeItem, type SourceMessage, VERDICT } from "../wire.ts";
 import { discard } from "./discard.ts";
 import type { TargetRun } from "./run-state.ts";
 import type { TargetFile } from "./writer.ts";

@@ -4,10 +4,9 @@ import { ERRNO } from "../../../platform/linux/errno.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { withNul } from "../../../platform/linux/library.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { Stop } from "../abort-run.ts";
-import { hashOf, readAt } from "../content.ts";
-import { clearImmutable, isSameTime, symlinkTarget } from "../metadata.ts";
-import { forEachEntry } from "../read-directory.ts";
+import { BLOCK_BYTES, hashOf, readAt } from "../../tree/content.ts";
+import { clearImmutable, isSameTime, symlinkTarget } from "../../tree/metadata.ts";
+import { forEachEntry } from "../../tree/read-directory.ts";
 import {
   check,
   joinPath,
@@ -17,9 +16,10 @@ import {
   OPEN_TO_READ,
   pathKey,
   type Tree,
-} from "../tree.ts";
+} from "../../tree/tree.ts";
+import { Stop } from "../abort-run.ts";
 import type { TypedName, Verdict } from "../wire.ts";
-import { BLOCK_BYTES, COMPARE, type Compare, type SourceMessage, VERDICT } from "../wire.ts";
+import { COMPARE, type Compare, type SourceMessage, VERDICT } from "../wire.ts";
 import type { Entry } from "../wire-entry.ts";
 import { discard } from "./discard.ts";
 import type { OpenListing, TargetRun } from "./run-state.ts";

@@ -1,4 +1,4 @@
-import { OPEN_DIRECTORY, splitPath, type Tree } from "../tree.ts";
+import { OPEN_DIRECTORY, splitPath, type Tree } from "../../tree/tree.ts";
 import type { TargetRun } from "./run-state.ts";
 
 /**

@@ -5,10 +5,12 @@
 import type { DirtyEntry } from "#model/replication/dirty-set.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { hasData, hashOf, nextHole, readAt } from "../content.ts";
-import type { Checkpoint, Extent, FileLocation, ResyncTargetOptions } from "../resync.ts";
-import { check, OPEN_TO_READ, type Tree } from "../tree.ts";
-import { BLOCK_BYTES, PAGE_BYTES, type TargetMessage, VERDICT } from "../wire.ts";
+import type { Extent } from "../../tree/content.ts";
+import { BLOCK_BYTES, hasData, hashOf, nextHole, PAGE_BYTES, readAt } from "../../tree/content.ts";
+import type { FileLocation } from "../../tree/tree.ts";
+import { check, OPEN_TO_READ, type Tree } from "../../tree/tree.ts";
+import type { Checkpoint, ResyncTargetOptions } from "../resync.ts";
+import { type TargetMessage, VERDICT } from "../wire.ts";
 import type { BackfillMessage, Digest } from "../wire-backfill.ts";
 import type { TargetRun } from "./run-state.ts";
 import { malformed } from "./serve-source.ts";

@@ -1,8 +1,8 @@
 import { S_IFDIR } from "../../../platform/linux/file.ts";
 import { withNul } from "../../../platform/linux/library.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { isGone, OPEN_DIRECTORY, splitPath } from "../tree.ts";
-import { childrenOf } from "../visit.ts";
+import { isGone, OPEN_DIRECTORY, splitPath } from "../../tree/tree.ts";
+import { childrenOf } from "../../tree/visit.ts";
 import type { TargetRun } from "./run-state.ts";
 import type { TargetName } from "./writer.ts";
 

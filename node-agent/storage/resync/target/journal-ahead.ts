@@ -6,11 +6,12 @@
 import { close, S_IFDIR } from "../../../platform/linux/file.ts";
 import { withNul } from "../../../platform/linux/library.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import type { Meta } from "../../tree/metadata.ts";
+import { isSameTime } from "../../tree/metadata.ts";
+import { joinPath, OPEN_DIRECTORY, OPEN_ENTRY, splitPath, type Tree } from "../../tree/tree.ts";
 import { beforeTruncate } from "../../undo-changes.ts";
-import { isSameTime } from "../metadata.ts";
-import { joinPath, OPEN_DIRECTORY, OPEN_ENTRY, splitPath, type Tree } from "../tree.ts";
 import type { Message } from "../wire.ts";
-import type { Entry, Meta } from "../wire-entry.ts";
+import type { Entry } from "../wire-entry.ts";
 import type { TargetRun } from "./run-state.ts";
 
 const stat = new Stat();

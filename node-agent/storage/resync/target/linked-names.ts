@@ -6,7 +6,7 @@ import { type DirtyEntry, type DirtySnapshot, keyOf } from "#model/replication/d
 import { PathIndex } from "#model/replication/path-index.ts";
 import { S_IFDIR } from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { OPEN_ENTRY, type Tree } from "../tree.ts";
+import { OPEN_ENTRY, type Tree } from "../../tree/tree.ts";
 
 const stat = new Stat();
 

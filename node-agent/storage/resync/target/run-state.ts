@@ -7,10 +7,10 @@ import { type ByteRange, DirtySet, type DirtySnapshot } from "#model/replication
 import { ERRNO } from "../../../platform/linux/errno.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import type { Aside } from "../aside.ts";
+import type { Aside } from "../../aside/aside.ts";
+import { check, isGone, OPEN_ENTRY, OPEN_TO_CHANGE, type Tree } from "../../tree/tree.ts";
 import type { ResyncTargetOptions } from "../resync.ts";
 import { type BlocksToSave, keepBlocks } from "../saved-blocks.ts";
-import { check, isGone, OPEN_ENTRY, OPEN_TO_CHANGE, type Tree } from "../tree.ts";
 import type { AsidePolicy } from "./aside-policy.ts";
 import { SpaceShortage } from "./space-shortage.ts";
 import { TargetWriter } from "./writer.ts";

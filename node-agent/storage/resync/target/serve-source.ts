@@ -2,9 +2,9 @@
 import { bootMs } from "../../../platform/linux/clock.ts";
 import { ChannelClosed, type RecordChannel } from "../../transport/record-channel.ts";
 import { WireWriter } from "../../transport/wire.ts";
+import { FileFailure } from "../../tree/tree.ts";
 import { Stop } from "../abort-run.ts";
 import { RECORD_BYTES_MAX } from "../resync.ts";
-import { FileFailure } from "../tree.ts";
 import { decodeRecord, type Message, type TargetMessage, writeMessage } from "../wire.ts";
 
 const POLL_MS = 200;

@@ -4,7 +4,7 @@
  */
 import type { DirtySet } from "#model/replication/dirty-set.ts";
 import { ERRNO } from "../../../platform/linux/errno.ts";
-import { FileFailure, type Tree } from "../tree.ts";
+import { FileFailure, type Tree } from "../../tree/tree.ts";
 
 /** Replacing a hard-linked file takes one pass to find its names, one to free it, and one to fill it. */
 const SHORT_PASSES_MAX = 3;

@@ -19,8 +19,9 @@ import {
 import { NO_OFFLINE_CHANGES } from "#model/replication/offline-changes.ts";
 import type { PossibleLoss } from "#model/replication/superseded.ts";
 import { ok, type Result } from "#model/shared/result.ts";
+import { Aside } from "../../aside/aside.ts";
+import { Tree } from "../../tree/tree.ts";
 import { outcomeOf, Stop } from "../abort-run.ts";
-import { Aside } from "../aside.ts";
 import { findNames } from "../find-names.ts";
 import type {
   ResyncError,
@@ -28,7 +29,6 @@ import type {
   ResyncTargetSummary,
   RunResyncTarget,
 } from "../resync.ts";
-import { Tree } from "../tree.ts";
 import type { Message } from "../wire.ts";
 import { RESYNC_VERSION, splitIntoParts, type TargetMessage } from "../wire.ts";
 import { isBackfillMessage } from "../wire-backfill.ts";

@@ -9,17 +9,19 @@ import { spareBytes } from "../../../platform/linux/disk-space.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { withNul } from "../../../platform/linux/library.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import type { Aside } from "../../aside/aside.ts";
 import type { IncompleteMarker } from "../../change-log/incomplete-marker.ts";
 import { trimBeforeHole } from "../../stream/allocate.ts";
+import { punchHole, writeAt } from "../../tree/content.ts";
+import { copyContent } from "../../tree/copy.ts";
+import type { Meta } from "../../tree/metadata.ts";
+import { applyMeta, clearImmutable } from "../../tree/metadata.ts";
+import { isUsable, makeUsable, prepareRemovals, remove, removeEmptied } from "../../tree/remove.ts";
+import type { FileLocation } from "../../tree/tree.ts";
+import { CREATE, check, joinPath, splitPath, type Tree } from "../../tree/tree.ts";
 import { beforeTruncate } from "../../undo-changes.ts";
-import type { Aside } from "../aside.ts";
-import { punchHole, writeAt } from "../content.ts";
-import { CREATE, copyContent } from "../local-copy.ts";
-import { applyMeta, clearImmutable } from "../metadata.ts";
-import { isUsable, makeUsable, prepareRemovals, remove, removeEmptied } from "../remove.ts";
-import type { FileLocation, TargetJournal } from "../resync.ts";
-import { check, joinPath, splitPath, type Tree } from "../tree.ts";
-import type { Entry, Meta } from "../wire-entry.ts";
+import type { TargetJournal } from "../resync.ts";
+import type { Entry } from "../wire-entry.ts";
 
 export type TargetName = {
   readonly tree: Tree;

@@ -10,6 +10,7 @@ import type { Result } from "#model/shared/result.ts";
 import { incompleteMarker } from "../../change-log/incomplete-marker.ts";
 import { removeJournal } from "../../resync-journal/journal-file.ts";
 import type { RecordChannel } from "../../transport/record-channel.ts";
+import { showPath, Tree } from "../../tree/tree.ts";
 import type {
   DataThreadCalls,
   ResyncError,
@@ -18,7 +19,6 @@ import type {
   ResyncTargetSummary,
 } from "../resync.ts";
 import { runResyncSource } from "../source/source.ts";
-import { showPath, Tree } from "../tree.ts";
 import { DirectStream } from "./direct-stream.ts";
 import { newSignals, PortChannel } from "./port-channel.ts";
 import type { TargetJob } from "./target-worker.ts";

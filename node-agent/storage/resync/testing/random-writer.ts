@@ -5,7 +5,7 @@ import type { MutationListener } from "#model/replication/dirty-set.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { withNul } from "../../../platform/linux/library.ts";
 import { timespecs } from "../../../platform/linux/stat.ts";
-import { joinPath, splitPath } from "../tree.ts";
+import { joinPath, splitPath } from "../../tree/tree.ts";
 import { inodeKeyOf } from "./inode-key.ts";
 
 /** The mulberry32 generator. */

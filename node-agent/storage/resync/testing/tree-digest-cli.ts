@@ -6,7 +6,7 @@
 import { errnoName } from "../../../platform/linux/errno.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { cString } from "../../../platform/linux/library.ts";
-import { FileFailure, OPEN_DIRECTORY, showPath, Tree } from "../tree.ts";
+import { FileFailure, OPEN_DIRECTORY, showPath, Tree } from "../../tree/tree.ts";
 import { differencesOf, digestOf } from "./tree-digest.ts";
 
 const SHOWN_MAX = 1000;

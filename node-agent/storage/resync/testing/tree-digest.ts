@@ -8,9 +8,10 @@
 import { createHash, type Hash } from "node:crypto";
 import * as file from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { readAt } from "../content.ts";
-import { isSameTime, metaOf, symlinkTarget } from "../metadata.ts";
-import { forEachEntry } from "../read-directory.ts";
+import { readAt } from "../../tree/content.ts";
+import type { Meta } from "../../tree/metadata.ts";
+import { isSameTime, metaOf, symlinkTarget } from "../../tree/metadata.ts";
+import { forEachEntry } from "../../tree/read-directory.ts";
 import {
   check,
   joinPath,
@@ -19,8 +20,7 @@ import {
   OPEN_TO_READ,
   pathKey,
   type Tree,
-} from "../tree.ts";
-import type { Meta } from "../wire-entry.ts";
+} from "../../tree/tree.ts";
 
 export type TreeDifference = {
   readonly path: Uint8Array;

@@ -4,13 +4,14 @@ import { join } from "node:path";
 import { AsideStore } from "../../../storage/aside/aside-store.ts";
 import { checkDirectories } from "../../../storage/directories/check.ts";
 import type { ReplicatedTree } from "../../../storage/engine-port.ts";
+import type { RunTask } from "../../../storage/restore/delta-process.ts";
+import { type DeltaTask, runDeltaTask } from "../../../storage/restore/delta-tasks.ts";
+import { directoryOrigin } from "../../../storage/restore/directory-origin.ts";
+import type { FurtherChanges, Origin } from "../../../storage/restore/origin.ts";
+import type { SwapTarget } from "../../../storage/restore/swap-files.ts";
 import type { BackupRepository } from "../backup-repository.ts";
-import type { RunTask } from "../delta-process.ts";
-import { type DeltaTask, runDeltaTask } from "../delta-tasks.ts";
 import { ModuleRestores, type RestoreJob } from "../module-restores.ts";
-import { backupOrigin, directoryOrigin, type HoldBackup, type Origin } from "../restore-origins.ts";
-import type { FurtherChanges } from "../restore-source.ts";
-import type { SwapTarget } from "../swap-files.ts";
+import { backupOrigin, type HoldBackup } from "../restore-origins.ts";
 
 export class RestoreRig {
   readonly folder: string;

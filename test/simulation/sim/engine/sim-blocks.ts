@@ -3,10 +3,10 @@ import { ERRNO } from "../../../../node-agent/platform/linux/errno.ts";
 import type { Operation } from "../../../../node-agent/storage/operation.ts";
 import type {
   BlockSource,
-  Extent,
   PinnedFile,
   SentBlocks,
 } from "../../../../node-agent/storage/resync/resync.ts";
+import type { Extent } from "../../../../node-agent/storage/tree/content.ts";
 import type { SimDisk } from "../sim-disk.ts";
 import { CELL_BYTES } from "./sim-server.ts";
 

@@ -7,7 +7,6 @@ import {
   targetOptions,
 } from "../../../../node-agent/storage/engine/target-options.ts";
 import { withRollbackLog } from "../../../../node-agent/storage/engine/target-rollback-log.ts";
-import { withDirectory } from "../../../../node-agent/storage/resync/aside-disk.ts";
 import type {
   DataThreadCalls,
   ResyncSummary,
@@ -19,6 +18,7 @@ import { DirectStream } from "../../../../node-agent/storage/resync/testing/dire
 import { idleDataThread } from "../../../../node-agent/storage/resync/testing/pair.ts";
 import { decodeRecord } from "../../../../node-agent/storage/resync/wire.ts";
 import type { RecordChannel } from "../../../../node-agent/storage/transport/record-channel.ts";
+import { withDirectory } from "../../../../node-agent/storage/tree/tree.ts";
 import { LoopUndo } from "../../../../node-agent/storage/undo/loop-undo.ts";
 import type { History } from "./application.ts";
 

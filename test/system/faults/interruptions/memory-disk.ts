@@ -5,8 +5,7 @@ import { basename } from "node:path";
 import { syncfs } from "../../../../node-agent/platform/linux/file.ts";
 import { cString } from "../../../../node-agent/platform/linux/library.ts";
 import { MNT_DETACH, mount, umount2 } from "../../../../node-agent/platform/linux/mount.ts";
-import { withDirectory } from "../../../../node-agent/storage/resync/aside-disk.ts";
-import { checkCall } from "../../../../node-agent/storage/undo/inodes.ts";
+import { checkCall, withDirectory } from "../../../../node-agent/storage/tree/tree.ts";
 
 const MS_NOATIME = 1024;
 

@@ -1,0 +1,68 @@
+/** The agent's side of a replay on skeletons, for a restore in place or of one path. */
+import { mkdir } from "node:fs/promises";
+import { join } from "node:path";
+import { utcText } from "#model/shared/utc-text.ts";
+import type { RunTask } from "./delta-process.ts";
+import type { ReplayListing } from "./delta-replay.ts";
+import { SKELETON } from "./delta-source.ts";
+import type { FurtherChanges, Origin, Progress } from "./origin.ts";
+import { progressText, removeTree, unsupportedText } from "./restore-disk.ts";
+import { NEEDS_COPY } from "./source-tree.ts";
+
+type Runner = { readonly run: RunTask; readonly onProgress: Progress };
+
+export const replayText = (reachedMs: number): string =>
+  `Replaying the archive: at ${utcText(reachedMs)}`;
+
+/** The module may list its directories in another order by now. */
+export const inArchiveOrder = <T extends { readonly path: string }>(
+  { paths }: FurtherChanges,
+  directories: readonly T[],
+): T[] =>
+  paths.map((path) => {
+    const directory = directories.find((one) => one.path === path);
+    if (directory === undefined) throw new Error(`the archive also needs the directory ${path}`);
+    return directory;
+  });
+
+export async function replayOnSkeletons(
+  { run, onProgress }: Runner,
+  changes: FurtherChanges,
+  task: Pick<ReplayListing, "directories" | "bases">,
+): Promise<void> {
+  const { logs, untilMs } = changes;
+  const directories = inArchiveOrder(changes, task.directories);
+  onProgress("Replaying the archive");
+  await run({ kind: "replay", ...task, directories, logs, untilMs }, (reachedMs) =>
+    onProgress(replayText(reachedMs)),
+  );
+  for (const { folder } of directories) await removeTree(join(folder, SKELETON));
+}
+
+/**
+ * Writes `path` below `to`, and nothing else of the base. `work` is a new folder on the same file
+ * system. Returns a warning to append, or nothing. Rejects with `NEEDS_COPY` before it writes to `to`.
+ */
+export async function extractPath(
+  runner: Runner,
+  { direct, changes }: Origin,
+  { path, to, work }: Readonly<Record<"path" | "to" | "work", string>>,
+): Promise<string> {
+  if (direct?.withBackup === undefined || changes === undefined) throw new Error(NEEDS_COPY);
+  const directories: ReplayListing["directories"][number][] = [];
+  for (const [index, one] of changes.paths.entries()) {
+    const folder = join(work, `${index}`);
+    await mkdir(folder, { recursive: true });
+    const directory = { path: one, folder, base: `work:${index}`, root: folder, hidden: folder };
+    directories.push({ ...directory, source: await direct.source(directory) });
+  }
+  const own = Object.fromEntries(directories.map(({ base, folder }) => [base, folder]));
+  const { unsupported } = await direct.withBackup(async (mounted) => {
+    const task = { directories, bases: { ...own, ...mounted } };
+    await replayOnSkeletons(runner, changes, task);
+    return await runner.run({ kind: "extract", ...task, path, to }, (bytes, totalBytes = 0) =>
+      runner.onProgress(progressText("Copying", bytes, totalBytes)),
+    );
+  });
+  return unsupportedText(unsupported);
+}
