@@ -21,6 +21,7 @@ import { sentence } from "../../platform/reports/sentence.ts";
 import { discardMarker } from "../change-log/incomplete-marker.ts";
 import { beforePurge } from "../change-log/rollback-state.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
+import type { CopyCounts } from "../tree/copy.ts";
 import { withPart } from "./aside-disk.ts";
 import {
   describeSet,
@@ -33,7 +34,7 @@ import {
   type StoredSet,
   storedSets,
 } from "./aside-sets.ts";
-import type { RestoreCounts, RestoreJob } from "./restore-thread.ts";
+import type { RestoreJob } from "./restore-thread.ts";
 
 /** Keeps a report small whatever the file names are. */
 const PATH_LENGTH_MAX = 160;
@@ -45,7 +46,7 @@ export interface RestoreSets {
     setId: string,
     destinations: readonly string[],
     suffix: string,
-  ): Promise<readonly RestoreCounts[]>;
+  ): Promise<readonly CopyCounts[]>;
   onPurged(): void;
 }
 
@@ -124,16 +125,17 @@ export class AsideStore {
     }
   }
 
-  async #copyRestoreSet({ id }: StoredSet, { copies, suffix }: RestoreJob): Promise<RestoreCounts> {
+  async #copyRestoreSet(
+    { id }: StoredSet,
+    { copies, suffix }: RestoreJob,
+  ): Promise<readonly CopyCounts[]> {
     // Each directory has one copy from its numbered folder.
     const destinations: string[] = [];
     for (const { from, to } of copies)
       if (/\/\d+$/.test(from)) destinations[Number(basename(from)) - 1] = to;
     const all = await AsideStore.restoreSets?.(this.#folder).copySet(id, destinations, suffix);
     if (all === undefined) throw new Error("this agent cannot read the set of a restore");
-    const sum = (key: keyof RestoreCounts): number =>
-      all.reduce((total, one) => total + one[key], 0);
-    return { restored: sum("restored"), renamed: sum("renamed"), skipped: sum("skipped") };
+    return all;
   }
 
   async #withSets(
@@ -184,7 +186,7 @@ async function removeAll(path: string): Promise<void> {
 }
 
 /** Opens each part that is on a data disk, then copies all parts. */
-async function runRestore(job: RestoreJob): Promise<RestoreCounts> {
+async function runRestore(job: RestoreJob): Promise<readonly CopyCounts[]> {
   const linked = job.copies.find(({ from }) => from.endsWith(ON_DATA_DISK));
   if (linked === undefined) {
     const worker = new Worker(new URL("./restore-thread.ts", import.meta.url), { workerData: job });
@@ -219,7 +221,9 @@ async function planCopies(
   return ok(copies);
 }
 
-function restoredText({ restored, renamed, skipped }: RestoreCounts, job: RestoreJob): string {
+function restoredText(all: readonly CopyCounts[], job: RestoreJob): string {
+  const sum = (key: keyof CopyCounts): number => all.reduce((total, one) => total + one[key], 0);
+  const [restored, renamed, skipped] = [sum("restored"), sum("renamed"), sum("skipped")];
   const destinations = new Set(job.copies.map(({ to }) => to));
   const phrases = [`entries restored to ${[...destinations].join(", ")}: ${restored + renamed}`];
   if (renamed > 0) phrases.push(`${renamed} as NAME${job.suffix}, because NAME exists`);

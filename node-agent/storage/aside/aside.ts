@@ -1,43 +1,33 @@
 /**
  * Saves (*sets aside*) the files that a resync would otherwise delete or overwrite. The `keep…`
  * methods store a copy. One resync writes one *set*, and so does one verification
- * (verify/evidence.ts).
- *
- * A set has one directory per replicated tree (`1`, `2`, ...) with the same paths below it, the
- * tree's own path in `1.path`, `2.path`, ..., and a file `LIST` with one line per entry: `moved` or
- * `copied`, the tree's number, the path. A path that is taken gets `.1`, `.2`, ... Hard links among
- * the entries are not preserved when the set is on another file system.
+ * (verify/evidence.ts). set-writer.ts has the format. A path that is taken gets `.1`, `.2`, ...
  *
  * A *part* is a folder that stores one tree's entries. If the tree is on another disk than the set,
  * its entries stay in a part on that disk (aside-disk.ts), and only those that do not fit there are
  * copied into the set. A whole copy is durable before its original is touched. No copy takes the
  * last free space of a disk.
  */
+
 import {
-  appendFileSync,
   closeSync,
   existsSync,
   fstatSync,
-  mkdirSync,
   openSync,
   readlinkSync,
   rmSync,
   statfsSync,
-  symlinkSync,
-  writeFileSync,
 } from "node:fs";
-import { basename, join } from "node:path";
+import { basename } from "node:path";
 import { keyOf } from "#model/replication/dirty-set.ts";
-import { LOST_WRITES_FILE } from "#model/replication/lost-writes-file.ts";
-import { writeFileDurably } from "../../platform/atomic-file.ts";
 import { spareBytes } from "../../platform/linux/disk-space.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
 import { writeAt } from "../tree/content.ts";
-import { copyEntry, copyOpenFile } from "../tree/copy.ts";
-import { remove } from "../tree/remove.ts";
+import { copyInto, type TreeCopy } from "../tree/copy.ts";
+import { remove, removeEntry } from "../tree/remove.ts";
 import {
   CREATE,
   check,
@@ -45,13 +35,14 @@ import {
   OPEN_DIRECTORY,
   OPEN_ENTRY,
   OPEN_TO_CHANGE,
+  pathKey,
   showPath,
   splitPath,
   Tree,
 } from "../tree/tree.ts";
-import { flushBelow, forEachBelow } from "../tree/visit.ts";
+import { forEachBelow, linkKeyOf } from "../tree/visit.ts";
 import { createPart } from "./aside-disk.ts";
-import { ON_DATA_DISK } from "./aside-sets.ts";
+import { SetWriter } from "./set-writer.ts";
 
 const RENAME_NOREPLACE = 1;
 const SAME_NAME_MAX = 1000;
@@ -79,7 +70,9 @@ type BlocksFile = {
 };
 
 export class Aside {
-  readonly #folder: string;
+  readonly #set: SetWriter;
+  /** The files with further hard links that each part has got a copy of. */
+  readonly #copied = new Map<Tree, Map<string, string>>();
   /** Where the entries of each tree can be stored, in order of preference. */
   readonly #parts = new Map<number, Tree[]>();
   /** The activity log limits how many files this can hold. */
@@ -99,7 +92,7 @@ export class Aside {
 
   constructor(folder: string, maySourceLackWrites: () => boolean = () => false) {
     this.#maySourceLackWrites = maySourceLackWrites;
-    this.#folder = folder;
+    this.#set = new SetWriter(folder);
     this.#isUnused = !existsSync(folder);
   }
 
@@ -109,15 +102,15 @@ export class Aside {
     this.#keep("moved", tree, path, (part, parentFd, destination) => {
       const [from, to] = [withNul(splitPath(path).name), withNul(splitPath(destination).name)];
       tree.undo?.beforeName(directoryFd, splitPath(path).name);
-      tree.undo?.beforeSetAside(this.#folder, parentFd, splitPath(destination).name);
+      tree.undo?.beforeSetAside(this.#set.folder, parentFd, splitPath(destination).name);
       // A file with another hard link in the tree would keep changing, so it is copied instead.
-      const moved = hasOutsideLinks(tree, path)
+      const moved = hasOutsideLinks(tree, path, this.#copied.get(part))
         ? -ERRNO.EXDEV
         : file.renameat2(directoryFd, from, parentFd, to, RENAME_NOREPLACE);
       isCopied = moved === -ERRNO.EXDEV;
       if (!isCopied) return moved;
-      requireRoom(tree, path, part);
-      return copyDurably(part, destination, () => copyEntry(tree, path, part, destination));
+      requireRoom(tree, path, part, this.#copied.get(part));
+      return this.#copy(part, destination, true, (copy) => copy.addTree(tree, path, destination));
     });
     if (isCopied) remove(tree, directoryFd, path);
   }
@@ -126,8 +119,8 @@ export class Aside {
   keepCopy(tree: Tree, path: Uint8Array, fd: number): void {
     this.#keep("copied", tree, path, (part, _parentFd, destination) => {
       const beforeCopy = (): void => requireRoom(tree, path, part);
-      return copyDurably(part, destination, () =>
-        copyOpenFile(fd, tree.location(path), part, destination, beforeCopy),
+      return this.#copy(part, destination, true, (copy) =>
+        copy.addFile(fd, pathKey(destination), undefined, beforeCopy),
       );
     });
   }
@@ -140,11 +133,8 @@ export class Aside {
     const bytes = allocatedBytes(tree, path);
     const copy: Attempt = (part, _parentFd, destination) => {
       if (bytes > Math.min(EVIDENCE_BYTES_MAX, spareBytes(part.rootFd) / 2)) return -ERRNO.ENOSPC;
-      const copied = copyDurably(
-        part,
-        destination,
-        () => copyEntry(tree, path, part, destination),
-        flushEntry,
+      const copied = this.#copy(part, destination, false, (one) =>
+        one.addTree(tree, path, destination),
       );
       // The application may have renamed the entry before it was opened.
       return part.with(destination, OPEN_ENTRY, () => copied) ?? -ERRNO.ENOENT;
@@ -167,14 +157,15 @@ export class Aside {
         writeAt(fd, bytes, offsetBytes, tree.location(path));
         return file.fsync(fd);
       }) ?? -ERRNO.ENOENT;
-    const create: Attempt = (part, parentFd, destination) =>
-      copyDurably(part, destination, () => {
-        const result =
-          file.mknodat(parentFd, withNul(splitPath(destination).name), file.S_IFREG | 0o600, 0) ||
-          write(part, destination);
-        if (result === 0) this.#excerptFiles.set(key, { part, path: destination });
-        return result;
-      });
+    const create: Attempt = (part, parentFd, destination) => {
+      const name = withNul(splitPath(destination).name);
+      const created = file.mknodat(parentFd, name, file.S_IFREG | 0o600, 0);
+      if (created < 0) return created;
+      const result = resultOf(() => write(part, destination) || file.syncfs(part.rootFd));
+      if (result === 0) this.#excerptFiles.set(key, { part, path: destination });
+      else removeEntry(part, destination);
+      return result;
+    };
     const known = this.#excerptFiles.get(key);
     const result = known
       ? write(known.part, known.path)
@@ -227,7 +218,7 @@ export class Aside {
     }
     this.#parts.clear();
     // Attempts that fail for lack of space must not leave one empty set each.
-    if (this.#isUnused) rmSync(this.#folder, { recursive: true, force: true });
+    if (this.#isUnused) rmSync(this.#set.folder, { recursive: true, force: true });
   }
 
   #keep(action: KeepAction, tree: Tree, path: Uint8Array, attempt: Attempt): void {
@@ -270,25 +261,23 @@ export class Aside {
   }
 
   #markLostWrites(): void {
-    if (!this.mayHoldLostWrites) writeFileDurably(join(this.#folder, LOST_WRITES_FILE), "");
+    if (!this.mayHoldLostWrites) this.#set.markLostWrites();
     this.mayHoldLostWrites = true;
   }
 
   #createParts(tree: Tree): Tree[] {
-    const folder = join(this.#folder, String(tree.index + 1));
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
-    writeFileSync(`${folder}.path`, pathOf(tree), { flush: true });
-    this.#append("");
+    const folder = this.#set.addTree(tree.index, pathOf(tree));
+    this.#set.append();
     const stateFd = openSync(folder, OPEN_DIRECTORY);
     const isSameDisk = fstatSync(stateFd).dev === fstatSync(tree.rootFd).dev;
-    const name = `${basename(this.#folder)}-${tree.index + 1}`;
+    const name = `${basename(this.#set.folder)}-${tree.index + 1}`;
     const dataFd = isSameDisk ? null : createPart(tree.rootFd, name);
     const parts = [dataFd, stateFd]
       .filter((fd) => fd !== null)
       .map((rootFd) => new Tree(tree.index, { rootFd, exclusions: [] }));
     this.#parts.set(tree.index, parts);
     if (dataFd !== null) {
-      symlinkSync(readlinkSync(pathThrough(dataFd)), folder + ON_DATA_DISK);
+      this.#set.linkPart(tree.index, readlinkSync(pathThrough(dataFd)));
       check(file.syncfs(stateFd), OPERATION, tree.location(new Uint8Array()));
     }
     return parts;
@@ -298,11 +287,21 @@ export class Aside {
     this.#isUnused = false;
     this.entries += 1;
     if (this.paths.length < PATHS_MAX) this.paths.push(`${pathOf(tree)}/${showPath(path)}`);
-    this.#append(`${action} ${tree.index + 1} ${showPath(path)}\n`, action === "copied");
+    this.#set.append([action, tree.index, path]);
   }
 
-  #append(text: string, flush = false): void {
-    appendFileSync(join(this.#folder, "LIST"), text, { mode: 0o600, flush });
+  /** Returns 0, or -EEXIST if the name is taken. */
+  #copy(
+    part: Tree,
+    path: Uint8Array,
+    flushesDisk: boolean,
+    build: (copy: TreeCopy) => void,
+  ): number {
+    if (exists(part, path)) return -ERRNO.EEXIST;
+    const earlier = this.#copied.get(part) ?? new Map();
+    this.#copied.set(part, earlier);
+    copyInto(part, { flushesDisk, earlier }, build);
+    return 0;
   }
 }
 
@@ -338,31 +337,51 @@ function withSuffix(path: Uint8Array, suffix: string): Uint8Array {
   );
 }
 
-function allocatedBytes(tree: Tree, path: Uint8Array): number {
+/** Counts each file once, and none that is `copied` already. */
+function allocatedBytes(
+  tree: Tree,
+  path: Uint8Array,
+  copied?: ReadonlyMap<string, string>,
+): number {
+  const counted = new Set<string>();
   let bytes = 0;
   forEachBelow(tree, path, (_path, stat) => {
-    bytes += stat.blocks * STAT_BLOCK_BYTES;
+    const key = linkKeyOf(stat);
+    if (!counted.has(key) && !copied?.has(key)) bytes += stat.blocks * STAT_BLOCK_BYTES;
+    if (stat.linkCount > 1) counted.add(key);
   });
   return bytes;
 }
 
 /** Throws unless a copy of the entry fits on the disk of `to`. */
-export function requireRoom(tree: Tree, path: Uint8Array, to: Tree): void {
-  const neededBytes = allocatedBytes(tree, path);
+export function requireRoom(
+  tree: Tree,
+  path: Uint8Array,
+  to: Tree,
+  copied?: ReadonlyMap<string, string>,
+): void {
+  const neededBytes = allocatedBytes(tree, path, copied);
   if (fstatSync(tree.rootFd).dev === fstatSync(to.rootFd).dev) tree.undo?.makeRoom(neededBytes);
   if (neededBytes > spareBytes(to.rootFd)) check(-ERRNO.ENOSPC, OPERATION, tree.location(path));
 }
 
-/** Whether a file at or below `path` has a hard link elsewhere. */
-function hasOutsideLinks(tree: Tree, path: Uint8Array): boolean {
+/** Whether a file at or below `path` has a hard link elsewhere, or had one that is now `copied`. */
+function hasOutsideLinks(
+  tree: Tree,
+  path: Uint8Array,
+  copied?: ReadonlyMap<string, string>,
+): boolean {
   const unvisitedLinks = new Map<number | bigint, number>();
-  forEachBelow(tree, path, (_path, { type, inodeKey, linkCount }) => {
+  let wasLinked = false;
+  forEachBelow(tree, path, (_path, stat) => {
+    const { type, inodeKey, linkCount } = stat;
+    wasLinked ||= copied?.has(linkKeyOf(stat)) === true;
     if (type === file.S_IFDIR) return;
     const unvisited = (unvisitedLinks.get(inodeKey) ?? linkCount) - 1;
     if (unvisited > 0) unvisitedLinks.set(inodeKey, unvisited);
     else unvisitedLinks.delete(inodeKey);
   });
-  return unvisitedLinks.size > 0;
+  return wasLinked || unvisitedLinks.size > 0;
 }
 
 function removeIfEmpty(rootFd: number): void {
@@ -375,34 +394,8 @@ function removeIfEmpty(rootFd: number): void {
   });
 }
 
-/** Unlike syncfs(2), this does not wait for a running application's writes. */
-function flushEntry(tree: Tree, path: Uint8Array): number {
-  flushBelow(tree, path);
-  return (
-    tree.with(splitPath(path).directory, OPEN_DIRECTORY, (fd) => file.fsync(fd)) ?? -ERRNO.ENOENT
-  );
-}
-
-/** Returns 0, or -EEXIST if the name is taken. */
-export function copyDurably(
-  to: Tree,
-  path: Uint8Array,
-  copy: () => number,
-  flush: typeof flushEntry = ({ rootFd }) => file.syncfs(rootFd),
-): number {
-  if (to.with(path, OPEN_ENTRY, () => true) !== null) return -ERRNO.EEXIST;
-  try {
-    const result = copy();
-    return check(result < 0 ? result : flush(to, path), OPERATION, to.location(path));
-  } catch (error) {
-    removePartialCopy(to, path);
-    throw error;
-  }
-}
-
-export function removePartialCopy(tree: Tree, path: Uint8Array): void {
-  tree.with(splitPath(path).directory, OPEN_DIRECTORY, (fd) => remove(tree, fd, path));
-}
+const exists = (tree: Tree, path: Uint8Array): boolean =>
+  tree.with(path, OPEN_ENTRY, () => true) !== null;
 
 function makeDirectories(tree: Tree, path: Uint8Array): number {
   let at = check(tree.open(new Uint8Array(), OPEN_DIRECTORY), "open", tree.location(path));

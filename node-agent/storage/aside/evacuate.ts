@@ -1,16 +1,19 @@
 /** Moves set-aside files to the state disk when the replicated data needs their space. */
-import { existsSync, globSync, readlinkSync, renameSync, rmSync } from "node:fs";
+
+import { existsSync, globSync, readdirSync, readlinkSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { syncDirectory } from "../../platform/atomic-file.ts";
 import { spareBytes } from "../../platform/linux/disk-space.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
-import { copyEntry } from "../tree/copy.ts";
-import { check, Tree, withDirectory } from "../tree/tree.ts";
-import { copyDurably, removePartialCopy, requireRoom } from "./aside.ts";
+import { copyInto, PARTIAL } from "../tree/copy.ts";
+import { removeEntry } from "../tree/remove.ts";
+import { Tree, withDirectory } from "../tree/tree.ts";
+import { requireRoom } from "./aside.ts";
 import { withDiskRoot } from "./aside-disk.ts";
 import { EVACUATED, ON_DATA_DISK } from "./aside-sets.ts";
 
+/** The name of an incomplete copy in release 0.4.0. */
 const UNFINISHED = "evacuating";
 
 /** Returns a folder of set-aside files that remains on a nearly full data disk, or null. */
@@ -34,7 +37,7 @@ function evacuate(diskFd: number, link: string): string | null {
     if (!existsSync(join(folder, part))) return null;
     withTree(folder, (from) => {
       copyIntoSet(from, Buffer.from(part), link);
-      removePartialCopy(from, Buffer.from(part));
+      removeEntry(from, Buffer.from(part));
     });
     rmSync(link);
     return null;
@@ -43,22 +46,16 @@ function evacuate(diskFd: number, link: string): string | null {
   }
 }
 
-/** Readers prefer the evacuated copy, so it gets its final name only when it is complete. */
+/** Readers prefer the evacuated copy, which has that name only when it is complete. */
 function copyIntoSet(from: Tree, part: Uint8Array, link: string): void {
-  const set = dirname(link);
-  const evacuated = join(set, basename(link, ON_DATA_DISK) + EVACUATED);
-  if (!existsSync(evacuated)) {
+  const [set, name] = [dirname(link), basename(link, ON_DATA_DISK) + EVACUATED];
+  if (!existsSync(join(set, name))) {
     withTree(set, (to) => {
-      const name = Buffer.from(UNFINISHED);
-      removePartialCopy(to, name);
+      for (const old of readdirSync(set))
+        if (old === UNFINISHED || old.startsWith(PARTIAL)) removeEntry(to, Buffer.from(old));
       requireRoom(from, part, to);
-      check(
-        copyDurably(to, name, () => copyEntry(from, part, to, name)),
-        "copy",
-        to.location(name),
-      );
+      copyInto(to, { flushesDisk: true }, (copy) => copy.addTree(from, part, Buffer.from(name)));
     });
-    renameSync(join(set, UNFINISHED), evacuated);
   }
   syncDirectory(set);
 }

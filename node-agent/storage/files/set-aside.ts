@@ -1,13 +1,11 @@
 import { createHash } from "node:crypto";
-import { mkdir, open } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { LOST_WRITES_FILE } from "#model/replication/lost-writes-file.ts";
-import { writeFileDurablyAsync } from "../../platform/atomic-file.ts";
+import { SetWriter } from "../aside/set-writer.ts";
 import { flushDirectory } from "../directories/records.ts";
-import { showPath } from "../tree/tree.ts";
 import { type FileVersion, writeVersion } from "./file-version.ts";
 
-/** Writes a set in the format of aside/aside.ts. The same version always gets the same set. */
+/** The same version always gets the same set. */
 export async function setAside(
   folder: string,
   path: string,
@@ -16,12 +14,10 @@ export async function setAside(
 ): Promise<void> {
   const name = basename(path);
   const id = createHash("sha256").update(`${path}\n${version.digest}`).digest("hex");
-  const set = join(folder, "aside", id.slice(0, 16));
-  await mkdir(join(set, "1"), { recursive: true, mode: 0o700 });
-  await using part = await open(join(set, "1"));
+  const set = new SetWriter(join(folder, "aside", id.slice(0, 16)));
+  await using part = await open(set.addTree(0, dirname(path)));
   await writeVersion(part, name, version);
-  await writeFileDurablyAsync(join(set, "1.path"), dirname(path));
-  if (mayHoldLostWrites) await writeFileDurablyAsync(join(set, LOST_WRITES_FILE), "");
-  await writeFileDurablyAsync(join(set, "LIST"), `copied 1 ${showPath(Buffer.from(name))}\n`);
-  for (const parent of [dirname(set), folder]) await flushDirectory(parent);
+  if (mayHoldLostWrites) set.markLostWrites();
+  set.complete([["copied", 0, Buffer.from(name)]]);
+  for (const parent of [dirname(set.folder), folder]) await flushDirectory(parent);
 }

@@ -2,19 +2,17 @@
  * Applies a step through the primary's mount. The kernel's caches therefore stay coherent, and the
  * live stream makes the same change on the secondary.
  */
-import { randomBytes } from "node:crypto";
+
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
-import { removePartialCopy } from "../aside/aside.ts";
 import { GUARD_ATTRIBUTE, type GuardCommand } from "../fuse/server/repair-guard.ts";
 import { BLOCK_BYTES, readAt, writeAt } from "../tree/content.ts";
-import { copyEntry } from "../tree/copy.ts";
+import { TreeCopy } from "../tree/copy.ts";
 import { isSameMeta, setMtime } from "../tree/metadata.ts";
 import {
   check,
   FileFailure,
-  joinPath,
   OPEN_DIRECTORY,
   OPEN_ENTRY,
   OPEN_TO_CHANGE,
@@ -111,28 +109,11 @@ function unlessChanged(change: () => void): void {
 
 /** The new entry gets its name only when it is complete. Fails if the application has changed the old one. */
 export function applyReplacement(mount: Tree, stage: Tree, step: Replacement): void {
-  const { directory, name } = splitPath(step.path);
-  const temporaryName = Buffer.from(`.mirrorfarm-repair-${randomBytes(4).toString("hex")}`);
-  const temporary = joinPath(directory, temporaryName);
-  const fd = check(mount.open(directory, OPEN_DIRECTORY), "open", step);
-  try {
-    if (step.staged !== null) {
-      check(copyEntry(stage, Buffer.from(step.staged), mount, temporary), "copy", step);
-      flushBelow(mount, temporary);
-    }
-    if (step.inode !== null) removeUnchanged(mount, step);
-    if (step.staged !== null) {
-      check(
-        file.renameat2(fd, withNul(temporaryName), fd, withNul(name), RENAME_NOREPLACE),
-        "rename",
-        step,
-      );
-    }
-    check(file.fsync(fd), "fsync", step);
-  } finally {
-    file.close(fd);
-    removePartialCopy(mount, temporary);
-  }
+  using copy = new TreeCopy(mount, { replaces: true });
+  if (step.staged !== null) copy.addTree(stage, Buffer.from(step.staged), step.path);
+  copy.commit(() => step.inode !== null && removeUnchanged(mount, step));
+  const flushed = mount.with(splitPath(step.path).directory, OPEN_DIRECTORY, file.fsync);
+  check(flushed ?? -ERRNO.ENOENT, "fsync", step);
 }
 
 function removeUnchanged(mount: Tree, step: Replacement): void {

@@ -5,9 +5,11 @@
 import { appendFileSync, createReadStream, openSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { createGunzip, gzipSync } from "node:zlib";
+import { DIRECTORY, openSafelySync } from "../../platform/safe-path.ts";
+import { copyInto } from "../tree/copy.ts";
+import { readEntry } from "../tree/entries.ts";
 import { removeInherited } from "../tree/file-attributes.ts";
-import { describeFailure } from "../tree/tree.ts";
-import { copyDirectory } from "./copy-directory.ts";
+import { describeFailure, NO_PATH, treeAt } from "../tree/tree.ts";
 import { applySupplement, listSupplement } from "./supplement.ts";
 
 const BATCH_LENGTH = 1024 * 1024;
@@ -33,6 +35,15 @@ function writeSupplement(root: string, directories: readonly string[], path: str
     });
   }
   flush();
+}
+
+function copyDirectory(source: string, destination: string): void {
+  const from = treeAt(openSafelySync(source, DIRECTORY));
+  const options = { flushesDisk: true, requiresUnchanged: true, onUnsupported: () => undefined };
+  copyInto(treeAt(openSafelySync(destination, DIRECTORY)), options, (copy) => {
+    copy.add(readEntry(from.rootFd, ""), () => true);
+    copy.addTree(from, NO_PATH.path);
+  });
 }
 
 async function run(task: AttributeTask): Promise<void> {

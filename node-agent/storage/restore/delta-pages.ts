@@ -1,6 +1,8 @@
 /** Finds and stages the pages in which a file differs from its restored content. */
+
 import { ftruncate } from "../../platform/linux/file.ts";
 import { allocate } from "../stream/allocate.ts";
+import { differingRuns } from "../tree/compare.ts";
 import { hasData, PAGE_BYTES, writeAt, writeSparsely } from "../tree/content.ts";
 import { checkCall, NO_PATH } from "../tree/tree.ts";
 import { CHUNK_BYTES } from "../undo/undo-log.ts";
@@ -23,24 +25,6 @@ export type WatchedFile = {
 };
 
 export const isZero = (bytes: Uint8Array): boolean => ZEROS.subarray(0, bytes.length).equals(bytes);
-
-/** Pages beyond `knownBytes` always differ, because the application may append to the file. */
-export function* differingRuns(
-  want: Buffer,
-  have: Buffer,
-  knownBytes: number,
-): Generator<[number, number]> {
-  if (knownBytes >= want.length && want.equals(have)) return;
-  const endOf = (at: number): number => Math.min(want.length, at + PAGE_BYTES);
-  const differs = (at: number): boolean =>
-    endOf(at) > knownBytes || want.compare(have, at, endOf(at), at, endOf(at)) !== 0;
-  for (let start = 0; start < want.length; start += PAGE_BYTES) {
-    let end = start;
-    while (end < want.length && differs(end)) end = endOf(end);
-    if (end > start) yield [start, end];
-    start = end;
-  }
-}
 
 /** Prepares a new file for parts in any order, which would fragment it without an allocation. */
 export function sizeFile({ meta: { sizeBytes }, isSparse }: Entry, fd: number): void {

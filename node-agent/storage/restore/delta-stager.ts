@@ -7,6 +7,7 @@ import { RESERVE_TEXT, spareBytes } from "../../platform/linux/disk-space.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import type { Stat } from "../../platform/linux/stat.ts";
+import { differingRuns } from "../tree/compare.ts";
 import { hasData, PAGE_BYTES, readAt, writeAt } from "../tree/content.ts";
 import { isSameMeta, naming, readEntry, stampOf } from "../tree/entries.ts";
 import { statusOf } from "../tree/file-attributes.ts";
@@ -16,7 +17,6 @@ import { CHUNK_BYTES } from "../undo/undo-log.ts";
 import { WATCH_FILES } from "../undo-port.ts";
 import type { DeltaFolder } from "./delta-folder.ts";
 import {
-  differingRuns,
   isZero,
   PagePatch,
   type PatchRange,

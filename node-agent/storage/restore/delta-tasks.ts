@@ -2,9 +2,9 @@
 import { closeSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { syncfs } from "../../platform/linux/file.ts";
-import type { RestoreCounts } from "../aside/restore-thread.ts";
 import { incompleteMarker } from "../change-log/incomplete-marker.ts";
 import { invalidateRollbackLog } from "../change-log/rollback-state.ts";
+import type { CopyCounts } from "../tree/copy.ts";
 import { bytesOf, checkCall, showPath } from "../tree/tree.ts";
 import { UndoSet } from "../undo/undo-set.ts";
 import { UndoWriter } from "../undo/undo-writer.ts";
@@ -47,7 +47,7 @@ export type DeltaResult = {
   readonly bases?: readonly string[];
   /** A file whose extended attributes could not be stored. */
   readonly unsupported?: string | undefined;
-  readonly counts?: readonly RestoreCounts[];
+  readonly counts?: readonly CopyCounts[];
   /** The files that `export` has left out, because their source is gone. */
   readonly lost?: { readonly count: number; readonly example: string } | undefined;
 };
@@ -74,7 +74,7 @@ export async function runDeltaTask(task: DeltaTask, onBytes: OnBytes): Promise<D
     const onLost = (path: string): void => {
       lost = { count: (lost?.count ?? 0) + 1, example: lost?.example ?? showPath(bytesOf(path)) };
     };
-    const counts: RestoreCounts[] = [];
+    const counts: CopyCounts[] = [];
     for (const { base, to: destination } of task.copies) {
       const entries = (): Generator<Entry> => source.entries({ kind: "set", base }, () => false);
       counts.push(await exportTree(source, { entries, destination, suffix: task.suffix, onLost }));

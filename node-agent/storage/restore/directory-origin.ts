@@ -2,8 +2,9 @@ import { mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { resolveSafely } from "../../platform/safe-path.ts";
 import { isWithin } from "../fuse/mount-table.ts";
+import { PARTIAL } from "../tree/copy.ts";
 import { type Origin, ownerOf } from "./origin.ts";
-import { exists, PARTIAL, resolved, runAttributeTask, runTool } from "./restore-disk.ts";
+import { exists, resolved, runAttributeTask, runTool } from "./restore-disk.ts";
 
 /** `source` holds directories under their full paths, or else the content of the first one. */
 export async function directoryOrigin(source: string, paths: readonly string[]): Promise<Origin> {
@@ -17,7 +18,7 @@ export async function directoryOrigin(source: string, paths: readonly string[]):
   const names = await readdir(source).catch(() =>
     Promise.reject(new Error(`${source} is not a readable directory on this node`)),
   );
-  if (names.includes(PARTIAL))
+  if (names.some((name) => name.startsWith(PARTIAL)))
     throw new Error(`${source} holds an interrupted restore: repeat it first`);
   if (names.every((name) => name === "lost+found")) throw new Error(`${source} is empty`);
   if (sources.size === 0) sources.set(paths[0] ?? "", await resolveSafely(source));

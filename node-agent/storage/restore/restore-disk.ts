@@ -19,8 +19,6 @@ import { resolveDirectory } from "../fuse/resolve-directory.ts";
 import { OPEN_DIRECTORY } from "../tree/tree.ts";
 import type { AttributeTask } from "./attributes-main.ts";
 
-/** The folder in which a restore to a directory works. */
-export const PARTIAL = ".mirrorfarm-partial";
 const PROGRESS_MS = 1_000;
 const TOOL_MS_MAX = 48 * 3_600_000;
 

@@ -1,5 +1,5 @@
 /**
- * The set-aside set of a restore (storage/aside/aside.ts has the format of sets). Its parts are the
+ * The set-aside set of a restore (storage/aside/set-writer.ts has the format of sets). Its parts are the
  * restore's working folders, and describe the previous files relative to *bases*:
  *
  * - `backup:ID`: a backup in the module's repository.
@@ -7,12 +7,14 @@
  * - `set:ID-N`: a part of this set, or of the set that an undo has restored.
  * - `directory:PATH`: the source of `--from-directory`, if the disk had no room for a copy of it.
  */
-import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
+
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
-import { EVACUATED, ON_DATA_DISK, RESTORE_SET, storedSets } from "../aside/aside-sets.ts";
+import { EVACUATED, RESTORE_SET, storedSets } from "../aside/aside-sets.ts";
+import { SetWriter } from "../aside/set-writer.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
+import { NO_PATH } from "../tree/tree.ts";
 import type { Bases } from "./delta-source.ts";
 import { exists, openDirectories, openRestoreFolder, resolved, runTool } from "./restore-disk.ts";
 
@@ -54,17 +56,14 @@ export async function registerSet(
   folder: string,
   { id, jobId, paths, bases }: RestoreSet,
 ): Promise<void> {
-  const setFolder = join(folder, "aside", id);
+  const set = new SetWriter(join(folder, "aside", id));
   for (const [index, path] of paths.entries()) {
-    const entry = join(setFolder, String(index + 1));
-    await mkdir(entry, { recursive: true, mode: 0o700 });
-    await writeFile(`${entry}.path`, path);
-    await rm(entry + ON_DATA_DISK, { force: true });
-    await symlink(join(resolved(path), ASIDE_FOLDER, partName(id, index)), entry + ON_DATA_DISK);
+    set.addTree(index, path);
+    set.linkPart(index, join(resolved(path), ASIDE_FOLDER, partName(id, index)));
   }
-  await writeRecordAsync(join(setFolder, RESTORE_SET), { jobId, paths, bases });
-  await writeFile(join(setFolder, "LIST"), paths.map((_, at) => `moved ${at + 1} \n`).join(""));
-  await runTool("sync", "-f", setFolder);
+  await writeRecordAsync(join(set.folder, RESTORE_SET), { jobId, paths, bases });
+  set.complete(paths.map((_, index) => ["moved", index, NO_PATH.path]));
+  await runTool("sync", "-f", set.folder);
 }
 
 /** Opens the set's parts and all of its bases, except those in the repository. */

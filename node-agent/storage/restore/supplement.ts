@@ -2,20 +2,14 @@
  * Lists the files that restic would restore inexactly, one JSON line for each: sockets, hard links,
  * extended attributes of special files, bytes that are not UTF-8, far dates, and sparse files.
  */
+
 import { isUtf8 } from "node:buffer";
 import { basename, dirname } from "node:path";
 import * as z from "zod/mini";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
-import {
-  hasHoles,
-  readMeta,
-  statusOf,
-  walk,
-  withPath,
-  writeMeta,
-} from "../tree/file-attributes.ts";
+import { hasHoles, readMeta, statusOf, withPath, writeMeta } from "../tree/file-attributes.ts";
 import { setMtime, symlinkTarget } from "../tree/metadata.ts";
 import {
   bytesOf,
@@ -26,7 +20,9 @@ import {
   OPEN_TO_CHANGE,
   pathKey,
   showPath,
+  treeAt,
 } from "../tree/tree.ts";
+import { forEachBelow } from "../tree/visit.ts";
 
 /** restic restores a time as 64 bits of nanoseconds. */
 const SECONDS_MAX = 9e9;
@@ -59,6 +55,15 @@ type Entry = SupplementEntry;
 
 const latin1 = (path: string): string => pathKey(Buffer.from(path));
 const isSpecial = (type: number): boolean => type !== file.S_IFREG && type !== file.S_IFDIR;
+
+/** `top` and the paths below it are absolute. */
+function walk(rootFd: number, top: string, visit: (fd: number, path: string) => void): void {
+  withPath(rootFd, top, (topFd) =>
+    forEachBelow(treeAt(topFd), NO_PATH.path, (path, _stat, fd) =>
+      visit(fd, path.length === 0 ? top : `${top}/${pathKey(path)}`),
+    ),
+  );
+}
 
 export function listSupplement(
   rootFd: number,
@@ -99,7 +104,7 @@ export function listSupplement(
     )
       emit(`${JSON.stringify(entry)}\n`);
   };
-  withPath(rootFd, latin1(directory), (fd) => walk(fd, latin1(directory), visit));
+  walk(rootFd, latin1(directory), visit);
 }
 
 /** Completes the restored `directory`. Returns the first thing that its file system cannot store. */

@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
+import { systemCall } from "../../platform/linux/library.ts";
 import type { FileLocation } from "./tree.ts";
 import { check, NO_PATH } from "./tree.ts";
 
@@ -157,4 +158,33 @@ export function writeSparsely(
     if (!isHole) writeAt(fd, run, at, NO_PATH);
     else if (hasData(fd, at, run.length)) punchHole(fd, at, run.length, sizeBytes, NO_PATH);
   }
+}
+
+const block = new Uint8Array(BLOCK_BYTES);
+/** ioctl_ficlone(2); the same on x86-64 and arm64. */
+const FICLONE = 0x40049409;
+const ioctl = systemCall<[fd: number, request: number, argument: number]>(
+  "int ioctl(int, ulong, long)",
+);
+
+/**
+ * Copies the content of the open file `from` to the open, empty file `to`; holes stay holes.
+ * `beforeCopy` is called if the files cannot share their blocks.
+ */
+export function copyContent(
+  from: number,
+  to: number,
+  sizeBytes: number,
+  location: FileLocation,
+  beforeCopy?: () => void,
+): void {
+  if (ioctl(to, FICLONE, from) === 0) return;
+  beforeCopy?.();
+  for (const { offsetBytes, lengthBytes, isHole } of extentsOf(from, 0, sizeBytes, location)) {
+    if (isHole) continue;
+    const bytes = block.subarray(0, lengthBytes);
+    const length = readAt(from, bytes, offsetBytes, location);
+    writeAt(to, bytes.subarray(0, length), offsetBytes, location);
+  }
+  check(file.ftruncate(to, sizeBytes), "ftruncate", location);
 }

@@ -24,7 +24,7 @@ export type TreeEntry = {
   readonly path: string;
   readonly meta: EntryMeta;
   readonly linkCount: number;
-  /** An earlier name of the same file. */
+  /** An earlier name of the same file, or any key that its names share. */
   readonly linkTo?: string | undefined;
   readonly isSparse: boolean;
 };
@@ -104,6 +104,8 @@ export function naming<T>(path: string, work: () => T): T {
     return work();
   } catch (error) {
     if (!(error instanceof FileFailure)) throw error;
-    throw new Error(`${showPath(bytesOf(path)) || "."}: ${describeFailure(error)}`);
+    throw new Error(`${showPath(bytesOf(path)) || "."}: ${describeFailure(error)}`, {
+      cause: error,
+    });
   }
 }

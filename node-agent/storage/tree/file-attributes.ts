@@ -1,5 +1,3 @@
-/** Reads and sets the attributes of whole trees. The calls block: see attributes-main.ts. */
-import { listDirectory } from "../../platform/linux/directory.ts";
 import * as file from "../../platform/linux/file.ts";
 import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
@@ -52,20 +50,6 @@ export function withPath<T>(
     return isLast ? use(fd) : withPath(fd, rest.join("/"), use, flags);
   } finally {
     file.close(fd);
-  }
-}
-
-export function walk(fd: number, path: string, visit: (fd: number, path: string) => void): void {
-  const isDirectory = statusOf(fd).type === file.S_IFDIR;
-  visit(fd, path);
-  if (!isDirectory) return;
-  const entries = withPath(fd, ".", listDirectory, OPEN_DIRECTORY);
-  if (typeof entries === "number") checkCall(entries, "readdir");
-  else {
-    for (const name of entries.map((entry) => pathKey(entry.name))) {
-      if (name === "." || name === "..") continue;
-      withPath(fd, name, (child) => walk(child, `${path}/${name}`, visit));
-    }
   }
 }
 

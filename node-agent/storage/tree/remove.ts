@@ -102,3 +102,8 @@ export function removeEmptied(tree: Tree, path: Uint8Array): void {
     if (!isKept && !isGone(removed)) check(removed, "rmdir", tree.location(path));
   });
 }
+
+/** Removes the entry `path`, if it exists, with everything below it. */
+export function removeEntry(tree: Tree, path: Uint8Array): void {
+  tree.with(splitPath(path).directory, OPEN_DIRECTORY, (fd) => remove(tree, fd, path));
+}

@@ -10,7 +10,6 @@ import {
   exists,
   makeRestoreFolder,
   openDestination,
-  PARTIAL,
   pathOf,
   removeTree,
   requireSpace,
@@ -20,6 +19,7 @@ import {
 } from "../../storage/restore/restore-disk.ts";
 import { NEEDS_COPY } from "../../storage/restore/source-tree.ts";
 import { areNested } from "../../storage/restore/tree-list.ts";
+import { PARTIAL } from "../../storage/tree/copy.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { backupOrigin } from "./restore-origins.ts";
 import { nameOf, type RestoreSource } from "./restore-source.ts";

@@ -3,7 +3,6 @@ import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { RestoreSets } from "../../storage/aside/aside-store.ts";
-import type { RestoreCounts } from "../../storage/aside/restore-thread.ts";
 import { restoreJournalPath } from "../../storage/change-log/incomplete-marker.ts";
 import type { RunTask } from "../../storage/restore/delta-process.ts";
 import type { Bases } from "../../storage/restore/delta-source.ts";
@@ -29,6 +28,7 @@ import {
   settleInterrupted,
   swapFiles,
 } from "../../storage/restore/swap-files.ts";
+import type { CopyCounts } from "../../storage/tree/copy.ts";
 import { addHold } from "./backup-holds.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { type HoldBackup, setBackup, setOrigin } from "./restore-origins.ts";
@@ -205,7 +205,7 @@ export class ModuleRestores implements RestoreSets {
     setId: string,
     destinations: readonly string[],
     suffix: string,
-  ): Promise<readonly RestoreCounts[]> {
+  ): Promise<readonly CopyCounts[]> {
     const { folder, run } = this.#options;
     const set = (await restoreSets(folder)).find(({ id }) => id === setId);
     if (set === undefined) throw new Error(`the record of set ${setId.slice(0, 8)} is damaged`);
