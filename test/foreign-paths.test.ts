@@ -19,12 +19,11 @@ import { openDirectory } from "../node-agent/storage/files/file-version.ts";
 import { isSingleFile } from "../node-agent/storage/files/is-single-file.ts";
 import { runSync } from "../node-agent/storage/flush-steps.ts";
 import { discardTree, mountTree } from "../node-agent/storage/fuse/mount-tree.ts";
-import { copyDirectory } from "../node-agent/storage/restore/copy-directory.ts";
 import { exportTree } from "../node-agent/storage/restore/delta-export.ts";
 import { SourceReader } from "../node-agent/storage/restore/delta-source.ts";
 import { directoryOrigin } from "../node-agent/storage/restore/directory-origin.ts";
-import { openDirectories } from "../node-agent/storage/restore/restore-disk.ts";
-import { openWorking } from "../node-agent/storage/restore/stage-restore.ts";
+import { openDirectories, runAttributeTask } from "../node-agent/storage/restore/restore-disk.ts";
+import { openWorking } from "../node-agent/storage/restore/working-folders.ts";
 import { readCopies, writeCopy } from "../node-agent/storage/state/data-disk-copy.ts";
 import { withDirectory } from "../node-agent/storage/tree/tree.ts";
 import { RESTORE_FOLDER } from "../node-agent/storage/undo-port.ts";
@@ -111,8 +110,12 @@ const USES: [string, (path: string) => unknown, RegExp][] = [
     (path) => withHandles((handles) => openDirectories([path], handles)),
     REFUSED,
   ],
-  ["restore --from-directory", (path) => directoryOrigin(path, [at("data")]), REFUSED],
-  ["the copy of that directory", (path) => copyDirectory(path, at("state")), REFUSED],
+  ["restore --from-directory", (path) => directoryOrigin(path, at("state"), [at("data")]), REFUSED],
+  [
+    "the copy of that directory",
+    (from) => runAttributeTask({ kind: "copy", from, root: at("state"), only: "" }),
+    REFUSED,
+  ],
   [
     "a backup repository",
     (url) =>

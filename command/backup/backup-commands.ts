@@ -12,7 +12,7 @@ import { CliError, EXIT } from "../shared/exit.ts";
 import { followJob, type JobOptions, showJob, withWaitOptions } from "../shared/follow-job.ts";
 import { durationOption } from "../shared/options.ts";
 import type { Session } from "../shared/session.ts";
-import { age, plain, table, timeText } from "../shared/terminal.ts";
+import { age, plain, table } from "../shared/terminal.ts";
 import {
   lostRepository,
   readRepository,
@@ -20,10 +20,12 @@ import {
   type SecretOptions,
   type SourceOptions,
   sourceOf,
+  typedTime,
   withSecretOptions,
   withSourceOptions,
 } from "./repository-access.ts";
 import { addRestoreCommand } from "./restore-command.ts";
+import { backupTimeText } from "./time-zone.ts";
 
 const APPEND_ONLY_HELP = "the target forbids deletion, so nodes expire no backups";
 const ENABLE_MS_MAX = 30 * 60_000;
@@ -57,7 +59,7 @@ export function addBackupCommands(program: Command, session: Session): void {
     )
     .option(
       "--keep <rules>",
-      `backups to keep, such as 10, 30d or daily=7,monthly=12 (initially ${BACKUP_KEEP})`,
+      `backups to keep, such as 10, 30d or daily=7,monthly=12; without an age, also the last 24h (initially ${BACKUP_KEEP})`,
     )
     .option("--append-only", APPEND_ONLY_HELP)
     .option("--no-append-only", "let nodes expire backups again");
@@ -158,11 +160,12 @@ async function list(session: Session, moduleId: string, options: SourceOptions):
   const { backups, warnings, lostOn } = await readRepository(
     session,
     moduleId,
-    await sourceOf(session, options),
+    await sourceOf(session, options, typedTime(session, options.at)),
   );
+  const timeOf = (atMs: number): string => (session.json ? "" : backupTimeText(atMs, session));
   const rows = backups.map(({ id, atMs, takenOn, bytes, addedBytes, isDamaged }) => [
     id,
-    timeText(atMs, session.isUtc),
+    timeOf(atMs),
     age(atMs, terminal.nowMs()),
     plain(takenOn),
     bytesText(bytes),
@@ -174,8 +177,8 @@ async function list(session: Session, moduleId: string, options: SourceOptions):
   terminal.out(session.json ? JSON.stringify({ backups, periods, warnings }) : text);
   const periodRows = periods.map(({ fromMs, toMs, isGap }) => [
     isGap ? "gap" : "restorable",
-    timeText(fromMs, session.isUtc),
-    timeText(toMs, session.isUtc),
+    timeOf(fromMs),
+    timeOf(toMs),
     durationText(toMs - fromMs),
   ]);
   if (!session.json && periods.length > 0)

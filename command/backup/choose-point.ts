@@ -1,23 +1,21 @@
 /** Chooses what a restore uses: a backup, and for continuous backups a time after it. */
+
 import { baseFor, restorablePeriods } from "#model/backup/restore-point.ts";
 import { CLOCK_TOLERANCE_MS } from "#model/backup/timeline.ts";
+import { LATEST, type TypedTime } from "#model/backup/typed-time.ts";
 import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
 import type { BackupStatus } from "#model/contract/jobs/backups.ts";
 import { durationText } from "#model/shared/quantity-text.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { pause } from "../shared/pause.ts";
 import type { Session } from "../shared/session.ts";
-import { timeText } from "../shared/terminal.ts";
 import type { Source } from "./repository-access.ts";
+import { backupTimeText } from "./time-zone.ts";
 
 const UPLOAD_MS_MAX = 30_000;
 const POLL_MS = 1_000;
 
-/** `at` names a whole second. A backup may be from anywhere in it, but a replay stops at its start. */
-const startOf = (at: string, untilMs: number): number =>
-  /^\d{4}-.*[T ]\d\d:\d\d:\d\d(?![.,])/.test(at) ? untilMs - 999 : untilMs;
-
-const isLatest = (untilMs: number): boolean => untilMs === Number.MAX_SAFE_INTEGER;
+const isLatest = (untilMs: number): boolean => untilMs === LATEST;
 
 /** The last seconds are still in the primary's spool, so a restore to one of them waits. */
 export async function awaitArchive(
@@ -40,7 +38,7 @@ export async function awaitArchive(
 }
 
 /**
- * `backups`: those up to `untilMs`, newest first. Returns nothing if the newest of them is to be
+ * `backups`: those up to `time`, newest first. Returns nothing if the newest of them is to be
  * restored as it is. With continuous backups, a time in a gap is an error.
  */
 export function choosePoint(
@@ -50,13 +48,15 @@ export function choosePoint(
   {
     at = "",
     isChosen,
-    untilMs = Number.MAX_SAFE_INTEGER,
-  }: { at?: string | undefined; isChosen: boolean; untilMs?: number | undefined },
+    time,
+  }: { at?: string | undefined; isChosen: boolean; time: TypedTime | undefined },
 ): { readonly backup: ListedBackup; readonly atMs: number } | undefined {
   const [newest] = backups;
   if (newest === undefined) return undefined;
   const { window, isBase } = newest;
-  const wantedMs = isLatest(untilMs) ? (window?.toMs ?? untilMs) : startOf(at, untilMs);
+  // A backup may be from anywhere in a whole second, but a replay stops at its start.
+  const { atMs = LATEST, untilMs = LATEST } = time ?? {};
+  const wantedMs = isLatest(untilMs) ? (window?.toMs ?? untilMs) : atMs;
   const backup = baseFor(backups, wantedMs);
   if (backup?.window !== undefined) {
     const errorMs = Math.abs(backup.window.fromMs - backup.atMs);
@@ -72,7 +72,7 @@ export function choosePoint(
   const isOwnSecond = Math.min(newest.atMs, window?.fromMs ?? newest.atMs) >= wantedMs;
   if (!isBase || isLatest(untilMs) || isOwnSecond) return undefined;
   const lastMs = Math.max(newest.atMs, restorablePeriods(backups)[0]?.toMs ?? 0);
-  const text = timeText(lastMs, session.isUtc);
+  const text = backupTimeText(lastMs, session);
   throw new CliError(
     EXIT.notFound,
     `${moduleId} cannot be restored to ${at}: the archive does not cover that time. The last restorable time before it is ${text}`,

@@ -2,7 +2,7 @@ import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
-import { timeText } from "../shared/terminal.ts";
+import { backupTimeText } from "./time-zone.ts";
 
 export type Undo = {
   readonly undo: string;
@@ -40,6 +40,6 @@ export async function chooseUndo(
   return {
     undo: job.id,
     node,
-    name: `the files from before the restore of ${timeText(job.createdAtMs, session.isUtc)}`,
+    name: `the files from before the restore of ${backupTimeText(job.createdAtMs, session)}`,
   };
 }

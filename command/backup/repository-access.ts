@@ -3,6 +3,7 @@
 import { dirname, resolve } from "node:path";
 import { type Command, InvalidArgumentError } from "commander";
 import { FILE_VARIABLES, parseCredentials } from "#model/backup/credentials.ts";
+import { parseTypedTime, type TypedTime } from "#model/backup/typed-time.ts";
 import type { BackupList } from "#model/contract/jobs/backup-lists.ts";
 import type { ReadRequest, Repository } from "#model/contract/jobs/backups.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
@@ -11,7 +12,8 @@ import { CliError, EXIT } from "../shared/exit.ts";
 import { pause } from "../shared/pause.ts";
 import { readInputFile } from "../shared/read-input-file.ts";
 import type { Session } from "../shared/session.ts";
-import { parseDuration, plain } from "../shared/terminal.ts";
+import { plain } from "../shared/terminal.ts";
+import { zoneOf } from "./time-zone.ts";
 
 const READ_MS_MAX = 10 * 60_000;
 const FIRST_REPORT_MS_MAX = 30_000;
@@ -36,7 +38,7 @@ export const withSourceOptions = (command: Command, atHelp: string): Command =>
     command
       .option(
         "--at <time>",
-        `${atHelp}, such as "2026-12-27 14:05", or an age such as 2h`,
+        `${atHelp}, such as "2026-12-27 14:05", 14:05, or an age such as 1h30m`,
         timeOption,
       )
       .option(
@@ -45,29 +47,16 @@ export const withSourceOptions = (command: Command, atHelp: string): Command =>
       ),
   );
 
-/** Null if invalid. A time without a zone is local, unless `isUtc`. */
+/** Null if invalid or ambiguous. A time without a zone is local, unless `isUtc`. */
 export function parseTime(text: string, nowMs: number, isUtc: boolean): number | null {
-  if (text === "latest" || text === "now") return Number.MAX_SAFE_INTEGER;
-  const ageMs = /^\d+$/.test(text) ? null : parseDuration(text.replace(/ ago$/, ""));
-  if (ageMs !== null) return Math.max(0, nowMs - ageMs);
-  const [, date, time = "00:00", zone = isUtc ? "Z" : ""] =
-    /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?))? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/.exec(
-      text.trim(),
-    ) ?? [];
-  const offset = zone.replace("UTC", "Z").replace(/^[+-]\d\d$/, "$&:00");
-  // Messages give a backup's time in whole seconds, and that time must select it.
-  const exact = time.replace(",", ".").replace(/^\d\d:\d\d:\d\d$/, "$&.999");
-  const atMs = Date.parse(`${date}T${exact}${offset}`);
-  // Date.parse would turn 30 February into a day of March.
-  return date !== undefined && atMs >= 0 && new Date(date).toISOString().startsWith(date)
-    ? atMs
-    : null;
+  const time = parseTypedTime(text, nowMs, (atMs) => zoneOf(isUtc)(atMs));
+  return time.ok ? time.value.untilMs : null;
 }
 
 function timeOption(text: string): string {
-  if (parseTime(text, 0, true) !== null) return text;
+  if (parseTime(text, Date.now(), true) !== null) return text;
   throw new InvalidArgumentError(
-    'Expected a time such as "2026-12-27 14:05" or 2026-12-27T14:05:00Z, or an age such as 2h.',
+    'Expected a time such as "2026-12-27 14:05", 2026-12-27T14:05:00Z or 14:05, or an age such as 1h30m or "10 minutes ago".',
   );
 }
 
@@ -108,10 +97,19 @@ export async function readSecrets(
 
 export type Source = Partial<ReadRequest>;
 
-export async function sourceOf(session: Session, options: SourceOptions): Promise<Source> {
-  const { from: url, at } = options;
-  const untilMs =
-    at === undefined ? undefined : (parseTime(at, session.terminal.nowMs(), session.isUtc) ?? 0);
+export function typedTime(session: Session, at: string | undefined): TypedTime | undefined {
+  if (at === undefined) return undefined;
+  const time = parseTypedTime(at, session.terminal.nowMs(), (atMs) => zoneOf(session.isUtc)(atMs));
+  if (time.ok) return time.value;
+  throw new CliError(EXIT.usage, time.error);
+}
+
+export async function sourceOf(
+  session: Session,
+  options: SourceOptions,
+  time?: TypedTime,
+): Promise<Source> {
+  const [url, untilMs] = [options.from, time?.untilMs];
   const { key, credentials } = await readSecrets(session, options);
   if (url !== undefined && key !== undefined) return { untilMs, from: { url, key, credentials } };
   if ((url ?? key ?? credentials) === undefined) return { untilMs };
@@ -142,19 +140,20 @@ export async function readRepository(
   source: Source,
 ): Promise<BackupList> {
   const { terminal } = session;
-  const { untilMs } = source;
+  const { untilMs, notesOf } = source;
   if (source.from !== undefined && source.archive === undefined) await waitForFirstReports(session);
   let { readId } = source;
   for (const deadlineMs = terminal.nowMs() + READ_MS_MAX; terminal.nowMs() < deadlineMs; ) {
     const list = await (source.from === undefined
-      ? session.api().call(backupApi.list, { m: moduleId, query: { untilMs, readId } })
+      ? session.api().call(backupApi.list, { m: moduleId, query: { untilMs, readId, notesOf } })
       : session.api().call(backupApi.readRepository, {
           m: moduleId,
           body: { ...source, from: source.from, readId },
         }));
     readId = list.readId;
     if (list.isPending) continue;
-    for (const warning of list.warnings) terminal.err(`warning: ${plain(warning)}`);
+    for (const warning of notesOf === undefined ? list.warnings : [])
+      terminal.err(`warning: ${plain(warning)}`);
     return list;
   }
   throw new CliError(EXIT.stillRunning, "the nodes are still reading the repository", "try again");

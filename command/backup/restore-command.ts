@@ -1,7 +1,9 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
+import type { TypedTime } from "#model/backup/typed-time.ts";
 import { ARCHIVE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
 import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
 import { ARCHIVE_PIECE_BYTES, type RestoreRequest } from "#model/contract/jobs/backups.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import { type ValueOptions, withClusterValues, withValueOptions } from "../module/module-values.ts";
 import { waitUntilLoaded } from "../module/start-installed.ts";
@@ -9,7 +11,7 @@ import { confirmDanger } from "../shared/confirm.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followJob, type JobOptions, showJob, withJobOptions } from "../shared/follow-job.ts";
 import type { Session } from "../shared/session.ts";
-import { timeText } from "../shared/terminal.ts";
+import { plain } from "../shared/terminal.ts";
 import { awaitArchive, choosePoint } from "./choose-point.ts";
 import { chooseUndo } from "./last-restore.ts";
 import {
@@ -18,8 +20,10 @@ import {
   type Source,
   type SourceOptions,
   sourceOf,
+  typedTime,
   withSourceOptions,
 } from "./repository-access.ts";
+import { backupTimeText } from "./time-zone.ts";
 
 const LOAD_MS_MAX = 120_000;
 const CLOCK_SKEW_MS = 5 * 60_000;
@@ -32,6 +36,7 @@ type RestoreOptions = JobOptions &
     readonly fromDirectory?: string;
     readonly path?: string;
     readonly undo?: string | true;
+    readonly discard?: boolean;
     readonly node?: string;
     readonly nodes?: string;
     readonly yes?: boolean;
@@ -69,6 +74,12 @@ export function addRestoreCommand(backup: Command, session: Session): void {
         "bring back the files from before the last restore, or those of a restore's set",
       ).conflicts(["at", "id", "from", "to", "fromDirectory"]),
     )
+    .addOption(
+      new Option(
+        "--discard",
+        "give up the present files if the disks are too small for both versions",
+      ).conflicts("to"),
+    )
     .option("--node <name>", "node to restore on (default: the primary)")
     .option("-y, --yes", "skip the confirmation prompt (requires --confirm)")
     .option("--confirm <name>", "module name, to confirm without a prompt")
@@ -86,37 +97,77 @@ async function undo(
   set: string | true,
   options: RestoreOptions,
 ): Promise<void> {
-  const { dryRun, path, yes = false, confirm = null } = options;
+  const { dryRun, path, discard, yes = false, confirm = null } = options;
   const { name, node, ...chosen } = await chooseUndo(session, moduleId, set);
   if (!dryRun)
-    await confirmDanger(session.terminal, moduleId, consequenceOf(moduleId, name), {
+    await confirmDanger(session.terminal, moduleId, consequenceOf(moduleId, name, options), {
       yes,
       confirm,
     });
   session.terminal.err(`using ${name}`);
-  const body = { ...chosen, path, node: options.node ?? node, confirm: moduleId, dryRun };
-  const started = await session.api().call(backupApi.restore, { m: moduleId, body });
-  showJob(session, await followJob(session, started, options));
+  const request = { ...chosen, path, discard, node: options.node ?? node };
+  showJob(session, await runRestore(session, moduleId, request, options));
 }
 
-const consequenceOf = (moduleId: string, name: string | undefined, need?: string): string[] => [
+/** A dry run returns the plan, with the node's decisions as the result of its first step. */
+async function runRestore(
+  session: Session,
+  moduleId: string,
+  request: RestoreRequest,
+  options: RestoreOptions,
+): Promise<ReceivedJob> {
+  const { dryRun, wait } = options;
+  const start = (isCheck?: true): Promise<ReceivedJob> =>
+    session.api().call(backupApi.restore, {
+      m: moduleId,
+      body: { ...request, confirm: moduleId, dryRun, isCheck },
+    });
+  const job = await followJob(session, await start(), options);
+  if (!dryRun || !wait) return job;
+  const check = await followJob(session, await start(true), options);
+  if (check.state === "planned") {
+    session.terminal.err(
+      "warning: the files and the space were not checked, which needs release 0.5.0 on the node and the control plane",
+    );
+    return job;
+  }
+  if (check.state !== "done") return check;
+  const text = check.tasks[0]?.steps[0]?.text ?? "";
+  const tasks = job.tasks.map((task) => ({
+    ...task,
+    steps: task.steps.map((step, index) => (index === 0 ? { ...step, text } : step)),
+  }));
+  return { ...job, tasks };
+}
+
+const consequenceOf = (
+  moduleId: string,
+  name: string | undefined,
+  { discard }: RestoreOptions,
+  need?: string,
+): string[] => [
   `This stops ${moduleId} and replaces its data on both nodes with ${name}.`,
-  "The present files are set aside until you purge them.",
-  ...(need === undefined ? [] : [need]),
+  ...(discard
+    ? ["The present files are given up on both nodes, so an undo may be impossible."]
+    : [
+        "The present files are set aside until you purge them.",
+        ...(need === undefined ? [] : [need]),
+      ]),
 ];
 
 async function restore(session: Session, moduleId: string, options: RestoreOptions): Promise<void> {
   const { to, fromDirectory, dryRun, yes = false, confirm = null } = options;
-  const source = await sourceOf(session, options);
+  const time = typedTime(session, options.at);
+  const source = await sourceOf(session, options, time);
   const view = (await session.api().snapshot()).modules.find(({ id }) => id === moduleId);
   const { backup, atMs } =
-    fromDirectory === undefined ? await chooseBackup(session, moduleId, source, options) : {};
+    fromDirectory === undefined ? await chooseBackup(session, moduleId, source, time, options) : {};
   const holders = backup?.nodes.filter((id) => options.nodes?.split(",").includes(id) ?? true);
   const node = options.node ?? holders?.find((id) => id === view?.witness?.primary) ?? holders?.[0];
   const replayed =
-    atMs === undefined ? "" : ` and the archive up to ${timeText(atMs, session.isUtc)}`;
+    atMs === undefined ? "" : ` and the archive up to ${backupTimeText(atMs, session)}`;
   const name = backup
-    ? `backup ${backup.id} of ${timeText(backup.atMs, session.isUtc)}${replayed}`
+    ? `backup ${backup.id} of ${backupTimeText(backup.atMs, session)}${replayed}`
     : fromDirectory;
   if (view === undefined && backup !== undefined && dryRun) {
     session.terminal.out(
@@ -126,18 +177,28 @@ async function restore(session: Session, moduleId: string, options: RestoreOptio
     );
     return;
   }
+  if (to === undefined && options.path !== undefined)
+    throw new CliError(EXIT.usage, "--path needs --to", "name a new directory with --to");
   if (to === undefined && !dryRun) {
-    if (options.path !== undefined)
-      throw new CliError(EXIT.usage, "--path needs --to", "name a new directory with --to");
+    // Without a prompt, the job's first step reports the same.
+    const { notes = [] } =
+      backup === undefined || view === undefined || yes
+        ? {}
+        : await readRepository(session, moduleId, { ...source, notesOf: backup.id });
     const isForeign = (fromDirectory ?? source.from) !== undefined;
     const needed = fromDirectory ?? `backup ${backup?.id}`;
     const need = isForeign
       ? `Unless the data disk has room for a copy, they need ${needed}: keep it unchanged until then.`
       : `They need ${needed}: do not delete it from the repository until then.`;
-    await confirmDanger(session.terminal, moduleId, consequenceOf(moduleId, name, need), {
-      yes,
-      confirm,
-    });
+    await confirmDanger(
+      session.terminal,
+      moduleId,
+      [...consequenceOf(moduleId, name, options, need), ...notes.map(plain)],
+      {
+        yes,
+        confirm,
+      },
+    );
   }
   // Until the module has had a primary, a repeated restore reinstalls it, so values can be fixed.
   const hasValues = (options.set ?? options.values ?? options.nodes) !== undefined;
@@ -156,13 +217,11 @@ async function restore(session: Session, moduleId: string, options: RestoreOptio
     fromDirectory,
     to,
     path: options.path,
+    discard: options.discard,
     node,
-    confirm: moduleId,
-    dryRun,
   };
   session.terminal.err(`using ${name}`);
-  const started = await session.api().call(backupApi.restore, { m: moduleId, body: request });
-  const job = await followJob(session, started, options);
+  const job = await runRestore(session, moduleId, request, options);
   showJob(session, job);
   if (job.state === "done" && to === undefined && view?.backup === undefined) {
     session.terminal.err(`${moduleId} has no backup schedule: see mirrorfarm backup enable --help`);
@@ -173,12 +232,10 @@ async function chooseBackup(
   session: Session,
   moduleId: string,
   source: Source,
+  time: TypedTime | undefined,
   { id, at, from }: RestoreOptions,
 ): Promise<{ readonly backup?: ListedBackup; readonly atMs?: number }> {
-  if (
-    /^\d{4}-/.test(at ?? "") &&
-    (source.untilMs ?? 0) > session.terminal.nowMs() + CLOCK_SKEW_MS
-  ) {
+  if (time?.isAge === false && time.atMs > session.terminal.nowMs() + CLOCK_SKEW_MS) {
     throw new CliError(
       EXIT.usage,
       `--at ${at} is in the future`,
@@ -192,7 +249,7 @@ async function chooseBackup(
   const isAsTaken = id !== undefined && at === undefined;
   const point = isAsTaken
     ? undefined
-    : choosePoint(session, moduleId, named, { ...source, at, isChosen: id !== undefined });
+    : choosePoint(session, moduleId, named, { time, at, isChosen: id !== undefined });
   if (point !== undefined) return point;
   const [backup] = named;
   if (backup?.isDamaged && id === undefined) {

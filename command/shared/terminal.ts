@@ -1,6 +1,7 @@
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
 import { styleText } from "node:util";
+import { instantsOf, type Zone, zonedText } from "#model/backup/typed-time.ts";
 import { escapeControls } from "#model/shared/escape-controls.ts";
 import type { Tone } from "#model/states/node-state.ts";
 
@@ -98,12 +99,16 @@ export function age(fromMs: number, nowMs: number): string {
   return shown.map(([count, unit]) => `${count}${unit}`).join(" ");
 }
 
-/** For example `2026-11-23 17:45:20.123`. */
+export const LOCAL_ZONE: Zone = (atMs) => 0 - new Date(atMs).getTimezoneOffset();
+
+/** For example `2026-11-23 17:45:20.123`. A local time that occurs twice has its offset. */
 export function timeText(atMs: number, isUtc: boolean): string {
-  const date = new Date(atMs);
-  const shiftMs = isUtc ? 0 : date.getTimezoneOffset() * 60_000;
-  const text = new Date(atMs - shiftMs).toISOString().replace("T", " ");
-  return isUtc ? text : text.slice(0, -1);
+  const wallMs = atMs + (isUtc ? 0 : LOCAL_ZONE(atMs) * 60_000);
+  const text = new Date(wallMs).toISOString().replace("T", " ");
+  if (isUtc) return text;
+  return instantsOf(wallMs, LOCAL_ZONE).length > 1
+    ? zonedText(Math.floor(atMs), LOCAL_ZONE)
+    : text.slice(0, -1);
 }
 
 /** Escapes control characters, so that untrusted text cannot control the terminal. */

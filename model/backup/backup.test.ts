@@ -5,17 +5,18 @@ import { backupStatus, isBackupDue } from "./backup-status.ts";
 import { checkRotation } from "./check-rotation.ts";
 import { parseCredentials } from "./credentials.ts";
 import { normalizeUrl } from "./repository-url.ts";
-import { expiredBackups, parseRetention } from "./retention.ts";
+import { archivedBackups, expiredBackups, isExtraBase, parseRetention } from "./retention.ts";
 
 const HOUR_MS = 3_600_000;
 /** The times of the backups, in hours since Thursday, 1 January 1970. */
 const HOURS = [1, 2, 30, 95, 96, 97, 800, 801];
 
 test.each([
-  ["1", [801]],
+  ["1", [800, 801]],
+  ["1,30min", [801]],
   ["1h", [800, 801]],
-  ["daily=3", [95, 97, 801]],
-  ["weekly=9", [95, 97, 801]],
+  ["daily=3", [95, 97, 800, 801]],
+  ["weekly=9,1s", [95, 97, 801]],
   ["2, Monthly=2", [97, 800, 801]],
   ["a rule of a later release", HOURS],
 ])("the retention %s keeps %j", (keep, kept) => {
@@ -31,10 +32,33 @@ test.each([
 test("a damaged backup does not count towards the number to keep", () => {
   const backups = [4, 3, 2, 1, 0].map((atMs) => ({
     atMs,
-    timelineMs: atMs,
+    timelineMs: atMs * 24 * HOUR_MS,
     isDamaged: atMs % 2 === 1,
   }));
   expect(expiredBackups(backups, "2")).toEqual(backups.slice(3));
+});
+
+test.each(["2,1s", "daily=2,1s"])("extra bases displace no backup under the rule %s", (keep) => {
+  const backups = [52, 51, 50, 49, 47, 30, 5].map((hour) => ({
+    atMs: hour * HOUR_MS,
+    timelineMs: hour * HOUR_MS,
+    isExtra: ![49, 30, 5].includes(hour),
+  }));
+  const expired = expiredBackups(backups, keep).map(({ atMs }) => atMs / HOUR_MS);
+  expect(expired.filter((hour) => [49, 30, 5].includes(hour))).toEqual([5]);
+});
+
+test("restarts expire no base of the last day, and one base in each interval counts", () => {
+  const bases = [30, 29, 28, 27, 3, 2].map((hour) => ({
+    atMs: hour * HOUR_MS,
+    timelineMs: hour * HOUR_MS,
+  }));
+  expect(archivedBackups(bases, "daily=7,monthly=12")).toEqual(bases.slice(0, 5));
+  const earlier = bases.map((base, index) => ({ ...base, isExtra: index < 4 }));
+  expect([26, 31].map((hour) => isExtraBase(earlier, hour * HOUR_MS, 24 * HOUR_MS))).toEqual([
+    true,
+    false,
+  ]);
 });
 
 test.each([

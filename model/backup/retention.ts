@@ -5,6 +5,9 @@ import type { OnTimeline } from "./timeline.ts";
 
 const DAY_MS = 86_400_000;
 const UNITS_MS = new Map([
+  ["s", 1_000],
+  // "m" could mean months.
+  ["min", 60_000],
   ["h", DAY_MS / 24],
   ["d", DAY_MS],
   ["w", 7 * DAY_MS],
@@ -21,8 +24,14 @@ const PERIODS = new Map<string, Period>([
   ["yearly", (atMs) => utcText(atMs).slice(0, 4)],
 ]);
 
+export type Retained = OnTimeline & {
+  readonly isDamaged?: boolean | undefined;
+  /** A base that a node took by itself, as after a restart. It does not count toward a rule. */
+  readonly isExtra?: boolean | undefined;
+};
+
 /** Selects the backups to keep from a list that is sorted newest first. */
-type Rule = (backups: readonly OnTimeline[]) => readonly OnTimeline[];
+type Rule = (backups: readonly Retained[]) => readonly Retained[];
 
 /**
  * Keeps the last backup of each period. If the wall-clock date and the measured age (timeline.ts)
@@ -45,36 +54,51 @@ function lastOfPeriods(
   });
 }
 
+function ageOf(text: string): number | undefined {
+  const [, amount, unit = ""] = /^([1-9]\d{0,5})([a-z]+)$/.exec(text) ?? [];
+  const unitMs = UNITS_MS.get(unit);
+  return unitMs && Number(amount) * unitMs;
+}
+
 function parseRule(text: string): Rule | null {
   if (text === "all") return (backups) => backups;
-  const [, amount, unit = ""] = /^([1-9]\d{0,5})([a-z])$/.exec(text) ?? [];
-  const unitMs = UNITS_MS.get(unit);
-  if (unitMs !== undefined) {
+  const ageMs = ageOf(text);
+  if (ageMs !== undefined) {
     return (backups) =>
-      backups.filter(
-        ({ timelineMs }) => (backups[0]?.timelineMs ?? 0) - timelineMs <= Number(amount) * unitMs,
-      );
+      backups.filter(({ timelineMs }) => (backups[0]?.timelineMs ?? 0) - timelineMs <= ageMs);
   }
   const [, name = "last", count] = /^(?:([a-z]+)=)?([1-9]\d{0,5})$/.exec(text) ?? [];
   if (count === undefined) return null;
-  if (name === "last") return (backups) => backups.slice(0, Number(count));
+  if (name === "last") {
+    return (backups) => {
+      const oldest = backups.filter(({ isExtra }) => !isExtra)[Number(count) - 1];
+      return oldest === undefined ? backups : backups.slice(0, backups.indexOf(oldest) + 1);
+    };
+  }
   const periodOf = PERIODS.get(name);
-  return periodOf ? (backups) => lastOfPeriods(backups, periodOf, Number(count)) : null;
+  if (periodOf === undefined) return null;
+  return (backups) =>
+    [backups, backups.filter(({ isExtra }) => !isExtra)].flatMap((list) =>
+      lastOfPeriods(list, periodOf, Number(count)),
+    );
+}
+
+/** Unless a rule names an age, the last day stays, so that no backup displaces the one before a mistake. */
+function rulesIn(keep: string): string[] {
+  const texts = keep.split(",").map((text) => text.trim().toLowerCase());
+  return texts.some((text) => ageOf(text) !== undefined) ? texts : [...texts, "24h"];
 }
 
 export function parseRetention(keep: string): Result<readonly Rule[], string> {
-  const rules = keep.split(",").map((text) => parseRule(text.trim().toLowerCase()));
+  const rules = rulesIn(keep).map(parseRule);
   if (rules.every((rule) => rule !== null)) return ok(rules);
   return err(
-    `invalid retention "${keep}": use a count (10), an age (48h, 30d, 8w, 1y), hourly=N, daily=N, weekly=N, monthly=N, yearly=N or all, separated by commas`,
+    `invalid retention "${keep}": use a count (10), an age (30min, 48h, 30d, 8w, 1y), hourly=N, daily=N, weekly=N, monthly=N, yearly=N or all, separated by commas`,
   );
 }
 
 /** `backups` are sorted newest first. A damaged backup never causes an intact one to expire. */
-export function expiredBackups<T extends OnTimeline & { readonly isDamaged?: boolean | undefined }>(
-  backups: readonly T[],
-  keep: string,
-): T[] {
+export function expiredBackups<T extends Retained>(backups: readonly T[], keep: string): T[] {
   const rules = parseRetention(keep);
   if (!rules.ok) return [];
   const intact = backups.filter(({ isDamaged }) => !isDamaged);
@@ -86,15 +110,23 @@ export function expiredBackups<T extends OnTimeline & { readonly isDamaged?: boo
  * The newest backups, from which every second up to now stays restorable if they are bases. An age
  * needs one more, to cover its start. A rule for periods keeps only the backups themselves.
  */
-export function archivedBackups<
-  T extends OnTimeline & { readonly isDamaged?: boolean | undefined },
->(backups: readonly T[], keep: string): T[] {
+export function archivedBackups<T extends Retained>(backups: readonly T[], keep: string): T[] {
   const intact = backups.filter(({ isDamaged }) => !isDamaged);
-  const counts = keep.split(",").map((given) => {
-    const text = given.trim().toLowerCase();
+  const counts = rulesIn(keep).map((text) => {
     if (PERIODS.has(text.split("=")[0] ?? "")) return 0;
-    return (parseRule(text)?.(intact).length ?? Infinity) + (/^\d+[a-z]$/.test(text) ? 1 : 0);
+    return (parseRule(text)?.(intact).length ?? Infinity) + (ageOf(text) === undefined ? 0 : 1);
   });
   // With only one, each new base would shrink the window to nothing.
   return intact.slice(0, Math.max(2, ...counts));
 }
+
+/**
+ * Whether a base that a node takes by itself at `timelineMs` is an extra one. One in each interval
+ * counts, because the schedule takes no base while others are frequent.
+ */
+export const isExtraBase = (
+  earlier: readonly Retained[],
+  timelineMs: number,
+  everyMs: number,
+): boolean =>
+  earlier.some((one) => !one.isExtra && !one.isDamaged && timelineMs - one.timelineMs < everyMs);

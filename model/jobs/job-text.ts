@@ -65,8 +65,12 @@ export function stepTitle({ kind, node, module }: ReceivedStep): string {
   return module === undefined ? title : `${title} (${module})`;
 }
 
-export const jobTitle = ({ kind, subject }: ReceivedJobSummary): string =>
-  `${titleIn(JOB_TITLES, kind) ?? kind} of ${subject}`;
+export const jobTitle = ({
+  kind,
+  subject,
+  restore,
+}: ReceivedJobSummary & Pick<Job, "restore">): string =>
+  `${restore?.isCheck ? "Restore check" : (titleIn(JOB_TITLES, kind) ?? kind)} of ${subject}`;
 
 export const isBackupKind = (kind: string): boolean =>
   ["schedule", "backup", "verify", "restore"].includes(kind);

@@ -117,6 +117,9 @@ export const PROBLEMS = {
   restoreUnfinished: service(
     "repeat the restore with the same options and --node {nodeId}, or bring back the earlier files with `mirrorfarm backup restore {moduleId} --node {nodeId} --undo`",
   ),
+  "restoreUnfinished: the peer serves": failover(
+    "`mirrorfarm module start {moduleId} --node {nodeId}` ends the restore and resyncs this node",
+  ),
   checkingCopy: failover(""),
   fileNotReplicated: failover(""),
   fileOverdue: failover(""),

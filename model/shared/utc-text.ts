@@ -27,3 +27,7 @@ function dateText(days: number): string {
   const year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0);
   return `${year}-${twoDigits(month)}-${twoDigits(day)}`;
 }
+
+/** With the milliseconds, for a time that must read back as the same instant. */
+export const exactUtcText = (atMs: UnixMs): string =>
+  utcText(atMs).replace(" UTC", `.${`${atMs % 1000}`.padStart(3, "0")} UTC`);

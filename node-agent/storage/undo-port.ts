@@ -73,6 +73,8 @@ export type SharedUndo = {
   readonly stateDirectory: string | null;
   /** See `UndoSet.openRequired`. */
   readonly isRequired?: boolean;
+  /** The log may fill the disk. */
+  readonly usesReserve?: boolean;
 };
 
 export interface LoopUndoPort {

@@ -1,4 +1,5 @@
 /** The times that a continuous backup can restore, as a bar and as a list, and a field to choose one. */
+
 import Box from "@cloudscape-design/components/box";
 import Container from "@cloudscape-design/components/container";
 import FormField from "@cloudscape-design/components/form-field";
@@ -8,6 +9,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
 import { baseFor, type Period, restorablePeriods } from "#model/backup/restore-point.ts";
+import { parseTypedTime, type Zone, zonedText } from "#model/backup/typed-time.ts";
 import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { momentText } from "../../view/format.ts";
@@ -18,12 +20,12 @@ const HEIGHT = 20;
 /** A gap of seconds must be visible in a month. */
 const GAP_WIDTH_MIN = 3;
 const LISTED_MAX = 20;
-const TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d$/;
+const BROWSER_ZONE: Zone = (atMs) => 0 - new Date(atMs).getTimezoneOffset();
 
-/** In the browser's time zone, as `TIME` expects it. */
+/** In whole seconds, and with an offset only if the local time occurs twice. */
 function fieldText(atMs: number): string {
-  const localMs = atMs - new Date(atMs).getTimezoneOffset() * 60_000;
-  return new Date(localMs).toISOString().slice(0, 19).replace("T", " ");
+  const text = zonedText(atMs, BROWSER_ZONE).replace(/\.\d+/, "");
+  return parseTypedTime(text.slice(0, 19), atMs, BROWSER_ZONE).ok ? text.slice(0, 19) : text;
 }
 
 function Bar({ periods }: { readonly periods: readonly Period[] }) {
@@ -60,10 +62,12 @@ export function ArchiveTimeline({
   const periods = restorablePeriods(backups);
   if (periods[0] === undefined) return null;
   const text = typed ?? fieldText(periods[0].toMs);
-  const atMs = TIME.test(text) ? Date.parse(text.replace(" ", "T")) : Number.NaN;
-  const isValid = !Number.isNaN(atMs) && fieldText(atMs) === text;
-  const base = isValid ? baseFor(backups, atMs) : undefined;
-  const problem = isValid ? "The archive does not cover this time." : "Use YYYY-MM-DD hh:mm:ss.";
+  const time = parseTypedTime(text, Date.now(), BROWSER_ZONE);
+  const atMs = time.ok ? time.value.atMs : 0;
+  const base = time.ok ? baseFor(backups, atMs) : undefined;
+  const problem = time.ok
+    ? "The archive does not cover this time."
+    : `Invalid time: ${time.error}.`;
   return (
     <Container header={<Header variant="h2">Restorable times</Header>}>
       <SpaceBetween size="m">

@@ -2,19 +2,15 @@ import Header from "@cloudscape-design/components/header";
 import Pagination from "@cloudscape-design/components/pagination";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table from "@cloudscape-design/components/table";
-import { useEffect, useState } from "react";
-import type { BackupList, ListedBackup } from "#model/contract/jobs/backup-lists.ts";
-import { backupApi } from "#model/contract/routes/backup.ts";
+import { useState } from "react";
+import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import type { Result } from "#model/shared/result.ts";
-import type { ApiProblem } from "../../api/client.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
-import { useCluster } from "../../shell/cluster-context.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
-import { useSession } from "../../shell/session.tsx";
 import { bytesText, momentText } from "../../view/format.ts";
 import { ArchiveTimeline } from "./archive-timeline.tsx";
 import { RestoreDialog } from "./restore-dialog.tsx";
+import { useBackups } from "./use-backups.ts";
 
 const PAGE_SIZE = 20;
 const PAGE_LABELS = {
@@ -22,28 +18,6 @@ const PAGE_LABELS = {
   previousPageLabel: "Newer backups",
   pageLabel: (page: number) => `Page ${page}`,
 };
-
-/** Returns null until the nodes have read the repository. */
-function useBackups({ id, backup }: ModuleView): Result<BackupList, ApiProblem> | null {
-  const { api } = useSession();
-  const { clusterId } = useCluster();
-  const [list, setList] = useState<Result<BackupList, ApiProblem> | null>(null);
-  // biome-ignore lint/correctness/useExhaustiveDependencies: reads again after each backup and upload
-  useEffect(() => {
-    let isCancelled = false;
-    const read = async (readId?: string): Promise<void> => {
-      const response = await api.call(backupApi.list, { c: clusterId, m: id, query: { readId } });
-      if (isCancelled) return;
-      if (response.ok && response.value.isPending) await read(response.value.readId);
-      else setList(response);
-    };
-    void read();
-    return () => {
-      isCancelled = true;
-    };
-  }, [api, clusterId, id, backup?.last?.id, backup?.archived?.atMs]);
-  return list;
-}
 
 export function BackupsTable({
   module,

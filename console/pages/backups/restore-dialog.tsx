@@ -1,4 +1,5 @@
 import Alert from "@cloudscape-design/components/alert";
+import Checkbox from "@cloudscape-design/components/checkbox";
 import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import RadioGroup from "@cloudscape-design/components/radio-group";
@@ -12,6 +13,7 @@ import { Dialog } from "../../shell/dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { momentText } from "../../view/format.ts";
+import { useBackups } from "./use-backups.ts";
 
 interface RestoreDialogProps {
   readonly module: ModuleView;
@@ -22,11 +24,23 @@ interface RestoreDialogProps {
   readonly onClose: () => void;
 }
 
+function PathNotes({
+  module,
+  backupId,
+}: {
+  readonly module: ModuleView;
+  readonly backupId: string;
+}) {
+  const list = useBackups(module, backupId);
+  return list?.ok ? (list.value.notes ?? []).join(" ") : null;
+}
+
 export function RestoreDialog({ module, backup, atMs, onStarted, onClose }: RestoreDialogProps) {
   const { clusterId } = useCluster();
   const request = useRequest(useSession().api);
   const [destination, setDestination] = useState("directory");
   const [typed, setTyped] = useState("");
+  const [discard, setDiscard] = useState(false);
   const isInPlace = destination === "module";
   const node = backup.nodes.find((id) => id === module.witness?.primary) ?? backup.nodes[0];
   const send = async () => {
@@ -34,6 +48,7 @@ export function RestoreDialog({ module, backup, atMs, onStarted, onClose }: Rest
       backupId: backup.id,
       atMs,
       node,
+      discard: (isInPlace && discard) || undefined,
       [isInPlace ? "confirm" : "to"]: typed,
     };
     const input = { c: clusterId, m: module.id, body };
@@ -68,10 +83,18 @@ export function RestoreDialog({ module, backup, atMs, onStarted, onClose }: Rest
         />
       </FormField>
       {isInPlace && (
-        <Alert type="warning">
-          This stops {module.id} and replaces its data on both nodes. The present files are set
-          aside until you purge them.
-        </Alert>
+        <>
+          <Alert type="warning">
+            This stops {module.id} and replaces its data on both nodes.{" "}
+            {discard
+              ? "The present files are given up, so an undo may be impossible."
+              : "The present files are set aside until you purge them."}{" "}
+            <PathNotes module={module} backupId={backup.id} />
+          </Alert>
+          <Checkbox checked={discard} onChange={({ detail }) => setDiscard(detail.checked)}>
+            Give up the present files if the disks are too small for both versions
+          </Checkbox>
+        </>
       )}
       <FormField label={isInPlace ? `Type ${module.id} to confirm` : `New directory on ${node}`}>
         <Input

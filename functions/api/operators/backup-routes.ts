@@ -189,6 +189,7 @@ const restoreRoute = (deps: ApiDeps): Route =>
           undo: body.undo,
           node: body.node,
         });
+        if (body.discard) options.push("--discard");
         return body.dryRun ? null : line(c, "backup", "restore", m, ...options);
       },
     },

@@ -59,7 +59,16 @@ export async function readBackups(
     return err(failure("refused", (warnings[0] ?? "no node has joined").slice(0, 900)));
   }
   const lostOn = answers.find(({ value }) => value.isLost)?.nodeId;
-  return ok({ readId, isPending, backups, archive: answers[0]?.value.archive, warnings, lostOn });
+  const notes = answers.find(({ value }) => value.notes)?.value.notes;
+  return ok({
+    readId,
+    isPending,
+    backups,
+    archive: answers[0]?.value.archive,
+    notes,
+    warnings,
+    lostOn,
+  });
 }
 
 function mergeAnswers(

@@ -31,6 +31,8 @@ const AGENT = {
   backups: ({ backupRuns }) => backupRuns !== undefined,
   /** Continuous backups, partial restores, undo, and holds on the backups that an undo needs. */
   archive: ({ canArchive }) => canArchive === true,
+  /** Dry runs of a restore on the node, and `--discard`. */
+  restoreChecks: () => false,
 } satisfies Record<string, (report: Report) => boolean>;
 export type AgentCapability = keyof typeof AGENT;
 

@@ -13,6 +13,7 @@ export const ReadAnswer = z.object({
   isOrdered: z.optional(z.boolean()),
   backups: z.optional(z.array(Backup).check(z.maxLength(BACKUPS_LISTED_MAX))),
   archive: z.optional(z.string()),
+  notes: z.optional(z.array(Sentence)),
 });
 export type ReadAnswer = z.infer<typeof ReadAnswer>;
 
@@ -24,6 +25,8 @@ export const BackupList = z.object({
   backups: z.array(z.extend(Backup, { nodes: z.array(NodeName) })),
   /** Base64. */
   archive: z.optional(z.string()),
+  /** For `notesOf`: sentences about paths that only the backup or only the module has. */
+  notes: z.optional(z.array(z.string())),
   warnings: z.array(z.string()),
   /** A node that has lost its repository, which may have held newer backups than these. */
   lostOn: z.optional(NodeName),

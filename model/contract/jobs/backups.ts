@@ -146,6 +146,13 @@ export const RestoreSpec = z.object({
   path: z.optional(Path),
   /** Instead of a backup: the files from before a restore, named by its job or its set-aside set. */
   undo: z.optional(Id),
+  /** Gives up the present files if they are in the way, on both nodes. */
+  discard: z.optional(z.boolean()),
+  /**
+   * With `dryRun`: starts a job in which the node takes the restore's decisions, and changes
+   * nothing. The job stays `planned` if the node is too old for that.
+   */
+  isCheck: z.optional(z.boolean()),
 });
 export type RestoreSpec = z.infer<typeof RestoreSpec>;
 
@@ -188,6 +195,8 @@ export const BackupQuery = z.object({
   readId: z.optional(Id),
   /** Lists only the backups up to this time. */
   untilMs: z.optional(z.coerce.number().check(z.minimum(0))),
+  /** Also returns what a restore of this backup in place would leave out. */
+  notesOf: z.optional(BackupId),
 });
 
 export const ReadRequest = z.extend(BackupQuery, {

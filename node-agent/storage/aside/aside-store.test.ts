@@ -80,6 +80,17 @@ test("purges only a set that is named unambiguously, or all sets", async () => {
   expect(sh("ls state/aside")).toBe("");
 });
 
+test("hard links that are set aside one by one are restored as one file, unless it changed between them", async () => {
+  sh("for name in a b c d; do ln data/note data/$name; done");
+  withAside("abc", "data", (aside, tree) => {
+    for (const name of ["a", "b", "c"]) aside.move(tree, tree.rootFd, Buffer.from(name));
+    sh("touch -r data/d stamp; echo edit 1<>data/d; touch -r stamp data/d");
+    for (const name of ["d", "note"]) aside.move(tree, tree.rootFd, Buffer.from(name));
+  });
+  await store.restore({}, true);
+  expect(sh("cd data; stat -c %h a d; cat c note")).toBe("3\n2\nnote\nedit");
+});
+
 test("a set-aside file shares no inode with a file that stays", () => {
   sh("ln data/db/table data/link");
   setAside("abc", "db");

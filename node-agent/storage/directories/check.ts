@@ -35,7 +35,7 @@ export async function checkDirectories(module: ModuleDirectories): Promise<Findi
   const { moduleId, stateDirectory, trees, rebuilt = [] } = module;
   if (existsSync(restoreJournalPath(stateDirectory))) {
     throw new Error(
-      `a restore has not finished: repeat mirrorfarm backup restore ${moduleId} on this node`,
+      `a restore has not finished. Unless the other node serves, repeat mirrorfarm backup restore ${moduleId} on this node`,
     );
   }
   const stored = readDirectoryRecords(stateDirectory);

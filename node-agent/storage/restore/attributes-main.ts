@@ -9,7 +9,7 @@ import { DIRECTORY, openSafelySync } from "../../platform/safe-path.ts";
 import { copyInto } from "../tree/copy.ts";
 import { readEntry } from "../tree/entries.ts";
 import { removeInherited } from "../tree/file-attributes.ts";
-import { describeFailure, NO_PATH, treeAt } from "../tree/tree.ts";
+import { describeFailure, treeAt } from "../tree/tree.ts";
 import { applySupplement, listSupplement } from "./supplement.ts";
 
 const BATCH_LENGTH = 1024 * 1024;
@@ -18,7 +18,11 @@ export type AttributeTask = { readonly root: string } & (
   | { readonly kind: "list"; readonly directories: readonly string[]; readonly supplement: string }
   | { readonly kind: "apply"; readonly directory: string; readonly supplement: string }
   | { readonly kind: "removeInherited" }
-  | { readonly kind: "copy"; readonly from: string }
+  | {
+      readonly kind: "copy";
+      readonly from: string /** One entry, or empty for all. */;
+      readonly only: string;
+    }
 );
 
 function writeSupplement(root: string, directories: readonly string[], path: string): void {
@@ -37,12 +41,12 @@ function writeSupplement(root: string, directories: readonly string[], path: str
   flush();
 }
 
-function copyDirectory(source: string, destination: string): void {
+function copyDirectory(source: string, destination: string, only: string): void {
   const from = treeAt(openSafelySync(source, DIRECTORY));
   const options = { flushesDisk: true, requiresUnchanged: true, onUnsupported: () => undefined };
   copyInto(treeAt(openSafelySync(destination, DIRECTORY)), options, (copy) => {
     copy.add(readEntry(from.rootFd, ""), () => true);
-    copy.addTree(from, NO_PATH.path);
+    copy.addTree(from, Buffer.from(only));
   });
 }
 
@@ -56,7 +60,7 @@ async function run(task: AttributeTask): Promise<void> {
       return;
     }
     case "copy":
-      return copyDirectory(task.from, task.root);
+      return copyDirectory(task.from, task.root, task.only);
     case "removeInherited":
       return removeInherited(task.root);
   }

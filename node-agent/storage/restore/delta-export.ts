@@ -15,9 +15,8 @@ import {
   type Tree,
   treeAt,
 } from "../tree/tree.ts";
-import { sizeFile, writePart } from "./delta-pages.ts";
+import { copyContent, sizeFile, writePart } from "./delta-pages.ts";
 import type { SourceReader } from "./delta-source.ts";
-import { copyContent } from "./delta-stager.ts";
 import { type Accept, assemble, replayedBatches } from "./replayed-content.ts";
 import type { Entry, FileEntry } from "./tree-list.ts";
 

@@ -1,14 +1,16 @@
 /** Writes out one file or folder of the trees that delta-replay.ts has listed. */
-import { mkdirSync } from "node:fs";
+
+import { mkdirSync, statfsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { areNested } from "#model/backup/match-paths.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
-import { RESERVE_TEXT, spareBytes } from "../../platform/linux/disk-space.ts";
+import { RESERVE_TEXT, spareOf } from "../../platform/linux/disk-space.ts";
 import { isWithin } from "../fuse/mount-table.ts";
 import { bytesOf, pathKey, showPath } from "../tree/tree.ts";
 import { exportTree } from "./delta-export.ts";
 import type { ReplayListing } from "./delta-replay.ts";
 import { SourceReader } from "./delta-source.ts";
-import { areNested, type Entry } from "./tree-list.ts";
+import type { Entry } from "./tree-list.ts";
 
 export type Extraction = Pick<ReplayListing, "directories" | "bases"> & {
   /** Absolute. */
@@ -35,7 +37,7 @@ export async function extractReplayed(
       if (linkTo === undefined && !isSparse) allocatedBytes += meta.sizeBytes;
     }
     const requireRoom = (bytes: number): void => {
-      if (spareBytes(source.tree(directory.base).rootFd) >= bytes) return;
+      if (spareOf(statfsSync(directory.work)) >= bytes) return;
       throw new Error(
         `not enough space for ${path}: the restore needs up to ${bytesText(totalBytes)}, and a reserve (${RESERVE_TEXT}). Use another disk`,
       );

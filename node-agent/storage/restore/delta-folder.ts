@@ -3,8 +3,10 @@
  * part of the set-aside set.
  *
  * - `plan`, `patch`, `files/`: the restored tree, its differing pages, and its whole new files.
- * - `base/`: a private copy of the source, if one was needed.
- * - `skeleton/`, `replayed`: the work of a replay of the archive, and the tree that results.
+ * - `base/`, `base-N/`: private copies of the source, if they were needed.
+ * - `work/`: temporary files for reading the source, such as the replay of the archive.
+ * - `staged`: lets a restarted agent use the plan.
+ * - `held/`, `doomed`: the previous files and those to delete, if the disk is too small for both versions.
  * - `watch.*`: the undo log of the application's writes since the comparison began.
  * - `steps`: the changes to make.
  * - `journal`, `blocks`, `kept/`: the undo log of those changes.
@@ -29,6 +31,11 @@ export type DeltaDirectory = {
   /** The name of `folder` as a base. */
   readonly base: string;
   readonly source: TreeSource;
+  /**
+   * `count`: the plan reads all of the source, but stages nothing. `overwrite`: the files that such
+   * a plan replaces have been deleted. Both may use the disk's reserve.
+   */
+  readonly mode?: "count" | "overwrite" | undefined;
 };
 
 /** Called between any two changes, with the bytes handled since. A test throws to interrupt. */

@@ -7,9 +7,12 @@ import { hasData, PAGE_BYTES, writeAt, writeSparsely } from "../tree/content.ts"
 import { checkCall, NO_PATH } from "../tree/tree.ts";
 import { CHUNK_BYTES } from "../undo/undo-log.ts";
 import { ByteSet } from "./byte-set.ts";
+import type { FileReader } from "./delta-source.ts";
+import type { Accept } from "./replayed-content.ts";
 import type { Entry } from "./tree-list.ts";
 
 const ZEROS = Buffer.alloc(CHUNK_BYTES);
+const chunk = Buffer.alloc(CHUNK_BYTES);
 const [wanted, present] = [Buffer.alloc(CHUNK_BYTES), Buffer.alloc(CHUNK_BYTES)];
 
 /** `at`: the offset of the staged bytes, or -1 for zeros. A range is no longer than a chunk. */
@@ -44,8 +47,8 @@ export function writePart(
 }
 
 type Staging = {
-  /** Creates a file of the restored size. */
-  open(): number;
+  /** Creates a file of the restored size. Null if the pages are only counted. */
+  open(): number | null;
   beforeWrite(bytes: number): void;
   /** Zeros need no staging, but the file or the undo log needs room for them. */
   onZeroed(bytes: number): void;
@@ -61,7 +64,7 @@ export class PagePatch {
   readonly #staging: Staging;
   readonly #pages = new ByteSet();
   readonly #holes = new ByteSet();
-  #fd: number | undefined;
+  #fd: number | null = null;
 
   constructor(live: WatchedFile, sizeBytes: number, staging: Staging) {
     this.#live = live;
@@ -92,11 +95,11 @@ export class PagePatch {
         newBytes += to - from;
         if (!isZero(wantedIn(from, to))) {
           this.#staging.beforeWrite(to - from);
-          writeAt(this.#fd, wantedIn(from, to), from, NO_PATH);
+          if (this.#fd !== null) writeAt(this.#fd, wantedIn(from, to), from, NO_PATH);
         } else if (!isHole || hasData(this.#live.fd, from, to - from))
           this.#staging.onZeroed(to - from);
       }
-      if (newBytes === end - start) continue;
+      if (newBytes === end - start || this.#fd === null) continue;
       // A page that was staged before holds other parts already.
       const [from, to] = [Math.max(base + start, offsetBytes), Math.min(base + end, endBytes)];
       writeAt(this.#fd, wantedIn(from, to), from, NO_PATH);
@@ -112,4 +115,32 @@ export class PagePatch {
     const data = [...this.#pages.parts()].flatMap((part) => this.#holes.add(...part));
     return holes.concat(data.map(([start, end]) => [start, end - start, start]));
   }
+}
+
+/** Passes a file that the archive has not changed, without its holes. */
+export function readContent(
+  { meta: { sizeBytes }, isSparse }: Entry,
+  reader: FileReader,
+  accept: Accept,
+): void {
+  for (let offset = 0; offset < sizeBytes; offset += CHUNK_BYTES) {
+    const bytes = chunk.subarray(0, Math.min(CHUNK_BYTES, sizeBytes - offset));
+    if (isSparse && reader.isHole(offset, bytes.length)) continue;
+    reader.read(offset, bytes);
+    accept(offset, bytes, isSparse);
+  }
+}
+
+/** Fills an empty file. `beforeWrite` gets the length of each chunk. */
+export function copyContent(
+  entry: Entry,
+  reader: FileReader,
+  fd: number,
+  beforeWrite: (bytes: number) => void,
+): void {
+  checkCall(ftruncate(fd, entry.meta.sizeBytes), "ftruncate");
+  readContent(entry, reader, (offset, bytes, isSparse) => {
+    beforeWrite(bytes.length);
+    writePart(fd, offset, bytes, isSparse);
+  });
 }

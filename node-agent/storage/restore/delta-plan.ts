@@ -38,9 +38,13 @@ function largeFiles(folder: DeltaFolder): Map<string, string> {
   return paths;
 }
 
-/** Writes `plan`, and returns the bytes that differ. */
-export async function planDirectory(folder: DeltaFolder): Promise<number> {
-  const stager = new FileStager(folder, "planned-");
+export const PLANNED = "planned-";
+
+/** Writes `plan`. Returns the bytes that differ, and the space that they need beside the present files. */
+export async function planDirectory(
+  folder: DeltaFolder,
+): Promise<{ differingBytes: number; stagedBytes: number }> {
+  const stager = new FileStager(folder, PLANNED);
   const renamed = largeFiles(folder);
   /** Other files are reached twice only by a rename, which `listSteps` detects. */
   const claimed = new Set<InodeId>();
@@ -71,20 +75,32 @@ export async function planDirectory(folder: DeltaFolder): Promise<number> {
   const isLocal = ({ path, meta }: Entry): boolean => folder.isLocal(path, () => typeOf(meta));
   const entries = (): Generator<Entry> => folder.source.entries(folder.directory.source, isLocal);
   using batches = replayedBatches(entries());
+  const add = (planned: Planned): void => {
+    if (folder.directory.mode !== "count") return plan.add(planned);
+    // Nothing was staged, so only a file that is equal where it stands can be reused.
+    const { reuse, path } = planned;
+    const isKept = reuse?.ranges.length === 0 && reuse.from === undefined;
+    plan.add({
+      ...planned,
+      reuse: isKept ? reuse : undefined,
+      dataBytes: stager.dataBytes.get(path),
+    });
+  };
   let replayed = new Map<string, Planned>();
   for (const entry of entries()) {
     const { content, linkTo, path } = entry;
     if (content === undefined || linkTo !== undefined) plan.add(entry);
-    else if (!isReplayed(entry)) plan.add(naming(path, () => planFile({ ...entry, content })));
+    else if (!isReplayed(entry)) add(naming(path, () => planFile({ ...entry, content })));
     else {
       if (!replayed.has(path))
         replayed = await stager.inOnePass(batches.next().value ?? [], planFile);
       const planned = replayed.get(path);
       assert(planned !== undefined, "the batches are in the order of the entries");
-      plan.add(planned);
+      add(planned);
     }
   }
   plan.flush();
   stager.requireRoom(stager.undoBytes);
-  return stager.stagedBytes;
+  const { stagedBytes, undoBytes, slackBytes } = stager;
+  return { differingBytes: stagedBytes, stagedBytes: stagedBytes + undoBytes + slackBytes };
 }

@@ -11,12 +11,13 @@ const TASK_MS_MAX = 48 * 3_600_000;
 export type RunTask = (task: DeltaTask, onBytes: OnBytes) => Promise<DeltaResult>;
 type Line = { bytes?: number; totalBytes?: number; result?: DeltaResult; error?: string };
 
+const isServiceDown = (task: DeltaTask): boolean =>
+  ["replace", "revert", "reset", "delete"].includes(task.kind) ||
+  (task.kind === "survey" && task.holdings !== undefined);
+
 export const runInChild: RunTask = async (task, onBytes) => {
   const program = fileURLToPath(new URL("./delta-main.ts", import.meta.url));
-  const command = [
-    ...helperPrefix(task.kind === "replace" || task.kind === "revert"),
-    process.execPath,
-  ];
+  const command = [...helperPrefix(isServiceDown(task)), process.execPath];
   const child = spawn("nice", [...command, "--max-semi-space-size=2", program], {
     stdio: ["pipe", "pipe", "inherit"],
     timeout: TASK_MS_MAX,

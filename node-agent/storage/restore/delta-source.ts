@@ -23,17 +23,23 @@ import type { InodeId } from "../undo/inodes.ts";
 import { shareJournal } from "../undo/journal.ts";
 import { UndoLog } from "../undo/undo-log.ts";
 import type { SharedUndoLog } from "../undo-port.ts";
+import { type Graft, graftedEntries } from "./grafts.ts";
 import { type DirectorySource, type Owner, SourceTree } from "./source-tree.ts";
 import { basesOf, type Content, type Entry, logBase, readList } from "./tree-list.ts";
 
 export const PREVIOUS = "previous";
-export const REPLAYED = "replayed";
 export const SKELETON = "skeleton";
 
 /** The folder of each base. */
 export type Bases = Readonly<Record<string, string>>;
 
-export type TreeSource = { readonly kind: "set"; readonly base: string } | DirectorySource;
+export type PlainSource = { readonly kind: "set"; readonly base: string } | DirectorySource;
+export type TreeSource =
+  | PlainSource
+  | {
+      readonly kind: "grafts";
+      readonly grafts: readonly (Graft & { readonly source: PlainSource })[];
+    };
 
 export type FileReader = Disposable & {
   /** Fills `into`. */
@@ -111,9 +117,9 @@ export class SourceReader implements Disposable {
   /** `isLeftOut` also prunes directories. A left-out hard link passes its role to the next one. */
   *entries(source: TreeSource, isLeftOut: (entry: Entry) => boolean): Generator<Entry> {
     const all =
-      source.kind === "set"
-        ? readList<Entry>(join(this.#folder(source.base), PREVIOUS))
-        : withOwner(this.#entriesIn(source), source.owner);
+      source.kind === "grafts"
+        ? graftedEntries(source.grafts, (graft) => this.#entriesIn(graft.source, graft.from))
+        : this.#entriesIn(source, "");
     const firstNames = new Map<string, string>();
     let pruned: string | null = null;
     for (const entry of all) {
@@ -151,10 +157,12 @@ export class SourceReader implements Disposable {
     return log;
   }
 
-  #entriesIn(source: DirectorySource): Iterable<Entry> {
-    const { base, replayedIn } = source;
-    if (replayedIn === undefined) return new SourceTree(this.tree(base), source).walk("");
-    return readList(join(this.#folder(replayedIn), REPLAYED));
+  /** Includes at least the entries at and below `top`. */
+  #entriesIn(source: PlainSource, top: string): Iterable<Entry> {
+    if (source.kind === "set") return readList(join(this.#folder(source.base), PREVIOUS));
+    if (source.replayed !== undefined) return withOwner(readList(source.replayed), source.owner);
+    const tree = new SourceTree(this.tree(source.base), source);
+    return top !== "" && tree.entry(top) === null ? [] : withOwner(tree.walk(top), source.owner);
   }
 
   #folder(base: string): string {

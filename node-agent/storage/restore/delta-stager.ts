@@ -1,9 +1,12 @@
 /** Stages what a file lacks to be the restored one: its differing pages, or all of it. */
+
 import { closeSync, fstatSync, rmSync } from "node:fs";
+import { NO_SPACE } from "#model/backup/restore-space.ts";
 import { assert } from "#model/shared/assert.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { kernelUnixMs } from "../../platform/linux/clock.ts";
 import { RESERVE_TEXT, spareBytes } from "../../platform/linux/disk-space.ts";
+import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import type { Stat } from "../../platform/linux/stat.ts";
@@ -11,15 +14,17 @@ import { differingRuns } from "../tree/compare.ts";
 import { hasData, PAGE_BYTES, readAt, writeAt } from "../tree/content.ts";
 import { isSameMeta, naming, readEntry, stampOf } from "../tree/entries.ts";
 import { statusOf } from "../tree/file-attributes.ts";
-import { CREATE, checkCall, NO_PATH, withOpened } from "../tree/tree.ts";
+import { CREATE, checkCall, FileFailure, NO_PATH, withOpened } from "../tree/tree.ts";
 import { type InodeId, idOf, reopenToRead, statOf } from "../undo/inodes.ts";
 import { CHUNK_BYTES } from "../undo/undo-log.ts";
 import { WATCH_FILES } from "../undo-port.ts";
 import type { DeltaFolder } from "./delta-folder.ts";
 import {
+  copyContent,
   isZero,
   PagePatch,
   type PatchRange,
+  readContent,
   sizeFile,
   type WatchedFile,
   writePart,
@@ -30,8 +35,11 @@ import type { Entry, FileEntry } from "./tree-list.ts";
 
 /** The old pages of this much are saved with one flush, before the staged ones are freed. */
 export const BATCH_BYTES: number = 16 * CHUNK_BYTES;
+const [EBADMSG, EUCLEAN] = [74, 117];
 /** After this long, every further change of a file gives it another ctime. */
 const SETTLED_MS = 1_000;
+/** How a disk or a file system reports a damaged file. */
+const DAMAGE: readonly number[] = [ERRNO.EIO, EBADMSG, EUCLEAN];
 const [wanted, present] = [Buffer.alloc(CHUNK_BYTES), Buffer.alloc(CHUNK_BYTES)];
 
 /** An existing file that becomes the restored one. */
@@ -47,10 +55,13 @@ export type Reuse = {
   readonly ranges: readonly PatchRange[];
   /** The path in the working folder that holds the ranges, instead of `patch`. */
   readonly pages?: string | undefined;
+  /** An interrupted restore has changed the file, so its ranges are void. */
+  readonly isVoid?: boolean | undefined;
 };
-export type Staging = { readonly reuse?: Reuse; readonly staged?: string };
-/** A regular file's first name has either `reuse`, or `staged`: a path in the working folder. */
-export type Planned = Entry & Staging;
+export type Staging = { readonly reuse?: Reuse | undefined; readonly staged?: string };
+/** Unless it was only counted, a regular file's first name has `reuse`, or `staged`: a path in the working folder. */
+export type Planned = Entry &
+  Staging & { /** The space that a sparse file needs. */ readonly dataBytes?: number | undefined };
 
 /** The files that wait for one reading of the archive. */
 type Pass = {
@@ -68,6 +79,13 @@ export class FileStager {
   stagedBytes = 0;
   /** What the undo log needs beyond the space that the applied patches free. */
   undoBytes = 0;
+  /** The unused part of the last page of each whole file. */
+  slackBytes = 0;
+  /** While counting: the space that each restored sparse file needs. */
+  readonly dataBytes = new Map<string, number>();
+  readonly #isCounting: boolean;
+  /** The live files that cannot be read, and so are replaced whole. */
+  readonly #damaged = new Set<InodeId | undefined>();
   readonly #folder: DeltaFolder;
   readonly #prefix: string;
   readonly isPrivate: boolean;
@@ -82,6 +100,7 @@ export class FileStager {
     const { source } = folder.directory;
     this.#folder = folder;
     this.#prefix = prefix;
+    this.#isCounting = folder.directory.mode === "count";
     this.isPrivate = source.kind === "directory" && source.isPrivate === true;
     this.#patchBytes = fstatSync(folder.patchFd).size;
   }
@@ -104,12 +123,15 @@ export class FileStager {
     const staged = entries.map((one) => [one.path, naming(one.path, () => stage(one))] as const);
     this.#pass = null;
     await assemble(this.#folder.source, pass.requests);
-    return new Map(
+    const results = new Map(
       staged.map(([path, one]) => {
         const result = pass.results.get(one.reuse?.pages)?.();
         return [path, result ? { ...one, reuse: { ...one.reuse, ...result } } : one];
       }),
     );
+    const failed = entries.filter(({ path }) => this.#damaged.has(results.get(path)?.reuse?.inode));
+    if (failed.length === 0) return results;
+    return new Map([...results, ...(await this.inOnePass(failed, stage))]);
   }
 
   newName(): string {
@@ -124,6 +146,7 @@ export class FileStager {
       this.#folder.onStep(sizeBytes);
       return { ...entry, staged: entry.content.path };
     }
+    if (this.#isCounting) return this.#countWhole(entry);
     const beforeWrite = (bytes: number): void => {
       this.requireRoom(bytes);
       this.stagedBytes += bytes;
@@ -138,8 +161,9 @@ export class FileStager {
   /** Null if replacing the file is cheaper. `pathFd` is a regular file. */
   patch(entry: FileEntry, pathFd: number): Reuse | null {
     const inode = idOf(pathFd);
+    if (this.#damaged.has(inode)) return null;
     const status = statusOf(pathFd);
-    const stamp = stampOf(status);
+    const [stamp, allocatedBytes] = [stampOf(status), status.blocks * 512];
     const isOld = changedMs(status) < kernelUnixMs() - SETTLED_MS;
     const live = readEntry(pathFd, entry.path);
     // A further name may be outside the directory, where nothing must change.
@@ -155,13 +179,22 @@ export class FileStager {
         !hasData(fd, offsetBytes, lengthBytes) &&
         this.#watchedSize(inode) === undefined,
       read: (offsetBytes, into) => {
-        into.fill(0, readAt(fd, into, offsetBytes, NO_PATH));
+        try {
+          if (!this.#damaged.has(inode)) into.fill(0, readAt(fd, into, offsetBytes, NO_PATH));
+        } catch (error) {
+          if (!(error instanceof FileFailure && DAMAGE.includes(error.errno))) throw error;
+          this.#damaged.add(inode);
+        }
         this.#withWatch((watch) => overlay(watch, inode, offsetBytes, into));
       },
     });
     const isMetaEqual = entry.linkCount === 1 && isSameMeta(live.meta, entry.meta);
     const reuseWith = (ranges: readonly PatchRange[]): Reuse => {
       this.undoBytes += Math.max(0, liveBytes - sizeBytes);
+      if (this.#isCounting && entry.isSparse) {
+        const bytes = ranges.reduce((sum, [, length, at]) => sum + (at < 0 ? 0 : length), 0);
+        this.dataBytes.set(entry.path, Math.min(sizeBytes, allocatedBytes + bytes));
+      }
       const isSettled = isOld && this.#watchedSize(inode) === undefined && !this.#wasWatchLost;
       return { inode, stamp, isSettled, isEqual: ranges.length === 0 && isMetaEqual, ranges };
     };
@@ -173,10 +206,10 @@ export class FileStager {
     using reader = this.#folder.source.open(entry.content);
     const before = this.#patchBytes;
     const ranges = withOpened(reopenToRead(pathFd), (fd) =>
-      this.#compare(entry, reader, watched(fd)),
+      this.#compare(entry, reader, watched(fd), inode),
     );
     if (ranges === null) {
-      checkCall(file.ftruncate(this.#folder.patchFd, before), "ftruncate");
+      if (!this.#isCounting) checkCall(file.ftruncate(this.#folder.patchFd, before), "ftruncate");
       this.#patchBytes = before;
       return null;
     }
@@ -185,11 +218,35 @@ export class FileStager {
   }
 
   requireRoom(bytes: number): void {
+    if (this.#folder.directory.mode !== undefined) return;
     const missingBytes = bytes - spareBytes(this.#folder.patchFd);
     if (missingBytes <= 0) return;
     throw new Error(
-      `not enough space for ${this.#folder.directory.path}: the restore keeps both versions of what differs, and a reserve (${RESERVE_TEXT}). It has found ${bytesText(this.stagedBytes)} of differences so far, and lacks at least ${bytesText(missingBytes)}. Purge set-aside files or enlarge the disk`,
+      `${NO_SPACE} for ${this.#folder.directory.path}: the restore keeps both versions of what differs, and a reserve (${RESERVE_TEXT}). At least ${bytesText(missingBytes)} are missing`,
     );
+  }
+
+  /** Reads the content, which checks it. */
+  #countWhole(entry: FileEntry): Planned {
+    const { path, meta, content } = entry;
+    this.slackBytes += (PAGE_BYTES - (meta.sizeBytes % PAGE_BYTES)) % PAGE_BYTES;
+    if (entry.isSparse) this.dataBytes.set(path, 0);
+    const accept = (_offsetBytes: number, bytes: Uint8Array, isSparse: boolean): void => {
+      this.#folder.onStep(bytes.length);
+      let length = 0;
+      for (let at = 0; at < bytes.length; at += PAGE_BYTES) {
+        const page = bytes.subarray(at, at + PAGE_BYTES);
+        if (!isSparse || !isZero(page)) length += page.length;
+      }
+      this.stagedBytes += length;
+      if (entry.isSparse) this.dataBytes.set(path, (this.dataBytes.get(path) ?? 0) + length);
+    };
+    if (content.spans !== undefined) this.#currentPass().requests.push({ entry, accept });
+    else {
+      using reader = this.#folder.source.open(content);
+      readContent(entry, reader, accept);
+    }
+    return entry;
   }
 
   #open(name: string): number {
@@ -237,6 +294,7 @@ export class FileStager {
     handles.adopt(live.fd, closeSync);
     const patch = new PagePatch(live, sizeBytes, {
       open: () => {
+        if (this.#isCounting) return null;
         const fd = handles.adopt(this.#open(name), closeSync);
         checkCall(file.ftruncate(fd, sizeBytes), "ftruncate");
         return fd;
@@ -286,6 +344,7 @@ export class FileStager {
     { meta: { sizeBytes } }: FileEntry,
     reader: FileReader,
     { fd, sizeBytes: liveBytes, isHole, read }: WatchedFile,
+    inode: InodeId,
   ): PatchRange[] | null {
     const ranges: PatchRange[] = [];
     const limit = this.#patchBytes + sizeBytes / 2;
@@ -296,6 +355,7 @@ export class FileStager {
       const [want, have] = [wanted.subarray(0, length), present.subarray(0, length)];
       reader.read(offset, want);
       read(offset, have);
+      if (this.#damaged.has(inode)) return null;
       for (const [start, end] of differingRuns(want, have, liveBytes - offset)) {
         const run = want.subarray(start, end);
         if (isZero(run)) {
@@ -306,28 +366,11 @@ export class FileStager {
         if (this.#patchBytes + run.length > limit) return null;
         if (this.isPrivate && spareBytes(fd) < this.undoBytes + 2 * BATCH_BYTES) return null;
         this.requireRoom(run.length);
-        writeAt(this.#folder.patchFd, run, this.#patchBytes, NO_PATH);
+        if (!this.#isCounting) writeAt(this.#folder.patchFd, run, this.#patchBytes, NO_PATH);
         ranges.push([offset + start, run.length, this.#patchBytes]);
         this.#patchBytes += Math.ceil(run.length / PAGE_BYTES) * PAGE_BYTES;
       }
     }
     return ranges;
-  }
-}
-
-/** Fills an empty file. `beforeWrite` gets the length of each chunk. */
-export function copyContent(
-  { meta: { sizeBytes }, isSparse }: Entry,
-  reader: FileReader,
-  fd: number,
-  beforeWrite: (bytes: number) => void,
-): void {
-  checkCall(file.ftruncate(fd, sizeBytes), "ftruncate");
-  for (let offset = 0; offset < sizeBytes; offset += CHUNK_BYTES) {
-    const bytes = wanted.subarray(0, Math.min(CHUNK_BYTES, sizeBytes - offset));
-    if (isSparse && reader.isHole(offset, bytes.length)) continue;
-    reader.read(offset, bytes);
-    beforeWrite(bytes.length);
-    writePart(fd, offset, bytes, isSparse);
   }
 }

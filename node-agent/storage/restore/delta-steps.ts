@@ -2,7 +2,7 @@
  * Turns the plan of a restore into steps, once the module is stopped. One walk finds what the
  * application has changed since the comparison, and lists the tree as it is, for the way back.
  */
-import { renameSync } from "node:fs";
+import { existsSync, renameSync } from "node:fs";
 import * as file from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import {
@@ -151,7 +151,7 @@ class StepLister implements Disposable {
   /** Precedes the walk, so that one reading of the archive serves all files that need it again. */
   async updateReplayed(): Promise<void> {
     const { source } = this.#folder.directory;
-    if (source.kind === "directory" && source.replayedIn === undefined) return;
+    if (source.kind === "directory" && source.replayed === undefined) return;
     for (const batch of replayedBatches(readList<Planned>(this.#folder.file("plan")))) {
       const updates = await this.#stager.inOnePass(batch, (entry) => this.#update(entry));
       for (const entry of batch) {
@@ -186,9 +186,9 @@ class StepLister implements Disposable {
   }
 
   /** `fd` is null for a directory that the steps create. */
-  #directory({ path, meta }: Planned, fd: number | null): void {
+  #directory({ path, meta, isPartial }: Planned, fd: number | null): void {
     const live = fd === null ? null : readEntry(fd, path);
-    if (live !== null) this.#previous.add(live);
+    if (live !== null) this.#previous.add({ ...live, isPartial });
     const extra = new Set(fd === null ? [] : namesIn(fd));
     const stepsBefore = this.#stepCount;
     while (this.#next !== undefined && parentOf(this.#next.path) === path) {
@@ -198,6 +198,7 @@ class StepLister implements Disposable {
       this.#folder.onStep(0);
       naming(entry.path, () => this.#entry(entry, parentFd));
     }
+    if (isPartial && live !== null) return;
     for (const name of extra) {
       const type = (): number =>
         withEntry(fd ?? -1, bytesOf(name), (one) => statusOf(one).type) ?? 0;
@@ -213,7 +214,7 @@ class StepLister implements Disposable {
     if (parentFd !== null) checkCall(stat.at(parentFd, cName(path)), "statx");
     const liveType = parentFd === null ? null : stat.type;
     const isUnchanged = liveType !== null && reuse?.isSettled && reuse.stamp === stampOf(stat);
-    if (isUnchanged && reuse.isEqual && !this.#shared.has(reuse.inode)) {
+    if (isUnchanged && reuse.isEqual && !reuse.isVoid && !this.#shared.has(reuse.inode)) {
       this.#addPrevious({ path, meta, linkCount: 1, isSparse: entry.isSparse, content });
       return;
     }
@@ -316,10 +317,15 @@ class StepLister implements Disposable {
   }
 
   #update(entry: Planned & FileEntry): Update {
-    const { reuse } = entry;
-    if (reuse === undefined) return entry;
+    const { reuse, staged } = entry;
+    if (reuse === undefined) {
+      // A plan that only counts stages nothing, and a rollback uses up what it had placed.
+      const isStaged =
+        staged !== undefined && (this.#stager.isPrivate || existsSync(this.#folder.file(staged)));
+      return isStaged ? entry : this.#replacement(entry);
+    }
     const { inode, from = entry.path } = reuse;
-    const old = this.#watch?.attributes(inode);
+    const old = reuse.isVoid ? null : this.#watch?.attributes(inode);
     const oldBytes = old ? Math.min(statOf(old).sizeBytes, entry.meta.sizeBytes) : 0;
     const saved = Array.from(
       this.#watch?.savedRanges(inode, 0, oldBytes) ?? [],
@@ -329,7 +335,11 @@ class StepLister implements Disposable {
       const status = statusOf(fd);
       if (status.linkCount > entry.linkCount || this.#shared.has(inode)) return null;
       const isUnwatched = this.#watch === null || old === null;
-      if (stampOf(status) === reuse.stamp && (reuse.isSettled || (!isUnwatched && !old)))
+      if (
+        !reuse.isVoid &&
+        stampOf(status) === reuse.stamp &&
+        (reuse.isSettled || (!isUnwatched && !old))
+      )
         return entry;
       if (old && changedMs(status) <= this.#sealedMs) return { reuse, saved };
       this.#requireSource(entry);
@@ -340,6 +350,10 @@ class StepLister implements Disposable {
     // The watch has all of a small file that was deleted, such as a pid file.
     if (old && saved.reduce((sum, [, length]) => sum + length, 0) === oldBytes)
       return { reuse, saved, staged: this.#stager.create(() => undefined) };
+    return this.#replacement(entry);
+  }
+
+  #replacement(entry: FileEntry): Update {
     this.#requireSource(entry);
     return { staged: this.#stager.whole(entry).staged ?? "" };
   }

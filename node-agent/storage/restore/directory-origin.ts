@@ -1,19 +1,38 @@
-import { mkdir, readdir } from "node:fs/promises";
-import { join } from "node:path";
+import { lstat, mkdir, readdir } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { resolveSafely } from "../../platform/safe-path.ts";
 import { isWithin } from "../fuse/mount-table.ts";
 import { PARTIAL } from "../tree/copy.ts";
-import { type Origin, ownerOf } from "./origin.ts";
+import { knownPath, type Origin, type OriginPath, ownerOf } from "./origin.ts";
 import { exists, resolved, runAttributeTask, runTool } from "./restore-disk.ts";
 
-/** `source` holds directories under their full paths, or else the content of the first one. */
-export async function directoryOrigin(source: string, paths: readonly string[]): Promise<Origin> {
-  const sources = new Map<string, string>();
-  for (const path of paths) {
-    if (isWithin(resolved(path), resolved(source)))
-      throw new Error(`${source} contains the replicated directory ${path}: use another path`);
-    if (await exists(join(source, path)))
-      sources.set(path, await resolveSafely(join(source, path)));
+type Found = Omit<OriginPath, "bytes">;
+
+async function findIn(source: string, known: Found): Promise<Found[]> {
+  const file = join(source, known.path);
+  if (known.kind === "store" && (await lstat(file).catch(() => null))?.isFile())
+    return [{ ...known, kind: "file", storedAt: await resolveSafely(dirname(file)) }];
+  const folder = join(source, known.storedAt);
+  return (await exists(folder)) ? [{ ...known, storedAt: await resolveSafely(folder) }] : [];
+}
+
+/**
+ * `source` holds directories and single files under their full paths, or else the content of the
+ * first directory. `folder` is the module's folder in the state directory.
+ */
+export async function directoryOrigin(
+  source: string,
+  folder: string,
+  directories: readonly string[],
+): Promise<Origin> {
+  const known = directories.map((one) => knownPath(folder, one));
+  const found: Found[] = [];
+  for (const one of known) {
+    if (isWithin(resolved(one.storedAt), resolved(source)))
+      throw new Error(
+        `${source} contains the replicated directory ${one.storedAt}: use another path`,
+      );
+    found.push(...(await findIn(source, one)));
   }
   const names = await readdir(source).catch(() =>
     Promise.reject(new Error(`${source} is not a readable directory on this node`)),
@@ -21,34 +40,39 @@ export async function directoryOrigin(source: string, paths: readonly string[]):
   if (names.some((name) => name.startsWith(PARTIAL)))
     throw new Error(`${source} holds an interrupted restore: repeat it first`);
   if (names.every((name) => name === "lost+found")) throw new Error(`${source} is empty`);
-  if (sources.size === 0) sources.set(paths[0] ?? "", await resolveSafely(source));
-  const sizes = new Map<string, number>();
-  for (const [path, from] of sources)
-    sizes.set(path, Number.parseInt(await runTool("du", "-sB1", `${from}/`), 10));
+  const first = known.find(({ kind }) => kind === "directory") ?? known[0];
+  if (found.length === 0 && first !== undefined)
+    found.push({ ...first, storedAt: await resolveSafely(source) });
+  const onlyName = ({ kind, path }: Found): string => (kind === "file" ? basename(path) : "");
+  const paths: OriginPath[] = [];
+  for (const one of found) {
+    const used = await runTool("du", "-sB1", `${one.storedAt}/${onlyName(one)}`);
+    paths.push({ ...one, bytes: Number.parseInt(used, 10) });
+  }
   return {
     name: source,
-    sizes,
+    paths,
     prefersCopy: true,
     direct: {
-      source: async (directory) => ({
+      source: async (slot) => ({
         kind: "directory",
-        base: `directory:${sources.get(directory.path)}`,
+        base: `directory:${slot.storedAt}`,
         path: "",
         isForeign: true,
-        owner: await ownerOf(directory),
+        owner: await ownerOf(slot),
       }),
       openBases: async () =>
-        Object.fromEntries([...sources.values()].map((from) => [`directory:${from}`, from])),
+        Object.fromEntries(paths.map(({ storedAt }) => [`directory:${storedAt}`, storedAt])),
       hold: undefined,
       condition: `${source} stays unchanged`,
     },
-    async copy(directory) {
-      const to = join(directory.folder, "base");
-      await mkdir(to, { recursive: true });
-      await runAttributeTask({ kind: "copy", root: to, from: sources.get(directory.path) ?? "" });
-      const owner = await ownerOf(directory);
+    async copy(slot, name) {
+      const root = join(slot.host.folder, name);
+      await mkdir(root, { recursive: true });
+      await runAttributeTask({ kind: "copy", root, from: slot.storedAt, only: onlyName(slot) });
+      const owner = await ownerOf(slot);
       return {
-        source: { kind: "directory", base: directory.base, path: "base", isPrivate: true, owner },
+        source: { kind: "directory", base: slot.host.base, path: name, owner },
         warning: "",
       };
     },

@@ -1,7 +1,10 @@
 /** What a restore in place reads: a backup, a directory, or the set of an earlier restore. */
+
 import { stat } from "node:fs/promises";
-import type { Bases, TreeSource } from "./delta-source.ts";
+import { fileOfStore } from "../../platform/file-stores.ts";
+import type { Bases, PlainSource } from "./delta-source.ts";
 import type { OpenDirectory } from "./restore-disk.ts";
+import type { DirectorySource } from "./source-tree.ts";
 
 export type Progress = (text: string) => void;
 
@@ -22,15 +25,35 @@ export type FurtherChanges = {
 /** `folder` is the restore's working folder (delta-folder.ts), and `base` its name as a base. */
 export type WorkingDirectory = OpenDirectory & { readonly folder: string; readonly base: string };
 export type WithBases = <T>(use: (bases: Bases) => Promise<T>) => Promise<T>;
+export type OriginPath = {
+  /** As users know it. */
+  readonly path: string;
+  /** A `store` is the replicated directory of a single file, and a `file` is such a file by itself. */
+  readonly kind: "directory" | "store" | "file";
+  /** The folder of the origin that has it. */
+  readonly storedAt: string;
+  /** The space that a copy needs; 0 if that is unknown. */
+  readonly bytes: number;
+};
+
+/** Where one path of an origin is prepared. */
+export type Slot = OriginPath & {
+  /** A new folder for temporary files. */
+  readonly work: string;
+  /** The replicated directory on whose disk it is. */
+  readonly host: WorkingDirectory;
+  /** The path becomes all of that directory. */
+  readonly isExact: boolean;
+};
+
 export type Origin = {
   readonly name: string;
-  /** The directories to replace, with the space that a copy of each needs; 0 if that is unknown. */
-  readonly sizes: ReadonlyMap<string, number>;
+  readonly paths: readonly OriginPath[];
   readonly changes?: FurtherChanges | undefined;
   /** Reads the origin where it is. The set of the previous files then depends on it. */
   readonly direct?:
     | {
-        source(directory: WorkingDirectory): Promise<TreeSource>;
+        source(slot: Slot): Promise<PlainSource>;
         /** Opens the bases that are on this node. */
         openBases(handles: AsyncDisposableStack): Promise<Bases>;
         /** Mounts the remaining bases. */
@@ -41,18 +64,27 @@ export type Origin = {
         readonly condition: string | undefined;
       }
     | undefined;
-  /** Copies the origin into the working folder. The source's `path` is relative to that folder. */
-  copy?(
-    directory: WorkingDirectory,
-  ): Promise<{ source: TreeSource & { path: string }; warning: string }>;
+  /** Copies a path into the new folder `name` of its host's working folder. The source's `path` is relative to the latter. */
+  copy?(slot: Slot, name: string): Promise<{ source: DirectorySource; warning: string }>;
   /** The origin may not last as long as the set, so it is copied if there is room. */
   readonly prefersCopy?: boolean;
 };
 
-/** Null if root owns the directory, as it may before the application's first start. */
+/** The owner that the files of a path pass to. Undefined if that is root, as it may be before the application's first start. */
 export async function ownerOf({
-  root,
-}: OpenDirectory): Promise<{ uid: number; gid: number; mode: number } | undefined> {
-  const { uid, gid, mode } = await stat(root);
-  return uid === 0 ? undefined : { uid, gid, mode };
+  host,
+  isExact,
+}: Slot): Promise<{ uid: number; gid: number; mode: number } | undefined> {
+  const { uid, gid, mode } = await stat(host.root);
+  return uid === 0 || !isExact ? undefined : { uid, gid, mode };
+}
+
+/** Describes a replicated directory. `folder` is the module's folder in the state directory. */
+export function knownPath(folder: string, directory: string): Omit<OriginPath, "bytes"> {
+  const path = fileOfStore(folder, directory);
+  return {
+    path: path ?? directory,
+    kind: path === null ? "directory" : "store",
+    storedAt: directory,
+  };
 }

@@ -28,7 +28,7 @@ export const inArchiveOrder = <T extends { readonly path: string }>(
 export async function replayOnSkeletons(
   { run, onProgress }: Runner,
   changes: FurtherChanges,
-  task: Pick<ReplayListing, "directories" | "bases">,
+  task: Pick<ReplayListing, "directories" | "bases" | "usesReserve">,
 ): Promise<void> {
   const { logs, untilMs } = changes;
   const directories = inArchiveOrder(changes, task.directories);
@@ -36,7 +36,7 @@ export async function replayOnSkeletons(
   await run({ kind: "replay", ...task, directories, logs, untilMs }, (reachedMs) =>
     onProgress(replayText(reachedMs)),
   );
-  for (const { folder } of directories) await removeTree(join(folder, SKELETON));
+  for (const { work } of directories) await removeTree(join(work, SKELETON));
 }
 
 /**
@@ -45,20 +45,20 @@ export async function replayOnSkeletons(
  */
 export async function extractPath(
   runner: Runner,
-  { direct, changes }: Origin,
+  { direct, changes, paths }: Origin,
   { path, to, work }: Readonly<Record<"path" | "to" | "work", string>>,
 ): Promise<string> {
   if (direct?.withBackup === undefined || changes === undefined) throw new Error(NEEDS_COPY);
   const directories: ReplayListing["directories"][number][] = [];
-  for (const [index, one] of changes.paths.entries()) {
+  for (const [index, one] of paths.entries()) {
     const folder = join(work, `${index}`);
     await mkdir(folder, { recursive: true });
-    const directory = { path: one, folder, base: `work:${index}`, root: folder, hidden: folder };
-    directories.push({ ...directory, source: await direct.source(directory) });
+    const host = { path: one.storedAt, folder, base: "", root: folder, hidden: folder };
+    const source = await direct.source({ ...one, work: folder, host, isExact: false });
+    directories.push({ path: one.storedAt, work: folder, source });
   }
-  const own = Object.fromEntries(directories.map(({ base, folder }) => [base, folder]));
-  const { unsupported } = await direct.withBackup(async (mounted) => {
-    const task = { directories, bases: { ...own, ...mounted } };
+  const { unsupported } = await direct.withBackup(async (bases) => {
+    const task = { directories, bases };
     await replayOnSkeletons(runner, changes, task);
     return await runner.run({ kind: "extract", ...task, path, to }, (bytes, totalBytes = 0) =>
       runner.onProgress(progressText("Copying", bytes, totalBytes)),

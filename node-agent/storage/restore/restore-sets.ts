@@ -66,11 +66,12 @@ export async function registerSet(
   await runTool("sync", "-f", set.folder);
 }
 
-/** Opens the set's parts and all of its bases, except those in the repository. */
+/** Opens the set's parts and all of its bases, except those in the repository and those of paths that are not needed. */
 export async function openBases(
   folder: string,
   set: RestoreSet,
   handles: AsyncDisposableStack,
+  isNeeded: (path: string) => boolean = () => true,
 ): Promise<Bases> {
   const sets = await restoreSets(folder);
   const bases: Record<string, string> = {};
@@ -84,9 +85,11 @@ export async function openBases(
       throw new Error(
         `set ${set.id.slice(0, 8)} builds on set ${id.slice(0, 8)}, which was purged`,
       );
+    if (!isNeeded(path) && !(await exists(path))) continue;
     let part = join(folder, "aside", id, number + EVACUATED);
     if (!(await exists(part)))
       part = join((await openDirectories([path], handles))[0]?.hidden ?? "", partName(id, index));
+    if (!isNeeded(path) && !(await exists(part))) continue;
     if (!(await exists(part)))
       throw new Error(`set ${id.slice(0, 8)} is not in ${path}: mount its disk`);
     bases[base] = await openRestoreFolder(part, handles);

@@ -1,4 +1,5 @@
 /** The entries of a directory that a restore reads: a mounted backup, a copy, or an operator's. */
+
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import * as file from "../../platform/linux/file.ts";
@@ -6,6 +7,7 @@ import type { FileTime } from "../../platform/linux/stat.ts";
 import { childOf, namesIn, naming, readEntry, stampOf, typeOf } from "../tree/entries.ts";
 import { statusOf } from "../tree/file-attributes.ts";
 import { bytesOf, OPEN_DIRECTORY, OPEN_ENTRY, pathKey, showPath, type Tree } from "../tree/tree.ts";
+import { linkKeyOf } from "../tree/visit.ts";
 import { SupplementEntry } from "./supplement.ts";
 import type { Entry } from "./tree-list.ts";
 
@@ -30,8 +32,8 @@ export type DirectorySource = {
   readonly owner?: (Owner & { readonly mode?: number }) | undefined;
   /** The base is a mounted backup. These files hold its supplement and its `Corrections`. */
   readonly backup?: { readonly supplement: string; readonly corrections: string };
-  /** The archive changes the directory. This base holds the list of the result. */
-  readonly replayedIn?: string | undefined;
+  /** The archive changes the directory. This file holds the list of the result. */
+  readonly replayed?: string | undefined;
 };
 
 type Corrector = {
@@ -59,11 +61,11 @@ export class SourceTree {
     const { base, isForeign } = this.#source;
     const inBase = this.#inBase(path);
     const read = (fd: number): Entry => {
-      const { type, linkCount, inodeKey, device } = statusOf(fd);
+      const { type, linkCount } = statusOf(fd);
       const stamp = isForeign ? stampOf(statusOf(fd)) : undefined;
       const entry = {
         ...readEntry(fd, path),
-        linkTo: type !== file.S_IFDIR && linkCount > 1 ? `/${device}/${inodeKey}` : undefined,
+        linkTo: type !== file.S_IFDIR && linkCount > 1 ? linkKeyOf(statusOf(fd)) : undefined,
         content: type === file.S_IFREG ? { base, path: inBase, stamp } : undefined,
       };
       return this.#corrector?.correct(entry, `/${inBase}`) ?? entry;

@@ -1,201 +1,309 @@
 /** Prepares a restore in place while the application runs: finds what differs, and stages it. */
 import { randomBytes } from "node:crypto";
-import { mkdir, readdir } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { pathNotes } from "#model/backup/match-paths.ts";
+import { decideSpace, NO_SPACE, type SpaceMode, shortfallOf } from "#model/backup/restore-space.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
-import type { ReplicatedTree, ReplicationEngine } from "../engine-port.ts";
+import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
+import { bootId } from "../../platform/proc/machine.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
-import { RESTORE_FOLDER } from "../undo-port.ts";
-import type { DeltaDirectory } from "./delta-folder.ts";
-import type { RunTask } from "./delta-process.ts";
 import type { Bases, TreeSource } from "./delta-source.ts";
 import type { DeltaResult } from "./delta-tasks.ts";
-import type { Origin, Progress, WorkingDirectory } from "./origin.ts";
-import { inArchiveOrder, replayOnSkeletons } from "./replay-step.ts";
+import { knownPath, type Origin, type WorkingDirectory } from "./origin.ts";
 import {
+  exists,
   makeRestoreFolder,
-  type OpenDirectory,
   openDirectories,
   openRestoreFolder,
   progressText,
   removeTree,
-  requireSpace,
-  withCopyProgress,
 } from "./restore-disk.ts";
-import { partBase } from "./restore-sets.ts";
 import { NEEDS_COPY } from "./source-tree.ts";
+import {
+  basesOfFolders,
+  copySources,
+  coveredPaths,
+  deltaDirectories,
+  hostsOf,
+  openWorking,
+  type RestoreTarget,
+  requireRoomForCopy,
+  type Sources,
+  spaceNeeds,
+  withDirectSources,
+  workingFolder,
+} from "./working-folders.ts";
 
-export type RestoreTarget = {
-  /** The module's folder in the state directory. */
-  readonly folder: string;
-  readonly trees: readonly ReplicatedTree[];
-  /** Null while the directories are not mounted. */
-  readonly engine: Pick<ReplicationEngine, "openSnapshot" | "closeSnapshot"> | null;
-  readonly run: RunTask;
-  readonly onProgress: Progress;
+/** A file in the first working folder. */
+export const STAGED = "staged";
+/** The working folder of a dry run. */
+const CHECK_FOLDER = "check";
+
+export type StageOptions = {
+  readonly jobId: string;
+  /** Compares and decides, but keeps nothing. */
+  readonly isCheck?: boolean | undefined;
+  /** The mode to use if the differences do not fit beside the present files. */
+  readonly fallback?: Exclude<SpaceMode, "stage"> | undefined;
 };
 
-/** Lives only in the agent's memory: after a restart, the comparison is repeated. */
+/** Valid only in its boot, because a power cut can keep a file's new content with its old ctime. */
 export type Staged = {
+  readonly jobId: string;
+  readonly bootId: string;
   readonly text: string;
   readonly setId: string;
-  readonly origin: Origin;
   /** The origin was copied, with its further changes. */
   readonly isCopied: boolean;
   /** The origin is read directly, and is kept for as long as the set. */
   readonly isHeld: boolean;
-  readonly sources: ReadonlyMap<string, TreeSource>;
-  /** Frees the space of a restore that does not go on. */
-  discard(): Promise<void>;
+  readonly mode: SpaceMode;
+  readonly sources: readonly (readonly [path: string, source: TreeSource])[];
+  readonly watchId?: string | undefined;
 };
 
-export const workingFolder = ({ hidden }: OpenDirectory): string => join(hidden, RESTORE_FOLDER);
+const MODE_TEXTS: Readonly<Record<SpaceMode, string>> = {
+  stage: "",
+  archive:
+    ". The disk is too small for both versions, so the present files stay only in the archive",
+  discard: ". The disk is too small for both versions, so the present files are given up",
+};
 
-export async function openWorking(
+/** Frees the space of a restore that does not go on. */
+export async function discardStaged(
+  { engine }: Pick<RestoreTarget, "engine">,
   paths: readonly string[],
-  setId: string,
-  handles: AsyncDisposableStack,
-): Promise<WorkingDirectory[]> {
-  const working: WorkingDirectory[] = [];
-  for (const [index, one] of (await openDirectories(paths, handles)).entries()) {
-    const folder = await openRestoreFolder(workingFolder(one), handles);
-    working.push({ ...one, folder, base: partBase(setId, index) });
+  {
+    watchId,
+    name,
+  }: { readonly watchId?: string | undefined; readonly name?: string | undefined } = {},
+): Promise<void> {
+  if (watchId !== undefined) await engine?.closeSnapshot(watchId);
+  await using handles = new AsyncDisposableStack();
+  for (const one of await openDirectories(paths, handles))
+    await removeTree(workingFolder(one, name));
+}
+
+/** What an earlier agent has staged for this job. */
+export async function readStaged(
+  target: RestoreTarget,
+  jobId: string,
+): Promise<Staged | undefined> {
+  for (const { path } of target.trees) {
+    try {
+      await using handles = new AsyncDisposableStack();
+      const [one] = await openDirectories([path], handles);
+      if (one === undefined || !(await exists(workingFolder(one)))) continue;
+      const record = readRecord(join(await openRestoreFolder(workingFolder(one), handles), STAGED));
+      // Only this release writes the file, in a folder that no other account can change.
+      const staged = record.kind === "read" ? (record.value as Staged) : undefined;
+      if (staged?.jobId === jobId && staged.bootId === bootId()) return staged;
+    } catch {
+      // The comparison is repeated, and reports a lasting error.
+    }
   }
-  return working;
+  return undefined;
 }
 
-/** The arguments of a task, apart from a mounted backup. */
-export async function taskArguments(
-  { trees }: Pick<RestoreTarget, "trees">,
-  { origin, isCopied, sources }: Pick<Staged, "origin" | "isCopied" | "sources">,
-  working: readonly WorkingDirectory[],
-  handles: AsyncDisposableStack,
-): Promise<{ directories: DeltaDirectory[]; bases: Bases }> {
-  const directories = working.map((one) => {
-    const [tree, source] = [trees.find(({ path }) => path === one.path), sources.get(one.path)];
-    if (tree === undefined || source === undefined)
-      throw new Error(`${one.path} is no longer a directory of the module`);
-    return { ...one, notReplicated: tree.notReplicated, source };
-  });
-  const own = Object.fromEntries(working.map(({ base, folder }) => [base, folder]));
-  const others = isCopied ? {} : await origin.direct?.openBases(handles);
-  return { directories, bases: { ...others, ...own } };
-}
-
-/** No earlier restore may be unfinished. */
-export async function stageRestore(target: RestoreTarget, origin: Origin): Promise<Staged> {
-  if (await shouldCopy(origin)) return await stage(target, origin, true);
+/** Unless it is a check, no earlier restore may be unfinished. */
+export async function stageRestore(
+  target: RestoreTarget,
+  origin: Origin,
+  options: StageOptions,
+): Promise<Staged> {
+  const paths = coveredPaths(target, origin);
+  if (paths.length === 0) {
+    throw new Error(
+      `the source has only ${origin.paths.map(({ path }) => path).join(", ")}, which the module no longer replicates: roll the module back first, or restore with --to and then with --from-directory`,
+    );
+  }
+  const name = options.isCheck ? CHECK_FOLDER : undefined;
+  await discardStaged(target, paths, { name });
+  const attempt = (method: Method, isCopyPlanned = false): Promise<Staged> =>
+    new Staging(target, origin, { ...options, isCopyPlanned }, paths, name).run(method);
+  const copy = async (): Promise<Staged> => {
+    if (!options.isCheck) return await attempt("copy");
+    // A check copies nothing, but it may still be able to compare.
+    return await attempt("count", true).catch((error: Error) =>
+      error.message === NEEDS_COPY ? attempt("measure") : Promise.reject(error),
+    );
+  };
+  if (await shouldCopy(target, origin, paths)) return await copy();
   try {
-    await origin.direct?.hold?.();
+    if (!options.isCheck) await origin.direct?.hold?.();
   } catch (error) {
     // A copy makes the set independent, so a read-only or full repository can still be restored.
-    if (!(await shouldCopy({ ...origin, prefersCopy: true }))) throw error;
-    return await stage(target, origin, true);
+    if (!(await shouldCopy(target, { ...origin, prefersCopy: true }, paths))) throw error;
+    return await copy();
   }
-  return await stage(target, origin, false).catch((error: Error) =>
-    error.message === NEEDS_COPY && origin.copy !== undefined
-      ? stage(target, origin, true)
-      : Promise.reject(error),
-  );
+  try {
+    return await attempt(options.isCheck ? "count" : "direct");
+  } catch (error) {
+    const text = error instanceof Error ? error.message : "";
+    if (text === NEEDS_COPY && origin.copy !== undefined)
+      return await attempt(options.isCheck ? "measure" : "copy");
+    if (options.isCheck || !(text.startsWith(NO_SPACE) || text.includes("ENOSPC"))) throw error;
+    const counted = await attempt("count");
+    if (counted.mode !== "stage") return counted;
+    // Other files had taken the space for a while.
+    return await attempt("direct");
+  }
 }
 
-async function shouldCopy({ direct, copy, prefersCopy, sizes }: Origin): Promise<boolean> {
+async function shouldCopy(
+  target: RestoreTarget,
+  origin: Origin,
+  paths: readonly string[],
+): Promise<boolean> {
+  const { direct, copy, prefersCopy } = origin;
   if (direct === undefined || copy === undefined) return copy !== undefined;
   await using handles = new AsyncDisposableStack();
-  const directories = await openDirectories([...sizes.keys()], handles);
-  for (const one of directories) await removeTree(workingFolder(one));
-  // Into empty directories, restic's parallel download is faster than a mount.
-  const names = (await Promise.all(directories.map(({ root }) => readdir(root)))).flat();
-  const areEmpty = names.every((name) => name === ASIDE_FOLDER || name === "lost+found");
-  return (
-    (prefersCopy === true || areEmpty) &&
-    (await requireSpace(directories, sizes).then(
-      () => true,
-      () => false,
-    ))
+  const directories = await openDirectories(paths, handles);
+  const names = await Promise.all(directories.map(({ root }) => readdir(root)));
+  const areEmpty = names.flat().every((name) => name === ASIDE_FOLDER || name === "lost+found");
+  if (prefersCopy !== true && !areEmpty) return false;
+  return await requireRoomForCopy(hostsOf(target.folder, origin, directories)).then(
+    () => true,
+    () => false,
   );
 }
 
-async function stage(target: RestoreTarget, origin: Origin, isCopied: boolean): Promise<Staged> {
-  const { engine, run, onProgress } = target;
-  const { name, sizes, changes } = origin;
-  const [paths, setId] = [[...sizes.keys()], randomBytes(8).toString("hex")];
-  let watchId: string | undefined;
-  const discard = async (): Promise<void> => {
-    if (watchId !== undefined) await engine?.closeSnapshot(watchId);
-    await using handles = new AsyncDisposableStack();
-    for (const one of await openDirectories(paths, handles)) await removeTree(workingFolder(one));
-  };
-  await discard();
-  try {
-    await using handles = new AsyncDisposableStack();
-    for (const one of await openDirectories(paths, handles))
-      await makeRestoreFolder(workingFolder(one), handles);
-    const working = await openWorking(paths, setId, handles);
-    const direct = isCopied ? undefined : origin.direct;
-    const sources = new Map<string, TreeSource>();
-    const isHeld = direct?.hold !== undefined;
-    let warning =
-      isHeld || direct?.condition === undefined
-        ? ""
-        : `. Warning: the restore keeps no copy of it, and can be undone only while ${direct.condition}`;
-    if (direct === undefined) warning = await copyOrigin(origin, working, sources, onProgress);
-    else for (const one of working) sources.set(one.path, await direct.source(one));
-    const { directories, bases } = await taskArguments(
-      target,
-      { origin, isCopied, sources },
-      working,
-      handles,
-    );
-    const totalBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
-    const plan = async (mounted: Bases): Promise<DeltaResult> => {
-      const task = { directories, bases: { ...bases, ...mounted } };
-      if (direct !== undefined && changes !== undefined)
-        await replayOnSkeletons(target, changes, task);
-      // Without a watch, the files that change from now on are compared again after the stop.
-      const watch = await engine?.openSnapshot({ isWatch: true });
-      if (watch?.ok) watchId = watch.value.id;
-      onProgress(progressText("Comparing", 0, totalBytes));
-      return await run({ kind: "plan", ...task }, (bytes) =>
-        onProgress(progressText("Comparing", bytes, totalBytes)),
-      );
-    };
-    const { differingBytes = 0 } = await (direct?.withBackup?.(plan) ?? plan({}));
-    const text = `${name} is ready to replace ${paths.join(", ")}; ${bytesText(differingBytes)} differ${warning}`;
-    return { text, setId, origin, isCopied, isHeld, sources, discard };
-  } catch (error) {
-    await discard();
-    throw error;
-  }
-}
+/** `direct` stages the differences, and `count` only sums them up. `measure` checks the room for a `copy`. */
+type Method = "direct" | "count" | "copy" | "measure";
+type Found = { readonly differingBytes?: number | undefined; readonly warning?: string };
 
-/** Fills `sources`. Returns a warning to append, or nothing. */
-async function copyOrigin(
-  { sizes, copy, changes }: Origin,
-  working: readonly WorkingDirectory[],
-  sources: Map<string, TreeSource>,
-  onProgress: Progress,
-): Promise<string> {
-  const downloads = join(working[0]?.folder ?? "", "changes");
-  if (changes !== undefined) {
-    await mkdir(downloads);
-    await changes.download(downloads, onProgress);
+/** One attempt, in new working folders. */
+class Staging {
+  readonly #target: RestoreTarget;
+  readonly #origin: Origin;
+  readonly #options: StageOptions & { readonly isCopyPlanned: boolean };
+  readonly #paths: readonly string[];
+  readonly #name: string | undefined;
+  #sources: Sources = new Map();
+  #mode: SpaceMode = "stage";
+  #watchId: string | undefined;
+
+  constructor(
+    target: RestoreTarget,
+    origin: Origin,
+    options: StageOptions & { readonly isCopyPlanned: boolean },
+    paths: readonly string[],
+    name: string | undefined,
+  ) {
+    this.#target = target;
+    this.#origin = origin;
+    this.#options = options;
+    this.#paths = paths;
+    this.#name = name;
   }
-  await requireSpace(working, sizes);
-  let warning = "";
-  const directories: { path: string; root: string }[] = [];
-  for (const one of working) {
-    if (copy === undefined) break;
-    const copied = await withCopyProgress(one.root, sizes.get(one.path) ?? 0, onProgress, () =>
-      copy(one),
+
+  async run(method: Method): Promise<Staged> {
+    const { jobId, isCheck } = this.#options;
+    const setId = randomBytes(8).toString("hex");
+    let isKept = false;
+    try {
+      await using handles = new AsyncDisposableStack();
+      for (const one of await openDirectories(this.#paths, handles))
+        await makeRestoreFolder(workingFolder(one, this.#name), handles);
+      const working = await openWorking(this.#paths, setId, handles, this.#name);
+      const found = await this.#compare(method, working);
+      const isCopied = method === "copy";
+      const staged: Staged = {
+        ...{ jobId, bootId: bootId(), setId, isCopied, mode: this.#mode, watchId: this.#watchId },
+        text: this.#text(found),
+        isHeld: !isCopied && this.#origin.direct?.hold !== undefined,
+        sources: [...this.#sources],
+      };
+      isKept = !isCheck && (method !== "count" || this.#mode !== "stage");
+      // Without the record, a restarted agent compares again.
+      if (isKept)
+        await writeRecordAsync(join(working[0]?.folder ?? "", STAGED), staged).catch(
+          () => undefined,
+        );
+      return staged;
+    } finally {
+      if (!isKept)
+        await discardStaged(this.#target, this.#paths, {
+          watchId: this.#watchId,
+          name: this.#name,
+        });
+    }
+  }
+
+  async #compare(method: Method, working: readonly WorkingDirectory[]): Promise<Found> {
+    const [target, origin] = [this.#target, this.#origin];
+    if (method === "measure") {
+      await requireRoomForCopy(hostsOf(target.folder, origin, working));
+      return {};
+    }
+    if (method === "copy") {
+      const { sources, warning } = await copySources(target, origin, working);
+      return { ...(await this.#plan(working, sources, basesOfFolders(working), false)), warning };
+    }
+    const isCounting = method === "count";
+    const plan = await withDirectSources(target, origin, working, isCounting, (sources, bases) =>
+      this.#plan(working, sources, bases, isCounting),
     );
-    sources.set(one.path, copied.source);
-    directories.push({ path: one.path, root: join(one.folder, copied.source.path) });
-    warning ||= copied.warning;
+    if (this.#options.isCopyPlanned) return plan;
+    if (isCounting) this.#mode = await this.#decide(working, plan);
+    const { hold, condition } = origin.direct ?? {};
+    if (hold !== undefined || condition === undefined || this.#mode !== "stage") return plan;
+    return {
+      ...plan,
+      warning: `. Warning: the restore keeps no copy of it, and can be undone only while ${condition}`,
+    };
   }
-  if (changes === undefined) return warning;
-  const roots = inArchiveOrder(changes, directories).map(({ root }) => root);
-  await changes.apply(downloads, roots, onProgress);
-  await removeTree(downloads);
-  return warning;
+
+  async #plan(
+    working: readonly WorkingDirectory[],
+    sources: Sources,
+    bases: Bases,
+    isCounting: boolean,
+  ): Promise<DeltaResult> {
+    const { engine, run, onProgress } = this.#target;
+    this.#sources = sources;
+    // Without a watch, the files that change from now on are compared again after the stop.
+    const watch = isCounting ? undefined : await engine?.openSnapshot({ isWatch: true });
+    if (watch?.ok) this.#watchId = watch.value.id;
+    const totalBytes = this.#origin.paths.reduce((sum, { bytes }) => sum + bytes, 0);
+    const report = (bytes: number): void =>
+      onProgress(progressText("Comparing", bytes, totalBytes));
+    report(0);
+    const directories = deltaDirectories(
+      this.#target,
+      working,
+      sources,
+      isCounting ? "count" : undefined,
+    );
+    return await run({ kind: "plan", directories, bases }, report);
+  }
+
+  async #decide(working: readonly WorkingDirectory[], plan: DeltaResult): Promise<SpaceMode> {
+    const { folder, run } = this.#target;
+    const staged = await spaceNeeds(folder, working, plan.spaceBytes);
+    if (shortfallOf(staged, "stagedBytes") === undefined) return "stage";
+    const directories = deltaDirectories(this.#target, working, this.#sources, "count");
+    const survey = await run({ kind: "survey", directories, bases: {} }, () => undefined);
+    const needs = await spaceNeeds(folder, working, plan.spaceBytes, survey.spaceBytes);
+    const mode = decideSpace(needs, this.#options.fallback);
+    if (mode.ok) return mode.value;
+    throw new Error(mode.error);
+  }
+
+  #text({ differingBytes, warning = "" }: Found): string {
+    const { folder, trees } = this.#target;
+    const known = (path: string): string => knownPath(folder, path).path;
+    const notes = pathNotes(
+      this.#origin.paths.map(({ path }) => path),
+      trees.map(({ path }) => known(path)),
+    );
+    return [
+      `${this.#origin.name} ${this.#options.isCheck ? "can" : "is ready to"} replace ${this.#paths.map(known).join(", ")}`,
+      differingBytes === undefined ? "" : `; ${bytesText(differingBytes)} differ`,
+      MODE_TEXTS[this.#mode],
+      ...notes.map((note) => `. ${note.slice(0, -1)}`),
+      warning,
+    ].join("");
+  }
 }

@@ -1,192 +1,118 @@
-/**
- * Applies a staged restore to a stopped module. A journal keeps the module from starting until the
- * directories hold either the restored files or, after a rollback, the previous ones.
- */
-import { existsSync, readFileSync } from "node:fs";
-import { rename, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
+/** Applies a staged restore to a stopped module, under its journal. */
+import { randomBytes } from "node:crypto";
+import { stat } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import * as z from "zod/mini";
+import { NO_SPACE, shortfallOf } from "#model/backup/restore-space.ts";
 import { mountPeriodOf } from "#model/replication/mount-period.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
-import { restoreJournalPath } from "../change-log/incomplete-marker.ts";
-import { flushDirectory } from "../directories/records.ts";
-import { preferStore } from "../files/file-records.ts";
+import { bytesText } from "#model/shared/quantity-text.ts";
 import { currentBoot, readMountRecord } from "../offline-changes/mount-record.ts";
-import { WATCH_FILES } from "../undo-port.ts";
-import { type Bases, REPLAYED } from "./delta-source.ts";
-import type { WorkingDirectory } from "./origin.ts";
+import type { DeltaDirectory } from "./delta-folder.ts";
+import type { Bases } from "./delta-source.ts";
+import type { DeltaResult } from "./delta-tasks.ts";
+import { knownPath, type Origin, type WorkingDirectory } from "./origin.ts";
+import { progressText, requireUnused, runTool, unsupportedText } from "./restore-disk.ts";
 import {
-  exists,
-  openDirectories,
-  openRestoreFolder,
-  progressText,
-  removeTree,
-  requireUnused,
-  runTool,
-  unsupportedText,
-} from "./restore-disk.ts";
-import { partName, readChecked, registerSet } from "./restore-sets.ts";
+  closeJournal,
+  finish,
+  type Journal,
+  publishPrevious,
+  readBroken,
+  settleInterrupted,
+  writeJournal,
+} from "./restore-journal.ts";
+import { partBase } from "./restore-sets.ts";
+import type { Staged } from "./stage-restore.ts";
 import {
+  basesOfFolders,
+  deltaDirectories,
   openWorking,
   type RestoreTarget,
-  type Staged,
-  taskArguments,
-  workingFolder,
-} from "./stage-restore.ts";
+  spaceNeeds,
+  withDirectSources,
+} from "./working-folders.ts";
 
-const Journal = z.object({
-  format: z.literal(2),
-  jobId: z.string(),
-  setId: z.string(),
-  paths: z.array(z.string()),
-  /** An earlier restore, which has no undo log, had left these directories half replaced. */
-  brokenPaths: z.optional(z.array(z.string())),
-  /** The rollback is complete, and only its working folders are left. */
-  isReverted: z.optional(z.boolean()),
-  /** Present once all changes are flushed. The restore is then completed instead of rolled back. */
-  bases: z.optional(z.array(z.string())),
-});
-type Journal = z.infer<typeof Journal>;
-/** Also fits the journal of release 0.3.0. */
-const Broken = z.object({ format: z.optional(z.never()), paths: z.array(z.string()) });
-/** The last finished job. Release 0.3.0 wrote the same fields. */
-const Finished = z.object({ jobId: z.string(), setId: z.string() });
-
-const FINISHED = "restore.json";
 const CTIME_WAIT_MS_MAX = 5_000;
-const TEMPORARY = [
-  "plan",
-  "patch",
-  "steps",
-  "files",
-  REPLAYED,
-  "supplement",
-  "corrections",
-  ...Object.values(WATCH_FILES),
-];
+const DISCARD = "Add --discard to give the present files up";
 
 export type SwapTarget = RestoreTarget & { isStopped(): boolean };
 
-/** The id of the job's set; empty if the job has only rolled an interrupted restore back. */
-export function finishedSet(folder: string, jobId: string): string | undefined {
-  const finished = readChecked(join(folder, FINISHED), Finished);
-  return finished?.jobId === jobId ? finished.setId : undefined;
-}
+export type Swap = {
+  readonly staged: Staged;
+  readonly origin: Origin;
+  /** The archive's latest state, for the mode `archive`. */
+  archived?(): Promise<Origin>;
+};
 
-export const recordFinished = (folder: string, jobId: string, setId: string): Promise<void> =>
-  writeRecordAsync(join(folder, FINISHED), { jobId, setId });
-
-/** Undefined if no undo log is needed: the file is absent, emptied by an operator, or `Broken`. */
-function readJournal(path: string): Journal | "unreadable" | undefined {
-  try {
-    const record = readRecord(path);
-    if (record.kind === "none") return undefined;
-    if (record.kind === "damaged")
-      return readFileSync(path, "utf8").trim() === "" ? undefined : "unreadable";
-    return Broken.safeParse(record.value).success ? undefined : Journal.parse(record.value);
-  } catch {
-    return "unreadable";
-  }
-}
-
-/** Completes an interrupted restore or rolls it back. Returns the id of a job that it rolled back. */
-export async function settleInterrupted(target: RestoreTarget): Promise<string | undefined> {
-  const path = restoreJournalPath(target.folder);
-  const journal = readJournal(path);
-  if (journal === undefined) return undefined;
-  if (journal === "unreadable") {
-    throw new Error(
-      `cannot read the journal of an unfinished restore: check the state disk, then repeat the restore. To give up the previous files instead, empty ${path} first`,
-    );
-  }
-  if (journal.bases !== undefined) {
-    await finish(target.folder, { ...journal, bases: journal.bases });
-    return undefined;
-  }
-  target.onProgress("Rolling back an unfinished restore");
-  try {
-    await using handles = new AsyncDisposableStack();
-    const directories = await openWorking(
-      journal.isReverted ? [] : journal.paths,
-      journal.setId,
-      handles,
-    );
-    await target.run({ kind: "revert", directories }, () => undefined);
-  } catch (error) {
-    throw new Error(
-      `cannot roll back the unfinished restore (${describeError(error)}): repeat the restore. To give up the previous files instead, empty ${path} first`,
-      { cause: error },
-    );
-  }
-  await discardJournal(target.folder, journal);
-  return journal.jobId;
-}
-
-/** The working folders go first, because they hold further links to the application's files. */
-async function discardJournal(folder: string, journal: Journal): Promise<void> {
-  const { paths, brokenPaths } = journal;
-  const path = restoreJournalPath(folder);
-  await using handles = new AsyncDisposableStack();
-  const directories = await openDirectories(paths, handles);
-  // On a full disk this fails, and the removal makes room.
-  await writeRecordAsync(path, { ...journal, isReverted: true }).catch(() => undefined);
-  for (const directory of directories) await removeTree(workingFolder(directory));
-  if (brokenPaths === undefined) await rm(path);
-  else await writeRecordAsync(path, { paths: brokenPaths });
-  await flushDirectory(folder);
-}
-
-/** The working folders hold an undo log that is still needed. */
-export const isInterrupted = (folder: string): boolean =>
-  readJournal(restoreJournalPath(folder)) !== undefined;
-
-/** Returns a warning to append to the result, or nothing. After a failure, the files are unchanged. */
-export async function swapFiles(
-  target: SwapTarget,
-  jobId: string,
-  staged: Staged,
-): Promise<string> {
+/** Returns a warning to append to the result, or nothing. */
+export async function swapFiles(target: SwapTarget, swap: Swap): Promise<string> {
   const { folder, onProgress } = target;
-  const { setId, origin } = staged;
-  const paths = [...staged.sources.keys()];
+  const { staged, origin } = swap;
+  const { jobId, setId, mode } = staged;
+  const sources = new Map(staged.sources);
+  const paths = [...sources.keys()];
   await using handles = new AsyncDisposableStack();
   const working = await openWorking(paths, setId, handles);
-  const { directories, bases } = await taskArguments(target, staged, working, handles);
-  const path = restoreJournalPath(folder);
-  const brokenPaths = existsSync(path)
-    ? (readChecked(path, Broken)?.paths ?? target.trees.map((tree) => tree.path))
-    : undefined;
-  const omitted = brokenPaths?.find(
-    (one) => target.trees.some((tree) => tree.path === one) && !paths.includes(one),
+  const directories = deltaDirectories(
+    target,
+    working,
+    sources,
+    mode === "stage" ? undefined : "overwrite",
   );
-  if (omitted !== undefined)
-    throw new Error(`an interrupted restore has changed ${omitted}: restore it too`);
+  const others = staged.isCopied ? {} : await origin.direct?.openBases(handles);
+  const bases = { ...others, ...basesOfFolders(working) };
   await Promise.all(working.map(requireUnused));
-  const journal: Journal = { format: 2, jobId, setId, paths, brokenPaths };
-  await writeRecordAsync(path, journal);
+  const broken = readBroken(target);
+  let journal: Journal = {
+    ...{
+      format: 2,
+      jobId,
+      setId,
+      paths,
+      brokenPaths: broken?.paths,
+      previousSetId: broken?.previousSetId,
+    },
+    leavesNoSet: areOnlyRemains(target, paths),
+  };
+  await writeJournal(folder, journal);
   if (!target.isStopped()) {
-    await discardJournal(folder, journal);
+    await closeJournal(target, journal);
     throw new Error("the module was started meanwhile: repeat the restore");
   }
   await leaveMountPeriod(folder, working);
-  const task = { kind: "replace", directories, stateDirectory: folder } as const;
+  const task = { directories, bases, stateDirectory: folder };
   const replace = (mounted: Bases) =>
-    target.run({ ...task, bases: { ...bases, ...mounted } }, (bytes, total) =>
+    target.run({ ...task, kind: "replace", bases: { ...bases, ...mounted } }, (bytes, total) =>
       onProgress(
-        total === undefined ? "Checking for late changes" : progressText("Writing", bytes, total),
+        total !== undefined || mode !== "stage"
+          ? progressText("Writing", bytes, total ?? 0)
+          : "Checking for late changes",
       ),
     );
+  const overwrite = async (mounted: Bases): Promise<DeltaResult> => {
+    await writeJournal(folder, journal);
+    await publishPrevious(folder, journal);
+    await target.run({ ...task, kind: "delete" }, () => undefined);
+    return await replace(mounted);
+  };
   try {
-    let result = await replace({});
+    if (mode !== "stage")
+      journal = await prepareDeletion(target, swap, journal, working, directories);
+    let result: DeltaResult;
+    // Nothing is deleted before the source is reachable.
+    if (mode !== "stage") result = await (origin.direct?.withBackup?.(overwrite) ?? overwrite({}));
+    else result = await replace({});
     if (result.needsSource) result = (await origin.direct?.withBackup?.(replace)) ?? result;
     if (result.bases === undefined) throw new Error("the source of the restore is not available");
     await runTool("sync", "-f", ...working.map(({ root }) => root));
     const applied = { ...journal, bases: [...result.bases] };
-    await writeRecordAsync(path, applied);
+    await writeJournal(folder, applied);
     await finish(folder, applied);
-    return unsupportedText(result.unsupported);
+    const omitted = (broken?.paths ?? [])
+      .filter((path) => target.trees.some((tree) => tree.path === path) && !paths.includes(path))
+      .map((path) => knownPath(folder, path).path);
+    const warning = `. Warning: an interrupted restore may have left ${omitted.join(", ")} incomplete`;
+    return unsupportedText(result.unsupported) + (omitted.length > 0 ? warning : "");
   } catch (error) {
     const state = await settleInterrupted(target).then(
       (rolledBack) =>
@@ -196,6 +122,66 @@ export async function swapFiles(
     );
     throw new Error(`${describeError(error)}. ${state}`);
   }
+}
+
+/** An earlier attempt has deleted the previous files of all these directories, or has put them in its set. */
+export function areOnlyRemains(target: RestoreTarget, paths: readonly string[]): boolean {
+  const broken = readBroken(target);
+  return broken?.previousSetId !== undefined && paths.every((path) => broken.paths.includes(path));
+}
+
+/** Lists the files to delete, and the previous files. Returns the journal for the deletion, which has no rollback. */
+async function prepareDeletion(
+  target: RestoreTarget,
+  { staged, archived }: Swap,
+  journal: Journal,
+  working: readonly WorkingDirectory[],
+  directories: readonly DeltaDirectory[],
+): Promise<Journal> {
+  const { folder, run, onProgress } = target;
+  const holds = staged.mode === "archive" && !journal.leavesNoSet;
+  const newSetId = holds ? randomBytes(8).toString("hex") : "";
+  let survey: DeltaResult;
+  if (holds) {
+    try {
+      const origin = await archived?.();
+      if (origin?.direct?.hold === undefined) throw new Error("it is not available");
+      await origin.direct.hold();
+      survey = await withDirectSources(target, origin, working, true, (sources, bases) => {
+        const holdings = working.map(({ path }, index) => ({
+          archive: sources.get(path),
+          base: partBase(newSetId, index),
+          trustsSource: staged.isHeld,
+        }));
+        return run({ kind: "survey", directories, bases, holdings }, (bytes) =>
+          onProgress(progressText("Comparing with the archive", bytes, 0)),
+        );
+      });
+    } catch (error) {
+      throw new Error(
+        `cannot find the present files in the archive: ${describeError(error)}. ${DISCARD}`,
+      );
+    }
+  } else survey = await run({ kind: "survey", directories, bases: {} }, () => undefined);
+  const missing = shortfallOf(
+    await spaceNeeds(folder, working, [], survey.spaceBytes),
+    "growthBytes",
+  );
+  if (missing !== undefined) {
+    const remedy = holds
+      ? `The archive lacks some of the present files. ${DISCARD}`
+      : "Purge set-aside files or enlarge the disk";
+    throw new Error(
+      `${NO_SPACE} for ${missing.paths}: ${bytesText(missing.bytes)} are missing. ${remedy}`,
+    );
+  }
+  return {
+    ...journal,
+    brokenPaths: [...new Set([...journal.paths, ...(journal.brokenPaths ?? [])])],
+    previousSetId: journal.leavesNoSet ? journal.previousSetId : newSetId,
+    previousBases: holds ? [...(survey.bases ?? [])] : undefined,
+    leavesNoSet: true,
+  };
 }
 
 /**
@@ -214,26 +200,4 @@ async function leaveMountPeriod(
   const resolutionMs = ctimes.some((ms) => ms % 1000 === 0) ? 1000 : 20;
   const waitMs = mountPeriodOf(record, currentBoot()).possibleUntilMs + resolutionMs - Date.now();
   if (waitMs > 0) await sleep(Math.min(waitMs, CTIME_WAIT_MS_MAX));
-}
-
-/** Turns the working folders into a set-aside set. Safe to repeat. */
-async function finish(
-  folder: string,
-  { jobId, setId, paths, bases }: Journal & { bases: string[] },
-): Promise<void> {
-  await using handles = new AsyncDisposableStack();
-  const directories = await openDirectories(paths, handles);
-  const parts: string[] = [];
-  for (const [index, directory] of directories.entries()) {
-    const part = join(directory.hidden, partName(setId, index));
-    if (!(await exists(part))) await rename(workingFolder(directory), part);
-    await flushDirectory(directory.hidden);
-    await preferStore(folder, directory.path);
-    parts.push(await openRestoreFolder(part, handles));
-  }
-  await runTool("rm", "-rf", ...parts.flatMap((part) => TEMPORARY.map((name) => join(part, name))));
-  await registerSet(folder, { id: setId, jobId, paths, bases });
-  await recordFinished(folder, jobId, setId);
-  await rm(restoreJournalPath(folder), { force: true });
-  await flushDirectory(folder);
 }

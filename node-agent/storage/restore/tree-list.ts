@@ -2,7 +2,6 @@
 import { closeSync, openSync, readSync, writeFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import type { Position } from "../archive/replay.ts";
-import { isWithin } from "../fuse/mount-table.ts";
 import type { FileId } from "../operation.ts";
 import type { TreeEntry } from "../tree/entries.ts";
 import type { InodeId } from "../undo/inodes.ts";
@@ -33,7 +32,11 @@ export type Content = {
   readonly logs?: readonly (readonly [base: string, inode: InodeId])[];
 };
 
-export type Entry = TreeEntry & { readonly content?: Content | undefined };
+export type Entry = TreeEntry & {
+  readonly content?: Content | undefined;
+  /** A directory of which the list has only some entries. A restore leaves it and its others alone. */
+  readonly isPartial?: boolean | undefined;
+};
 export type FileEntry = Entry & { readonly content: Content };
 
 export const logBase = (log: string): string => `log:${log}`;
@@ -44,9 +47,6 @@ export const basesOf = ({ base, spans = [], logs = [] }: Content): string[] => [
   ...spans.map(({ log }) => logBase(log)),
   ...logs.map(([other]) => other),
 ];
-
-/** One absolute path is the other, or a folder above it. */
-export const areNested = (a: string, b: string): boolean => isWithin(a, b) || isWithin(b, a);
 
 /** The file is a sequence of gzipped JSON arrays, each after its 32-bit length. */
 export class ListWriter<T> implements Disposable {

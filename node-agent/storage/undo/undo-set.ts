@@ -61,8 +61,11 @@ export class UndoSet {
   }
 
   /** For a restore: a durable set whose errors prevent the change, and never end the set. */
-  static openRequired(open: (own: (fd: number) => number) => SharedUndoLog[]): UndoSet {
-    return new UndoSet({ ...UndoSet.open(null, open).shared, isRequired: true });
+  static openRequired(
+    open: (own: (fd: number) => number) => SharedUndoLog[],
+    usesReserve = false,
+  ): UndoSet {
+    return new UndoSet({ ...UndoSet.open(null, open).shared, isRequired: true, usesReserve });
   }
 
   /** Null if every other thread has released it. */
@@ -115,7 +118,7 @@ export class UndoSet {
 
   /** Throws, after freeing the logs' space, if the disk cannot spare `bytes`. */
   requireRoom(log: UndoLog, bytes: number): void {
-    if (spareBytes(log.files.blocksFd) >= bytes) return;
+    if (this.shared.usesReserve || spareBytes(log.files.blocksFd) >= bytes) return;
     if (this.shared.isRequired) throw new Error(NO_ROOM);
     this.fail(NO_ROOM);
     this.free();

@@ -10,7 +10,7 @@ import * as z from "zod/mini";
 import type { Logs } from "#model/backup/archive-logs.ts";
 import { assert } from "#model/shared/assert.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
-import { utcText } from "#model/shared/utc-text.ts";
+import { exactUtcText } from "#model/shared/utc-text.ts";
 import { IN_BACKGROUND } from "../../platform/helper-priority.ts";
 import { SegmentReader, segmentPath, type Trailer } from "../../storage/archive/segment.ts";
 import type { FurtherChanges, Progress } from "../../storage/restore/origin.ts";
@@ -39,9 +39,11 @@ function pathTo(logs: Logs<StoredLog>, backup: StoredBackup, atMs: number): Stor
   const path = logs.pathTo(backup.log, atMs);
   if (path !== null) return path;
   const window = logs.windowOf(backup.log);
-  const covered = window ? `only ${utcText(window.fromMs)} to ${utcText(window.toMs)}` : "nothing";
+  const covered = window
+    ? `only ${exactUtcText(window.fromMs)} to ${exactUtcText(window.toMs)}`
+    : "nothing";
   throw new Error(
-    `${utcText(atMs)} is not restorable: from backup ${backup.id}, the archive covers ${covered}`,
+    `${exactUtcText(atMs)} is not restorable: from backup ${backup.id}, the archive covers ${covered}`,
   );
 }
 
@@ -112,7 +114,7 @@ async function download(
     }
     doneBytes += selection.bytes;
   }
-  if (reachedMs < atMs) throw new Error(`the archive ends early, at ${utcText(reachedMs)}`);
+  if (reachedMs < atMs) throw new Error(`the archive ends early, at ${exactUtcText(reachedMs)}`);
   await writeFile(join(folder, PLAN), JSON.stringify(plan));
 }
 
@@ -167,7 +169,7 @@ export async function archivedChanges(
     return firstTrailer(repository, first);
   });
   return {
-    name: `The data of ${utcText(atMs)} (backup ${backup.id} and the archive)`,
+    name: `The data of ${exactUtcText(atMs)} (backup ${backup.id} and the archive)`,
     paths: directories,
     untilMs: atMs,
     logs: pathTo(logs, backup, atMs).map(({ id, segments }) => ({ id, segments })),

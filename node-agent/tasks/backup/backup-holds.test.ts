@@ -1,7 +1,9 @@
 /** The set of a restore in place needs its backup, which therefore must not expire. */
+
 import { describe, expect, test, vi } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
+import type { Origin } from "../../storage/restore/origin.ts";
 import { addHold } from "./backup-holds.ts";
 import { BackupRepository } from "./backup-repository.ts";
 import { backupOrigin } from "./restore-origins.ts";
@@ -9,6 +11,11 @@ import { BackupRig } from "./testing/backup-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
 const REFUSAL = "echo 'Fatal: permission denied' >&2; exit 1";
+
+const tooLargeToCopy = (origin: Origin): Origin => ({
+  ...origin,
+  paths: origin.paths.map((one) => ({ ...one, bytes: 2 ** 50 })),
+});
 
 async function createApp() {
   const backups = await BackupRig.create();
@@ -18,15 +25,12 @@ async function createApp() {
   const repository = backups.read();
   rig.repository = repository;
   const job = rig.fromBackup(id);
-  const withoutRoom = async () => ({
-    ...(await job.origin()),
-    sizes: new Map([[backups.path, 2 ** 50]]),
-  });
+  const withoutRoom = async () => tooLargeToCopy(await job.origin());
   return { backups, rig, repository, id, job, withoutRoom };
 }
 
 test("a hold that is added during a backup keeps its backup from expiring", async () => {
-  const rig = await BackupRig.create({ keep: "1" });
+  const rig = await BackupRig.create({ keep: "1,1s" });
   const held = await rig.backUp();
   using _ = vi
     .spyOn(BackupRepository.prototype, "complete")
@@ -61,9 +65,8 @@ describe.runIf(canMount)("sets that depend on a backup (needs root and FUSE)", E
   test("a backup that no hold protects is copied, or else leaves a warning and a set at risk", async () => {
     const { backups, rig, repository, id } = await createApp();
     const backup = await repository.find(id);
-    const origin = () => backupOrigin({ repository, folder: rig.folder }, { backup }, rig.paths);
-    const sizes = new Map([[backups.path, 2 ** 50]]);
-    const direct = rig.job(async () => ({ ...(await origin()), sizes }));
+    const origin = () => backupOrigin({ repository, folder: rig.folder }, { backup });
+    const direct = rig.job(async () => tooLargeToCopy(await origin()));
     expect(await rig.stage(direct)).toContain(`only while backup ${id} exists`);
     await rig.swap(direct);
     expect(await rig.restores.isSetAtRisk(direct)).toBe(true);

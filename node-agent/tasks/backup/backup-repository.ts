@@ -3,11 +3,13 @@
  * files, and then the module archive. restic saves a snapshot even after read errors, and an
  * append-only repository cannot delete it, so only the second snapshot makes the first one count.
  */
+
 import { mkdtempDisposable, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import * as z from "zod/mini";
 import { Logs } from "#model/backup/archive-logs.ts";
+import type { Retained } from "#model/backup/retention.ts";
 import { newestFirst, type OnTimeline, type Stamp } from "#model/backup/timeline.ts";
 import type { Backup } from "#model/contract/jobs/backups.ts";
 import { utcText } from "#model/shared/utc-text.ts";
@@ -16,6 +18,7 @@ import { isWithin } from "../../storage/fuse/mount-table.ts";
 import { runAttributeTask, unsupportedText } from "../../storage/restore/restore-disk.ts";
 import type { Corrections } from "../../storage/restore/source-tree.ts";
 import { type Hold, holdsIn } from "./backup-holds.ts";
+import { type BackupPath, pathsOf, pathTags } from "./backup-paths.ts";
 import type { Restic } from "./restic.ts";
 import { hasCause, RepositoryLost, ResticError } from "./restic-error.ts";
 import { largeSparseFiles, restoreSparseFile, type SparseFile } from "./sparse-files.ts";
@@ -24,6 +27,7 @@ import { type StoredLog, storedLogs } from "./stored-logs.ts";
 const ARCHIVE = "module.safe";
 /** The supplement lists file attributes that restic restores inexactly (supplement.ts). */
 const SUPPLEMENT = "attributes.jsonl.gz";
+const EXTRA = "extra";
 const LOST_REMEDY = "Mount or restore the original repository, or enable backups to another URL";
 /** Older restic versions report only this many characters of a new snapshot's id. */
 const ID_LENGTH = 8;
@@ -55,12 +59,14 @@ const Message = z.partial(
 type Message = z.infer<typeof Message>;
 
 /** `log`: the archive's log that starts from these files, which are then a base. */
-export type SavedFiles = Backup & Stamp & { readonly log?: string | undefined };
+export type SavedFiles = Backup &
+  Stamp &
+  Pick<Retained, "isExtra"> & { readonly log?: string | undefined };
 export type StoredBackup = SavedFiles &
   OnTimeline & {
     readonly filesId: string;
     readonly completionId: string;
-    readonly directoryCount: number;
+    readonly paths: readonly BackupPath[];
     readonly hasSupplement: boolean;
   };
 export type Catalogue = {
@@ -75,7 +81,12 @@ export type Catalogue = {
   readonly warning: string | null;
 };
 type Supplement = { content?: Buffer; sparse: readonly SparseFile[]; warning?: string };
-export type BackupNode = { readonly nodeId: string; readonly bootId: string };
+export type BackupNode = {
+  readonly nodeId: string;
+  readonly bootId: string;
+  /** The folder below which it stores single files. */
+  readonly stores?: string | undefined;
+};
 
 /** What the node expects of a repository that it has used before. */
 export type RepositoryGuard = {
@@ -252,7 +263,8 @@ export class BackupRepository {
         completionId: completion.id,
         hasSupplement: completion.paths.some((path) => path.endsWith(SUPPLEMENT)),
         damagedIds: tagsOf(completion, "damaged"),
-        directoryCount: files.paths.length,
+        paths: pathsOf(files, this.#node.stores),
+        isExtra: completion.tags.includes(EXTRA) || undefined,
         log: tagOf(completion, "log"),
       });
     }
@@ -290,15 +302,16 @@ export class BackupRepository {
     parents: readonly StoredBackup[],
     onProgress: (bytes: number) => void,
   ): Promise<SavedFiles> {
-    const { nodeId, bootId } = this.#node;
+    const { nodeId, bootId, stores } = this.#node;
+    const paths = mounted.directories.map(({ path }) => path);
     const parent = parents.find(
       (one) => one.takenOn === nodeId && one.bootId === bootId && !one.isDamaged,
     );
     const args = [
-      ...this.#backupArgs(stamp, "files"),
+      ...this.#backupArgs(stamp, "files", ...pathTags(paths, stores)),
       ...(parent === undefined ? ["--force"] : ["--parent", parent.filesId]),
       "--",
-      ...mounted.directories.map(({ path }) => path.slice(1)),
+      ...paths.map((path) => path.slice(1)),
     ];
     let summary: Message = {};
     await this.restic.run(args, {
@@ -313,7 +326,7 @@ export class BackupRepository {
     await runAttributeTask({
       kind: "list",
       root: mounted.root,
-      directories: mounted.directories.map(({ path }) => path),
+      directories: paths,
       supplement: join(await this.#completionFolder(), SUPPLEMENT),
     });
     return {
@@ -340,6 +353,7 @@ export class BackupRepository {
       `bytes=${bytes}`,
       `added=${addedBytes}`,
       ...(log === undefined ? [] : [`log=${log}`]),
+      ...(saved.isExtra ? [EXTRA] : []),
       ...damagedIds.slice(0, MARKED_DAMAGED_MAX).map((damaged) => `damaged=${damaged}`),
     );
     // Backdated, so that restic's `latest` selects the snapshot of the files.

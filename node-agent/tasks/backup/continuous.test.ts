@@ -98,7 +98,7 @@ describe.skipIf(!canMount)("continuous backups", { timeout: 400_000 }, () => {
 
   describe("under faults", EXTRA, () => {
     test("a spool without room causes ever rarer bases, which expire no window", async () => {
-      const rig = await ArchiveRig.create("2", 2 * MIB);
+      const rig = await ArchiveRig.create("2,1s", 2 * MIB);
       const early = await write(rig, "file");
       await rig.archiveUpTo(early.atMs);
       fs.writeFileSync(`${spoolOf(rig)}/filler`, Buffer.alloc(3 * MIB));
@@ -240,7 +240,7 @@ describe.skipIf(!canMount)("continuous backups", { timeout: 400_000 }, () => {
     });
 
     test("uploads continue after an agent restart, and old snapshots and logs expire", async () => {
-      const rig = await ArchiveRig.create("1");
+      const rig = await ArchiveRig.create("1,1s");
       const oldest = await write(rig, "first", MIB);
       await rig.archiveUpTo(oldest.atMs);
       rig.agents.a = rig.newAgent("a");

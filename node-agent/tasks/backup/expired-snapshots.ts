@@ -19,7 +19,7 @@ export function expiredSnapshots(
 ): string[] {
   const failed = new Set(incomplete.filter(({ atMs }) => unfinished.includes(atMs)));
   const all = newestFirst<
-    Stamp & Pick<SavedFiles, "isDamaged" | "log"> & { readonly ids: string[] }
+    Stamp & Pick<SavedFiles, "isDamaged" | "isExtra" | "log"> & { readonly ids: string[] }
   >([
     ...(saved === null ? [] : [{ ...saved, ids: [] }]),
     ...backups.map((one) => ({ ...one, ids: [one.completionId, one.filesId] })),

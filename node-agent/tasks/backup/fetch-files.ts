@@ -1,7 +1,9 @@
 /** Restores a backup to a directory, without changing the application's data. */
 import { lstat, mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
+import { areNested } from "#model/backup/match-paths.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
+import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
 import { isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import { runInChild } from "../../storage/restore/delta-process.ts";
 import type { FurtherChanges, Progress } from "../../storage/restore/origin.ts";
@@ -18,8 +20,8 @@ import {
   withCopyProgress,
 } from "../../storage/restore/restore-disk.ts";
 import { NEEDS_COPY } from "../../storage/restore/source-tree.ts";
-import { areNested } from "../../storage/restore/tree-list.ts";
 import { PARTIAL } from "../../storage/tree/copy.ts";
+import type { BackupPath } from "./backup-paths.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { backupOrigin } from "./restore-origins.ts";
 import { nameOf, type RestoreSource } from "./restore-source.ts";
@@ -53,63 +55,132 @@ export function requireOutside(path: string, directories: readonly string[]): vo
     throw new Error(`${path} is in the replicated directory ${inside}: use another path`);
 }
 
+type FetchOptions = {
+  readonly path?: string | undefined;
+  readonly onProgress?: Progress;
+  /** The module's folder in the state directory. With it, one path of an archive needs no copy of the base. */
+  readonly folder?: string;
+  /** Only checks the source, the destination and the space. */
+  readonly isCheck?: boolean | undefined;
+};
+
+/** Undefined if the backup lacks the path. */
+async function bytesToCopy(
+  repository: BackupRepository,
+  { backup, changes }: RestoreSource,
+  only: string | undefined,
+): Promise<number | undefined> {
+  if (only !== undefined && !backup.paths.some(({ storedAt }) => areNested(storedAt, only)))
+    return undefined;
+  // Further changes can move any file to that path, so a copy needs all of the base.
+  if (only === undefined || changes !== undefined) return await repository.size(backup);
+  return (await repository.describe(backup, [only])).sizes.get(only);
+}
+
+/** Fills the empty folder `files`. Returns a warning to append, or nothing. */
+async function fetchInto(
+  repository: BackupRepository,
+  source: RestoreSource,
+  files: string,
+  { path: only, onProgress = () => undefined, folder }: FetchOptions,
+  requireRoom: () => Promise<number>,
+): Promise<string> {
+  const { backup, changes } = source;
+  const copy = async (): Promise<string> => {
+    const text = await withCopyProgress(files, await requireRoom(), onProgress, () =>
+      repository.restore(backup, files, changes === undefined ? only : undefined),
+    );
+    await applyChanges(changes, join(files, "../changes"), files, onProgress);
+    return text;
+  };
+  if (!only || changes === undefined || folder === undefined) return await copy();
+  const work = join(files, "../work");
+  const origin = await backupOrigin({ repository, folder }, source);
+  const runner = { run: runInChild, onProgress };
+  const text = await extractPath(runner, origin, { path: only, to: files, work }).catch(
+    (error: Error) => (error.message === NEEDS_COPY ? null : Promise.reject(error)),
+  );
+  await removeTree(work);
+  return text ?? (await copy());
+}
+
+/** Puts a single file at its own path. Its parents are private, because they may be what protects it. */
+async function copySingleFile(
+  { path, storedAt }: BackupPath,
+  from: string,
+  files: string,
+): Promise<void> {
+  const stored = join(from, storedAt, basename(path));
+  if (!(await exists(stored))) return;
+  let parent = files;
+  for (const name of dirname(path).split("/")) {
+    parent = join(parent, name);
+    if (!(await exists(parent))) await mkdir(parent, 0o700);
+    if (!(await lstat(parent)).isDirectory())
+      throw new Error(`a parent of ${path} is no directory`);
+  }
+  await runTool("cp", "-aT", "--", stored, join(files, path));
+}
+
+async function requireEmpty(folder: string, path: string): Promise<void> {
+  if ((await readdir(folder)).some((name) => name !== PARTIAL && name !== "lost+found"))
+    throw new Error(`${path} is not empty: use a new directory`);
+}
+
 /** The files get their final names only when all of them are on the disk. */
 export async function restoreToDirectory(
   repository: BackupRepository,
   source: RestoreSource,
   destination: string,
   nodeId: string,
-  options: {
-    readonly path?: string | undefined;
-    readonly onProgress?: Progress;
-    /** The module's folder in the state directory. With it, one path of an archive needs no copy of the base. */
-    readonly folder?: string;
-  } = {},
+  options: FetchOptions = {},
 ): Promise<string> {
-  const { backup, changes } = source;
-  const { onProgress = () => undefined, folder } = options;
   const only = options.path && resolve(options.path);
-  // Further changes can move any file to that path, so a copy needs all of the base.
-  const included = changes === undefined ? only : undefined;
-  const bytes =
-    included === undefined
-      ? await repository.size(backup)
-      : (await repository.describe(backup, [included])).sizes.get(included);
-  if (bytes === undefined || (only && changes?.paths.every((one) => !areNested(one, only))))
-    throw new Error(`${only} ${NOT_FOUND}`);
+  const singleFiles = source.backup.paths.filter(
+    ({ path, kind }) => kind === "store" && isWithin(path, only ?? "/"),
+  );
+  const bytes = await bytesToCopy(repository, source, only);
+  if (bytes === undefined && singleFiles.length === 0) throw new Error(`${only} ${NOT_FOUND}`);
   const path = resolved(destination);
+  const requireRoom = async (root: string): Promise<number> => {
+    await requireSpace([{ path, root }], new Map([[path, bytes ?? 0]]));
+    return bytes ?? 0;
+  };
+  const verb = options.isCheck ? "can be" : "is";
+  const result =
+    only === undefined
+      ? `${nameOf(source)} ${verb} restored below ${destination} on ${nodeId}`
+      : `${nameOf(source)}: ${only} ${verb} restored as ${join(destination, only)} on ${nodeId}`;
   await using handles = new AsyncDisposableStack();
+  if (options.isCheck) {
+    let existing = destination;
+    while (!(await exists(existing))) existing = dirname(existing);
+    const root = pathOf(handles.use(await openSafely(existing, DIRECTORY)));
+    if (existing === destination) await requireEmpty(root, path);
+    if (only === undefined || source.changes === undefined) await requireRoom(root);
+    return result;
+  }
   // The application's user may own the destination, so it is used only through a descriptor.
   const to = pathOf(handles.use(await openDestination(destination)));
-  if ((await readdir(to)).some((name) => name !== PARTIAL && name !== "lost+found")) {
-    throw new Error(`${path} is not empty: use a new directory`);
-  }
+  await requireEmpty(to, path);
   const partial = join(to, PARTIAL);
   await removeTree(partial);
   // The descriptor's own path is a symlink, which restic would try to replace.
   const files = join(await makeRestoreFolder(partial, handles), "files");
-  await mkdir(files);
-  const copy = async (): Promise<string> => {
-    await requireSpace([{ path, root: to }], new Map([[path, bytes]]));
-    const text = await withCopyProgress(to, bytes, onProgress, () =>
-      repository.restore(backup, files, included),
+  const fetch = async (into: string, part: string | undefined): Promise<string> => {
+    await mkdir(into);
+    return await fetchInto(repository, source, into, { ...options, path: part }, () =>
+      requireRoom(to),
     );
-    await applyChanges(changes, join(files, "../changes"), files, onProgress);
-    return text;
-  };
-  const extract = async (): Promise<string> => {
-    if (!only || changes === undefined || folder === undefined) return await copy();
-    const work = join(files, "../work");
-    const origin = await backupOrigin({ repository, folder }, source, changes.paths);
-    const runner = { run: runInChild, onProgress };
-    const text = await extractPath(runner, origin, { path: only, to: files, work }).catch(
-      (error: Error) => (error.message === NEEDS_COPY ? null : Promise.reject(error)),
-    );
-    await removeTree(work);
-    return text ?? (await copy());
   };
   const restore = async (): Promise<string> => {
-    const text = await extract();
+    const text = bytes === undefined ? await mkdir(files).then(() => "") : await fetch(files, only);
+    for (const one of singleFiles) {
+      const from = only === undefined ? files : join(files, "../store");
+      if (from !== files) await fetch(from, one.storedAt);
+      await copySingleFile(one, from, files);
+      if (from !== files) await removeTree(from);
+    }
     if (only !== undefined) await keepOnly(files, only);
     return text;
   };
@@ -122,9 +193,7 @@ export async function restoreToDirectory(
   await rmdir(files);
   await rmdir(partial);
   await runTool("sync", to);
-  if (only !== undefined)
-    return `${nameOf(source)}: ${only} is restored as ${join(destination, only)} on ${nodeId}${warning}`;
-  return `${nameOf(source)} is restored below ${destination} on ${nodeId}${warning}`;
+  return result + warning;
 }
 
 /** Removes all but `path`, which may have come into being only through further changes. */

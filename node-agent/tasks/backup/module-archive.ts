@@ -1,5 +1,7 @@
 /** One module's continuous backup on this node: uploads its logs, and decides when it needs a base. */
+
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { isReplayTooLong, Logs } from "#model/backup/archive-logs.ts";
 import type { BackupSettings } from "#model/contract/jobs/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
@@ -17,6 +19,8 @@ const SPOOL_BYTES_MAX = 4 * 1024 ** 3;
 /** After a switchover, the previous primary gets this long to upload the end of its log. */
 const HANDOVER_MS = 30_000;
 const RETRY_MS = 5_000;
+const UPLOAD_WAIT_MS_MAX = 120_000;
+const POLL_MS = 250;
 const BASE_PAUSE_MS_MAX = 60_000;
 const HOUR_MS = 3_600_000;
 /** On an append-only target, this many make each listing slow. */
@@ -137,6 +141,14 @@ export class ModuleArchive {
     }
   }
 
+  /** Waits a while for the timer to upload the spool. */
+  async uploaded(): Promise<void> {
+    for (let waitedMs = 0; waitedMs < UPLOAD_WAIT_MS_MAX; waitedMs += POLL_MS) {
+      if ((await this.#spool.pending()).length === 0) return;
+      await sleep(POLL_MS);
+    }
+  }
+
   isDue(settings: BackupSettings): boolean {
     const { source, backups } = this.#options;
     if (this.#shouldFreeSpace(settings)) return true;
@@ -164,7 +176,7 @@ export class ModuleArchive {
         const isRepeated = this.#nowMs - atMs < 2 * HOUR_MS;
         if (this.#gapReason !== null)
           this.#gapBases = { count: isRepeated ? count + 1 : 1, atMs: this.#nowMs };
-        await backups.backUp(settings, () => undefined);
+        await backups.backUp(settings, () => undefined, true);
       } else await backups.compactArchive(settings);
     } finally {
       this.#listing = null;
@@ -256,9 +268,14 @@ export class ModuleArchive {
     return this.#gapReason && `the archive has a gap until the next base: ${this.#gapReason}`;
   }
 
-  #backlogText({ isAppendOnly, moduleId }: BackupSettings): string | null {
+  #backlogText({ isAppendOnly, moduleId, archiveEveryMs = 0 }: BackupSettings): string | null {
     if (!isAppendOnly || (this.#listing?.superseded ?? 0) < SUPERSEDED_ALERT) return null;
-    return `over ${SUPERSEDED_ALERT} superseded uploads make restores slow: on a trusted machine, run restic forget --tag mirrorfarm-archive=${moduleId} --keep-last 1 --prune`;
+    // With any rule but an age, the snapshots of a compromised node could displace the real ones.
+    const days = Math.max(
+      2,
+      Math.floor((0.9 * SUPERSEDED_ALERT * archiveEveryMs) / (24 * HOUR_MS)),
+    );
+    return `over ${SUPERSEDED_ALERT} uploads make restores slow: raise --archive-every, or keep only ${days} days of the archive by running on a trusted machine: restic forget --tag mirrorfarm-archive=${moduleId} --group-by '' --keep-within ${days}d --prune`;
   }
 
   /** A primary renews its report, so that it replaces the last error of the other node. */

@@ -65,7 +65,7 @@ for (const files of [DATA_PACK, "repo/data/*/*", "repo/index/*", "repo/snapshots
       `with ${fault} files in ${files}, the next backup is intact, reports the damage and deletes nothing`,
       extraUnless(files === DATA_PACK && fault === "corrupt"),
       async () => {
-        const rig = await BackupRig.create({ keep: "1" });
+        const rig = await BackupRig.create({ keep: "1,1s" });
         await rig.backUp();
         damage(rig, fault, files);
         const snapshots = rig.shell("find repo/snapshots").split("\n");
@@ -229,7 +229,7 @@ describe("rarer faults", EXTRA, () => {
     for (let count = 0; count < 5; count += 1) ids.unshift(await rig.backUp());
     const file = `repo/snapshots/${ids.pop()}*`;
     damage(rig, "corrupt", file);
-    rig.settings.keep = "1";
+    rig.settings.keep = "1,1s";
     ids.unshift(await rig.backUp());
     ids.unshift(await rig.backUp());
     expect([rig.status.state, ...(await rig.ids())]).toEqual(["failed", ...ids]);
@@ -306,7 +306,7 @@ describe("rarer faults", EXTRA, () => {
   });
 
   test("backups of release 0.3.0 are ordered, restored and expired", async () => {
-    const rig = await BackupRig.create({ keep: "3" });
+    const rig = await BackupRig.create({ keep: "3,1s" });
     const backUpAsOldRelease = (atMs: number): string =>
       rig.shell(`cd view; tags=mirrorfarm=app,at=${atMs}
         restic backup -q --host node2 --tag $tags,complete --stdin --stdin-filename module.safe <../archive

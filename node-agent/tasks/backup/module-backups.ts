@@ -1,8 +1,10 @@
 /** One module's backups on this node: takes, checks and expires them. */
+
 import { readFile } from "node:fs/promises";
 import { isBackupDue } from "#model/backup/backup-status.ts";
 import { checkRotation } from "#model/backup/check-rotation.ts";
 import { isDirectoryUrl } from "#model/backup/repository-url.ts";
+import { isExtraBase } from "#model/backup/retention.ts";
 import {
   ageAtMostMs,
   CLOCK_TOLERANCE_MS,
@@ -52,6 +54,7 @@ type Task = {
   readonly repository: BackupRepository;
   readonly catalogue: Catalogue;
   readonly health: RepositoryHealth;
+  readonly isUnplanned?: boolean;
 };
 
 type PeriodicTask = "prune" | "measure" | "readContent" | "clearCache" | "repair";
@@ -155,9 +158,16 @@ export class ModuleBackups {
     });
   }
 
-  backUp(settings: BackupSettings, onProgress: (text: string) => void): Promise<string> {
+  /** `isUnplanned`: neither the schedule nor an operator has asked for it. */
+  backUp(
+    settings: BackupSettings,
+    onProgress: (text: string) => void,
+    isUnplanned = false,
+  ): Promise<string> {
     this.#lastRuns.delete("clearCache");
-    return this.#runRecordingFailure(settings, (task) => this.#backUp(task, onProgress));
+    return this.#runRecordingFailure(settings, (task) =>
+      this.#backUp({ ...task, isUnplanned }, onProgress),
+    );
   }
 
   verify(settings: BackupSettings): Promise<string> {
@@ -298,7 +308,10 @@ export class ModuleBackups {
       onProgress("Checking the repository");
       return files;
     };
-    const saved = await health.saveRestorable(save, () => this.#nextCheckScope(task));
+    const stored = await health.saveRestorable(save, () => this.#nextCheckScope(task));
+    const isExtra =
+      task.isUnplanned && isExtraBase(catalogue.backups, stored.positionMs ?? 0, settings.everyMs);
+    const saved = { ...stored, isExtra };
     this.#unfinishedAtMs = this.#unfinishedAtMs.filter((atMs) => atMs !== saved.atMs);
     await repository.complete(saved, archive, health.damagedIds);
     return saved;

@@ -1,5 +1,5 @@
 import { execSync, spawn } from "node:child_process";
-import { mkdtempSync, promises, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, promises, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { extraUnless } from "#model/testing/length.ts";
@@ -9,7 +9,7 @@ import { readRollbackState, writeRollbackState } from "../../storage/change-log/
 import { digestAt } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import { runInChild } from "../../storage/restore/delta-process.ts";
-import { isInterrupted } from "../../storage/restore/swap-files.ts";
+import { isInterrupted } from "../../storage/restore/restore-journal.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
 const PREVIOUS = ["./a:old", "./gone:old", "./same:same", "./sub/b:old"];
@@ -140,27 +140,62 @@ test("a swap that release 0.3.0 left unfinished blocks the start until a restore
 
 test.each([
   ["a bad checksum", (path: string) => writeFileSync(path, "x", { flag: "r+" })],
-  ["a read error", (path: string) => execSync(`rm ${path}; mkdir ${path}`)],
+  ["a read error", (path: string) => execSync(`rm ${path}; ln -s ${path} ${path}`)],
   ["a later format", (path: string) => writeRecord(path, { format: 3, paths: [] })],
-])("a journal with %s fails the next restore, and keeps its undo log", async (_problem, spoil) => {
-  const { base, rig, files } = createApp();
+])(
+  "after a journal with %s, the next restore still keeps the previous files",
+  async (_problem, spoil) => {
+    const { base, rig, files } = createApp();
+    const first = rig.fromDirectory(`${base}/base`);
+    await rig.stage(first);
+    {
+      using _ = crashAt(rig, 11);
+      await expect(rig.swap(first)).rejects.toThrow("crashed");
+    }
+    spoil(`${rig.folder}/restore-incomplete`);
+    const set = await rig.restore(rig.fromDirectory(`${base}/base`));
+    await rig.check();
+    expect(files("app")).toEqual([...RESTORED, LOCAL]);
+    expect(files(await rig.copySet(set))).toEqual(PREVIOUS);
+  },
+);
+
+test("a rollback that keeps failing blocks a restore until --discard, which keeps the removed files", async () => {
+  const { base, rig, files, shell } = createApp();
   const first = rig.fromDirectory(`${base}/base`);
   await rig.stage(first);
   {
     using _ = crashAt(rig, 11);
     await expect(rig.swap(first)).rejects.toThrow("crashed");
   }
-  const path = `${rig.folder}/restore-incomplete`;
-  const intact = readFileSync(path);
-  spoil(path);
-  await expect(rig.stage(rig.fromDirectory(`${base}/base`))).rejects.toThrow(
-    "cannot read the journal",
-  );
-  rmSync(path, { recursive: true });
-  writeFileSync(path, intact);
-  await rig.restore(rig.undo(first));
-  expect(files("app")).toEqual([...PREVIOUS, LOCAL]);
+  shell("rm app/.mirrorfarm-aside/restore/blocks");
+  const job = rig.fromDirectory(`${base}/base`);
+  await expect(rig.stage(job)).rejects.toThrow("add --discard");
+  await rig.restore({ ...job, discard: true });
+  await rig.check();
+  expect(files("app")).toEqual([...RESTORED, LOCAL]);
+  expect(shell("cat app/.mirrorfarm-aside/restore-failed-*/kept/*")).toContain("old");
 });
+
+test.each([false, true])(
+  "a node whose peer serves ends its restore, and marks a copy without a rollback as incomplete: %s",
+  async (isUndoLost) => {
+    const { base, rig, files, shell } = createApp();
+    const job = rig.fromDirectory(`${base}/base`);
+    await rig.stage(job);
+    {
+      using _ = crashAt(rig, 11);
+      await expect(rig.swap(job)).rejects.toThrow("crashed");
+    }
+    if (isUndoLost) shell("rm app/.mirrorfarm-aside/restore/blocks");
+    await rig.restores.findUnfinished(true);
+    expect(rig.restores.problem?.remedy).not.toContain("repeat");
+    await rig.restores.giveWay(rig.target);
+    await rig.check();
+    expect(incompleteMarker(rig.folder).isSet()).toBe(isUndoLost);
+    expect(files("app").join() === [...PREVIOUS, LOCAL].join()).toBe(!isUndoLost);
+  },
+);
 
 test("an emptied journal lets a restore proceed", async () => {
   const { base, rig, files } = createApp();

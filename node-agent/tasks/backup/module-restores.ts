@@ -1,4 +1,5 @@
 /** One module's restores in place on this node, and the sets of previous files that they leave. */
+
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
@@ -9,6 +10,14 @@ import type { Bases } from "../../storage/restore/delta-source.ts";
 import type { Origin } from "../../storage/restore/origin.ts";
 import { exists } from "../../storage/restore/restore-disk.ts";
 import {
+  abandonInterrupted,
+  finishedJob,
+  isInterrupted,
+  recordFinished,
+  revertibleJob,
+  settleInterrupted,
+} from "../../storage/restore/restore-journal.ts";
+import {
   backupIdsOf,
   needsSource,
   openBases,
@@ -16,18 +25,14 @@ import {
   restoreSets,
 } from "../../storage/restore/restore-sets.ts";
 import {
-  type RestoreTarget,
+  discardStaged,
+  readStaged,
   type Staged,
+  type StageOptions,
   stageRestore,
 } from "../../storage/restore/stage-restore.ts";
-import {
-  finishedSet,
-  isInterrupted,
-  recordFinished,
-  type SwapTarget,
-  settleInterrupted,
-  swapFiles,
-} from "../../storage/restore/swap-files.ts";
+import { areOnlyRemains, type SwapTarget, swapFiles } from "../../storage/restore/swap-files.ts";
+import { coveredPaths, type RestoreTarget } from "../../storage/restore/working-folders.ts";
 import type { CopyCounts } from "../../storage/tree/copy.ts";
 import { addHold } from "./backup-holds.ts";
 import type { BackupRepository } from "./backup-repository.ts";
@@ -46,8 +51,32 @@ export type RestoreJob = {
   readonly repository: BackupRepository | null;
   /** Undefined if the repository's backups cannot be held. */
   readonly hold?: HoldBackup | undefined;
+  /** The operator gives up the present files if they are in the way. */
+  readonly discard?: boolean | undefined;
   origin(): Promise<Origin>;
+  /** The archive's latest time. Undefined unless the archive keeps up with the module. */
+  readonly archived?: (() => Promise<Origin>) | undefined;
 };
+
+type Pending = {
+  readonly staged: Staged;
+  readonly origin: Origin;
+  readonly target: RestoreTarget;
+  readonly expiry?: NodeJS.Timeout;
+};
+
+const discardPending = ({ staged, target }: Pending): Promise<void> =>
+  discardStaged(
+    target,
+    staged.sources.map(([path]) => path),
+    staged,
+  );
+
+function stageOptions(target: RestoreTarget, origin: Origin, job: RestoreJob): StageOptions {
+  const areRemains = areOnlyRemains(target, coveredPaths(target, origin));
+  const fallback = job.discard || areRemains ? "discard" : job.archived && "archive";
+  return { jobId: job.jobId, fallback };
+}
 
 type Options = {
   readonly moduleId: string;
@@ -64,11 +93,11 @@ export class ModuleRestores implements RestoreSets {
   /** Set while a restore that is not running has left the directories half replaced. */
   problem: NodeProblem | undefined;
   readonly #options: Options;
-  #staged: (Staged & { readonly jobId: string; readonly expiry: NodeJS.Timeout }) | null = null;
+  #staged: Pending | null = null;
   #watchingUntilMs = 0;
-  #heldId: string | undefined;
-  /** The last set whose source is known to be held. */
-  #heldSetId: string | undefined;
+  #heldIds: readonly string[] = [];
+  /** The last job whose set is known to have a held source. */
+  #heldJobId: string | undefined;
 
   constructor(options: Options) {
     this.#options = options;
@@ -79,13 +108,21 @@ export class ModuleRestores implements RestoreSets {
     return performance.now() < this.#watchingUntilMs;
   }
 
-  async findUnfinished(): Promise<void> {
+  /** `isOvertaken`: the peer serves, so repeating the restore would take back its writes. */
+  async findUnfinished(isOvertaken = false): Promise<void> {
     const { folder, moduleId, nodeId } = this.#options;
     const isUnfinished = await exists(restoreJournalPath(folder)).catch(() => false);
     const text = `a restore has not finished, so the files on ${nodeId} cannot be served`;
-    this.problem = isUnfinished
-      ? newProblem("restoreUnfinished", text, { moduleId, nodeId })
-      : undefined;
+    const key = isOvertaken ? "restoreUnfinished: the peer serves" : "restoreUnfinished";
+    this.problem = isUnfinished ? newProblem(key, text, { moduleId, nodeId }) : undefined;
+  }
+
+  /** Ends an unfinished restore, because the peer serves. */
+  async giveWay(target: RestoreTarget): Promise<void> {
+    await this.#discard();
+    await abandonInterrupted(target);
+    await this.findUnfinished();
+    await this.#releaseHolds().catch(() => undefined);
   }
 
   /** To append when backups move to another repository. Empty if no set needs the present one. */
@@ -98,25 +135,34 @@ export class ModuleRestores implements RestoreSets {
     return `. Warning: to undo a restore (set ${ids.join(", ")}), keep the previous repository, and first enable backups to it again`;
   }
 
+  /** Takes the decisions of `stage`, and changes nothing. */
+  async check(target: RestoreTarget, job: RestoreJob): Promise<string> {
+    if (job.undo !== undefined && job.undo === revertibleJob(target.folder))
+      return "The unfinished restore can be rolled back";
+    const origin = await this.#originOf(target, job);
+    const options = { ...stageOptions(target, origin, job), isCheck: true };
+    return (await stageRestore(target, origin, options)).text;
+  }
+
   /** Resolves with the result for the operator. */
   async stage(target: RestoreTarget, job: RestoreJob): Promise<string> {
-    const { jobId, undo, origin } = job;
+    const { jobId, undo } = job;
     const { folder } = this.#options;
     await this.#discard();
-    const rolledBack = await settleInterrupted(target);
-    if (undo !== undefined && undo === rolledBack) await recordFinished(folder, jobId, "");
-    if (finishedSet(folder, jobId) !== undefined) return "The unfinished restore is rolled back";
+    const rolledBack = await settleInterrupted(target, { mayGiveUp: job.discard });
+    if (undo !== undefined && undo === rolledBack)
+      await recordFinished(folder, { jobId, setId: "" });
+    if (finishedJob(folder, jobId) !== undefined) return "The unfinished restore is rolled back";
     try {
       this.#watchingUntilMs = Number.POSITIVE_INFINITY;
-      const staged = await stageRestore(
-        target,
-        await (undo === undefined ? origin() : this.#undoOrigin(undo, job)),
-      );
+      this.#heldIds = [];
+      const origin = await this.#originOf(target, job);
+      const staged = await stageRestore(target, origin, stageOptions(target, origin, job));
       const expiry = setTimeout(
         () => this.#options.enqueue(() => this.#expire(expiry)),
         STAGED_MS_MAX,
       ).unref();
-      this.#staged = { ...staged, jobId, expiry };
+      this.#staged = { staged, origin, target, expiry };
       this.#watchingUntilMs = performance.now() + STOP_BEGINS_MS_MAX;
       return staged.text;
     } catch (error) {
@@ -126,36 +172,54 @@ export class ModuleRestores implements RestoreSets {
     }
   }
 
-  /** Safe to repeat, also after a restart, which costs another comparison. */
+  /** Safe to repeat, also after a restart. */
   async swap(target: SwapTarget, job: RestoreJob): Promise<string> {
     const { folder } = this.#options;
-    if (this.#staged?.jobId !== job.jobId) {
-      if (finishedSet(folder, job.jobId) === undefined) await this.stage(target, job);
-      else await settleInterrupted(target);
-    }
+    if (this.#staged?.staged.jobId !== job.jobId) await this.#resume(target, job);
     this.#watchingUntilMs = 0;
     let warning = "";
-    const staged = this.#staged;
-    if (staged?.jobId === job.jobId) {
-      clearTimeout(staged.expiry);
+    const pending = this.#staged;
+    if (pending?.staged.jobId === job.jobId) {
+      clearTimeout(pending.expiry);
       this.#staged = null;
-      if (staged.isHeld) this.#heldSetId = staged.setId;
-      warning = await swapFiles(target, job.jobId, staged).catch(async (error: unknown) => {
-        if (!isInterrupted(folder)) await staged.discard();
-        this.#options.enqueue(() => this.#expire(undefined));
+      if (pending.staged.isHeld || pending.staged.mode !== "stage") this.#heldJobId = job.jobId;
+      try {
+        warning = await swapFiles(target, {
+          ...pending,
+          ...(job.archived && { archived: job.archived }),
+        });
+      } catch (error) {
+        if (!isInterrupted(folder)) await discardPending(pending);
         throw error;
-      });
+      } finally {
+        this.#options.enqueue(() => this.#expire(undefined));
+      }
     }
-    const setId = finishedSet(folder, job.jobId);
+    const { setId, isDiscarded } = finishedJob(folder, job.jobId) ?? {};
+    if (isDiscarded) return `The previous files were given up${warning}`;
     if (!setId) return "The files are as they were before the unfinished restore";
     return `The previous files are set aside as ${setId.slice(0, 8)}${warning}`;
   }
 
-  /** Whether the job's set may lose its source. After a restart, no source counts as held. */
+  /** Uses the plan of an earlier agent, and compares again only if there is none. */
+  async #resume(target: RestoreTarget, job: RestoreJob): Promise<void> {
+    await this.#discard();
+    const earlier = await readStaged(target, job.jobId);
+    // A rollback does not return the files that were moved out of a private copy.
+    const resumedSetId = earlier?.isCopied ? undefined : earlier?.setId;
+    if (earlier !== undefined || job.undo === undefined || finishedJob(target.folder, job.jobId))
+      await settleInterrupted(target, { mayGiveUp: job.discard, resumedSetId });
+    if (finishedJob(target.folder, job.jobId) !== undefined) return;
+    const staged = await readStaged(target, job.jobId);
+    if (staged === undefined) await this.stage(target, job);
+    else this.#staged = { staged, target, origin: await this.#originOf(target, job) };
+  }
+
+  /** Whether the job's set may lose its source. */
   async isSetAtRisk({ jobId }: Pick<RestoreJob, "jobId">): Promise<boolean> {
     const { folder } = this.#options;
-    const setId = finishedSet(folder, jobId);
-    if (!setId || setId === this.#heldSetId) return false;
+    const setId = finishedJob(folder, jobId)?.setId;
+    if (!setId || jobId === this.#heldJobId) return false;
     const set = (await restoreSets(folder).catch(() => [])).find(({ id }) => id === setId);
     return set === undefined || needsSource(set);
   }
@@ -167,7 +231,7 @@ export class ModuleRestores implements RestoreSets {
     logIds: readonly string[],
   ): Promise<void> {
     const { moduleId, nodeId } = this.#options;
-    this.#heldId = backupId;
+    this.#heldIds = [...this.#heldIds, backupId];
     try {
       const { holds } = await repository.list();
       const own = holds.filter((one) => one.nodeId === nodeId && one.backupId === backupId);
@@ -190,7 +254,7 @@ export class ModuleRestores implements RestoreSets {
     const repository = this.#options.repository();
     if (repository === null || isInterrupted(folder)) return;
     const needed = backupIdsOf((await restoreSets(folder)).flatMap(({ bases }) => bases));
-    if (this.#staged !== null && this.#heldId !== undefined) needed.push(this.#heldId);
+    if (this.#staged !== null) needed.push(...this.#heldIds);
     const ids = (await repository.list()).holds.flatMap((one) =>
       one.nodeId === nodeId && !needed.includes(one.backupId) ? one.snapshotId : [],
     );
@@ -228,27 +292,31 @@ export class ModuleRestores implements RestoreSets {
     );
   }
 
-  async #undoOrigin(undo: string, { repository, hold }: RestoreJob): Promise<Origin> {
+  async #originOf(
+    target: RestoreTarget,
+    { undo, origin, repository, hold }: RestoreJob,
+  ): Promise<Origin> {
+    if (undo === undefined) return await origin();
     const { folder, nodeId } = this.#options;
     const [set, ...others] = (await restoreSets(folder)).filter(
       ({ id, jobId }) => jobId === undo || id.startsWith(undo),
     );
     if (set !== undefined && others.length === 0)
-      return await setOrigin(folder, set, repository, hold);
+      return await setOrigin(target, set, repository, hold);
     throw new Error(
-      `${nodeId} has no set ${undo} to undo: the restore changed nothing, ran on another node or release, or its set was purged`,
+      `${nodeId} has no set ${undo} to undo: the restore changed nothing, gave up the previous files, ran on another node or release, or its set was purged`,
     );
   }
 
   async #discard(): Promise<void> {
-    const staged = this.#staged;
+    const pending = this.#staged;
     this.#staged = null;
-    clearTimeout(staged?.expiry);
-    await staged?.discard();
+    clearTimeout(pending?.expiry);
+    if (pending !== null) await discardPending(pending);
   }
 
   async #expire(expiry: NodeJS.Timeout | undefined): Promise<void> {
     if (expiry !== undefined && this.#staged?.expiry === expiry) await this.#discard();
-    if (this.#heldId !== undefined) await this.#releaseHolds();
+    if (this.#heldIds.length > 0) await this.#releaseHolds();
   }
 }

@@ -28,12 +28,15 @@ export const lostLog = (id: string): Error =>
   new Error(`log ${id} of the archive is no longer in the repository`);
 
 /**
- * Calls `use` with the roots of the backup's files and of the logs. Rejects with `NEEDS_COPY` if
+ * Calls `use` with the roots of the backups' files and of the logs. Rejects with `NEEDS_COPY` if
  * this restic or this machine cannot mount a repository.
  */
 export async function withMountedBackup<T>(
   repository: BackupRepository,
-  { backup, logIds }: { readonly backup: StoredBackup; readonly logIds: readonly string[] },
+  {
+    backups,
+    logIds,
+  }: { readonly backups: readonly StoredBackup[]; readonly logIds: readonly string[] },
   mountPoint: string,
   use: (bases: Bases) => Promise<T>,
 ): Promise<T> {
@@ -45,7 +48,7 @@ export async function withMountedBackup<T>(
       return log;
     });
     try {
-      return await withMount(repository, backup, logs, mountPoint, use);
+      return await withMount(repository, backups, logs, mountPoint, use);
     } catch (error) {
       if (tries === MOUNTS_MAX || !(error instanceof Superseded)) throw error;
     }
@@ -54,7 +57,7 @@ export async function withMountedBackup<T>(
 
 async function withMount<T>(
   repository: BackupRepository,
-  backup: StoredBackup,
+  backups: readonly StoredBackup[],
   logs: readonly StoredLog[],
   mountPoint: string,
   use: (bases: Bases) => Promise<T>,
@@ -100,9 +103,12 @@ async function withMount<T>(
       const name = names.find((one) => id.startsWith(one));
       return name && join(point, "ids", name);
     };
-    const files = rootOf(backup.filesId);
-    if (files === undefined) throw new Error(`backup ${backup.id} is no longer in the repository`);
-    const bases = { [`backup:${backup.id}`]: files };
+    const bases: Record<string, string> = {};
+    for (const { id, filesId } of backups) {
+      const files = rootOf(filesId);
+      if (files === undefined) throw new Error(`backup ${id} is no longer in the repository`);
+      bases[`backup:${id}`] = files;
+    }
     // Without a lock, the primary may delete an upload later, and only a descriptor still reaches it.
     await using handles = new AsyncDisposableStack();
     for (const { id, snapshotId } of logs) {
@@ -114,7 +120,8 @@ async function withMount<T>(
     return await use(bases);
   } catch (error) {
     // A reader of the mount sees only an errno, whereas reading the backup again reports the cause.
-    if (READ_FAILURE.test(String(error))) await repository.readAll(backup, logs);
+    for (const backup of READ_FAILURE.test(String(error)) ? backups : [])
+      await repository.readAll(backup, logs);
     throw error;
   } finally {
     await unmount(point);

@@ -17,6 +17,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import type { ConfigurationScripts } from "../../modules/lifecycle/configuration-scripts.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
+import { storeOf } from "../../platform/file-stores.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
@@ -32,7 +33,9 @@ import { ModuleBackups } from "./module-backups.ts";
 import { ModuleRestores } from "./module-restores.ts";
 import { RepositoryReads } from "./repository-reads.ts";
 import { Restic } from "./restic.ts";
+import type { RestoreOrder } from "./restore-orders.ts";
 import { fetchOrder, swapOrder } from "./restore-orders.ts";
+import { UnfinishedRestore } from "./unfinished-restore.ts";
 
 const TICK_MS = 1_000;
 const FINISHED_RUN_RETENTION_MS = 10 * 60_000;
@@ -62,7 +65,7 @@ export const NO_BACKUPS: NodeTask = {
 };
 
 export class NodeBackups implements NodeTask {
-  readonly capabilities = ["backups", "archive"] as const;
+  readonly capabilities = ["backups", "archive", "restoreChecks"] as const;
   readonly questions: Handlers<Question> = {
     backups: (request) => {
       const { moduleId, from } = request;
@@ -73,6 +76,7 @@ export class NodeBackups implements NodeTask {
         request,
         this.#openToRead(moduleId, from),
         facts?.verification?.error,
+        this.#pathsOf(moduleId),
       );
     },
   };
@@ -87,12 +91,13 @@ export class NodeBackups implements NodeTask {
   readonly #runs = new Map<string, BackupRun>();
   /** The last task of each busy queue. A restore has its own, so that it never waits for a backup. */
   readonly #queues = new Map<string, Promise<unknown>>();
+  readonly #unfinished = new Map<string, UnfinishedRestore>();
   #settings: readonly BackupSettings[] | null = null;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(stateDirectory: string, node: LocalNode, host: () => BackupHost) {
     this.#stateDirectory = stateDirectory;
-    this.#node = node;
+    this.#node = { ...node, stores: storeOf(join(stateDirectory, "modules", "any"), "") };
     this.#host = host;
     AsideStore.restoreSets = (folder) => this.#restoresOf(basename(folder));
     try {
@@ -158,7 +163,14 @@ export class NodeBackups implements NodeTask {
       const repository =
         from === undefined ? null : this.#openToRead(moduleId, from, `${moduleId}@restore`);
       const restores = this.#restoresOf(moduleId);
-      const call = { order, mirror, repository, onProgress, restores };
+      const call = {
+        order,
+        mirror,
+        repository,
+        onProgress,
+        restores,
+        archive: this.#archiveOf(order),
+      };
       const step = () =>
         action === "swap" ? swapOrder(call, this.#host().scripts) : fetchOrder(call);
       const cache = repository?.restic.cache;
@@ -189,6 +201,14 @@ export class NodeBackups implements NodeTask {
     return (isNew ? "Created a new repository" : "The key opens the repository") + warning;
   }
 
+  #archiveOf({ moduleId, settings }: BackupOrder): RestoreOrder["archive"] {
+    if (settings?.archiveEveryMs === undefined) return undefined;
+    return {
+      repository: this.#openToRead(moduleId, settings.repository, `${moduleId}@restore`),
+      uploaded: () => this.#archive(moduleId).uploaded(),
+    };
+  }
+
   #tick(): void {
     const { modules, isStopping } = this.#host();
     for (const [moduleId, mirror] of isStopping ? [] : modules) {
@@ -200,7 +220,12 @@ export class NodeBackups implements NodeTask {
   async #poll(moduleId: string, mirror: HostedMirror): Promise<void> {
     const settings = this.#settingsOf(moduleId);
     const [backups, archive] = [this.#module(moduleId), this.#archive(moduleId)];
-    if (!this.#restores.has(moduleId)) await this.#restoresOf(moduleId).findUnfinished();
+    const unfinished =
+      this.#unfinished.get(moduleId) ?? new UnfinishedRestore(this.#restoresOf(moduleId));
+    this.#unfinished.set(moduleId, unfinished);
+    const emit = (event: ModuleEvent): void => this.#host().log(moduleId, event);
+    if (unfinished.isDue)
+      this.#startIfIdle(`${moduleId}/${QUEUES.swap}`, () => unfinished.poll(mirror, emit));
     await archive.poll(settings);
     if (settings === undefined) return;
     const isContinuous = settings.archiveEveryMs !== undefined;
@@ -245,6 +270,11 @@ export class NodeBackups implements NodeTask {
     const mirror = this.#host().modules.get(moduleId);
     if (mirror instanceof HostedMirror) return mirror;
     throw new Error(`${moduleId} is not loaded on this node: see mirrorfarm status`);
+  }
+
+  #pathsOf(moduleId: string): string[] | undefined {
+    const config = this.#host().modules.get(moduleId)?.installed.config;
+    return config?.mode === "mirror" ? config.rfs?.replicated.map(({ dir }) => dir) : undefined;
   }
 
   #settingsOf(moduleId: string): BackupSettings | undefined {

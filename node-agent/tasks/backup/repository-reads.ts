@@ -1,5 +1,7 @@
 /** Answers queries about a repository. If a read outlasts its query, a repeated query gets the result. */
+
 import { setTimeout as sleep } from "node:timers/promises";
+import { pathNotes } from "#model/backup/match-paths.ts";
 import { withCorrectedDates } from "#model/backup/timeline.ts";
 import type { ReadAnswer } from "#model/contract/jobs/backup-lists.ts";
 import {
@@ -23,18 +25,22 @@ export class RepositoryReads {
   readonly #reads = new Map<string, Promise<ReadAnswer | Buffer>>();
   #running = 0;
 
-  /** `damage`: what this node has found. The repository marks it only with the next backup. */
+  /**
+   * `damage`: what this node has found. The repository marks it only with the next backup.
+   * `present`: the paths that the module replicates.
+   */
   async answer(
     request: ReadQuestion,
     repository: BackupRepository,
     damage?: string | null,
+    present?: readonly string[],
   ): Promise<ReadAnswer> {
-    const { readId, moduleId, from, archive, untilMs } = request;
-    const key = JSON.stringify([readId, moduleId, from, archive?.backupId, untilMs]);
+    const { readId, moduleId, from, archive, untilMs, notesOf } = request;
+    const key = JSON.stringify([readId, moduleId, from, archive?.backupId, untilMs, notesOf]);
     if (!this.#reads.has(key) && this.#running < RUNNING_MAX) {
       const [oldest = ""] = this.#reads.keys();
       if (this.#reads.size >= CACHED_READS_MAX) this.#reads.delete(oldest);
-      this.#reads.set(key, this.#read(key, request, repository));
+      this.#reads.set(key, this.#read(key, request, repository, present));
     }
     const pending = sleep(WAIT_MS, { isPending: true }, { ref: false });
     const result = await Promise.race([this.#reads.get(key) ?? pending, pending]);
@@ -51,8 +57,9 @@ export class RepositoryReads {
 
   async #read(
     key: string,
-    { moduleId, archive, untilMs, isServerClockConfirmed = false }: ReadQuestion,
+    { moduleId, archive, untilMs, notesOf, isServerClockConfirmed = false }: ReadQuestion,
     repository: BackupRepository,
+    present: readonly string[] | undefined,
   ): Promise<ReadAnswer | Buffer> {
     this.#running += 1;
     try {
@@ -70,8 +77,10 @@ export class RepositoryReads {
           window: logs.windowOf(backup.log),
         }))
         .filter(({ atMs, window }) => Math.min(atMs, window?.fromMs ?? atMs) <= (untilMs ?? atMs));
+      const saved = all.find(({ id }) => id === notesOf)?.paths.map(({ path }) => path);
       return {
         isOrdered: true,
+        notes: saved && present && pathNotes(saved, present).map(sentence),
         warning: warning === null ? undefined : `the list may be incomplete (${warning})`,
         backups: backups
           .slice(0, BACKUPS_LISTED_MAX)

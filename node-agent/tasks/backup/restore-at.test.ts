@@ -235,7 +235,7 @@ os.setxattr("acl", "system.posix_acl_default", struct.pack("<I", 2) + b"".join(s
     });
 
     test("the logs that a set needs outlast the retention, until the set is purged", async () => {
-      const rig = await ArchiveRig.create("1");
+      const rig = await ArchiveRig.create("1,1s");
       const path = `${rig.live()}/file`;
       fs.writeFileSync(path, randomBytes(MIB));
       const { atMs } = await rig.moment();

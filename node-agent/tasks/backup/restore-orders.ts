@@ -7,11 +7,11 @@ import { checkDirectories } from "../../storage/directories/check.ts";
 import { runInChild } from "../../storage/restore/delta-process.ts";
 import { directoryOrigin } from "../../storage/restore/directory-origin.ts";
 import type { Progress } from "../../storage/restore/origin.ts";
-import type { RestoreTarget } from "../../storage/restore/stage-restore.ts";
+import type { RestoreTarget } from "../../storage/restore/working-folders.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { requireOutside, restoreToDirectory } from "./fetch-files.ts";
 import type { ModuleRestores, RestoreJob } from "./module-restores.ts";
-import { backupOrigin, type HoldBackup } from "./restore-origins.ts";
+import { archivedOrigin, backupOrigin, type HoldBackup } from "./restore-origins.ts";
 import { findSource } from "./restore-source.ts";
 
 const STOP_MS_MAX = 30_000;
@@ -21,6 +21,10 @@ export type RestoreOrder = {
   readonly mirror: HostedMirror;
   readonly restores: ModuleRestores;
   readonly repository: BackupRepository | null;
+  /** The module's own repository, if its archive keeps up. */
+  readonly archive?:
+    | { readonly repository: BackupRepository; uploaded(): Promise<void> }
+    | undefined;
   readonly onProgress: Progress;
 };
 
@@ -29,7 +33,10 @@ function required(repository: BackupRepository | null): BackupRepository {
   return repository;
 }
 
-const targetOf = ({ mirror, onProgress }: RestoreOrder): RestoreTarget => ({
+export const targetOf = ({
+  mirror,
+  onProgress,
+}: Pick<RestoreOrder, "mirror" | "onProgress">): RestoreTarget => ({
   folder: dirname(mirror.installed.folder),
   trees: mirror.trees,
   engine: mirror.module.data.isOpen ? mirror.module.data.engine : null,
@@ -37,36 +44,59 @@ const targetOf = ({ mirror, onProgress }: RestoreOrder): RestoreTarget => ({
   onProgress,
 });
 
-function jobOf({ order, mirror, restores, repository }: RestoreOrder): RestoreJob {
+function jobOf({ order, mirror, restores, repository, archive }: RestoreOrder): RestoreJob {
   const { jobId, restore = {}, settings, from, ignoresHolds } = order;
+  const folder = dirname(mirror.installed.folder);
   // Only the nodes' own retention rules can be held back. They delete nothing if append-only.
   const expires = settings?.isAppendOnly === false;
-  const keep: HoldBackup = async (backupId, logIds) => {
-    if (expires) await restores.hold(required(repository), backupId, logIds);
-  };
-  const hold = from !== undefined || (expires && ignoresHolds) ? undefined : keep;
-  const paths = mirror.trees.map(({ path }) => path);
+  const holdIn =
+    (own: BackupRepository | null): HoldBackup =>
+    async (backupId, logIds) => {
+      if (expires) await restores.hold(required(own), backupId, logIds);
+    };
+  const hold = from !== undefined || (expires && ignoresHolds) ? undefined : holdIn(repository);
   const origin: RestoreJob["origin"] = async () => {
     if (restore.fromDirectory !== undefined) {
+      const paths = mirror.trees.map(({ path }) => path);
       requireOutside(restore.fromDirectory, paths);
-      return await directoryOrigin(restore.fromDirectory, paths);
+      return await directoryOrigin(restore.fromDirectory, folder, paths);
     }
     const own = required(repository);
-    const access = {
-      repository: own,
-      folder: dirname(mirror.installed.folder),
-      isForeign: from !== undefined,
-      hold,
-    };
-    return await backupOrigin(access, await findSource(own, restore), paths);
+    const source = await findSource(own, restore);
+    // On new machines, nothing else shows that a path is a single file.
+    mirror.expectFiles(
+      source.backup.paths.flatMap(({ path, kind }) => (kind === "store" ? path : [])),
+    );
+    return await backupOrigin(
+      { repository: own, folder, isForeign: from !== undefined, hold },
+      source,
+    );
   };
-  return { jobId, undo: restore.undo, repository, hold, origin };
+  const archived =
+    archive &&
+    (async () => {
+      await archive.uploaded();
+      return await archivedOrigin({
+        repository: archive.repository,
+        folder,
+        hold: holdIn(archive.repository),
+      });
+    });
+  return {
+    jobId,
+    undo: restore.undo,
+    discard: restore.discard,
+    repository,
+    hold,
+    origin,
+    archived,
+  };
 }
 
 export async function fetchOrder(call: RestoreOrder): Promise<string> {
   const { order, mirror, restores, onProgress } = call;
   const { restore = {} } = order;
-  const { to, path } = restore;
+  const { to, path, isCheck } = restore;
   const target = targetOf(call);
   const { folder, trees } = target;
   if (to !== undefined) {
@@ -80,6 +110,7 @@ export async function fetchOrder(call: RestoreOrder): Promise<string> {
       path,
       onProgress,
       folder,
+      isCheck,
     });
   }
   if (mirror.module.data.isClosed) {
@@ -92,7 +123,7 @@ export async function fetchOrder(call: RestoreOrder): Promise<string> {
     const missing = findings.find(({ kind }) => kind === "missing");
     if (missing !== undefined) throw new Error(missing.text);
   }
-  return await restores.stage(target, jobOf(call));
+  return await restores[isCheck ? "check" : "stage"](target, jobOf(call));
 }
 
 export async function swapOrder(

@@ -3,8 +3,14 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describeError } from "#model/shared/describe-error.ts";
-import { type Origin, ownerOf, type WithBases } from "../../storage/restore/origin.ts";
-import type { OpenDirectory } from "../../storage/restore/restore-disk.ts";
+import { graftOf } from "../../storage/restore/grafts.ts";
+import {
+  knownPath,
+  type Origin,
+  ownerOf,
+  type Slot,
+  type WithBases,
+} from "../../storage/restore/origin.ts";
 import {
   backupIdsOf,
   logIdsOf,
@@ -13,9 +19,10 @@ import {
   partBase,
   type RestoreSet,
 } from "../../storage/restore/restore-sets.ts";
+import type { RestoreTarget } from "../../storage/restore/working-folders.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { lostLog, withMountedBackup } from "./mounted-backup.ts";
-import { nameOf, type RestoreSource } from "./restore-source.ts";
+import { findSource, nameOf, type RestoreSource } from "./restore-source.ts";
 
 /** Keeps a backup and logs of the archive from expiring, or rejects. */
 export type HoldBackup = (backupId: string, logIds: readonly string[]) => Promise<void>;
@@ -34,54 +41,50 @@ export type BackupAccess = {
 export async function backupOrigin(
   { repository, folder, isForeign = false, hold }: BackupAccess,
   source: RestoreSource,
-  paths: readonly string[],
 ): Promise<Origin> {
   const { backup, changes } = source;
-  const { sizes, supplement, corrections } = await repository.describe(backup, paths);
-  if (sizes.size !== paths.length || sizes.size !== backup.directoryCount) {
-    throw new Error(
-      "the module had other directories at the time of this backup: roll the module back, or restore with --to and then with --from-directory",
-    );
-  }
+  const stored = backup.paths.map(({ storedAt }) => storedAt);
+  const { sizes, supplement, corrections } = await repository.describe(backup, stored);
   const base = `backup:${backup.id}`;
   const logIds = changes?.logs.map(({ id }) => id) ?? [];
-  const newOwner = async (directory: OpenDirectory) => {
-    const owner = isForeign ? await ownerOf(directory) : undefined;
+  const newOwner = async (slot: Slot) => {
+    const owner = isForeign ? await ownerOf(slot) : undefined;
     return owner && { uid: owner.uid, gid: owner.gid };
   };
   const direct: Origin["direct"] = supplement && {
-    async source(directory) {
+    async source(slot) {
       const files = {
-        supplement: join(directory.folder, "supplement"),
-        corrections: join(directory.folder, "corrections"),
+        supplement: join(slot.work, "supplement"),
+        corrections: join(slot.work, "corrections"),
       };
       await writeFile(files.supplement, supplement);
       await writeFile(files.corrections, JSON.stringify(corrections));
-      const owner = await newOwner(directory);
-      const replayedIn = changes && directory.base;
-      return { kind: "directory", base, path: directory.path, backup: files, owner, replayedIn };
+      const [owner, replayed] = [await newOwner(slot), changes && join(slot.work, "replayed")];
+      return { kind: "directory", base, path: slot.storedAt, backup: files, owner, replayed };
     },
     openBases: async () => ({}),
     withBackup: (use) =>
-      withMountedBackup(repository, { backup, logIds }, mountPointIn(folder, "restore"), use),
+      withMountedBackup(
+        repository,
+        { backups: [backup], logIds },
+        mountPointIn(folder, "restore"),
+        use,
+      ),
     hold: hold && (() => hold(backup.id, logIds)),
     condition: changes ? `backup ${backup.id} and its archive exist` : `backup ${backup.id} exists`,
   };
   return {
     name: nameOf(source),
-    sizes,
+    paths: backup.paths.map((one) => ({ ...one, bytes: sizes.get(one.storedAt) ?? 0 })),
     changes,
     direct,
     prefersCopy: isForeign || hold === undefined,
-    async copy(directory) {
-      const warning = await repository.restore(
-        backup,
-        join(directory.folder, "base"),
-        directory.path,
-      );
-      const [path, owner] = [`base${directory.path}`, await newOwner(directory)];
+    async copy(slot, name) {
+      const { host, storedAt } = slot;
+      const warning = await repository.restore(backup, join(host.folder, name), storedAt);
+      const owner = await newOwner(slot);
       return {
-        source: { kind: "directory", base: directory.base, path, isPrivate: true, owner },
+        source: { kind: "directory", base: host.base, path: name + storedAt, owner },
         warning,
       };
     },
@@ -99,13 +102,13 @@ export async function setBackup(
   purpose: string,
   onLostLog?: (error: Error) => void,
 ): Promise<WithBases | undefined> {
-  const [id] = backupIdsOf(set.bases);
-  if (id === undefined) return undefined;
-  const need = `set ${set.id.slice(0, 8)} holds only the differences from backup ${id}`;
+  const ids = backupIdsOf(set.bases);
+  if (ids.length === 0) return undefined;
+  const need = `set ${set.id.slice(0, 8)} holds only the differences from backup ${ids.join(" and ")}`;
   if (repository === null) throw new Error(`${need}: enable backups to its repository first`);
   try {
     const catalogue = await repository.list();
-    const backup = await repository.find(id, catalogue);
+    const backups = await Promise.all(ids.map((id) => repository.find(id, catalogue)));
     const logIds = logIdsOf(set.bases).filter((logId) => {
       if (catalogue.logs.all.some((log) => log.id === logId)) return true;
       if (onLostLog === undefined) throw lostLog(logId);
@@ -113,7 +116,7 @@ export async function setBackup(
       return false;
     });
     return (use) =>
-      withMountedBackup(repository, { backup, logIds }, mountPointIn(folder, purpose), use);
+      withMountedBackup(repository, { backups, logIds }, mountPointIn(folder, purpose), use);
   } catch (error) {
     throw new Error(
       `${need}, but ${describeError(error)}. If the target has changed since, enable backups to the earlier one`,
@@ -122,24 +125,38 @@ export async function setBackup(
 }
 
 export async function setOrigin(
-  folder: string,
+  { folder, trees }: Pick<RestoreTarget, "folder" | "trees">,
   set: RestoreSet,
   repository: BackupRepository | null,
   hold: HoldBackup | undefined,
 ): Promise<Origin> {
-  const [backupId] = backupIdsOf(set.bases);
+  const backupIds = backupIdsOf(set.bases);
+  const isNeeded = (path: string): boolean =>
+    trees.some((tree) => graftOf(knownPath(folder, path), knownPath(folder, tree.path)));
+  const holdAll = async (): Promise<void> => {
+    for (const id of backupIds) await hold?.(id, logIdsOf(set.bases));
+  };
   return {
     name: `Set ${set.id.slice(0, 8)}`,
-    sizes: new Map(set.paths.map((path) => [path, 0])),
+    paths: set.paths.map((path) => ({ ...knownPath(folder, path), bytes: 0 })),
     direct: {
-      source: async ({ path }) => ({
+      source: async ({ storedAt }) => ({
         kind: "set",
-        base: partBase(set.id, set.paths.indexOf(path)),
+        base: partBase(set.id, set.paths.indexOf(storedAt)),
       }),
-      openBases: (handles) => openBases(folder, set, handles),
+      openBases: (handles) => openBases(folder, set, handles, isNeeded),
       withBackup: await setBackup(folder, set, repository, "restore"),
-      hold: hold && backupId !== undefined ? () => hold(backupId, logIdsOf(set.bases)) : undefined,
+      hold: hold && backupIds.length > 0 ? holdAll : undefined,
       condition: needsSource(set) ? `the source of set ${set.id.slice(0, 8)} is intact` : undefined,
     },
   };
+}
+
+/** The latest time of the archive. */
+export async function archivedOrigin(access: BackupAccess): Promise<Origin> {
+  const { backups, logs } = await access.repository.list();
+  const base = backups.find(({ log, isDamaged }) => !isDamaged && logs.windowOf(log) !== undefined);
+  if (base === undefined) throw new Error("it has no restorable time");
+  const spec = { backupId: base.id, atMs: logs.windowOf(base.log)?.toMs };
+  return await backupOrigin(access, await findSource(access.repository, spec));
 }

@@ -100,7 +100,7 @@ describe("unusual sources and destinations", EXTRA, () => {
     const backup = { ...(await rig.read().find(await rig.backUp())), hasSupplement: false };
     const inPlace = new RestoreRig(`${rig.base}/state`, rig.path);
     const access = { repository: rig.read(), folder: inPlace.folder, hold: async () => undefined };
-    await inPlace.restore(inPlace.job(() => backupOrigin(access, { backup }, inPlace.paths)));
+    await inPlace.restore(inPlace.job(() => backupOrigin(access, { backup })));
     expect(inPlace.tasks.at(-2)).toBe(task);
     expect(rig.differences(rig.path, "--exclude=/.mirrorfarm-aside")).toBe("");
   });

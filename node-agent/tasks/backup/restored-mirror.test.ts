@@ -17,7 +17,7 @@ function overwrite(path: string, offsetBytes: number, text: string): void {
 async function createMirror() {
   const pair = new TestPair();
   onTestFinished(() => pair.close());
-  const backups = await BackupRig.create({ keep: "1" });
+  const backups = await BackupRig.create({ keep: "1,1s" });
   const path = pair.a.tree();
   await pair.open();
   // The relay runs on this thread, so synchronous writes must bypass it.

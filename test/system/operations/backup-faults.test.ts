@@ -78,7 +78,7 @@ test("a node names the restore that it could not finish, and an undo repairs it"
 });
 
 test("the schedule continues after a switchover and agent restarts, without the control plane", async () => {
-  await site.cli("backup enable app --to /srv/unshared --no-append-only --every 10s --keep 2");
+  await site.cli("backup enable app --to /srv/unshared --no-append-only --every 10s --keep 2,1s");
   const snapshots = (node: string) =>
     site.on(node, "ls /srv/unshared/snapshots | wc -l").then(Number);
   await eventually(() => snapshots("node2")).toBeGreaterThan(1);

@@ -157,7 +157,8 @@ export class TestPair {
     await unwrap(b.engine.serve({ epoch, ackBy: "none" }));
   }
 
-  async reopen(which: "a" | "b"): Promise<void> {
+  async reopen(which: "a" | "b", settings = this.#options): Promise<void> {
+    this.#options = settings;
     const { name, folder } = this[which];
     this[which] = new TestNode(name, folder);
     await this[which].open(this.#options);

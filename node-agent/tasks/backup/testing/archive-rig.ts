@@ -1,11 +1,13 @@
 /** Continuous backups of two engines with real mounts. The test takes the place of the agents' timer. */
+
 import { mkdirSync, mkdtempSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { onTestFinished } from "vitest";
 import { baseFor, type Period, restorablePeriods } from "#model/backup/restore-point.ts";
-import type { BackupSettings } from "#model/contract/jobs/backups.ts";
+import type { Backup, BackupSettings } from "#model/contract/jobs/backups.ts";
 import { digestAt } from "../../../storage/engine/testing/disk-changes.ts";
 import { TestPair, unwrap } from "../../../storage/engine/testing/pair.ts";
+import type { StoredBackup } from "../backup-repository.ts";
 import { restoreToDirectory } from "../fetch-files.ts";
 import { ModuleArchive } from "../module-archive.ts";
 import { ModuleBackups } from "../module-backups.ts";
@@ -29,7 +31,7 @@ export class ArchiveRig {
   hearsPeer = true;
   /** Added to the agents' uptime. */
   passedMs = 0;
-  readonly #trees = [0, 1];
+  trees: readonly number[] = [0, 1];
   readonly #spoolBytesMax: number | undefined;
   #epoch = 1;
 
@@ -40,12 +42,21 @@ export class ArchiveRig {
     this.agents = { a: this.newAgent("a"), b: this.newAgent("b") };
   }
 
-  /** Returns with a first base. */
-  static async create(keep = "all", spoolBytesMax?: number): Promise<ArchiveRig> {
+  /** Returns with a first base. `mountDisks` returns the function that unmounts them. */
+  static async create(
+    keep = "all",
+    spoolBytesMax?: number,
+    mountDisks?: (pair: TestPair) => () => void,
+  ): Promise<ArchiveRig> {
     const repository = await BackupRig.create({ archiveEveryMs: 200, keep });
     const rig = new ArchiveRig(repository, spoolBytesMax);
-    onTestFinished(() => rig.pair.close());
-    await rig.pair.open({ trees: rig.#trees.length });
+    const unmount = mountDisks?.(rig.pair);
+    onTestFinished(async () => {
+      await rig.pair.a.close();
+      unmount?.();
+      await rig.pair.close();
+    });
+    await rig.pair.open({ trees: rig.trees.length });
     await rig.#connect();
     await rig.pair.attach();
     await rig.pair.b.waitFor("attached");
@@ -68,6 +79,7 @@ export class ArchiveRig {
   }
 
   async takeBase(): Promise<void> {
+    this.passedMs += 1_001;
     await this.agents[this.primary].backups.backUp(this.settings, () => undefined);
   }
 
@@ -77,7 +89,7 @@ export class ArchiveRig {
     await sleep(2);
     const atMs = Date.now();
     await sleep(2);
-    return { atMs, digests: this.#trees.map((tree) => digestAt(node.real(tree))) };
+    return { atMs, digests: this.trees.map((tree) => digestAt(node.real(tree))) };
   }
 
   /** Runs the timer until the primary reports that `atMs` is restorable. */
@@ -106,6 +118,18 @@ export class ArchiveRig {
     await old.close();
   }
 
+  /** Stops both engines, and starts only the primary's again. */
+  async restart(whileStopped: () => Promise<unknown>): Promise<void> {
+    await unwrap(this.pair[this.primary].engine.flush());
+    for (const side of ["a", "b"] as const) await this.pair[side].close();
+    await whileStopped();
+    await this.pair.reopen(this.primary, { trees: this.trees.length });
+    await this.#connect();
+    this.#epoch += 1;
+    this.pair[this.primary].holdLease(this.#epoch);
+    await unwrap(this.pair[this.primary].engine.serve({ epoch: this.#epoch, ackBy: "none" }));
+  }
+
   /** Restarts the secondary's engine, and resyncs it. */
   async rejoin(whileAlone: () => Promise<void> = async () => undefined): Promise<void> {
     const [side, epoch] = [this.primary === "a" ? "b" : "a", this.#epoch] as const;
@@ -123,13 +147,13 @@ export class ArchiveRig {
   }
 
   async periods(): Promise<Period[]> {
-    return restorablePeriods(await this.#listed());
+    return restorablePeriods(await this.listed());
   }
 
   /** Restores to a new directory. Without `backupId`, uses the base that the command would. */
   async restore(atMs: number, backupId?: string): Promise<Moment> {
     const guard = this.agents[this.primary].backups.guard(this.settings);
-    const [repository, listed] = [this.repository.open(guard), await this.#listed()];
+    const [repository, listed] = [this.repository.open(guard), await this.listed()];
     const id = backupId ?? (baseFor(listed, atMs) ?? listed.at(-1))?.id;
     const source = await findSource(repository, { backupId: id, atMs });
     const to = mkdtempSync(`${this.pair.folder}/to-`);
@@ -176,7 +200,7 @@ export class ArchiveRig {
     return { backups, archive };
   }
 
-  async #listed() {
+  async listed(): Promise<(StoredBackup & Pick<Backup, "window">)[]> {
     const { backups, logs } = await this.repository.open().list();
     return backups.map((backup) => ({ ...backup, window: logs.windowOf(backup.log) }));
   }

@@ -22,10 +22,10 @@ let emptyRepository: Buffer | undefined;
 /** A plain directory stands in for the mounted snapshot. */
 export function plainSource(
   root: string,
-  path: string,
+  paths: string | readonly string[],
   closed: Result<void, string> = ok(undefined),
 ): BackupSource {
-  const directories = [{ path, mountedAt: root + path }];
+  const directories = [paths].flat().map((path) => ({ path, mountedAt: root + path }));
   const mounted = {
     id: "view",
     root,
@@ -123,7 +123,12 @@ export class BackupRig {
 
   open(guard?: RepositoryGuard, cacheName?: string): BackupRepository {
     const restic = new Restic(this.settings.repository, `${this.base}/state`, cacheName);
-    return new BackupRepository(restic, "app", NODE, guard);
+    return new BackupRepository(
+      restic,
+      "app",
+      { ...NODE, stores: `${this.base}/state/files` },
+      guard,
+    );
   }
 
   /** Opens the repository as a listing or a restore does. */
@@ -155,6 +160,8 @@ export class BackupRig {
 
   /** Returns the backup's id. */
   async backUp(): Promise<string> {
+    // The shortest age that `keep` can name.
+    this.passedMs += 1_001;
     return (await this.backups.backUp(this.settings, () => undefined)).split(" ")[1] ?? "";
   }
 

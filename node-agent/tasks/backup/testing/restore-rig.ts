@@ -15,7 +15,7 @@ import { backupOrigin, type HoldBackup } from "../restore-origins.ts";
 
 export class RestoreRig {
   readonly folder: string;
-  readonly trees: readonly ReplicatedTree[];
+  trees: readonly ReplicatedTree[];
   readonly progress: string[] = [];
   repository: BackupRepository | null = null;
   engine: SwapTarget["engine"] = null;
@@ -84,7 +84,7 @@ export class RestoreRig {
   /** `isDirect`: as if the disk had no room for a copy. */
   fromDirectory(source: string, isDirect = false): RestoreJob {
     return this.job(async () => ({
-      ...(await directoryOrigin(source, this.paths)),
+      ...(await directoryOrigin(source, this.folder, this.paths)),
       prefersCopy: !isDirect,
     }));
   }
@@ -100,7 +100,6 @@ export class RestoreRig {
       backupOrigin(
         { repository, folder, hold, ...options },
         { backup: await repository.find(id), ...options },
-        this.paths,
       ),
     );
   }

@@ -47,7 +47,8 @@ export function swapSteps(view: ModuleView, node: string): JobStep[] {
 function checkFetch(context: OrderContext): Verdict {
   const { view, job, step } = context;
   const verdict = checkOrder(context);
-  if (verdict.kind !== "done" || job.restore?.to !== undefined) return verdict;
+  if (verdict.kind !== "done" || job.restore?.to !== undefined || job.restore?.isCheck)
+    return verdict;
   if (job.stopReason !== undefined)
     return failed(`Stopped: ${job.stopReason}. Repeat the restore.`);
   return { ...verdict, steps: swapSteps(view, step.node ?? "") };
@@ -95,7 +96,7 @@ function checkPromote(context: StepContext): Verdict {
 }
 
 function checkLaunch(context: StepContext): Verdict {
-  const { view, task, step } = context;
+  const { view, job, task, step } = context;
   if (task.steps.some(({ kind, state }) => kind === "launch" && state === "done"))
     return skipped(healthText(view));
   // The primary has already set aside the data that the secondary holds, so the secondary can
@@ -106,7 +107,8 @@ function checkLaunch(context: StepContext): Verdict {
     view.witness?.epoch === step.inSyncEpoch + 1 &&
     !task.steps.some(({ isSetAtRisk }) => isSetAtRisk);
   const discard = view.nodes.find(({ nodeId }) => nodeId !== view.witness?.primary)?.nodeId;
-  const aside = isRedundant ? { discard } : undefined;
+  const isPromoted = task.steps.some(({ kind, state }) => kind === "promote" && state === "done");
+  const aside = isRedundant || (job.restore?.discard && isPromoted) ? { discard } : undefined;
   const where =
     step.node === undefined ? "on both nodes" : `on ${step.node} only, and is not Protected`;
   // After a failure, a start does not mean that a node can serve.

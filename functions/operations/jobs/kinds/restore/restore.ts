@@ -11,7 +11,7 @@ import { RESTORE_STEPS, swapSteps } from "./restore-steps.ts";
 
 export const RESTORE: JobKind = {
   ...BACKUP,
-  isExclusive: ({ restore }) => restore?.to === undefined,
+  isExclusive: ({ restore }) => restore?.to === undefined && !restore?.isCheck,
   steps: RESTORE_STEPS,
 };
 
@@ -27,6 +27,8 @@ export function planRestore(view: ModuleView, request: RestoreRequest): PlannedS
   if (fromDirectory !== undefined && (to ?? from) !== undefined) {
     return err(failure("badRequest", "fromDirectory cannot be combined with to or from"));
   }
+  if (request.discard && to !== undefined)
+    return err(failure("badRequest", "discard cannot be combined with to"));
   if (backupId === undefined && request.atMs !== undefined)
     return err(failure("badRequest", "atMs needs the backupId of a base"));
   const nodes = reportingNodes(view);
@@ -34,7 +36,7 @@ export function planRestore(view: ModuleView, request: RestoreRequest): PlannedS
   if (!nodes.includes(node)) {
     return refuse(`${node} is not a reporting node of ${view.id}`, `use ${nodes.join(" or ")}`);
   }
-  if (to !== undefined) return ok([step("fetch", node)]);
+  if (to !== undefined || request.isCheck) return ok([step("fetch", node)]);
   if (dryRun) return ok([step("fetch", node), ...swapSteps(view, node)]);
   if (confirm === view.id) return ok([step("fetch", node)]);
   return refuse(
