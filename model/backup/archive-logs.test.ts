@@ -69,8 +69,9 @@ test("a log expires only if it is older than the kept backups, and none of them 
 test.each([
   ["24h", 4],
   ["24h,daily=30", 4],
-  ["daily=30", 2],
-  ["1", 2],
+  ["daily=30", 4],
+  ["1", 4],
+  ["1,1s", 2],
   ["5", 5],
   ["all", 9],
 ])("with --keep %s, the archive of %i bases stays", (keep, count) => {

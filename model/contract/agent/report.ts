@@ -270,6 +270,8 @@ export const EVENTS_PER_REPORT_MAX = 200;
 export const BackupRun = z.extend(PatchRun, {
   /** After a swap: the set of the previous files needs a source that nothing keeps. */
   isSetAtRisk: z.optional(z.boolean()),
+  /** The disk is too small to keep the previous files, so the restore leaves them to the archive. */
+  reliesOnArchive: z.optional(z.boolean()),
 });
 export type BackupRun = z.infer<typeof BackupRun>;
 

@@ -179,7 +179,6 @@ function beforeFirstChange({ stateDirectory }: FolderTask): void {
     invalidateRollbackLog(stateDirectory, "a backup was restored");
 }
 
-/** Safe to repeat. */
 function resetWorkingFiles(directory: Pick<DeltaDirectory, "root" | "folder">): void {
   const path = (name: string): string => join(directory.folder, name);
   const changed = new Set<string | undefined>();
@@ -198,11 +197,10 @@ function resetWorkingFiles(directory: Pick<DeltaDirectory, "root" | "folder">): 
     plan.flush();
   }
   renameSync(path("plan.new"), path("plan"));
-  for (const name of ["journal", "blocks"]) writeFileSync(path(name), "", { flush: true });
   const unplanned = readdirSync(path("files")).filter((name) => !name.startsWith(PLANNED));
   for (const name of ["kept", HELD, ...unplanned.map((one) => `files/${one}`)])
     withDirectory(`${directory.folder}/.`, (fd) => removeEntry(treeAt(fd), Buffer.from(name)));
-  mkdirSync(path("kept"));
+  createUndoLog(directory);
 }
 
 function withUndoSet(
@@ -216,9 +214,14 @@ function withUndoSet(
 }
 
 function createWorkingFiles(directory: DeltaDirectory): void {
-  for (const name of ["files", "kept"]) mkdirSync(join(directory.folder, name));
-  for (const name of ["patch", "journal", "blocks"])
-    writeFileSync(join(directory.folder, name), "");
+  mkdirSync(join(directory.folder, "files"));
+  writeFileSync(join(directory.folder, "patch"), "");
+  createUndoLog(directory);
+}
+
+function createUndoLog(directory: Pick<DeltaDirectory, "root" | "folder">): void {
+  mkdirSync(join(directory.folder, "kept"));
+  for (const name of ["journal", "blocks"]) writeFileSync(join(directory.folder, name), "");
   withUndoSet(directory, ({ logs }) => {
     for (const log of logs) log.commit();
   });

@@ -134,8 +134,10 @@ export async function assemble(
   const spans = files.flatMap((assembly) =>
     (assembly.entry.content.spans ?? []).map((span) => ({ ...span, assembly })),
   );
-  const logs = [...Map.groupBy(spans, ({ order }) => order)].sort(([a], [b]) => b - a);
-  for (const [, ofLog] of logs) await addLog(source, ofLog);
+  // The files of one set may start from different bases, so an order alone does not name a log.
+  const newestFirst = spans.sort((a, b) => b.order - a.order);
+  for (const ofLog of Map.groupBy(newestFirst, ({ order, log }) => `${order} ${log}`).values())
+    await addLog(source, ofLog);
   for (const one of files) naming(one.entry.path, () => one.addBase(source));
 }
 

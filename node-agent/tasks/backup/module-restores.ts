@@ -215,6 +215,10 @@ export class ModuleRestores implements RestoreSets {
     else this.#staged = { staged, target, origin: await this.#originOf(target, job) };
   }
 
+  reliesOnArchive({ jobId }: Pick<RestoreJob, "jobId">): boolean {
+    return this.#staged?.staged.jobId === jobId && this.#staged.staged.mode === "archive";
+  }
+
   /** Whether the job's set may lose its source. */
   async isSetAtRisk({ jobId }: Pick<RestoreJob, "jobId">): Promise<boolean> {
     const { folder } = this.#options;

@@ -135,8 +135,12 @@ export class NodeBackups implements NodeTask {
     if (this.#runs.has(runId)) return;
     const ended = [...this.#runs.values()].find(({ state }) => state !== "running");
     if (this.#runs.size >= BACKUP_RUNS_MAX && !this.#runs.delete(ended?.runId ?? "")) return;
-    const update = (state: BackupRun["state"], text: string, isSetAtRisk?: boolean): void => {
-      this.#runs.set(runId, { runId, state, text: text && sentence(text), isSetAtRisk });
+    const update = (
+      state: BackupRun["state"],
+      text: string,
+      facts: Partial<BackupRun> = {},
+    ): void => {
+      this.#runs.set(runId, { ...facts, runId, state, text: text && sentence(text) });
     };
     const queue = `${moduleId}/${QUEUES[action]}`;
     update("running", this.#queues.has(queue) ? "Waiting for an earlier task" : "");
@@ -145,7 +149,12 @@ export class NodeBackups implements NodeTask {
         update("running", "");
         const result = await this.#execute(order, (text) => update("running", text));
         const isAtRisk = action === "swap" && (await this.#restoresOf(moduleId).isSetAtRisk(order));
-        update("done", result, isAtRisk || undefined);
+        const reliesOnArchive =
+          action === "fetch" && this.#restoresOf(moduleId).reliesOnArchive(order);
+        update("done", result, {
+          isSetAtRisk: isAtRisk || undefined,
+          reliesOnArchive: reliesOnArchive || undefined,
+        });
       } catch (error) {
         update("failed", describeError(error));
       }

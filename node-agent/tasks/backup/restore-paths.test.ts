@@ -1,7 +1,9 @@
 /** Restores of a backup whose paths differ from the module's. */
 
-import { readlinkSync } from "node:fs";
+import { readlinkSync, writeFileSync } from "node:fs";
 import { describe, expect, test, vi } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
+import { RELEASES } from "../../../test/setup/last-release.ts";
 import { storeOf } from "../../platform/file-stores.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import * as content from "../../storage/tree/content.ts";
@@ -11,6 +13,7 @@ import { restoreToDirectory } from "./fetch-files.ts";
 import { BackupRig, plainSource } from "./testing/backup-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
+const ROOT = `${import.meta.dirname}/../../..`;
 const FILES = ["a/file", "a/sub/file", "b/file", "etc/app.conf", "etc/other"];
 
 /** `paths` are below `live`, and one that ends in `.conf` is a single file. */
@@ -108,6 +111,44 @@ describe.runIf(canMount)("other paths (needs root and FUSE)", { timeout: 240_000
     await rig.restore(rig.fromDirectory(to));
     expect(filesWith("old")).toEqual(["STORE"]);
   });
+
+  test.each([
+    [
+      "0.3.0",
+      "modules",
+      "await one.complete(await one.saveFiles(view, { backups: [] }, () => {}), archive)",
+    ],
+    [
+      "0.4.0",
+      "tasks",
+      "await one.complete(await one.saveFiles(view, { atMs: Date.now() }, [], () => {}), archive, [])",
+    ],
+  ] as const)(
+    "a backup that release %s took is restored after a path was added",
+    EXTRA,
+    async (version, layer, backUp) => {
+      const { backups, rig, live, filesWith } = await createApp(
+        ["a", "etc/app.conf"],
+        ["a", "b", "etc/app.conf"],
+      );
+      const paths = [`${live}/a`, rig.paths[2]];
+      const script = `import { BackupRepository } from "./node-agent/${layer}/backup/backup-repository.ts";
+      import { Restic } from "./node-agent/${layer}/backup/restic.ts";
+      const restic = new Restic(${JSON.stringify(backups.settings.repository)}, "${backups.base}/old-state");
+      const one = new BackupRepository(restic, "app", { nodeId: "old", bootId: "boot" });
+      const directories = ${JSON.stringify(paths.map((path) => ({ path })))};
+      const view = { root: "${rig.folder}/view", directories, frozenAtMs: Date.now() };
+      const archive = Buffer.from("module");
+      ${backUp};`;
+      writeFileSync(`${backups.base}/script`, script);
+      backups.shell(`mv view ${rig.folder}; mkdir release; cd release; ln -s ${ROOT}/node_modules .
+      git -C ${ROOT} archive ${RELEASES[version]} package.json model node-agent | tar -x
+      cp ../script back-up.mjs; ${process.execPath} back-up.mjs`);
+      const { backups: all } = await backups.read().list();
+      await rig.restore(rig.fromBackup(all.find(({ takenOn }) => takenOn === "old")?.id ?? ""));
+      expect(filesWith("old")).toEqual(["STORE", "a/file", "a/sub/file"]);
+    },
+  );
 
   test("a present file that cannot be read is replaced", async () => {
     const { rig, id, live, filesWith } = await createApp(["b"], ["b"]);

@@ -68,7 +68,8 @@ describe.runIf(canMount)("a small disk (needs root and FUSE)", { timeout: 400_00
   test("--discard checks the backup before it deletes, and works below the reserve", async () => {
     const { backups, rig, id, path, restored } = await createApp("14500k");
     const [job, previous] = [{ ...rig.fromBackup(id), discard: true }, digestAt(path)];
-    backups.shell("pack=$(ls -S repo/data/*/* | head -1); mv $pack pack; echo $pack >name");
+    backups.shell(`pack=$(ls -S repo/data/*/* | head -1); cp $pack pack; echo $pack >name
+      head -c 2000 /dev/zero 1<>$pack`);
     await expect(rig.stage(job)).rejects.toThrow("damaged");
     expect(digestAt(path)).toBe(previous);
     backups.shell("mv pack $(cat name)");
@@ -83,7 +84,7 @@ describe.runIf(canMount)("a small disk (needs root and FUSE)", { timeout: 400_00
     [undefined, 0],
     ["delete", 3],
     ["replace", 8],
-    ["replace", 45],
+    ["replace", 30],
   ] as const)
     test(
       `files that the archive holds need no room, and can be brought back; crash: ${task} ${nth}`,
@@ -135,7 +136,7 @@ describe.runIf(canMount)("a small disk (needs root and FUSE)", { timeout: 400_00
 });
 
 describe.runIf(canMount)("a restarted agent (needs root and FUSE)", { timeout: 240_000 }, () => {
-  for (const nth of [0, 12, 20, 28, 36])
+  for (const nth of [0, 12, 20, 28])
     test(
       `compares nothing again after step ${nth} of the swap`,
       extraUnless(nth === 0 || nth === 28),

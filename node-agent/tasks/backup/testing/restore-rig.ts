@@ -108,12 +108,14 @@ export class RestoreRig {
     return this.job(() => Promise.reject(new Error("an undo needs no origin")), jobId);
   }
 
-  stage(job: RestoreJob): Promise<string> {
-    return this.restores.stage(this.target, job);
+  async stage(job: RestoreJob): Promise<string> {
+    await this.#background;
+    return await this.restores.stage(this.target, job);
   }
 
-  swap(job: RestoreJob): Promise<string> {
-    return this.restores.swap(this.target, job);
+  async swap(job: RestoreJob): Promise<string> {
+    await this.#background;
+    return await this.restores.swap(this.target, job).finally(() => this.#background);
   }
 
   /** Returns the start of the set's id. */

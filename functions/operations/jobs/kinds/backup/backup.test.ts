@@ -3,6 +3,7 @@
 import { assert, expect, test } from "vitest";
 import { observe } from "#model/alerts/conditions.ts";
 import type { EnableRequest } from "#model/contract/jobs/backups.ts";
+import { unwrap } from "#model/testing/unwrap.ts";
 import { mergeRecovery } from "../../../../access/nodes/merge-recovery.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { TestAgents } from "../../../../testing/test-agents.ts";
@@ -164,6 +165,33 @@ test.each([
   site.epoch = epoch;
   expect((await agents.until(job)).state).toBe("done");
   expect(await discarded()).toEqual(nodes);
+});
+
+test.each([
+  [[], "planned", []],
+  [["backups", "restoreChecks"], "done", ["fetch node1"]],
+])(
+  "with the capabilities %j, a checking dry run is %s and stops nothing",
+  async (capabilities, state, commands) => {
+    const { agents, site, call } = await setUp();
+    site.overrideNodeReport = () => (capabilities.length > 0 ? { capabilities } : {});
+    await agents.tick();
+    const request = { fromDirectory: "/base", confirm: "shop", dryRun: true, isCheck: true };
+    const job = unwrap(await startRestore(agents.deps, await call(), request));
+    expect((job.state === "planned" ? job : await agents.until(job)).state).toBe(state);
+    expect(site.commands).toEqual(commands);
+  },
+);
+
+test("--discard needs a new agent, and also applies to the other node", async () => {
+  const { agents, site, call, discarded } = await setUp();
+  const request = { fromDirectory: "/base", node: "node2", confirm: "shop", discard: true };
+  const start = async () => startRestore(agents.deps, await call(), request);
+  expect(JSON.stringify(await start())).toContain("does not support --discard");
+  site.overrideNodeReport = () => ({ capabilities: ["backups", "restoreChecks"] });
+  await agents.tick();
+  await agents.until(unwrap(await start()));
+  expect(await discarded()).toEqual(["node1"]);
 });
 
 test("the secondary keeps its files if the restore's set is at risk", async () => {

@@ -30,10 +30,13 @@ import {
 const HOUR_MS = 3_600_000;
 
 /** Planned once the files are on `node`, because roles may change during a long download. */
-export function swapSteps(view: ModuleView, node: string): JobStep[] {
+export function swapSteps(view: ModuleView, node: string, reliesOnArchive = false): JobStep[] {
   const hasPeer = reportingNodes(view).length > 1;
   const only = hasPeer ? undefined : node;
-  const isCurrent = view.health === "Protected" && view.witness?.primary === node;
+  // The other disk has no room for its files either. In the same history, they are in the archive too.
+  const histories = new Set(view.nodes.map(({ report }) => report?.quorum?.copyHistoryId));
+  const isArchived = reliesOnArchive && histories.size === 1;
+  const isCurrent = (view.health === "Protected" || isArchived) && view.witness?.primary === node;
   return [
     step("halt", only),
     step("swap", node),
@@ -51,7 +54,7 @@ function checkFetch(context: OrderContext): Verdict {
     return verdict;
   if (job.stopReason !== undefined)
     return failed(`Stopped: ${job.stopReason}. Repeat the restore.`);
-  return { ...verdict, steps: swapSteps(view, step.node ?? "") };
+  return { ...verdict, steps: swapSteps(view, step.node ?? "", context.run?.reliesOnArchive) };
 }
 
 function checkSwap(context: OrderContext): Verdict {
