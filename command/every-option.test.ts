@@ -262,6 +262,7 @@ const CASES: readonly Case[] = [
   ["backup restore shop", 2, "backup 0123abcd", "confirmation required"],
   ["backup restore shop --from-directory /base", 2, "need /base", "confirmation required"],
   ["backup restore shop --at 2999-01-01", 2, "is in the future"],
+  ["backup restore shop --discard", 2, "given up on both nodes", "confirmation required"],
   ["backup restore shop --id ffffffff", 3, "no complete backup ffffffff"],
   ...operation(
     "backup restore shop --at 1h --to /found",

@@ -36,7 +36,7 @@ export function inheritedStartMarker(stateDirectory: string): IncompleteMarker {
   return markerFile(stateDirectory, "start-inherited");
 }
 
-/** Exists while a restore has replaced only some of the files (storage/restore/swap-files.ts). */
+/** Exists while a restore has replaced only some of the files (storage/restore/restore-journal.ts). */
 export const restoreJournalPath = (stateDirectory: string): string =>
   join(stateDirectory, "restore-incomplete");
 
