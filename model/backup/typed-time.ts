@@ -26,7 +26,7 @@ const UNITS_MS: readonly (readonly [RegExp, number])[] = [
   [/^(w|weeks?)$/, 7 * DAY_MS],
 ];
 const DATE_AND_TIME =
-  /^(?:(\d{4})-(\d\d)-(\d\d)(?:[t ]|$|(?=[zu+-])))?(?:(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)? ?(z|utc|[+-]\d\d(?::?\d\d)?)?$/;
+  /^(?:(\d{4})-(\d\d)-(\d\d)(?:[t ]|$|(?=[zu+]|-\d\d(?:00)?$)))?(?:(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)? ?(z|utc|[+-](?:0\d|1[0-4])(?::?(?:00|30|45))?)?$/;
 const EXPECTED =
   'expected a time such as "2026-12-27 14:05", 2026-12-27T14:05:00Z or 14:05, or an age such as 1h30m or "10 minutes ago"';
 

@@ -163,6 +163,15 @@ describe.skipIf(process.getuid?.() !== 0)("with a data disk (needs root)", () =>
     },
   );
 
+  test("a folder to which the application gave the name of an incomplete copy is not deleted", async () => {
+    sh("echo note >data/note");
+    setAside("abc", "note");
+    const name = ".mirrorfarm-partial-$(printf note | sha256sum | cut -c1-16)";
+    sh(`chown 1234 data; mkdir data/${name}; echo log >data/${name}/audit`);
+    await store.restore({}, true);
+    expect(sh(`cat data/note data/${name}/audit`)).toBe("note\nlog");
+  });
+
   test("a symlink in place of the folder is not followed", () => {
     sh("mkdir other; ln -s ../other data/.mirrorfarm-aside; echo note >data/note");
     setAside("abc", "note");

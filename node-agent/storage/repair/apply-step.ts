@@ -111,6 +111,7 @@ function unlessChanged(change: () => void): void {
 export function applyReplacement(mount: Tree, stage: Tree, step: Replacement): void {
   using copy = new TreeCopy(mount, { replaces: true });
   if (step.staged !== null) copy.addTree(stage, Buffer.from(step.staged), step.path);
+  if (step.staged !== null && copy.counts.restored === 0) check(-ERRNO.ENOENT, "copy", step);
   copy.commit(() => step.inode !== null && removeUnchanged(mount, step));
   const flushed = mount.with(splitPath(step.path).directory, OPEN_DIRECTORY, file.fsync);
   check(flushed ?? -ERRNO.ENOENT, "fsync", step);

@@ -19,7 +19,9 @@ function createTree(size: string) {
   const base = mkdtempSync("/dev/shm/tree-");
   const shell = (script: string) =>
     String(execFileSync("bash", ["-ec", script], { cwd: base })).trim();
-  shell(`mkdir from to; mount -t tmpfs none from; mount -t tmpfs -o size=${size} none to; ${TREE}`);
+  shell(
+    `mkdir from to; mount -t tmpfs none from; mount -t tmpfs -o mode=755,size=${size} none to; ${TREE}`,
+  );
   onTestFinished(() => {
     shell("umount -l from to");
     rmSync(base, { recursive: true });

@@ -74,6 +74,12 @@ export class DeltaFolder implements Disposable {
     return join(this.directory.folder, name);
   }
 
+  /** A file with more links is not patched, because one may be outside, where nothing must change. */
+  linksMax({ linkCount }: { readonly linkCount: number }): number {
+    // The links of a grafted file may be outside the graft.
+    return this.directory.source.kind === "grafts" ? 1 : linkCount;
+  }
+
   /** A restore neither reads nor changes these entries, unless it removes their directory. */
   isLocal(path: string, type: () => number): boolean {
     if (path === "lost+found") return true;

@@ -2,12 +2,13 @@
  * Compares a directory with the source of a restore, and stages what differs. It changes nothing in
  * the directory, so the application may run meanwhile.
  */
+
 import { assert } from "#model/shared/assert.ts";
 import * as file from "../../platform/linux/file.ts";
 import type { Stat } from "../../platform/linux/stat.ts";
 import { naming, typeOf } from "../tree/entries.ts";
 import { statusOf } from "../tree/file-attributes.ts";
-import { bytesOf, NO_PATH, OPEN_ENTRY, pathKey } from "../tree/tree.ts";
+import { bytesOf, NO_PATH, OPEN_ENTRY, pathKey, showPath } from "../tree/tree.ts";
 import { forEachBelow } from "../tree/visit.ts";
 import { type InodeId, idOf } from "../undo/inodes.ts";
 import { CHUNK_BYTES } from "../undo/undo-log.ts";
@@ -36,6 +37,18 @@ function largeFiles(folder: DeltaFolder): Map<string, string> {
   };
   forEachBelow(folder.live, NO_PATH.path, visit);
   return paths;
+}
+
+/** A missing parent of a graft is created like the replicated directory. */
+function planParent({ live, directory }: DeltaFolder, entry: Entry): Entry {
+  const type = live.with(bytesOf(entry.path), OPEN_ENTRY, (fd) => statusOf(fd).type);
+  if (type !== null && type !== file.S_IFDIR) {
+    throw new Error(
+      `${directory.path}/${showPath(bytesOf(entry.path))} is no longer a directory, so the files below it have no place: restore them with --to`,
+    );
+  }
+  const { mode, uid, gid } = statusOf(live.rootFd);
+  return { ...entry, meta: { ...entry.meta, mode, uid, gid } };
 }
 
 export const PLANNED = "planned-";
@@ -89,7 +102,8 @@ export async function planDirectory(
   let replayed = new Map<string, Planned>();
   for (const entry of entries()) {
     const { content, linkTo, path } = entry;
-    if (content === undefined || linkTo !== undefined) plan.add(entry);
+    if (entry.isPartial) plan.add(planParent(folder, entry));
+    else if (content === undefined || linkTo !== undefined) plan.add(entry);
     else if (!isReplayed(entry)) add(naming(path, () => planFile({ ...entry, content })));
     else {
       if (!replayed.has(path))

@@ -57,6 +57,8 @@ export type Reuse = {
   readonly pages?: string | undefined;
   /** An interrupted restore has changed the file, so its ranges are void. */
   readonly isVoid?: boolean | undefined;
+  /** An interrupted restore may have used up the ranges, if it had to rebuild the file. */
+  readonly isRetried?: boolean | undefined;
 };
 export type Staging = { readonly reuse?: Reuse | undefined; readonly staged?: string };
 /** Unless it was only counted, a regular file's first name has `reuse`, or `staged`: a path in the working folder. */
@@ -166,8 +168,7 @@ export class FileStager {
     const [stamp, allocatedBytes] = [stampOf(status), status.blocks * 512];
     const isOld = changedMs(status) < kernelUnixMs() - SETTLED_MS;
     const live = readEntry(pathFd, entry.path);
-    // A further name may be outside the directory, where nothing must change.
-    if (live.linkCount > entry.linkCount) return null;
+    if (live.linkCount > this.#folder.linksMax(entry)) return null;
     const { sizeBytes } = entry.meta;
     const liveBytes = this.#watchedSize(inode) ?? live.meta.sizeBytes;
     if (liveBytes > 2 * sizeBytes || sizeBytes > 2 * liveBytes) return null;

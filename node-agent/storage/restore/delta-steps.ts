@@ -2,6 +2,7 @@
  * Turns the plan of a restore into steps, once the module is stopped. One walk finds what the
  * application has changed since the comparison, and lists the tree as it is, for the way back.
  */
+
 import { existsSync, renameSync } from "node:fs";
 import * as file from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
@@ -24,6 +25,7 @@ import { type InodeId, idOf, openInode, opensHandles, statOf, withEntry } from "
 import type { DeltaFolder } from "./delta-folder.ts";
 import { PREVIOUS } from "./delta-source.ts";
 import { changedMs, FileStager, type Planned, type Reuse, type Staging } from "./delta-stager.ts";
+import { coveredNames } from "./grafts.ts";
 import { replayedBatches } from "./replayed-content.ts";
 import {
   basesOf,
@@ -122,6 +124,7 @@ class StepLister implements Disposable {
   /** The replayed files that have changed since the comparison. */
   readonly #updates = new Map<string, Update>();
   readonly #shared: ReadonlySet<InodeId>;
+  readonly #covered: ReadonlyMap<string, ReadonlySet<string>>;
   #next: Planned | undefined;
   #stepCount = 0;
   #writtenBytes = 0;
@@ -137,6 +140,7 @@ class StepLister implements Disposable {
     this.#folder = folder;
     this.#stager = new FileStager(folder, `${process.hrtime.bigint()}-`);
     this.#plan = readList(folder.file("plan"));
+    this.#covered = coveredNames(readList(folder.file("plan")));
     this.#steps = new ListWriter(folder.file("steps"));
     this.#previous = new ListWriter(folder.file(PREVIOUS));
   }
@@ -186,9 +190,14 @@ class StepLister implements Disposable {
   }
 
   /** `fd` is null for a directory that the steps create. */
-  #directory({ path, meta, isPartial }: Planned, fd: number | null): void {
+  #directory({ path, meta, isPartial, covers = [] }: Planned, fd: number | null): void {
     const live = fd === null ? null : readEntry(fd, path);
-    if (live !== null) this.#previous.add({ ...live, isPartial });
+    if (live !== null)
+      this.#previous.add({
+        ...live,
+        isPartial,
+        covers: isPartial ? [...(this.#covered.get(path) ?? [])] : undefined,
+      });
     const extra = new Set(fd === null ? [] : namesIn(fd));
     const stepsBefore = this.#stepCount;
     while (this.#next !== undefined && parentOf(this.#next.path) === path) {
@@ -198,12 +207,13 @@ class StepLister implements Disposable {
       this.#folder.onStep(0);
       naming(entry.path, () => this.#entry(entry, parentFd));
     }
-    if (isPartial && live !== null) return;
     for (const name of extra) {
+      if (isPartial && !covers.includes(name)) continue;
       const type = (): number =>
         withEntry(fd ?? -1, bytesOf(name), (one) => statusOf(one).type) ?? 0;
       if (!this.#folder.isLocal(childOf(path, name), type)) this.#remove(childOf(path, name));
     }
+    if (isPartial && live !== null) return;
     if (live === null || this.#stepCount > stepsBefore || !isSameMeta(live.meta, meta))
       this.#add({ kind: "attributes", path, meta });
   }
@@ -333,7 +343,7 @@ class StepLister implements Disposable {
     );
     const updated = withInode(this.#folder, { inode, from }, (fd) => {
       const status = statusOf(fd);
-      if (status.linkCount > entry.linkCount || this.#shared.has(inode)) return null;
+      if (status.linkCount > this.#folder.linksMax(entry) || this.#shared.has(inode)) return null;
       const isUnwatched = this.#watch === null || old === null;
       if (
         !reuse.isVoid &&
@@ -348,7 +358,7 @@ class StepLister implements Disposable {
     });
     if (updated !== null) return updated;
     // The watch has all of a small file that was deleted, such as a pid file.
-    if (old && saved.reduce((sum, [, length]) => sum + length, 0) === oldBytes)
+    if (old && !reuse.isRetried && saved.reduce((sum, [, length]) => sum + length, 0) === oldBytes)
       return { reuse, saved, staged: this.#stager.create(() => undefined) };
     return this.#replacement(entry);
   }

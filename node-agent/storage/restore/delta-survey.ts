@@ -3,6 +3,7 @@
  * counts, it finds the present files that the restore replaces, and deletes them beforehand.
  * Its memory grows with the number of files.
  */
+
 import { mkdirSync } from "node:fs";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
@@ -34,6 +35,7 @@ import type { DeltaFolder } from "./delta-folder.ts";
 import { readContent } from "./delta-pages.ts";
 import { PREVIOUS, type TreeSource } from "./delta-source.ts";
 import type { Planned } from "./delta-stager.ts";
+import { coveredNames } from "./grafts.ts";
 import { type Accept, assemble, replayedBatches } from "./replayed-content.ts";
 import {
   basesOf,
@@ -75,10 +77,12 @@ export class Survey {
   readonly #entries: { readonly entry: Entry; readonly file?: LiveFile }[] = [];
   readonly #files = new Map<InodeId, LiveFile>();
   readonly #kept = new Set<LiveFile>();
+  readonly #covered: ReadonlyMap<string, ReadonlySet<string>>;
 
   constructor(folder: DeltaFolder) {
     this.#folder = folder;
     for (const entry of readList<Planned>(folder.file("plan"))) this.#plan.set(entry.path, entry);
+    this.#covered = coveredNames(this.#plan.values());
     const pending = [""];
     for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
       const path = next;
@@ -150,20 +154,30 @@ export class Survey {
     const planned = this.#plan.get(path);
     const type = live.with(bytesOf(path), OPEN_ENTRY, (fd) => {
       const entry = readEntry(fd, path);
-      if (path !== "" && this.#folder.isLocal(path, () => typeOf(entry.meta))) return null;
+      // An entry that is not replicated goes with its directory.
+      const parent = this.#plan.get(parentOf(path));
+      const mayStay =
+        planned === undefined && parent !== undefined && typeOf(parent.meta) === file.S_IFDIR;
+      if (mayStay && this.#folder.isLocal(path, () => typeOf(entry.meta))) return null;
       this.#add(entry, fd, planned);
       return typeOf(entry.meta);
     });
     if (type !== file.S_IFDIR) return [];
     return (live.with(bytesOf(path), OPEN_DIRECTORY, namesIn) ?? [])
-      .map((name) => childOf(path, name))
-      .filter((child) => planned?.isPartial !== true || this.#plan.has(child));
+      .filter((name) => this.#covered.get(path)?.has(name) ?? true)
+      .map((name) => childOf(path, name));
   }
 
   #add(found: Entry, fd: number, planned: Planned | undefined): void {
     const inode = idOf(fd);
     const isPartial = typeOf(found.meta) === file.S_IFDIR ? planned?.isPartial : undefined;
-    const entry = { ...found, isPartial, linkTo: found.linkCount > 1 ? `/${inode}` : undefined };
+    const covers = isPartial ? [...(this.#covered.get(found.path) ?? [])] : undefined;
+    const entry = {
+      ...found,
+      isPartial,
+      covers,
+      linkTo: found.linkCount > 1 ? `/${inode}` : undefined,
+    };
     if (typeOf(entry.meta) !== file.S_IFREG) {
       this.#entries.push({ entry });
       return;

@@ -1,4 +1,5 @@
 /** The blocking parts of a restore in place. delta-main.ts runs them in a child process. */
+
 import { closeSync, mkdirSync, openSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { syncfs } from "../../platform/linux/file.ts";
@@ -19,6 +20,7 @@ import { type Bases, openUndoLog, SourceReader } from "./delta-source.ts";
 import type { Planned } from "./delta-stager.ts";
 import { listSteps, NeedsSource, type StepList } from "./delta-steps.ts";
 import { deleteDoomed, HELD, type Holding, Survey } from "./delta-survey.ts";
+import { coveredBy } from "./grafts.ts";
 import type { Entry } from "./tree-list.ts";
 import { ListWriter, readList } from "./tree-list.ts";
 
@@ -54,6 +56,8 @@ export type DeltaTask =
 
 export type DeltaResult = {
   readonly differingBytes?: number;
+  /** The full paths that a `plan` decides, with Latin-1 below their directories. */
+  readonly covered?: readonly string[];
   /** For each directory: the space that a `plan` stages, or the growth that a `survey` finds. */
   readonly spaceBytes?: readonly number[];
   /** `replace` has changed nothing, and must be repeated with the backup mounted. */
@@ -123,7 +127,10 @@ async function runOnFolders(task: FolderTask, onBytes: OnBytes): Promise<DeltaRe
     // Whatever is flushed now need not be flushed while the service is down.
     for (const { patchFd } of folders) checkCall(syncfs(patchFd), "syncfs");
     const differingBytes = plans.reduce((sum, plan) => sum + plan.differingBytes, 0);
-    return { differingBytes, spaceBytes: plans.map(({ stagedBytes }) => stagedBytes) };
+    const covered = folders.flatMap((folder) =>
+      coveredBy(readList(folder.file("plan"))).map((path) => join(folder.directory.path, path)),
+    );
+    return { differingBytes, covered, spaceBytes: plans.map(({ stagedBytes }) => stagedBytes) };
   }
   if (task.kind === "survey") return await survey(folders, task.holdings);
   if (task.kind === "delete") {
@@ -190,9 +197,15 @@ function resetWorkingFiles(directory: Pick<DeltaDirectory, "root" | "folder">): 
     using plan = new ListWriter<Planned>(path("plan.new"));
     for (const entry of readList<Planned>(path("plan"))) {
       const { reuse } = entry;
-      plan.add(
-        reuse && changed.has(reuse.inode) ? { ...entry, reuse: { ...reuse, isVoid: true } } : entry,
-      );
+      const isVoid = changed.has(reuse?.inode);
+      plan.add({
+        ...entry,
+        reuse: reuse && {
+          ...reuse,
+          isVoid: isVoid || reuse.isVoid,
+          isRetried: reuse.ranges.length > 0,
+        },
+      });
     }
     plan.flush();
   }

@@ -2,11 +2,12 @@
  * Builds a replicated directory from an origin whose paths differ from the module's. A *graft* takes
  * the entries at `from` of one of the origin's paths, and puts them at `to`.
  */
+
 import { dirname, relative } from "node:path";
 import { areNested } from "#model/backup/match-paths.ts";
 import { S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
 import { isWithin } from "../fuse/mount-table.ts";
-import { parentOf, typeOf } from "../tree/entries.ts";
+import { childOf, nameIn, parentOf, typeOf } from "../tree/entries.ts";
 import { pathKey } from "../tree/tree.ts";
 import type { OriginPath } from "./origin.ts";
 import type { Entry } from "./tree-list.ts";
@@ -16,7 +17,6 @@ type Known = Pick<OriginPath, "path" | "kind">;
 /** Both paths are Latin-1. `isFile`: the entry must be a regular file. */
 export type Graft = { readonly from: string; readonly to: string; readonly isFile: boolean };
 
-/** For a missing parent of a graft. */
 const PARENT = { mode: S_IFDIR | 0o755, uid: 0, gid: 0, rdev: 0, sizeBytes: 0, xattrs: [] };
 
 export const isExact = (saved: Known, present: Known): boolean =>
@@ -66,4 +66,24 @@ export function* graftedEntries<G extends Graft>(
     }
   }
   yield* partial("");
+}
+
+/** The names that a list decides in each of its partial directories. Empty if its root is complete. */
+export function coveredNames(entries: Iterable<Entry>): Map<string, Set<string>> {
+  const names = new Map<string, Set<string>>();
+  for (const { path, isPartial, covers } of entries) {
+    if (path === "" && !isPartial) break;
+    if (path !== "") names.get(parentOf(path))?.add(nameIn(path));
+    if (isPartial) names.set(path, new Set(covers));
+  }
+  return names;
+}
+
+/** The paths that a list decides completely. */
+export function coveredBy(entries: Iterable<Entry>): string[] {
+  const partial = coveredNames(entries);
+  if (partial.size === 0) return [""];
+  return [...partial]
+    .flatMap(([directory, names]) => [...names].map((name) => childOf(directory, name)))
+    .filter((path) => !partial.has(path));
 }

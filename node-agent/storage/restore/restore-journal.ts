@@ -2,6 +2,7 @@
  * The journal of a restore in place keeps the module from starting until the directories hold either
  * the restored files or, after a rollback, the previous ones.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,16 +17,18 @@ import {
 import { invalidateRollbackLog } from "../change-log/rollback-state.ts";
 import { flushDirectory } from "../directories/records.ts";
 import { preferStore } from "../files/file-records.ts";
+import { isWithin } from "../fuse/mount-table.ts";
 import { WATCH_FILES } from "../undo-port.ts";
 import { HELD } from "./delta-survey.ts";
 import { exists, openDirectories, openRestoreFolder, removeTree, runTool } from "./restore-disk.ts";
 import { partName, readChecked, registerSet, restoreSets } from "./restore-sets.ts";
-import { STAGED } from "./stage-restore.ts";
-import { openWorking, type RestoreTarget, workingFolder } from "./working-folders.ts";
+import { openWorking, type RestoreTarget, STAGED, workingFolder } from "./working-folders.ts";
 
 const Broken = z.object({
   /** A restore without an undo log has left these directories half replaced. */
   paths: z.array(z.string()),
+  /** The parts of them that it has touched. Default: all. */
+  covered: z.optional(z.array(z.string())),
   /** The set with their files from before that restore. Empty if those were given up. */
   previousSetId: z.optional(z.string()),
 });
@@ -40,6 +43,7 @@ const Journal = z.object({
   paths: z.array(z.string()),
   /** What the journal becomes after a rollback. */
   brokenPaths: z.optional(Broken.shape.paths),
+  covered: Broken.shape.covered,
   previousSetId: Broken.shape.previousSetId,
   /** The folders `HELD` are complete, and become the set `previousSetId` with these bases. */
   previousBases: z.optional(z.array(z.string())),
@@ -110,12 +114,35 @@ export function readBroken({
   const journal = readJournal(folder);
   if (typeof journal === "object")
     return (
-      journal.brokenPaths && { paths: journal.brokenPaths, previousSetId: journal.previousSetId }
+      journal.brokenPaths && {
+        paths: journal.brokenPaths,
+        covered: journal.covered,
+        previousSetId: journal.previousSetId,
+      }
     );
   const path = restoreJournalPath(folder);
   if (!existsSync(path)) return undefined;
   const broken = journal === undefined ? readChecked(path, BrokenJournal) : undefined;
   return broken ?? { paths: trees.map((tree) => tree.path) };
+}
+
+const isCovered = (path: string, by: readonly string[]): boolean =>
+  by.some((one) => isWithin(path, one));
+
+/** An earlier attempt has given up the previous files at all these paths, or has put them in its set. */
+export function areOnlyRemains(target: RestoreTarget, covered: readonly string[]): boolean {
+  const broken = readBroken(target);
+  if (broken?.previousSetId === undefined) return false;
+  return covered.every((path) => isCovered(path, broken.covered ?? broken.paths));
+}
+
+/** The replicated paths that would stay half replaced after a restore of `covered`. */
+export function leftBroken(target: RestoreTarget, covered: readonly string[]): string[] {
+  const broken = readBroken(target);
+  const replicated = target.trees.map(({ path }) => path);
+  return (broken?.covered ?? broken?.paths ?? []).filter(
+    (path) => isCovered(path, replicated) && !isCovered(path, covered),
+  );
 }
 
 /** The job whose changes a rollback would take back. */
@@ -187,7 +214,7 @@ export async function closeJournal(
   keepsPlan = false,
 ): Promise<void> {
   const { folder } = target;
-  const { paths, brokenPaths, previousSetId } = journal;
+  const { paths, brokenPaths, covered, previousSetId } = journal;
   // On a full disk this fails, and the removal makes room.
   await writeJournal(folder, { ...journal, isReverted: true }).catch(() => undefined);
   const isReset =
@@ -200,21 +227,18 @@ export async function closeJournal(
   for (const one of await openDirectories(isReset ? [] : paths, handles))
     await removeTree(workingFolder(one));
   if (brokenPaths === undefined) await rm(restoreJournalPath(folder));
-  else await writeJournal(folder, { paths: brokenPaths, previousSetId });
+  else await writeJournal(folder, { paths: brokenPaths, covered, previousSetId });
   await flushDirectory(folder);
 }
 
 /** Keeps the working folders under another name, because they hold the files that the restore had removed. */
-async function giveUp(
-  folder: string,
-  { paths, brokenPaths = [], previousSetId }: Journal,
-): Promise<undefined> {
+async function giveUp(folder: string, { paths, brokenPaths = [] }: Journal): Promise<undefined> {
   await using handles = new AsyncDisposableStack();
   for (const one of await openDirectories(paths, handles)) {
     const working = workingFolder(one);
     if (await exists(working)) await rename(working, `${working}-failed-${Date.now()}`);
   }
-  await writeJournal(folder, { paths: [...new Set([...paths, ...brokenPaths])], previousSetId });
+  await writeJournal(folder, { paths: [...new Set([...paths, ...brokenPaths])] });
   return undefined;
 }
 

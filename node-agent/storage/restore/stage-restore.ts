@@ -1,4 +1,5 @@
 /** Prepares a restore in place while the application runs: finds what differs, and stages it. */
+
 import { randomBytes } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -19,6 +20,7 @@ import {
   progressText,
   removeTree,
 } from "./restore-disk.ts";
+import { areOnlyRemains, leftBroken } from "./restore-journal.ts";
 import { NEEDS_COPY } from "./source-tree.ts";
 import {
   basesOfFolders,
@@ -30,13 +32,12 @@ import {
   type RestoreTarget,
   requireRoomForCopy,
   type Sources,
+  STAGED,
   spaceNeeds,
   withDirectSources,
   workingFolder,
 } from "./working-folders.ts";
 
-/** A file in the first working folder. */
-export const STAGED = "staged";
 /** The working folder of a dry run. */
 const CHECK_FOLDER = "check";
 
@@ -60,6 +61,8 @@ export type Staged = {
   readonly isHeld: boolean;
   readonly mode: SpaceMode;
   readonly sources: readonly (readonly [path: string, source: TreeSource])[];
+  /** The paths that the restore decides. */
+  readonly covered: readonly string[];
   readonly watchId?: string | undefined;
 };
 
@@ -181,6 +184,7 @@ class Staging {
   readonly #paths: readonly string[];
   readonly #name: string | undefined;
   #sources: Sources = new Map();
+  #covered: readonly string[] = [];
   #mode: SpaceMode = "stage";
   #watchId: string | undefined;
 
@@ -214,6 +218,7 @@ class Staging {
         text: this.#text(found),
         isHeld: !isCopied && this.#origin.direct?.hold !== undefined,
         sources: [...this.#sources],
+        covered: this.#covered,
       };
       isKept = !isCheck && (method !== "count" || this.#mode !== "stage");
       // Without the record, a restarted agent compares again.
@@ -276,7 +281,18 @@ class Staging {
       sources,
       isCounting ? "count" : undefined,
     );
-    return await run({ kind: "plan", directories, bases }, report);
+    const plan = await run({ kind: "plan", directories, bases }, report);
+    this.#covered = plan.covered ?? [];
+    const left = this.#leftBroken();
+    if (left === "" || this.#options.fallback === "discard") return plan;
+    throw new Error(
+      `an interrupted restore has left ${left} incomplete, and this source lacks it: repeat or undo that restore, or add --discard to serve it as it is`,
+    );
+  }
+
+  #leftBroken(): string {
+    const paths = this.#sources.size === 0 ? [] : leftBroken(this.#target, this.#covered);
+    return paths.map((path) => knownPath(this.#target.folder, path).path).join(", ");
   }
 
   async #decide(working: readonly WorkingDirectory[], plan: DeltaResult): Promise<SpaceMode> {
@@ -286,13 +302,17 @@ class Staging {
     const directories = deltaDirectories(this.#target, working, this.#sources, "count");
     const survey = await run({ kind: "survey", directories, bases: {} }, () => undefined);
     const needs = await spaceNeeds(folder, working, plan.spaceBytes, survey.spaceBytes);
-    const mode = decideSpace(needs, this.#options.fallback);
+    const mode = decideSpace(
+      needs,
+      areOnlyRemains(this.#target, this.#covered) ? "discard" : this.#options.fallback,
+    );
     if (mode.ok) return mode.value;
     throw new Error(mode.error);
   }
 
   #text({ differingBytes, warning = "" }: Found): string {
     const { folder, trees } = this.#target;
+    const left = this.#leftBroken();
     const known = (path: string): string => knownPath(folder, path).path;
     const notes = pathNotes(
       this.#origin.paths.map(({ path }) => path),
@@ -303,6 +323,7 @@ class Staging {
       differingBytes === undefined ? "" : `; ${bytesText(differingBytes)} differ`,
       MODE_TEXTS[this.#mode],
       ...notes.map((note) => `. ${note.slice(0, -1)}`),
+      left && `. Warning: an interrupted restore has left ${left} incomplete`,
       warning,
     ].join("");
   }

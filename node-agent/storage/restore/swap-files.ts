@@ -1,4 +1,5 @@
 /** Applies a staged restore to a stopped module, under its journal. */
+
 import { randomBytes } from "node:crypto";
 import { stat } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -10,9 +11,10 @@ import { currentBoot, readMountRecord } from "../offline-changes/mount-record.ts
 import type { DeltaDirectory } from "./delta-folder.ts";
 import type { Bases } from "./delta-source.ts";
 import type { DeltaResult } from "./delta-tasks.ts";
-import { knownPath, type Origin, type WorkingDirectory } from "./origin.ts";
+import { type Origin, type WorkingDirectory } from "./origin.ts";
 import { progressText, requireUnused, runTool, unsupportedText } from "./restore-disk.ts";
 import {
+  areOnlyRemains,
   closeJournal,
   finish,
   type Journal,
@@ -70,9 +72,10 @@ export async function swapFiles(target: SwapTarget, swap: Swap): Promise<string>
       setId,
       paths,
       brokenPaths: broken?.paths,
+      covered: broken?.covered,
       previousSetId: broken?.previousSetId,
     },
-    leavesNoSet: areOnlyRemains(target, paths),
+    leavesNoSet: areOnlyRemains(target, staged.covered),
   };
   await writeJournal(folder, journal);
   if (!target.isStopped()) {
@@ -108,11 +111,7 @@ export async function swapFiles(target: SwapTarget, swap: Swap): Promise<string>
     const applied = { ...journal, bases: [...result.bases] };
     await writeJournal(folder, applied);
     await finish(folder, applied);
-    const omitted = (broken?.paths ?? [])
-      .filter((path) => target.trees.some((tree) => tree.path === path) && !paths.includes(path))
-      .map((path) => knownPath(folder, path).path);
-    const warning = `. Warning: an interrupted restore may have left ${omitted.join(", ")} incomplete`;
-    return unsupportedText(result.unsupported) + (omitted.length > 0 ? warning : "");
+    return unsupportedText(result.unsupported);
   } catch (error) {
     const state = await settleInterrupted(target).then(
       (rolledBack) =>
@@ -122,12 +121,6 @@ export async function swapFiles(target: SwapTarget, swap: Swap): Promise<string>
     );
     throw new Error(`${describeError(error)}. ${state}`);
   }
-}
-
-/** An earlier attempt has deleted the previous files of all these directories, or has put them in its set. */
-export function areOnlyRemains(target: RestoreTarget, paths: readonly string[]): boolean {
-  const broken = readBroken(target);
-  return broken?.previousSetId !== undefined && paths.every((path) => broken.paths.includes(path));
 }
 
 /** Lists the files to delete, and the previous files. Returns the journal for the deletion, which has no rollback. */
@@ -178,6 +171,9 @@ async function prepareDeletion(
   return {
     ...journal,
     brokenPaths: [...new Set([...journal.paths, ...(journal.brokenPaths ?? [])])],
+    covered: journal.leavesNoSet
+      ? journal.covered
+      : [...staged.covered, ...(journal.covered ?? journal.brokenPaths ?? [])],
     previousSetId: journal.leavesNoSet ? journal.previousSetId : newSetId,
     previousBases: holds ? [...(survey.bases ?? [])] : undefined,
     leavesNoSet: true,

@@ -36,6 +36,8 @@ export type Entry = TreeEntry & {
   readonly content?: Content | undefined;
   /** A directory of which the list has only some entries. A restore leaves it and its others alone. */
   readonly isPartial?: boolean | undefined;
+  /** In a partial directory: these names are absent unless the list has them. */
+  readonly covers?: readonly string[] | undefined;
 };
 export type FileEntry = Entry & { readonly content: Content };
 

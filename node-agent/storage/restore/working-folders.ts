@@ -31,6 +31,9 @@ import {
 import { partBase } from "./restore-sets.ts";
 import { type DirectorySource, NEEDS_COPY } from "./source-tree.ts";
 
+/** A file in the first working folder. */
+export const STAGED = "staged";
+
 export type RestoreTarget = {
   /** The module's folder in the state directory. */
   readonly folder: string;

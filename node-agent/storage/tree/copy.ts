@@ -3,9 +3,11 @@
  * nothing. Each entry is built under a hidden name, and gets its own only when the whole copy is
  * flushed, so an interruption leaves no incomplete file under a final name.
  */
-import { hash } from "node:crypto";
+import { hash, randomBytes } from "node:crypto";
+import { fstatSync } from "node:fs";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
+import { isShared } from "../../platform/path-walk.ts";
 import { isSameFile } from "./compare.ts";
 import { copyContent } from "./content.ts";
 import { checkCreated, createOwned } from "./create-owned.ts";
@@ -39,7 +41,7 @@ import {
 } from "./tree.ts";
 import { entriesBelow } from "./visit.ts";
 
-/** Begins the name of whatever is incomplete. Repeating an interrupted copy removes its entries. */
+/** Begins the name of whatever is incomplete. */
 export const PARTIAL = ".mirrorfarm-partial";
 const RENAME_NOREPLACE = 1;
 
@@ -182,8 +184,7 @@ export class TreeCopy implements Disposable {
     if (parent === null) return null;
     const wanted = childOf(parent.at, nameIn(path));
     if (parent.isNew) return wanted;
-    const hidden = childOf(parent.at, `${PARTIAL}-${hash("sha256", nameIn(path)).slice(0, 16)}`);
-    removeEntry(this.#to, bytesOf(hidden));
+    const hidden = this.#hiddenPath(parent.at, nameIn(path));
     const { suffix, replaces } = this.#options;
     const taken = replaces ? null : this.#typeAt(wanted);
     if (taken !== null && suffix === undefined) checkCall(-ERRNO.EEXIST, "copy");
@@ -196,6 +197,17 @@ export class TreeCopy implements Disposable {
     this.counts[taken === null ? "restored" : isFree ? "renamed" : "skipped"] += 1;
     if (isFree) this.#hidden.set(hidden, name);
     return isFree ? hidden : null;
+  }
+
+  /** Removes what an interrupted copy has left under that name. */
+  #hiddenPath(directory: string, name: string): string {
+    const path = childOf(directory, `${PARTIAL}-${hash("sha256", name).slice(0, 16)}`);
+    const type = this.#typeAt(path);
+    // Another account may have given that name to a folder that it cannot empty itself.
+    if (type === file.S_IFDIR && this.#inDirectory(directory, (fd) => isShared(fstatSync(fd))))
+      return `${path}-${randomBytes(4).toString("hex")}`;
+    if (type !== null) removeEntry(this.#to, bytesOf(path));
+    return path;
   }
 
   /** False if this is the file's first name, or if the file system has no hard links. */

@@ -63,7 +63,7 @@ describe.runIf(canMount)("sets that depend on a backup (needs root and FUSE)", E
   });
 
   test("a backup that no hold protects is copied, or else leaves a warning and a set at risk", async () => {
-    const { backups, rig, repository, id } = await createApp();
+    const { rig, repository, id } = await createApp();
     const backup = await repository.find(id);
     const origin = () => backupOrigin({ repository, folder: rig.folder }, { backup });
     const direct = rig.job(async () => tooLargeToCopy(await origin()));

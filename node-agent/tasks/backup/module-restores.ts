@@ -31,8 +31,8 @@ import {
   type StageOptions,
   stageRestore,
 } from "../../storage/restore/stage-restore.ts";
-import { areOnlyRemains, type SwapTarget, swapFiles } from "../../storage/restore/swap-files.ts";
-import { coveredPaths, type RestoreTarget } from "../../storage/restore/working-folders.ts";
+import { type SwapTarget, swapFiles } from "../../storage/restore/swap-files.ts";
+import { type RestoreTarget } from "../../storage/restore/working-folders.ts";
 import type { CopyCounts } from "../../storage/tree/copy.ts";
 import { addHold } from "./backup-holds.ts";
 import type { BackupRepository } from "./backup-repository.ts";
@@ -72,11 +72,10 @@ const discardPending = ({ staged, target }: Pending): Promise<void> =>
     staged,
   );
 
-function stageOptions(target: RestoreTarget, origin: Origin, job: RestoreJob): StageOptions {
-  const areRemains = areOnlyRemains(target, coveredPaths(target, origin));
-  const fallback = job.discard || areRemains ? "discard" : job.archived && "archive";
-  return { jobId: job.jobId, fallback };
-}
+const stageOptions = ({ jobId, discard, archived }: RestoreJob): StageOptions => ({
+  jobId,
+  fallback: discard ? "discard" : archived && "archive",
+});
 
 type Options = {
   readonly moduleId: string;
@@ -140,7 +139,7 @@ export class ModuleRestores implements RestoreSets {
     if (job.undo !== undefined && job.undo === revertibleJob(target.folder))
       return "The unfinished restore can be rolled back";
     const origin = await this.#originOf(target, job);
-    const options = { ...stageOptions(target, origin, job), isCheck: true };
+    const options = { ...stageOptions(job), isCheck: true };
     return (await stageRestore(target, origin, options)).text;
   }
 
@@ -157,7 +156,7 @@ export class ModuleRestores implements RestoreSets {
       this.#watchingUntilMs = Number.POSITIVE_INFINITY;
       this.#heldIds = [];
       const origin = await this.#originOf(target, job);
-      const staged = await stageRestore(target, origin, stageOptions(target, origin, job));
+      const staged = await stageRestore(target, origin, stageOptions(job));
       const expiry = setTimeout(
         () => this.#options.enqueue(() => this.#expire(expiry)),
         STAGED_MS_MAX,

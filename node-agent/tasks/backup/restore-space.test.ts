@@ -33,21 +33,6 @@ async function createApp(size = "20m") {
   return { backups, rig, id, path, restored: digestAt(`${backups.base}/view${path}`) };
 }
 
-/** Lets the nth step of that task fail, and then the rollback, as a crash does. */
-async function crashIn(rig: RestoreRig, job: RestoreJob, task: string, nth: number): Promise<void> {
-  let count = 0;
-  rig.onStep = (kind) => {
-    if (kind === task) count += 1;
-    if (count >= nth) throw new Error("crashed");
-  };
-  const { run } = rig;
-  rig.run = (one, onBytes) =>
-    count >= nth ? Promise.reject(new Error("crashed")) : run(one, onBytes);
-  await expect(rig.swap(job)).rejects.toThrow("crashed");
-  Object.assign(rig, { run, onStep: () => undefined });
-  rig.restart();
-}
-
 describe.runIf(canMount)("a small disk (needs root and FUSE)", { timeout: 400_000 }, () => {
   test("the dry run and the restore state the true shortfall, and fit once it is made up", async () => {
     const { backups, rig, id, path, restored } = await createApp();
@@ -119,7 +104,7 @@ describe.runIf(canMount)("a small disk (needs root and FUSE)", { timeout: 400_00
         shell("echo late >unmounted; echo late 1<>note");
         const previous = digestAt(archive.live());
         if (task !== undefined) {
-          await crashIn(rig, job, task, nth);
+          await rig.crashIn(job, task, nth);
           await expect(rig.check()).rejects.toThrow("a restore has not finished");
           // Either the job goes on, or the operator repeats the command.
           if (nth !== 8) job = newJob();
@@ -145,7 +130,7 @@ describe.runIf(canMount)("a restarted agent (needs root and FUSE)", { timeout: 2
         const [job, previous] = [rig.fromBackup(id), digestAt(path)];
         await rig.stage(job);
         if (nth === 0) rig.restart();
-        else await crashIn(rig, job, "replace", nth);
+        else await rig.crashIn(job, "replace", nth);
         rig.tasks.length = 0;
         const set = setOf(await rig.swap(job));
         expect(rig.tasks.join()).not.toContain("plan");

@@ -28,7 +28,7 @@ async function createMirror() {
   };
   await attach(1);
   await changeRandomly(path, 1, 60);
-  backups.shell(`cd ${path}; head -c 24M /dev/urandom >large; echo 123 >pid`);
+  backups.shell(`cd ${path}; head -c 24M /dev/urandom >large; echo 123 >pid; seq 9000 >small`);
   await unwrap(pair.a.engine.flush());
   backups.shell(`mkdir -p copy${path}; cp -a ${pair.a.real()}/. copy${path}`);
   backups.source = plainSource(`${backups.base}/copy`, path);
@@ -85,6 +85,29 @@ test.runIf(canMount)(
     expect(progress.at(-1)?.comparison?.kind).toBe("delta");
     overwrite(`${path}/large`, 20 * MIB + 50_000, "the application goes on");
     expect(digestAt(await rig.copySet(set))).toBe(previous);
+  },
+  480_000,
+);
+
+test.runIf(canMount)(
+  "a small file that was rebuilt from the watch is restored again after a crash (needs root)",
+  async () => {
+    const { rig, id, path, stop, copy } = await createMirror();
+    overwrite(`${path}/small`, 5000, "mistake");
+    const job = rig.fromBackup(id);
+    await rig.stage(job);
+    fs.rmSync(`${path}/small`);
+    await stop();
+    const { run } = rig;
+    rig.run = async (task, onBytes) => {
+      if (task.kind === "replace") await run(task, onBytes);
+      throw new Error("crashed");
+    };
+    await expect(rig.swap(job)).rejects.toThrow("crashed");
+    rig.run = run;
+    rig.restart();
+    await rig.swap(job);
+    expect(digestAt(path)).toBe(digestAt(copy));
   },
   480_000,
 );

@@ -1,6 +1,8 @@
 /** Restores in place into one directory, with the tasks in this process so that a test can interrupt them. */
+
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { expect } from "vitest";
 import { AsideStore } from "../../../storage/aside/aside-store.ts";
 import { checkDirectories } from "../../../storage/directories/check.ts";
 import type { ReplicatedTree } from "../../../storage/engine-port.ts";
@@ -122,6 +124,21 @@ export class RestoreRig {
   async restore(job: RestoreJob): Promise<string> {
     await this.stage(job);
     return /set aside as (\w+)/.exec(await this.swap(job))?.[1] ?? "";
+  }
+
+  /** Lets the nth step of that task fail, and then the rollback, as a crash does. */
+  async crashIn(job: RestoreJob, task: DeltaTask["kind"], nth: number): Promise<void> {
+    let count = 0;
+    this.onStep = (kind) => {
+      if (kind === task) count += 1;
+      if (count >= nth) throw new Error("crashed");
+    };
+    const { run } = this;
+    this.run = (one, onBytes) =>
+      count >= nth ? Promise.reject(new Error("crashed")) : run(one, onBytes);
+    await expect(this.swap(job)).rejects.toThrow("crashed");
+    [this.run, this.onStep] = [run, () => undefined];
+    this.restart();
   }
 
   /** Rejects while the module must not start. */
