@@ -53,7 +53,7 @@ const CAUSES = [
   ],
   [
     "damaged",
-    /ciphertext|Unknown blob|UtimesNano: no such|unexpected content|invalid file size|contains errors|damaged|invalid data|does not match|not found in (the )?(repo|index)|((Load\w*|ReadFull)\(<|load <)(data|index|snapshot).*(no such file|not exist|EOF|too short|range|out of bounds)|^pack \w+:? (does not exist|unexpected|contains)|blob .*not (be )?found|tree \w+ (is not known|could not be loaded)|\/data\/\w\w\/\w{64}: no such|<data\/\w+> does not exist/i,
+    /ciphertext|nonce is invalid|Unknown blob|UtimesNano: no such|unexpected content|invalid file size|contains errors|damaged|invalid data|does not match|not found in (the )?(repo|index)|((Load\w*|ReadFull)\(<|load <)(data|index|snapshot).*(no such file|not exist|EOF|too short|range|out of bounds)|^pack \w+:? (does not exist|unexpected|contains)|blob .*not (be )?found|tree \w+ (is not known|could not be loaded)|\/data\/\w\w\/\w{64}: no such|<data\/\w+> does not exist/i,
     DAMAGED,
   ],
 ] as const;
