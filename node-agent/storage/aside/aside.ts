@@ -338,7 +338,7 @@ function withSuffix(path: Uint8Array, suffix: string): Uint8Array {
 }
 
 /** Counts each file once, and none that is `copied` already. */
-function allocatedBytes(
+export function allocatedBytes(
   tree: Tree,
   path: Uint8Array,
   copied?: ReadonlyMap<string, string>,

@@ -56,7 +56,7 @@ describe
 
     test("leaves nothing on a full disk, and keeps the original", () => {
       const { base, shell, copy, finalNames, digest } = createTree("2m");
-      expect(copy(way).stderr).toMatch(/ENOSPC|errno 28/);
+      expect(copy(way).stderr).toMatch(/ENOSPC|errno 28|iB are missing/);
       expect(finalNames() + shell("find to -name '.mirrorfarm-partial*'")).toBe("");
       expect(digestAt(`${base}/from/tree`)).toBe(digest);
     });

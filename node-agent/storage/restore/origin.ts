@@ -50,6 +50,8 @@ export type Origin = {
   readonly name: string;
   readonly paths: readonly OriginPath[];
   readonly changes?: FurtherChanges | undefined;
+  /** The sets that it reads. */
+  readonly setIds?: readonly string[];
   /** Reads the origin where it is. The set of the previous files then depends on it. */
   readonly direct?:
     | {

@@ -47,6 +47,8 @@ const Journal = z.object({
   previousSetId: Broken.shape.previousSetId,
   /** The folders `HELD` are complete, and become the set `previousSetId` with these bases. */
   previousBases: z.optional(z.array(z.string())),
+  /** The present files are those of an unfinished resync or restore. */
+  isIncomplete: z.optional(z.boolean()),
   /** This restore replaces only half-restored files, so it leaves no set of its own. */
   leavesNoSet: z.optional(z.boolean()),
   /** The rollback is complete, and only its working folders are left. */
@@ -278,7 +280,7 @@ export async function publishPrevious(folder: string, journal: Journal): Promise
   if (!id || bases === undefined) return;
   await using handles = new AsyncDisposableStack();
   await moveToParts(paths, id, HELD, handles);
-  await registerSet(folder, { id, jobId, paths, bases });
+  await registerSet(folder, { id, jobId, paths, bases, isIncomplete: journal.isIncomplete });
 }
 
 /** Turns the working folders into a set-aside set. Safe to repeat. */
@@ -303,7 +305,13 @@ export async function finish(
     const parts = await moveToParts(paths, setId, "", handles);
     const names = [...TEMPORARY, ...RELEASED_TEMPORARY];
     await runTool("rm", "-rf", ...parts.flatMap((part) => names.map((name) => join(part, name))));
-    await registerSet(folder, { id: setId, jobId, paths, bases });
+    await registerSet(folder, {
+      id: setId,
+      jobId,
+      paths,
+      bases,
+      isIncomplete: journal.isIncomplete,
+    });
     await recordFinished(folder, { jobId, setId });
   }
   await rm(restoreJournalPath(folder), { force: true });

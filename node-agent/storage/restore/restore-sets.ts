@@ -22,6 +22,8 @@ const SetRecord = z.object({
   jobId: z.string(),
   paths: z.array(z.string()),
   bases: z.array(z.string()),
+  /** The files were in the middle of a resync or a restore, so no application has had them. */
+  isIncomplete: z.optional(z.boolean()),
 });
 export type RestoreSet = z.infer<typeof SetRecord> & { readonly id: string };
 
@@ -52,16 +54,14 @@ export async function restoreSets(folder: string): Promise<RestoreSet[]> {
 }
 
 /** Safe to repeat. The set exists once its `LIST` does. */
-export async function registerSet(
-  folder: string,
-  { id, jobId, paths, bases }: RestoreSet,
-): Promise<void> {
+export async function registerSet(folder: string, { id, ...record }: RestoreSet): Promise<void> {
+  const { paths } = record;
   const set = new SetWriter(join(folder, "aside", id));
   for (const [index, path] of paths.entries()) {
     set.addTree(index, path);
     set.linkPart(index, join(resolved(path), ASIDE_FOLDER, partName(id, index)));
   }
-  await writeRecordAsync(join(set.folder, RESTORE_SET), { jobId, paths, bases });
+  await writeRecordAsync(join(set.folder, RESTORE_SET), record);
   set.complete(paths.map((_, index) => ["moved", index, NO_PATH.path]));
   await runTool("sync", "-f", set.folder);
 }

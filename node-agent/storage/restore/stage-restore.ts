@@ -307,7 +307,8 @@ class Staging {
       areOnlyRemains(this.#target, this.#covered) ? "discard" : this.#options.fallback,
     );
     if (mode.ok) return mode.value;
-    throw new Error(mode.error);
+    const needed = [...new Set(this.#origin.setIds)].map((id) => id.slice(0, 8)).join(" and ");
+    throw new Error(mode.error + (needed && `. Keep set ${needed}, which this restore reads`));
   }
 
   #text({ differingBytes, warning = "" }: Found): string {

@@ -7,6 +7,7 @@ import { NO_SPACE, shortfallOf } from "#model/backup/restore-space.ts";
 import { mountPeriodOf } from "#model/replication/mount-period.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
+import { incompleteMarker } from "../change-log/incomplete-marker.ts";
 import { currentBoot, readMountRecord } from "../offline-changes/mount-record.ts";
 import type { DeltaDirectory } from "./delta-folder.ts";
 import type { Bases } from "./delta-source.ts";
@@ -75,6 +76,7 @@ export async function swapFiles(target: SwapTarget, swap: Swap): Promise<string>
       covered: broken?.covered,
       previousSetId: broken?.previousSetId,
     },
+    isIncomplete: broken !== undefined || incompleteMarker(folder).isSet() || undefined,
     leavesNoSet: areOnlyRemains(target, staged.covered),
   };
   await writeJournal(folder, journal);

@@ -223,6 +223,15 @@ test("a resync's rollback log stays valid until the restore's first change", asy
   expect([...statesAfterChange]).toEqual(["none"]);
 });
 
+test("an undo does not bring back the files of an unfinished resync", async () => {
+  const { base, rig, files } = createApp();
+  incompleteMarker(rig.folder).set();
+  const job = rig.fromDirectory(`${base}/base`);
+  const set = await rig.restore(job);
+  await expect(rig.stage(rig.undo(job))).rejects.toThrow("no state to return to");
+  expect(files(await rig.copySet(set))).toEqual(PREVIOUS);
+});
+
 test("an undo returns the root's mtime, although the restore has created its hidden folder", async () => {
   const { base, rig, shell } = createApp();
   const mtime = shell("touch -d '2001-01-01 00:00:00.123456789' app; stat -c %y app");

@@ -304,6 +304,11 @@ export class ModuleRestores implements RestoreSets {
     const [set, ...others] = (await restoreSets(folder)).filter(
       ({ id, jobId }) => jobId === undo || id.startsWith(undo),
     );
+    if (set?.isIncomplete && others.length === 0) {
+      throw new Error(
+        `set ${set.id.slice(0, 8)} is from an unfinished resync or restore on ${nodeId}, so it is no state to return to: restore a backup instead, or examine the set with mirrorfarm replication aside restore --to`,
+      );
+    }
     if (set !== undefined && others.length === 0)
       return await setOrigin(target, set, repository, hold);
     throw new Error(

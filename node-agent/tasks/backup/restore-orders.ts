@@ -15,6 +15,8 @@ import { archivedOrigin, backupOrigin, type HoldBackup } from "./restore-origins
 import { findSource } from "./restore-source.ts";
 
 const STOP_MS_MAX = 30_000;
+/** The heartbeat with a peer's stop may arrive after the order. */
+const PEER_STOP_MS_MAX = 5_000;
 
 export type RestoreOrder = {
   readonly order: BackupOrder;
@@ -32,6 +34,9 @@ function required(repository: BackupRepository | null): BackupRepository {
   if (repository === null) throw new Error("the order names no repository");
   return repository;
 }
+
+export const isPeerLeading = ({ module, peerHeartbeat }: HostedMirror): boolean =>
+  module.hearsPeer && peerHeartbeat?.state.role === "leading";
 
 export const targetOf = ({
   mirror,
@@ -132,6 +137,10 @@ export async function swapOrder(
 ): Promise<string> {
   const { mirror, restores } = call;
   const { installed, module } = mirror;
+  if (!(await mirror.until(() => !isPeerLeading(mirror), PEER_STOP_MS_MAX)))
+    throw new Error(
+      "the other node serves again, so the restore has ended without changing its data",
+    );
   // After a power cut, `boot="on"` has started the module again.
   if (module.control.isStartWanted && !module.data.isServing)
     module.control.command({ kind: "stop" });

@@ -138,6 +138,7 @@ export async function setOrigin(
   };
   return {
     name: `Set ${set.id.slice(0, 8)}`,
+    setIds: [set.id, ...set.bases.flatMap((base) => /^set:(\w+)-/.exec(base)?.[1] ?? [])],
     paths: set.paths.map((path) => ({ ...knownPath(folder, path), bytes: 0 })),
     direct: {
       source: async ({ storedAt }) => ({

@@ -1,12 +1,14 @@
 /** Lets a node rejoin whose peer has taken over while a restore was unfinished here. */
+
 import { describeError } from "#model/shared/describe-error.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 import { diskMountPoints } from "../../storage/directories/facts.ts";
 import { readDirectoryRecords } from "../../storage/directories/records.ts";
+import { areOnlyRemains } from "../../storage/restore/restore-journal.ts";
 import type { ModuleRestores } from "./module-restores.ts";
-import { targetOf } from "./restore-orders.ts";
+import { isPeerLeading, targetOf } from "./restore-orders.ts";
 
 const RETRY_MS = 60_000;
 
@@ -28,8 +30,8 @@ export class UnfinishedRestore {
 
   /** Call between the module's restore steps. */
   async poll(mirror: HostedMirror, emit: (event: ModuleEvent) => void): Promise<void> {
-    const { control, service, data, hearsPeer } = mirror.module;
-    const isOvertaken = hearsPeer && mirror.peerHeartbeat?.state.role === "leading";
+    const { control, service, data } = mirror.module;
+    const isOvertaken = isPeerLeading(mirror);
     await this.#restores.findUnfinished(isOvertaken);
     this.#hasPolled = true;
     if (this.#restores.problem === undefined || !isOvertaken || !data.isClosed) return;
@@ -47,6 +49,14 @@ export class UnfinishedRestore {
         .map(({ path }) => records?.[path]?.mountPoint ?? "/")
         .find((mountPoint) => !mounted.includes(mountPoint));
       if (absent !== undefined) throw new Error(`nothing is mounted at ${absent}`);
+      // Files that the restore has half written are not worth setting aside.
+      if (
+        areOnlyRemains(
+          target,
+          target.trees.map(({ path }) => path),
+        )
+      )
+        mirror.aside?.startDiscarding();
       await this.#restores.giveWay(target);
       this.#hasStarted = false;
       log("S", "ended the unfinished restore, because the other node serves");

@@ -100,6 +100,25 @@ describe("obstacles", { timeout: 900_000 }, () => {
     expect(await site.onNodes("cat /srv/cut/*")).toEqual(["precious\npaid", "precious\npaid"]);
   });
 
+  test("a job whose node returns after the peer was forced to serve changes nothing more", async () => {
+    const node = await primaryOf(site, "cut");
+    const other = node === "node1" ? "node2" : "node1";
+    await site.on(node, "cd /srv/cut; seq 2000 | xargs touch; sync -f .");
+    const { job } = await cutRestore(site, "cut", "--from-directory /srv/base", node);
+    await eventually(() =>
+      site.cli(`module force-primary cut --to ${other} --yes --confirm cut`),
+    ).toContain(other);
+    await site.on(other, "echo later >/srv/cut/order; sync /srv/cut/order");
+    await site.boot(node);
+    expect((await job).stdout).toContain(`${other} serves again`);
+    await site.waitForHealth("cut", "Protected");
+    await expect(site.cli("backup restore cut --undo --dry-run")).rejects.toThrow("has no set");
+    expect(await site.onNodes("cat /srv/cut/order; ls /srv/cut | wc -l")).toEqual([
+      "later\n2002",
+      "later\n2002",
+    ]);
+  });
+
   test("a single file is restored on machines that lack it", async () => {
     await site.onNodes("echo mine >/srv/single.conf");
     await site.protect("single", { directories: ["/srv/single", "/srv/single.conf"] });

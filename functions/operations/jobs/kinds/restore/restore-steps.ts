@@ -59,11 +59,18 @@ function checkFetch(context: OrderContext): Verdict {
 
 function checkSwap(context: OrderContext): Verdict {
   const { view, step, run } = context;
+  const serving = view.nodes.find(
+    (node) => node.nodeId !== step.node && isReady(node, "ALONE", "PRIM"),
+  );
+  if (serving !== undefined && run === undefined)
+    return failed(
+      `${serving.nodeId} serves again, so the restore has ended without changing its data.`,
+    );
   const hasEnded = run !== undefined && run.state !== "running";
   if (hasEnded || nodeOf(view, step.node)?.silent === false) return checkOrder(context);
   return provisional(
     failed(
-      `${step.node} has stopped reporting, and its files may be half restored. When it is back, repeat the restore on it, or undo it.`,
+      `${step.node} has stopped reporting, and its files may be half restored. Repeat the restore, on the other node if need be. An undo must wait for ${step.node}.`,
     ),
   );
 }
