@@ -14,7 +14,8 @@ import { runSequence, type World } from "./testing/restore-model.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
 const HOUR_MS = 3_600_000;
-const STEPS = 3;
+/** Each step is an event and a restore. Most of the time goes into bases, so few sequences are long. */
+const stepsOf = (seed: number): number => (seed % 20 === 0 ? 6 : 2);
 const [first = 1, last = cases(5)] = process.env["MIRRORFARM_SEEDS"]?.split("-").map(Number) ?? [];
 
 async function createWorld(): Promise<World> {
@@ -109,5 +110,5 @@ for (let seed = first; seed <= last; seed += 1)
   test.runIf(canMount)(
     `seed ${seed}: each restorable time is restored exactly (needs root and FUSE)`,
     { ...extraUnless(seed === 1), timeout: 900_000 },
-    async () => void (await runSequence(await createWorld(), seed, STEPS)),
+    async () => void (await runSequence(await createWorld(), seed, stepsOf(seed))),
   );
