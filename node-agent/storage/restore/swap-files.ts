@@ -12,7 +12,7 @@ import { currentBoot, readMountRecord } from "../offline-changes/mount-record.ts
 import type { DeltaDirectory } from "./delta-folder.ts";
 import type { Bases } from "./delta-source.ts";
 import type { DeltaResult } from "./delta-tasks.ts";
-import { type Origin, type WorkingDirectory } from "./origin.ts";
+import type { Origin, WorkingDirectory } from "./origin.ts";
 import { progressText, requireUnused, runTool, unsupportedText } from "./restore-disk.ts";
 import {
   areOnlyRemains,

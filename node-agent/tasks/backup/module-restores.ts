@@ -32,7 +32,7 @@ import {
   stageRestore,
 } from "../../storage/restore/stage-restore.ts";
 import { type SwapTarget, swapFiles } from "../../storage/restore/swap-files.ts";
-import { type RestoreTarget } from "../../storage/restore/working-folders.ts";
+import type { RestoreTarget } from "../../storage/restore/working-folders.ts";
 import type { CopyCounts } from "../../storage/tree/copy.ts";
 import { addHold } from "./backup-holds.ts";
 import type { BackupRepository } from "./backup-repository.ts";

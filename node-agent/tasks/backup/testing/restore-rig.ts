@@ -117,7 +117,11 @@ export class RestoreRig {
 
   async swap(job: RestoreJob): Promise<string> {
     await this.#background;
-    return await this.restores.swap(this.target, job).finally(() => this.#background);
+    try {
+      return await this.restores.swap(this.target, job);
+    } finally {
+      await this.#background;
+    }
   }
 
   /** Returns the start of the set's id. */
