@@ -88,17 +88,14 @@ export async function planDirectory(
   const isLocal = ({ path, meta }: Entry): boolean => folder.isLocal(path, () => typeOf(meta));
   const entries = (): Generator<Entry> => folder.source.entries(folder.directory.source, isLocal);
   using batches = replayedBatches(entries());
-  const add = (planned: Planned): void => {
-    if (folder.directory.mode !== "count") return plan.add(planned);
+  const counted = ({ reuse, ...planned }: Planned): Planned => ({
+    ...planned,
     // Nothing was staged, so only a file that is equal where it stands can be reused.
-    const { reuse, path } = planned;
-    const isKept = reuse?.ranges.length === 0 && reuse.from === undefined;
-    plan.add({
-      ...planned,
-      reuse: isKept ? reuse : undefined,
-      dataBytes: stager.dataBytes.get(path),
-    });
-  };
+    reuse: reuse?.ranges.length === 0 && reuse.from === undefined ? reuse : undefined,
+    dataBytes: stager.dataBytes.get(planned.path),
+  });
+  const add = (planned: Planned): void =>
+    plan.add(folder.directory.mode === "count" ? counted(planned) : planned);
   let replayed = new Map<string, Planned>();
   for (const entry of entries()) {
     const { content, linkTo, path } = entry;
