@@ -149,7 +149,8 @@ describe("backup targets", EXTRA, () => {
       shell(`touch -r ${file} time; echo other >${file}; touch -r time ${file}`);
       const before = await repository.list();
       const second = await backUp(repository);
-      await repository.restic.run(["forget", ...expiredSnapshots(before, second, "1", [])]);
+      const nextWeek = { ...second, positionMs: 7 * 86_400_000 };
+      await repository.restic.run(["forget", ...expiredSnapshots(before, nextWeek, "1", [])]);
       await repository.restic.run(["prune"]);
       expect(await repository.list()).toMatchObject({ backups: [second], incomplete: [] });
       const stored = await repository.find(second.id);
