@@ -25,7 +25,7 @@ import { directoryOrigin } from "../node-agent/storage/restore/directory-origin.
 import { openDirectories, runAttributeTask } from "../node-agent/storage/restore/restore-disk.ts";
 import { openWorking } from "../node-agent/storage/restore/working-folders.ts";
 import { readCopies, writeCopy } from "../node-agent/storage/state/data-disk-copy.ts";
-import { withDirectory } from "../node-agent/storage/tree/tree.ts";
+import { withDirectory } from "../node-agent/storage/tree/with-directory.ts";
 import { RESTORE_FOLDER } from "../node-agent/storage/undo-port.ts";
 import { Restic } from "../node-agent/tasks/backup/restic.ts";
 import { Sightings } from "../node-agent/tasks/inspection/sightings.ts";

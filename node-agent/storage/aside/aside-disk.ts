@@ -20,7 +20,8 @@ import { readStatus } from "../../platform/proc/process-status.ts";
 import { processIds } from "../../platform/proc/process-table.ts";
 import { inDirectory, openSafely } from "../../platform/safe-path.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
-import { OPEN_DIRECTORY, withDirectory } from "../tree/tree.ts";
+import { OPEN_DIRECTORY } from "../tree/tree.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 
 /** Calls `use` with the mount point of a replicated directory's disk. */
 export function withDiskRoot<T>(rootFd: number, use: (diskFd: number) => T): T {

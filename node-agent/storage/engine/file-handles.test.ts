@@ -6,7 +6,7 @@ import { O_RDONLY } from "../../platform/linux/file.ts";
 import { handleOf, openHandle } from "../../platform/linux/file-handle.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { InodeTable, type Node } from "../fuse/inode-table.ts";
-import { withDirectory } from "../tree/tree.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 import { canMountDisks, DiskPair } from "./testing/disk-pair.ts";
 import type { TestNode } from "./testing/pair.ts";
 

@@ -12,10 +12,11 @@ import { withNul } from "../../platform/linux/library.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import type { ArchiveSwitch } from "../archive-port.ts";
 import type { FileId, OperationSink } from "../operation.ts";
+import { splitPath } from "../tree/tree.ts";
 import { ArchivedFiles } from "./archived-files.ts";
 import { type InodeTable, type Node, openPath } from "./inode-table.ts";
 import { sendOrphan } from "./orphan.ts";
-import { type PathFinder, splitNames, splitPath } from "./paths.ts";
+import { type PathFinder, splitNames } from "./paths.ts";
 import type { FileIdAllocator } from "./ports.ts";
 
 /** A file id, 0 if the file is not replicated, or -errno, which is a replication fault. */

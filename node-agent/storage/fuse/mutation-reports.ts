@@ -2,8 +2,9 @@
 import type { MutationListener } from "#model/replication/dirty-set.ts";
 import type { Touch } from "#model/replication/write-intents.ts";
 import { S_IFDIR } from "../../platform/linux/file.ts";
+import { joinPath } from "../tree/tree.ts";
 import type { Node } from "./inode-table.ts";
-import { type FoundPath, joinPath, type PathFinder } from "./paths.ts";
+import { type FoundPath, type PathFinder } from "./paths.ts";
 
 export class MutationReports {
   listener: MutationListener | null = null;

@@ -21,6 +21,7 @@ import {
 import { withNul } from "../../platform/linux/library.ts";
 import { openBeneath } from "../../platform/linux/open-beneath.ts";
 import { Stat } from "../../platform/linux/stat.ts";
+import { joinPath } from "../tree/tree.ts";
 import { type InodeTable, type Node, openPath } from "./inode-table.ts";
 
 const SLASH = 47;
@@ -37,23 +38,6 @@ const endsWith = (bytes: Uint8Array, tail: Uint8Array): boolean =>
 
 const startsWith = (bytes: Uint8Array, head: Uint8Array): boolean =>
   Buffer.compare(bytes.subarray(0, head.length), head) === 0;
-
-/** Returns `directory/name` in a new buffer. The root is the empty path. */
-export function joinPath(directory: Uint8Array, name: Uint8Array): Uint8Array {
-  // Not `slice`, which for a Buffer (a name that came over the wire) is a view of the same memory.
-  if (directory.length === 0) return Uint8Array.from(name);
-  const path = new Uint8Array(directory.length + 1 + name.length);
-  path.set(directory);
-  path[directory.length] = SLASH;
-  path.set(name, directory.length + 1);
-  return path;
-}
-
-export function splitPath(path: Uint8Array): { directory: Uint8Array; name: Uint8Array } {
-  const slash = path.lastIndexOf(SLASH);
-  const directory = slash < 0 ? path.subarray(0, 0) : path.subarray(0, slash);
-  return { directory, name: path.subarray(slash + 1) };
-}
 
 export function splitNames(path: Uint8Array): Uint8Array[] {
   const names: Uint8Array[] = [];

@@ -5,7 +5,8 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
-import { check, FileFailure, Tree, withDirectory } from "../tree/tree.ts";
+import { check, FileFailure, Tree } from "../tree/tree.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 import type { RepairStep } from "../verify/repair-round.ts";
 import { applyPatch, applyReplacement, commandGuard, refreshName } from "./apply-step.ts";
 

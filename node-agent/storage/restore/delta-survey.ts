@@ -21,14 +21,8 @@ import {
   typeOf,
 } from "../tree/entries.ts";
 import { statusOf } from "../tree/file-attributes.ts";
-import {
-  bytesOf,
-  checkCall,
-  OPEN_DIRECTORY,
-  OPEN_ENTRY,
-  OPEN_TO_READ,
-  withDirectory,
-} from "../tree/tree.ts";
+import { bytesOf, checkCall, OPEN_DIRECTORY, OPEN_ENTRY, OPEN_TO_READ } from "../tree/tree.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 import { type InodeId, idOf } from "../undo/inodes.ts";
 import { CHUNK_BYTES } from "../undo/undo-log.ts";
 import type { DeltaFolder } from "./delta-folder.ts";

@@ -2,7 +2,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { readProcess } from "../../platform/proc/process-table.ts";
 import { findHolders } from "../fuse/bypass.ts";
-import { withDirectory } from "../tree/tree.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 
 const names = withDirectory(workerData, findHolders)
   .slice(0, 3)

@@ -15,16 +15,9 @@ import { cString, withNul } from "../../platform/linux/library.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
 import { writeSparsely } from "../tree/content.ts";
 import { applyMeta } from "../tree/metadata.ts";
-import {
-  bytesOf,
-  checkCall,
-  NO_PATH,
-  OPEN_ENTRY,
-  Tree,
-  withDirectory,
-  withOpened,
-} from "../tree/tree.ts";
+import { bytesOf, checkCall, NO_PATH, OPEN_ENTRY, Tree, withOpened } from "../tree/tree.ts";
 import { forEachBelow } from "../tree/visit.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 import {
   type Attributes,
   type InodeId,

@@ -16,7 +16,8 @@ import { ASIDE_FOLDER } from "../exclusions.ts";
 import { type FlushSteps, flushed } from "../flush-steps.ts";
 import { MOUNT_TYPE } from "../fuse/mount-table.ts";
 import { readRootXattr, writeRootXattr } from "../root-xattrs.ts";
-import { OPEN_ENTRY, withDirectory } from "../tree/tree.ts";
+import { OPEN_ENTRY } from "../tree/tree.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 
 /** Modules can share a data disk. */
 const nameOf = (path: string): string =>

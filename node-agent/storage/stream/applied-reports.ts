@@ -18,9 +18,9 @@ import {
 import { withNul } from "../../platform/linux/library.ts";
 import { openBeneath } from "../../platform/linux/open-beneath.ts";
 import { Stat } from "../../platform/linux/stat.ts";
-import { joinPath } from "../fuse/paths.ts";
 import { allocatedLength, type FileId, type Operation } from "../operation.ts";
 import { RENAME_EXCHANGE, RENAME_WHITEOUT } from "../rename-entry.ts";
+import { joinPath } from "../tree/tree.ts";
 import type { FileTable } from "./file-table.ts";
 
 const END = Number.POSITIVE_INFINITY;

@@ -9,7 +9,7 @@ import { cString, withNul } from "../../platform/linux/library.ts";
 import { openBeneath } from "../../platform/linux/open-beneath.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
 import { DISPLACED_FOLDER, type Exclusions } from "../exclusions.ts";
-import { joinPath, splitPath } from "../fuse/paths.ts";
+import { joinPath, splitPath } from "../tree/tree.ts";
 import type { TreeUndo } from "../undo-port.ts";
 
 const DISPLACED = cString(DISPLACED_FOLDER);

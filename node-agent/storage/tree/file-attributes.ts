@@ -4,15 +4,8 @@ import { Stat } from "../../platform/linux/stat.ts";
 import { PAGE_BYTES } from "./content.ts";
 import type { Meta, Xattr } from "./metadata.ts";
 import { applyMeta, metaOf } from "./metadata.ts";
-import {
-  bytesOf,
-  checkCall,
-  NO_PATH,
-  OPEN_DIRECTORY,
-  OPEN_ENTRY,
-  pathKey,
-  withDirectory,
-} from "./tree.ts";
+import { bytesOf, checkCall, NO_PATH, OPEN_DIRECTORY, OPEN_ENTRY, pathKey } from "./tree.ts";
+import { withDirectory } from "./with-directory.ts";
 
 const stat = new Stat();
 

@@ -3,7 +3,6 @@
  * descriptor without following a symlink or leaving the directory, however long they are.
  */
 
-import { closeSync, openSync } from "node:fs";
 import { describeError } from "#model/shared/describe-error.ts";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
@@ -79,6 +78,7 @@ export const CREATE = file.O_RDWR | file.O_CREAT | file.O_EXCL | file.O_NOFOLLOW
 
 /** `directory` and `name` as one path; the root is the empty path. */
 export function joinPath(directory: Uint8Array, name: Uint8Array): Uint8Array {
+  // Not `slice`, which for a Buffer (a name that came over the wire) is a view of the same memory.
   if (directory.length === 0) return Uint8Array.from(name);
   const path = new Uint8Array(directory.length + 1 + name.length);
   path.set(directory);
@@ -204,12 +204,3 @@ export function withOpened<T>(fd: number, use: (fd: number) => T): T | null {
 }
 
 export const treeAt = (rootFd: number): Tree => new Tree(0, { rootFd, exclusions: [] });
-
-export function withDirectory<T>(path: string, use: (fd: number) => T): T {
-  const fd = openSync(path, OPEN_DIRECTORY);
-  try {
-    return use(fd);
-  } finally {
-    closeSync(fd);
-  }
-}

@@ -17,14 +17,8 @@ import { invalidateRollbackLog } from "../change-log/rollback-state.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { entriesOf } from "../tree/read-directory.ts";
 import { remove } from "../tree/remove.ts";
-import {
-  checkCall,
-  NO_PATH,
-  OPEN_DIRECTORY,
-  OPEN_TO_CHANGE,
-  Tree,
-  withDirectory,
-} from "../tree/tree.ts";
+import { checkCall, NO_PATH, OPEN_DIRECTORY, OPEN_TO_CHANGE, Tree } from "../tree/tree.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 import type { SharedUndoLog } from "../undo-port.ts";
 import { idOf, requireHandles } from "./inodes.ts";
 import { shareJournal } from "./journal.ts";

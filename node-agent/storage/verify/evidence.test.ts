@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { beforeEach, describe, expect, test } from "vitest";
 import { type ByteRange, rangeAt } from "#model/replication/byte-ranges.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { Tree, withDirectory } from "../tree/tree.ts";
+import { Tree } from "../tree/tree.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 import { Evidence } from "./evidence.ts";
 
 const SECOND_BLOCK = rangeAt(131_072, 131_072);

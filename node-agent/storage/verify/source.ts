@@ -26,14 +26,8 @@ import { verdictsOf } from "../resync/source/send-file.ts";
 import { count, finishPendingFiles, walk } from "../resync/source/walk.ts";
 import { COMPARE, type RangeItem, VERDICT } from "../resync/wire.ts";
 import { VERIFY_VERSION } from "../resync/wire-verify.ts";
-import {
-  joinPath,
-  OPEN_DIRECTORY,
-  showPath,
-  splitPath,
-  Tree,
-  withDirectory,
-} from "../tree/tree.ts";
+import { joinPath, OPEN_DIRECTORY, showPath, splitPath, Tree } from "../tree/tree.ts";
+import { withDirectory } from "../tree/with-directory.ts";
 import { classifyDifference, type Suspect, type Verdict } from "./classify-difference.ts";
 import type { ComparisonSourceOptions } from "./comparison.ts";
 import { inodeOf, remoteCopy } from "./copy-reader.ts";

@@ -8,7 +8,8 @@ import * as file from "../../../platform/linux/file.ts";
 import { cString, systemCall } from "../../../platform/linux/library.ts";
 import { RandomWriter, randomOf } from "../../resync/testing/random-writer.ts";
 import { digestOf } from "../../resync/testing/tree-digest.ts";
-import { Tree, withDirectory } from "../../tree/tree.ts";
+import { Tree } from "../../tree/tree.ts";
+import { withDirectory } from "../../tree/with-directory.ts";
 
 export const MIB = 1024 * 1024;
 /** Plain, keep size, punch, collapse, zero, zero and keep size, insert. */

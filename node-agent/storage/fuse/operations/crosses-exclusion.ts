@@ -2,8 +2,8 @@
 import { listDirectory } from "../../../platform/linux/directory.ts";
 import { close, S_IFDIR } from "../../../platform/linux/file.ts";
 import { withNul } from "../../../platform/linux/library.ts";
+import { joinPath } from "../../tree/tree.ts";
 import { type Node, openPath } from "../inode-table.ts";
-import { joinPath } from "../paths.ts";
 import type { TreeContext } from "../tree-context.ts";
 
 /** The search holds up all requests. A tree beyond these bounds counts as crossing. */

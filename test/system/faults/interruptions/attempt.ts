@@ -18,7 +18,7 @@ import { DirectStream } from "../../../../node-agent/storage/resync/testing/dire
 import { idleDataThread } from "../../../../node-agent/storage/resync/testing/pair.ts";
 import { decodeRecord } from "../../../../node-agent/storage/resync/wire.ts";
 import type { RecordChannel } from "../../../../node-agent/storage/transport/record-channel.ts";
-import { withDirectory } from "../../../../node-agent/storage/tree/tree.ts";
+import { withDirectory } from "../../../../node-agent/storage/tree/with-directory.ts";
 import { LoopUndo } from "../../../../node-agent/storage/undo/loop-undo.ts";
 import type { History } from "./application.ts";
 

@@ -8,7 +8,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { readRollbackState } from "../../../../node-agent/storage/change-log/rollback-state.ts";
 import { readJournal } from "../../../../node-agent/storage/resync-journal/journal-file.ts";
 import { rollBack } from "../../../../node-agent/storage/rollback/roll-back.ts";
-import { withDirectory } from "../../../../node-agent/storage/tree/tree.ts";
+import { withDirectory } from "../../../../node-agent/storage/tree/with-directory.ts";
 import { Application, type History } from "./application.ts";
 import { attempt, recordOf } from "./attempt.ts";
 import { describeTree, differences } from "./describe-tree.ts";

@@ -5,7 +5,8 @@ import { basename } from "node:path";
 import { syncfs } from "../../../../node-agent/platform/linux/file.ts";
 import { cString } from "../../../../node-agent/platform/linux/library.ts";
 import { MNT_DETACH, mount, umount2 } from "../../../../node-agent/platform/linux/mount.ts";
-import { checkCall, withDirectory } from "../../../../node-agent/storage/tree/tree.ts";
+import { checkCall } from "../../../../node-agent/storage/tree/tree.ts";
+import { withDirectory } from "../../../../node-agent/storage/tree/with-directory.ts";
 
 const MS_NOATIME = 1024;
 

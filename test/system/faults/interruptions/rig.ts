@@ -7,7 +7,7 @@ import {
 } from "../../../../node-agent/storage/change-log/change-store.ts";
 import { fullWantedMarker } from "../../../../node-agent/storage/change-log/incomplete-marker.ts";
 import { freeBytes } from "../../../../node-agent/storage/engine/testing/disk-changes.ts";
-import { withDirectory } from "../../../../node-agent/storage/tree/tree.ts";
+import { withDirectory } from "../../../../node-agent/storage/tree/with-directory.ts";
 import { Application, type History } from "./application.ts";
 import { attempt, type Folders, recordOf } from "./attempt.ts";
 import { pathsIn } from "./describe-tree.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { joinPath } from "./paths.ts";
+import { joinPath } from "./tree.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const text = (path: Uint8Array): string => Buffer.from(path).toString();
