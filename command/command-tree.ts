@@ -19,6 +19,7 @@ import { addVersionCommands } from "./module/version-commands.ts";
 import { addCredentialCommands } from "./node/credential-commands.ts";
 import { addNodeCommands } from "./node/node-commands.ts";
 import { addProtectCommand } from "./protect/protect-command.ts";
+import { addRehearseCommand, addSyncCommand } from "./protect/standby-commands.ts";
 import { addReplicationCommands } from "./replication/replication-commands.ts";
 import { CliError, EXIT } from "./shared/exit.ts";
 import { shareGlobalOptions } from "./shared/global-options.ts";
@@ -69,6 +70,7 @@ export function buildProgram(ports: RunPorts): { program: Command; session: Sess
   addProtectCommand(program, session);
   addStatusCommands(program, session);
   addDoctorCommand(program, session);
+  addRehearseCommand(program, session);
   addClusterCommands(program, session);
   addRecoverCommand(program, session);
   const module = program
@@ -79,6 +81,7 @@ export function buildProgram(ports: RunPorts): { program: Command; session: Sess
   addActionCommands(module, session);
   addVersionCommands(module, session);
   addPathCommands(module, session);
+  addSyncCommand(module, session);
   addExecCommand(module, session);
   addReplicationCommands(program, session);
   addBackupCommands(program, session);

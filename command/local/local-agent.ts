@@ -3,6 +3,7 @@ import * as z from "zod/mini";
 import { type CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
 import { NodeReport } from "#model/contract/agent/report.ts";
 import { ClusterName, NodeName } from "#model/contract/common.ts";
+import { LocalRehearsal, type LocalRehearsalRequest } from "#model/contract/protect/standby.ts";
 import { Check } from "../../node-agent/cluster/checks/check.ts";
 import { host } from "../../node-agent/platform/host.ts";
 import { callJson, type Endpoint } from "../shared/http-json.ts";
@@ -55,14 +56,22 @@ export class LocalAgent {
   }
 
   command(moduleId: string, body: CommandRequest): Promise<CommandResult> {
+    return this.#post(`${encodeURIComponent(moduleId)}/commands`, body, CommandResult);
+  }
+
+  rehearse(moduleId: string, body: LocalRehearsalRequest): Promise<LocalRehearsal> {
+    return this.#post(`${encodeURIComponent(moduleId)}/rehearsal`, body, LocalRehearsal);
+  }
+
+  #post<T>(path: string, body: object, response: z.ZodMiniType<T>): Promise<T> {
     const request = {
       method: "POST",
-      path: `/v1/modules/${encodeURIComponent(moduleId)}/commands`,
+      path: `/v1/modules/${path}`,
       headers: { "content-type": "application/json" },
       body: JSON.stringify(body),
       timeoutMs: COMMAND_MS_MAX,
     };
-    return callJson(this.#endpoint, { ...request, signal: this.#signal }, CommandResult);
+    return callJson(this.#endpoint, { ...request, signal: this.#signal }, response);
   }
 }
 

@@ -15,6 +15,7 @@ export function addProtectCommand(program: Command, session: Session): void {
     .option("--add <path>", "also replicate this directory or file (repeatable)", collect)
     .option("--exclude <path>", "do not replicate this path (repeatable)", collect)
     .option("--generic", "use the generic template even if a ready module fits")
+    .option("--verbose", "show the evidence for each line of the plan")
     .option("--dry-run", "only show the plan")
     .option("-y, --yes", "skip the confirmation prompt")
     .option("--no-wait", "return without waiting for completion")

@@ -6,11 +6,12 @@ import {
 } from "#model/contract/protect/protect.ts";
 import { inspectionApi, PLAN_MS_MAX } from "#model/contract/routes/inspection.ts";
 import { protectApi } from "#model/contract/routes/job.ts";
-import { planConsequences, planSections, planTitle } from "#model/jobs/protect-text.ts";
+import { planConsequences } from "#model/jobs/protect-text.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followJob } from "../shared/follow-job.ts";
 import type { Session } from "../shared/session.ts";
-import { plain, toned } from "../shared/terminal.ts";
+import { plain } from "../shared/terminal.ts";
+import { blockerText, renderPlan, wrap } from "./render-plan.ts";
 import { writeVendorModule } from "./vendor-module.ts";
 
 type Options = {
@@ -21,6 +22,7 @@ type Options = {
   readonly add?: readonly string[];
   readonly exclude?: readonly string[];
   readonly generic?: boolean;
+  readonly verbose?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
   readonly wait: boolean;
@@ -29,7 +31,6 @@ type Options = {
   readonly cancel?: string;
 };
 
-const SUBJECT_WIDTH_MAX = 40;
 /** With one of these, the rest of the plan is meaningless. The first one found is reported. */
 const DECISIVE_BLOCKERS = ["already-protected", "runs-on-both"];
 /** These concern only this cluster, so they do not affect a module for others. */
@@ -65,15 +66,15 @@ export async function protect(
   const blockers = blockersOf(plan, options);
   // The operator must see the plan that the prompt refers to, also with --json.
   if (!blockers.some(({ code }) => DECISIVE_BLOCKERS.includes(code)))
-    (session.json ? terminal.err : terminal.out)(renderPlan(plan));
+    (session.json ? terminal.err : terminal.out)(renderPlan(plan, options.verbose === true));
   if (blockers.length > 0) {
     print(null);
-    throw new CliError(EXIT.refused, blockers.map(findingText).join("\n"));
+    throw new CliError(EXIT.refused, blockers.map(blockerText).join("\n"));
   }
   if (options.output !== undefined) return await writeVendorModule(session, plan, options.output);
   const body = { plan, timeoutMs: options.timeout };
   await api.call(protectApi.start, { body: { ...body, dryRun: true } });
-  for (const line of planConsequences(plan)) terminal.err(plain(line));
+  for (const line of planConsequences(plan)) terminal.err(wrap(line));
   if (options.dryRun) {
     terminal.err("Dry run: nothing has been changed.");
     return print(null);
@@ -99,9 +100,6 @@ function blockersOf({ blockers }: ProtectionPlan, { output }: Options): PlanFind
   return blockers.filter(({ code }) => output === undefined || !SITE_BLOCKERS.includes(code));
 }
 
-const findingText = ({ text, remedy }: PlanFinding): string =>
-  plain(remedy === "" ? text : `${text} (${remedy})`);
-
 const resultLine = ({ id, state, text }: ReceivedJob): string =>
   state === "running" ? `Follow the job with mirrorfarm job ${id} --wait` : plain(text);
 
@@ -119,22 +117,6 @@ function planRequest(units: readonly string[], options: Options): PlanRequest {
   const field = String(issue?.path[0]);
   const subject = { units: "unit", dataFrom: "--node" }[field] ?? `--${field}`;
   throw new CliError(EXIT.usage, plain(`invalid ${subject} "${issue?.input}": ${issue?.message}`));
-}
-
-function renderPlan(plan: ProtectionPlan): string {
-  const sections = planSections(plan).flatMap(({ title, lines }) => {
-    const widths = lines.map(({ subject }) => subject.length);
-    const width = Math.min(SUBJECT_WIDTH_MAX, Math.max(...widths));
-    const rows = lines.map(({ subject, detail, evidence }) => {
-      const reason = evidence.length === 0 ? "" : ` (${evidence.join("; ")})`;
-      return plain(`  ${subject.padEnd(width)}  ${detail}${reason}`);
-    });
-    return ["", title, ...rows];
-  });
-  const warnings = plan.warnings.map(
-    (one) => `${toned("warning", "warning")}: ${findingText(one)}`,
-  );
-  return [planTitle(plan), ...sections, "", ...warnings].join("\n");
 }
 
 async function confirm({ terminal }: Session, { name }: ProtectionPlan): Promise<void> {

@@ -7,6 +7,7 @@ import {
   isFleetKind,
   jobTitle,
   STATE_STYLES,
+  stepStyle,
   stepTitle,
   visibleSteps,
 } from "#model/jobs/job-text.ts";
@@ -70,7 +71,7 @@ export async function followJob(
       if (task.steps.length === 0) print(where, `${where}: ${task.text}`);
       for (const [index, step] of task.steps.entries()) {
         if (step.startedAtMs === undefined) continue;
-        const result = `${STATE_STYLES[step.state].word}. ${step.text}`.trim();
+        const result = `${stepStyle(step).word}. ${step.text}`.trim();
         print(`${where}/${index}`, `${where}: ${stepTitle(step)}: ${result}`);
       }
     }
@@ -132,7 +133,7 @@ function renderJob(job: ReceivedJob): string {
       : visibleSteps(task).map((step) => [
           task.moduleId,
           stepTitle(step),
-          stateText(step.state),
+          toned(stepStyle(step).tone, stepStyle(step).word),
           plain(step.text),
         ]),
   );

@@ -36,6 +36,7 @@ import { nodeIdentityRoutes } from "./operators/node-identity-routes.ts";
 import { preflightRoutes } from "./operators/preflight-routes.ts";
 import { provisioningRoute } from "./operators/provisioning-route.ts";
 import { rolloutRoutes } from "./operators/rollout-routes.ts";
+import { standbyRoutes } from "./operators/standby-routes.ts";
 
 export interface RouteTables {
   readonly operators: readonly Route[];
@@ -70,6 +71,7 @@ export function routeTables(deps: ApiDeps): RouteTables {
     ...addressDriverRoutes(deps),
     ...draftRoutes(deps),
     ...inspectionRoutes(deps),
+    ...standbyRoutes(deps),
     ...preflightRoutes(deps),
     ...alertRoutes(deps),
     metricsRoute(deps),

@@ -20,6 +20,7 @@ const NEW_MODULE_VALUES: readonly [string, string][] = [
   [PARAMETER, "on"],
   ["replicate_config", "on"],
   ["watch", "alert"],
+  ["rehearsal", "on"],
   ["recovery_target", "10s"],
 ];
 

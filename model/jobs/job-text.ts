@@ -60,6 +60,9 @@ export function stepTitle({ kind, node, module }: ReceivedStep): string {
     carry: `Save the change record of ${node}`,
     machine: `Change the VM of ${node}`,
     grow: `Grow the file system on ${node}`,
+    obtain: `Download the application's packages on ${node}`,
+    provision: `Install the application on ${node}`,
+    rehearse: `Rehearse on ${node}`,
   };
   const title = titleIn(titles, kind) ?? (node === undefined ? kind : `${kind} on ${node}`);
   return module === undefined ? title : `${title} (${module})`;
@@ -92,6 +95,9 @@ export const STATE_STYLES: Readonly<
   unknown: { word: "Unknown", tone: "warning" },
   skipped: { word: "Skipped", tone: "stopped" },
 };
+
+export const stepStyle = ({ state, isWarning }: ReceivedStep): (typeof STATE_STYLES)[StepState] =>
+  isWarning ? { word: "Warning", tone: "warning" } : STATE_STYLES[state];
 
 /** Leaves out the undo steps while nothing has failed. */
 export const visibleSteps = ({ steps }: ReceivedTask): readonly ReceivedStep[] =>

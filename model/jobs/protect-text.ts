@@ -38,6 +38,25 @@ function identityLines({ hostname, sourceAddress }: ProtectionPlan): PlanLine[] 
   ];
 }
 
+const PATH_ACTIONS = { directory: "create", empty: "create", tree: "copy" };
+
+function provisionLines({ provision }: ProtectionPlan): PlanLine[] {
+  if (provision === undefined) return [];
+  const { packages, paths, images } = provision;
+  const line = (subject: string, detail: string): PlanLine => ({ subject, detail, evidence: [] });
+  const others = packages.filter(({ role }) => role !== "pinned").map(({ name }) => name);
+  return [
+    ...packages
+      .filter(({ role }) => role === "pinned")
+      .map(({ name, version }) => line(name, `install ${version}`)),
+    ...(others.length > 0 ? [line("libraries and tools", `install ${others.join(", ")}`)] : []),
+    ...paths.map(({ path, kind, isReplaced }) =>
+      line(path, isReplaced ? "replace" : PATH_ACTIONS[kind]),
+    ),
+    ...images.map((image) => line(image, "copy the image")),
+  ];
+}
+
 /** Leaves out empty sections. */
 export function planSections(plan: ProtectionPlan): PlanSection[] {
   const { standby } = plan;
@@ -64,11 +83,14 @@ export function planSections(plan: ProtectionPlan): PlanSection[] {
     })),
     Accounts: plan.accounts.map((account) => accountLine(account, standby)),
     Identity: identityLines(plan),
-    Packages: plan.packages.map(({ name, version, standbyVersion }) => ({
-      subject: `${name} ${version}`,
-      detail: `${standbyVersion === version ? "same" : (standbyVersion ?? "missing")} on ${standby}`,
-      evidence: [],
-    })),
+    [`Added to ${standby}`]: provisionLines(plan),
+    Packages: plan.packages
+      .filter(({ name }) => !plan.provision?.packages.some((one) => one.name === name))
+      .map(({ name, version, standbyVersion }) => ({
+        subject: `${name} ${version}`,
+        detail: `${standbyVersion === version ? "same" : (standbyVersion ?? "missing")} on ${standby}`,
+        evidence: [],
+      })),
   };
   return Object.entries(sections)
     .map(([title, lines]) => ({ title, lines }))
@@ -92,6 +114,10 @@ export function planConsequences(plan: ProtectionPlan): string[] {
     stopped.length > 0 && `On ${standby}, this stops ${stopped.join(", ")}.`,
     plan.paths.some((path) => path.replacesData) &&
       `The files of ${standby} in the replicated paths are replaced. Those that differ are set aside.`,
+    plan.provision !== undefined &&
+      `${standby} gets the application's programs, units and passwords from ${primary}. Its own versions are set aside.`,
+    (plan.provision?.jobCount ?? 0) > 0 &&
+      `The application's cron jobs (${plan.provision?.jobCount}) get a condition, and then run only on the node that serves.`,
     changesIds &&
       `On ${standby}, a changed id also changes the account's files, and restarts the services that use it.`,
   ].filter((line) => line !== false);

@@ -174,6 +174,12 @@ export const PROBLEMS = {
   passwordDiffers: none(
     "on the node with the right password: `getent shadow {users} | cut -d: -f1,2`; pass that output to `chpasswd -e` on the other node; or, if the application checks no system passwords: `mirrorfarm module path ignore {moduleId} /etc/shadow`",
   ),
+  standbyDiffers: none("apply the differences: `mirrorfarm module sync {moduleId}`"),
+  standbyNotCompared: none(""),
+  rehearsalFailed: none(
+    "correct the cause, which a sync may do, then run `mirrorfarm rehearse {moduleId}`; if the application cannot start without another server, set the module's REHEARSAL to never",
+    "failsDoctor",
+  ),
   pathWatchFailed: none(
     "check that the kernel has CONFIG_FANOTIFY, and the limits in /proc/sys/fs/fanotify",
   ),

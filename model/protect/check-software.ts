@@ -4,6 +4,7 @@ import { blocker, type Finding, listText, type NodePair, warning } from "./findi
 
 /** The server does not need these packages of its family. */
 const ACCESSORY = /(?:-(?:docs?|dev|devel|dbg|dbgsym|utils|tools)|clients?(?:-[\d.]+)?)$/u;
+export const isAccessory = (name: string): boolean => ACCESSORY.test(name);
 
 /** `1:4.17.12+dfsg-0+deb12u1` has the series `4.17`. Data formats rarely change within a series. */
 const seriesOf = (version: string): string =>
@@ -77,7 +78,7 @@ export function checkPackages(
   const { primary, standby } = nodes;
   const findings: Finding[] = [];
   const isNeeded = ({ name, role }: InspectedPackage): boolean =>
-    role === "main" || (role === "sibling" && !ACCESSORY.test(name));
+    role === "main" || (role === "sibling" && !isAccessory(name));
   const missing = packages.filter(({ name }) => survey.packages[name] === undefined);
   const needed = missing.filter(isNeeded).map(({ name }) => name);
   const libraries = missing.filter(({ role }) => role === "library").map(({ name }) => name);
@@ -92,7 +93,8 @@ export function checkPackages(
   }
   for (const { name, version } of packages.filter(({ role }) => role === "main")) {
     const other = survey.packages[name];
-    if (other === undefined || other === version) continue;
+    if (other === undefined || other === version || survey.lacking?.packages?.includes(name))
+      continue;
 
     const isRisky = seriesOf(other) !== seriesOf(version);
     findings.push(

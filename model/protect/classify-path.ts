@@ -144,6 +144,13 @@ export function classifyPath(path: string, fileSystem = ""): PathClass {
   return { kind: isConfiguration ? "configuration" : "state" };
 }
 
+/** Whether the name alone marks a log, a cache, or a temporary or runtime file. */
+export const isDisposable = (path: string): boolean =>
+  RULES.some(
+    ({ kind, pattern }) =>
+      kind !== "program" && kind !== "node" && pattern?.test(path) && !path.endsWith(".lock"),
+  ) || /\/(?:logs?|tmp)$/u.test(path);
+
 /** For `/a/b/c`: `/a`, `/a/b` and `/a/b/c`. */
 export const prefixesOf = (path: string): string[] =>
   path

@@ -11,7 +11,7 @@ const NOBODY = 65_534;
 /** systemd allocates these at each start of a unit with DynamicUser=. */
 const DYNAMIC_IDS = { first: 61_184, last: 65_519 };
 
-const isFixed = (id: number): boolean =>
+export const isFixedId = (id: number): boolean =>
   id === 0 || id === NOBODY || (id >= DYNAMIC_IDS.first && id <= DYNAMIC_IDS.last);
 const accountsOf = (survey: Survey, kind: Kind): readonly Account[] =>
   kind === "uid" ? survey.users : survey.groups;
@@ -27,7 +27,7 @@ function needsOf(inspection: Inspection, primary: Survey): Need[] {
     const account = accountsOf(primary, kind).find(({ name, id }) =>
       [name, `${id}`].includes(`${key}`),
     );
-    if (account === undefined || isFixed(account.id)) return;
+    if (account === undefined || isFixedId(account.id)) return;
     const need = needs.get(`${kind} ${account.name}`) ?? { kind, account, evidence: [] };
     if (need.evidence.length < 3) need.evidence.push(evidence.slice(0, 900));
     needs.set(`${kind} ${account.name}`, need);

@@ -10,8 +10,8 @@ export type PortPlan = {
   readonly findings: Finding[];
 };
 
-/** The start of Linux's default ip_local_port_range. */
-const EPHEMERAL_PORT_MIN = 32_768;
+/** Linux's default ip_local_port_range. */
+const isEphemeral = (port: number): boolean => port >= 32_768 && port <= 60_999;
 const WILDCARDS = ["*", "0.0.0.0", "::"];
 /** Checkers connect to 127.0.0.1. */
 const CHECKABLE = ["*", "0.0.0.0", "127.0.0.1"];
@@ -28,7 +28,7 @@ export function planPorts(
   const plan: PortPlan = { ports: [], servicePorts: [], findings: [] };
   // The kernel chose such a port, and chooses another at the next start.
   const stable = listeners
-    .filter(({ port, isConfigured }) => port < EPHEMERAL_PORT_MIN || isConfigured)
+    .filter(({ port, isConfigured }) => !isEphemeral(port) || isConfigured)
     .toSorted((a, b) => a.port - b.port || a.protocol.localeCompare(b.protocol));
   for (const sockets of Map.groupBy(
     stable,

@@ -1,4 +1,5 @@
 /** Turns the evidence of both nodes into a protection plan. */
+
 import type { Inspection, Survey } from "../contract/protect/inspection.ts";
 import type { PlanFinding, PlanRequest, ProtectionPlan } from "../contract/protect/protect.ts";
 import { checkDisks, checkSelection } from "./check-paths.ts";
@@ -8,6 +9,7 @@ import { blocker, type Finding, listText, type NodePair, warning } from "./findi
 import { mentions } from "./named-paths.ts";
 import { planAccounts } from "./plan-accounts.ts";
 import { checkStandbyPorts, type PortPlan, planPorts } from "./plan-ports.ts";
+import { isProvisioned, planProvision } from "./plan-provision.ts";
 
 export type InstalledModule = {
   readonly id: string;
@@ -52,7 +54,11 @@ const isEnabled = ({ units }: Survey, unit: string): boolean =>
 function listUnitsEnabledOnPrimary({ inspection, choice, surveys, nodes }: PlanInput): Inspection {
   const units = inspection.units.map((member): Inspection["units"][number] => {
     const { unit, relation, reason, isRunning } = member;
-    const differs = isEnabled(surveys.primary, unit) && !isEnabled(surveys.standby, unit);
+    // A unit that the standby receives is enabled there as on the primary.
+    const isNew =
+      surveys.standby.lacking !== undefined &&
+      surveys.standby.units.every((one) => one.unit !== unit);
+    const differs = !isNew && isEnabled(surveys.primary, unit) && !isEnabled(surveys.standby, unit);
     return choice.ready === null && relation === "related" && isRunning && differs
       ? { ...member, relation: "companion", reason: `${reason}; enabled only on ${nodes.primary}` }
       : member;
@@ -72,6 +78,11 @@ export function planProtection(given: PlanInput): ProtectionPlan {
   );
   const hostname = planHostname(input);
   const sourceAddress = planSourceAddress(input, ports);
+  const scope = {
+    replicated: choice.paths.map(({ path }) => path),
+    ignored: request.exclude ?? [],
+  };
+  const provision = planProvision(inspection, surveys, scope);
   const findings = [
     ...checkModules(input),
     ...checkVirtualIp(input),
@@ -88,7 +99,7 @@ export function planProtection(given: PlanInput): ProtectionPlan {
     ...inspection.gaps.map((gap) =>
       warning("evidence-missing", gap, "check the plan's paths, and add any that it lacks"),
     ),
-  ];
+  ].filter((one) => provision === undefined || !isProvisioned(one, surveys.standby));
   const select = (isBlocker: boolean): PlanFinding[] =>
     findings
       .filter((one) => one.isBlocker === isBlocker)
@@ -130,6 +141,7 @@ export function planProtection(given: PlanInput): ProtectionPlan {
         version,
         standbyVersion: surveys.standby.packages[name] ?? null,
       })),
+    ...(provision && { provision }),
     hostname,
     sourceAddress,
     blockers: select(true),
@@ -138,6 +150,7 @@ export function planProtection(given: PlanInput): ProtectionPlan {
     values: {
       ...(request.vip === undefined ? {} : { vip: request.vip }),
       ...values,
+      ...(provision && { standby_sync: "on" }),
       ...(ignored.length === 0 ? {} : { ignore: ignored.join() }),
     },
   };

@@ -43,6 +43,7 @@ export function standbyQuestion(
     programs: inspection.programs.filter(
       (program) => !selection.paths.some(({ path }) => isInside(program, path)),
     ),
+    needs: inspection.needs,
     users: keysOf(primary.users),
     groups: keysOf(primary.groups),
   };

@@ -64,13 +64,16 @@ import { diagnosticsTask } from "../tasks/diagnostics/node-diagnostics.ts";
 import { diskTask } from "../tasks/disks/disk-task.ts";
 import { INSPECTION_TASK } from "../tasks/inspection/inspection-task.ts";
 import { moveTask } from "../tasks/move/move-task.ts";
+import { NodeRuns } from "../tasks/node-runs.ts";
 import type { NodeTask } from "../tasks/node-task.ts";
 import { NodePatcher } from "../tasks/packages/node-patcher.ts";
 import { PackageHolds } from "../tasks/packages/package-holds.ts";
 import { PathWatch } from "../tasks/path-watch/path-watch.ts";
 import { PasswordWatch } from "../tasks/protect/password-watch.ts";
 import { ProtectTask } from "../tasks/protect/protect-task.ts";
+import { Rehearsals } from "../tasks/rehearsal/rehearsals.ts";
 import { selfTestTask } from "../tasks/self-test/self-test-watch.ts";
+import { StandbyTask } from "../tasks/standby/standby-task.ts";
 import { usageTask } from "../tasks/usage/usage-task.ts";
 import { Agent } from "./agent.ts";
 import { agentMetrics } from "./agent-metrics.ts";
@@ -257,6 +260,21 @@ function watchMachine({ client, guard, stopping }: Runtime, problems: ProblemLis
   });
 }
 
+function standbyTasks(
+  { settings, identity }: Runtime,
+  backups: NodeBackups,
+  host: () => Agent,
+): NodeTask[] {
+  const runs = new NodeRuns();
+  const standby = new StandbyTask(resolve(settings.stateDirectory), runs, host);
+  const rehearsals = new Rehearsals({
+    ...{ nodeId: identity.nodeId, runs, host },
+    isSnapshotInUse: (moduleId) => backups.isUsingSnapshot(moduleId),
+    programsOf: (moduleId) => standby.programsOf(moduleId),
+  });
+  return [runs, standby, rehearsals];
+}
+
 function nodeTasks(runtime: Runtime, modules: ModuleStore, agent: () => Agent): NodeTask[] {
   const { client, settings, stopping } = runtime;
   const { stateDirectory } = settings;
@@ -269,11 +287,13 @@ function nodeTasks(runtime: Runtime, modules: ModuleStore, agent: () => Agent): 
       onChanged: () => agent().reportSoon(),
     });
   const serverOffsetMs = (): number | undefined => client.clockOffset?.offsetMs;
+  const backups = SYSTEM.hasMirrors
+    ? new NodeBackups(resolve(stateDirectory), { ...node, serverOffsetMs }, agent)
+    : null;
   return [
     ...(IS_SYSTEMD_SERVICE ? [patcher(), new PathWatch(node.nodeId, agent, log)] : []),
-    SYSTEM.hasMirrors
-      ? new NodeBackups(resolve(stateDirectory), { ...node, serverOffsetMs }, agent)
-      : NO_BACKUPS,
+    backups ?? NO_BACKUPS,
+    ...(IS_SYSTEMD_SERVICE && backups ? standbyTasks(runtime, backups, agent) : []),
     INSPECTION_TASK,
     usageTask(stateDirectory, () => agent().modules.values()),
     diagnosticsTask(stateDirectory, node.nodeId, () => agent().report()),
@@ -459,8 +479,9 @@ async function main(): Promise<void> {
   const transport = peerTransport(runtime);
   const portCheck = new PortCheck(identity.value.nodeId, settings.value);
   const modules = new ModuleStore(stateDirectory, moduleEnvironment(), publicFiles);
+  const tasks = nodeTasks(runtime, modules, () => agent);
   const agent: Agent = new Agent({
-    tasks: nodeTasks(runtime, modules, () => agent),
+    tasks,
     modules,
     client,
     instanceId,
@@ -490,7 +511,12 @@ async function main(): Promise<void> {
   renewCertificate(runtime, agent.problems);
   watchMachine(runtime, agent.problems);
   client.watchRegions(reportUnreachableRegion(agent.problems, log));
-  await run(agent, runtime, portCheck);
+  await run(
+    agent,
+    runtime,
+    portCheck,
+    tasks.find((task) => task instanceof Rehearsals),
+  );
 }
 
 /** The application's account may be created after its module has started, as on a secondary. */
@@ -500,7 +526,12 @@ function watchAccounts(agent: Agent): void {
   });
 }
 
-async function run(agent: Agent, runtime: Runtime, portCheck: PortCheck): Promise<void> {
+async function run(
+  agent: Agent,
+  runtime: Runtime,
+  portCheck: PortCheck,
+  rehearsals?: Rehearsals,
+): Promise<void> {
   const { settings, identity, stopping } = runtime;
   if (IS_SYSTEMD_SERVICE) {
     protectAgent(runtime.guard !== null, log);
@@ -518,6 +549,7 @@ async function run(agent: Agent, runtime: Runtime, portCheck: PortCheck): Promis
     onPackageHook: async () => await holds?.onHook(),
     checkPorts: async () => portCheck.run((await agent.report()).links),
     command: (moduleId, request) => agent.command(moduleId, request, "local"),
+    rehearse: rehearsals && ((moduleId, request) => rehearsals.visit(moduleId, request)),
     verb: (request) => runNodeVerb(agent, request),
   });
   if (settings.probe !== null) {

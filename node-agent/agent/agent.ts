@@ -11,6 +11,7 @@ import {
 } from "../cluster/cloud-events/announcement-watch.ts";
 import { AgentRunFile } from "../cluster/configuration/agent-run-file.ts";
 import { ReachabilityWatch } from "../cluster/control-plane/reachability-watch.ts";
+import type { Peering } from "../cluster/peer/peering.ts";
 import { HostedFarm } from "../modules/farm/hosted-farm.ts";
 import { gracefulStopLimitMs } from "../modules/lifecycle/await-graceful-stop.ts";
 import { ConfigurationScripts } from "../modules/lifecycle/configuration-scripts.ts";
@@ -137,6 +138,14 @@ export class Agent {
 
   reportSoon(): void {
     this.#reporter.soon();
+  }
+
+  get peerings(): readonly Peering[] {
+    return this.#hosted.peerings.all;
+  }
+
+  borrowPeer(peerId: NodeId, forMs: number): void {
+    this.#hosted.peerings.borrow(peerId, forMs, () => this.reapply());
   }
 
   /** The peers whose heartbeats reach this node. */

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { CommandRequest, type CommandResult } from "#model/contract/agent/commands.ts";
 import type { NodeReport } from "#model/contract/agent/report.ts";
 import { ModuleName } from "#model/contract/common.ts";
+import { type LocalRehearsal, LocalRehearsalRequest } from "#model/contract/protect/standby.ts";
 import type { ClusterId, ModuleId, NodeId } from "#model/shared/ids.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import type { Check } from "../cluster/checks/check.ts";
@@ -29,6 +30,9 @@ export type LocalApiOptions = {
   reloadIdentity?(): Promise<void>;
   /** A package transaction begins or ends; the package manager waits for the response. */
   onPackageHook?(): Promise<void>;
+  readonly rehearse?:
+    | ((moduleId: ModuleId, request: LocalRehearsalRequest) => LocalRehearsal)
+    | undefined;
   command(moduleId: ModuleId, request: CommandRequest): Promise<Omit<CommandResult, "id">>;
   /** A verb of the `safekit` command; null: this agent runs no modules. */
   verb(request: VerbRequest): Promise<VerbResult> | null;
@@ -39,6 +43,7 @@ const BODY_BYTES_MAX = 64 * 1024;
 /** See `verbPath` in modules/lifecycle/safekit-verbs.ts. */
 const VERB = /^\/v1\/local\/modules\/[^/]+\/verbs$/;
 const COMMAND = /^\/v1\/modules\/([^/]+)\/commands$/;
+const REHEARSAL = /^\/v1\/modules\/([\w-]+)\/rehearsal$/;
 
 /** Listens on the socket, replacing one that a crashed agent left behind. */
 export function openLocalApi(options: LocalApiOptions): Server {
@@ -86,6 +91,12 @@ async function handleRequest(
   }
   if (request.method === "POST" && VERB.test(path)) {
     await handleVerb(options, request, response);
+    return;
+  }
+  const rehearsed = REHEARSAL.exec(path)?.[1];
+  if (request.method === "POST" && rehearsed !== undefined && options.rehearse) {
+    const body = LocalRehearsalRequest.parse(parseJson(await readBody(request)));
+    send(response, 200, options.rehearse(rehearsed, body));
     return;
   }
   const moduleId = ModuleName.safeParse(COMMAND.exec(path)?.[1]);

@@ -10,6 +10,8 @@ import type { AgentContext } from "./agent-parts.ts";
 export class Peerings {
   readonly #context: AgentContext;
   readonly #byPeer = new Map<NodeId, Peering>();
+  /** Nodes that may share no mirror with this one, each with the timer that ends its link. */
+  readonly #borrowed = new Map<NodeId, NodeJS.Timeout>();
   #isChangingPeer = false;
 
   constructor(context: AgentContext) {
@@ -20,11 +22,28 @@ export class Peerings {
     return [...this.#byPeer.values()];
   }
 
+  /** `reapply` must call `open` and `closeUnused`. */
+  borrow(peerId: NodeId, forMs: number, reapply: () => void): void {
+    clearTimeout(this.#borrowed.get(peerId));
+    const end = (): void => {
+      this.#borrowed.delete(peerId);
+      reapply();
+    };
+    this.#borrowed.set(peerId, setTimeout(end, forMs).unref());
+    if (!this.#byPeer.has(peerId)) reapply();
+  }
+
   async open(configuration: NodeConfiguration): Promise<void> {
     const { parts, reportSoon } = this.#context;
-    for (const { id } of peersOf(configuration, parts.nodeId)) {
+    const peerIds = peersOf(configuration, parts.nodeId).map(({ id }) => id);
+    for (const id of [...peerIds, ...this.#borrowed.keys()]) {
       if (this.#byPeer.has(id)) continue;
-      const peering = await parts.openPeering(configuration, id);
+      // In a cluster of two, each node is the other's peer.
+      const nodes = configuration.cluster.nodes.filter((node) =>
+        [id, parts.nodeId].includes(node.id),
+      );
+      const pair = { ...configuration, cluster: { ...configuration.cluster, nodes } };
+      const peering = await parts.openPeering(peerIds.includes(id) ? configuration : pair, id);
       if (peering === null) continue;
       peering.onLinksChanged(reportSoon);
       this.#byPeer.set(id, peering);
@@ -35,7 +54,7 @@ export class Peerings {
   async closeUnused(configuration: NodeConfiguration): Promise<void> {
     const peerIds = peersOf(configuration, this.#context.parts.nodeId).map(({ id }) => id);
     for (const [id, peering] of this.#byPeer) {
-      if (peerIds.includes(id) || peering.isInUse) continue;
+      if (peerIds.includes(id) || peering.isInUse || this.#borrowed.has(id)) continue;
       this.#byPeer.delete(id);
       await peering.close();
     }

@@ -50,7 +50,10 @@ async function run(action: string): Promise<string> {
   // Only the package's removal script uses this action.
   if (action === "retire" && process.argv[3] !== undefined) {
     const { retireAllCopies } = await import("../modules/retirement/retire-copy.ts");
-    return (await retireAllCopies(process.argv[3])).join("\n");
+    const notices = await retireAllCopies(process.argv[3]);
+    const { releaseAllJobs } = await import("../tasks/standby/module-jobs.ts");
+    await releaseAllJobs(process.argv[3]);
+    return notices.join("\n");
   }
   if (action === "check") return check().then(() => "");
   if (action !== "prepare" && action !== "list")

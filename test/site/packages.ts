@@ -5,7 +5,7 @@ import { must } from "../lab/command.ts";
 import type { Site } from "./site.ts";
 
 /** Shared by all runs. apt downloads only the files that are missing. */
-const CACHE = "/var/tmp/mirrorfarm-packages";
+export const CACHE = "/var/tmp/mirrorfarm-packages";
 const DOWNLOAD_MS_MAX = 240_000;
 const APT_INSTALL = "apt-get install -yqq --no-install-recommends";
 /** Without sources, apt and PackageKit need not parse the archive's index, which takes seconds. */
@@ -15,10 +15,10 @@ const INSTALL_FILES = `rm -f /etc/apt/apt.conf.d/*packagekit
   rm -r /tmp/packages`;
 
 /** Returns the file names of the packages, and of the dependencies that the host lacks. */
-async function download(site: Site, packages: readonly string[]): Promise<readonly string[]> {
+export async function download(site: Site, packages: readonly string[], options = ""): Promise<readonly string[]> {
   const apt = (archives: string, option: string): Promise<string> => {
     mkdirSync(join(archives, "partial"), { recursive: true });
-    const command = `${APT_INSTALL} ${packages.join(" ")} ${option} -oDebug::NoLocking=1 -oDir::Cache::Archives=${archives}`;
+    const command = `${APT_INSTALL} ${packages.join(" ")} ${option} ${options} -oDebug::NoLocking=1 -oDir::Cache::Archives=${archives}`;
     return must("flock", [archives, "sh", "-c", command], { limitMs: DOWNLOAD_MS_MAX });
   };
   // apt does not list the files that are in its cache, so it is given an empty one.

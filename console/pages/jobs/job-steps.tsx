@@ -3,7 +3,13 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Steps from "@cloudscape-design/components/steps";
 import type { ReceivedJob, ReceivedTask } from "#model/contract/jobs/received-jobs.ts";
-import { isBackupKind, STATE_STYLES, stepTitle, visibleSteps } from "#model/jobs/job-text.ts";
+import {
+  isBackupKind,
+  STATE_STYLES,
+  stepStyle,
+  stepTitle,
+  visibleSteps,
+} from "#model/jobs/job-text.ts";
 import { INDICATOR_OF_TONE } from "../../view/node-appearance.ts";
 
 type State = keyof typeof STATE_STYLES;
@@ -29,8 +35,8 @@ function TaskSteps({ task, name }: { readonly task: ReceivedTask; readonly name:
     <Steps
       ariaLabel={`Steps for ${name}`}
       steps={visibleSteps(task).map((step) => ({
-        status: indicatorOf(step.state),
-        statusIconAriaLabel: STATE_STYLES[step.state].word,
+        status: INDICATOR_OF_TONE[stepStyle(step).tone],
+        statusIconAriaLabel: stepStyle(step).word,
         header: stepTitle(step),
         details: <span className="any-text">{step.text}</span>,
       }))}

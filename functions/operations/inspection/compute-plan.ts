@@ -5,6 +5,7 @@ import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { Inspection, Survey, type SurveyQuestion } from "#model/contract/protect/inspection.ts";
 import type { PlanFinding, PlanRequest, ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { PLAN_MS_MAX } from "#model/contract/routes/inspection.ts";
+import { replicatedPathsOf } from "#model/module/contents.ts";
 import { applyValues, parametersOf } from "#model/module-file/module-parameters.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { runningUnits } from "#model/protect/check-software.ts";
@@ -17,7 +18,7 @@ import { routedAddressOf } from "#model/states/address-gap.ts";
 import { cloudArpRefusal } from "../configuration/cloud-arp-refusal.ts";
 import { templates, validateDraft } from "../drafts/drafts.ts";
 import { requireAnswer } from "./ask-node.ts";
-import { type InspectionTarget, installedModules, replicatedPathsOf } from "./installed-modules.ts";
+import { type InspectionTarget, installedModules } from "./installed-modules.ts";
 
 /** The nodes' share of the request's time. */
 const ANSWERS_MS_MAX = PLAN_MS_MAX - 2_000;

@@ -1,5 +1,4 @@
-import type { ModuleConfig } from "#model/module/config.ts";
-import { settingOf } from "#model/module/variables.ts";
+import { replicatedPathsOf, unitsOf } from "#model/module/contents.ts";
 import type { InstalledModule } from "#model/protect/plan-protection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
@@ -10,17 +9,6 @@ export interface InspectionTarget {
   readonly validateModule: ValidateModule;
   readonly cluster: ClusterRecord;
   readonly signal: AbortSignal;
-}
-
-export const replicatedPathsOf = (config: ModuleConfig): string[] =>
-  config.mode === "mirror" ? (config.rfs?.replicated ?? []).map(({ dir }) => dir) : [];
-
-function unitsOf({ user, errd }: ModuleConfig): string[] {
-  const listed = settingOf({ user }, "SERVICES");
-  const watched = (errd?.procs ?? []).filter(({ isService }) => isService).map(({ name }) => name);
-  return [...listed, ...watched].map((name) =>
-    /\.(?:service|socket|timer|path|target)$/u.test(name) ? name : `${name}.service`,
-  );
 }
 
 /** Every module of the cluster, with the units and paths that it has on any of the given nodes. */

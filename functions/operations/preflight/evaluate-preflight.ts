@@ -2,6 +2,7 @@
  * Evaluates a module's failover readiness from its nodes' last reports. Pure. preflights.ts adds
  * the address driver's cloud checks.
  */
+
 import { ACCEPT_CONDITION } from "#model/contract/agent/agent-run.ts";
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/status/snapshot.ts";
@@ -12,6 +13,7 @@ import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { problemsOf } from "#model/states/problems.ts";
 import { versionText } from "#model/states/reported-health.ts";
 import { probeFindings, switchoverFindings, versionFindings } from "./application-findings.ts";
+import { evidenceFindings, missingEvidence } from "./start-evidence.ts";
 
 /** Signatures correct for skew, but certificates and displayed times use the node's clock. */
 const CLOCK_MS_MAX = 30_000;
@@ -43,6 +45,7 @@ export function evaluatePreflight(source: PreflightSource): readonly PreflightFi
   const findings = [
     ...problems.map(problemFinding),
     ...(isMirror ? standbysOf(module).map((node) => copyFinding(node, module)) : []),
+    ...(isMirror ? standbysOf(module).flatMap(evidenceFindings) : []),
     ...probeFindings(module.nodes),
     ...switchoverFindings(module.nodes),
     ...(isMirror ? versionFindings(module.nodes) : []),
@@ -231,16 +234,23 @@ function localFindings({ nodeId, report, silent }: ModuleOnNode): readonly Prefl
   }));
 }
 
-export function preflightSummary(id: string, findings: readonly PreflightFinding[]): string {
+export function preflightSummary(
+  module: ModuleView,
+  findings: readonly PreflightFinding[],
+): string {
+  const { id, configuration } = module;
+  const trial = configuration.mode === "mirror" ? missingEvidence(id, standbysOf(module)) : null;
   const count = (expected: PreflightOutcome) =>
     findings.filter(({ outcome }) => outcome === expected).length;
   const checks = (n: number) => `${n} ${n === 1 ? "check" : "checks"}`;
   switch (outcomeOf(findings)) {
     case "green":
-      return `A failover of ${id} would work right now.`;
+      return trial === null
+        ? `A failover of ${id} would work right now.`
+        : `A failover of ${id} is not tried, but all checks pass. Try it with ${trial}.`;
     case "red":
       return `A failover of ${id} is at risk: ${checks(count("red"))} failed.`;
     case "unknown":
-      return `A failover of ${id} would work as far as checked: ${checks(count("unknown"))} inconclusive.`;
+      return `A failover of ${id} ${trial === null ? "would work as far as checked" : "is not tried"}: ${checks(count("unknown"))} inconclusive.`;
   }
 }

@@ -172,7 +172,7 @@ export class Preflights {
       ...addressFindings,
       ...failoverTimeFindings(module, addressDriverOf(cluster.settings, moduleId).driver),
     ].slice(0, FINDINGS_MAX);
-    const text = preflightSummary(moduleId, findings);
+    const text = preflightSummary(module, findings);
     return { moduleId, atMs, outcome: outcomeOf(findings), text, findings };
   }
 

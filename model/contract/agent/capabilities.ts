@@ -33,6 +33,9 @@ const AGENT = {
   archive: ({ canArchive }) => canArchive === true,
   /** Dry runs of a restore on the node, and `--discard`. */
   restoreChecks: () => false,
+  rehearsal: () => false,
+  /** Offers an application's manifest, and brings its node to another's. */
+  manifest: () => false,
 } satisfies Record<string, (report: Report) => boolean>;
 export type AgentCapability = keyof typeof AGENT;
 

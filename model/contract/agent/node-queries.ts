@@ -14,6 +14,7 @@ import { DiskOrder } from "../jobs/updates.ts";
 import { InspectionQuestion, ServicesQuestion, SurveyQuestion } from "../protect/inspection.ts";
 import { DiscoverableTemplate } from "../protect/installations.ts";
 import { ProtectOrder } from "../protect/protect-job.ts";
+import { OfferOrder, RehearsalOrder, RunQuestion, SyncOrder } from "../protect/standby.ts";
 
 /** Per node. */
 export const QUERIES_PENDING_MAX = 16;
@@ -40,6 +41,7 @@ export const Question = z.discriminatedUnion("kind", [
   ServicesQuestion,
   InspectionQuestion,
   SurveyQuestion,
+  RunQuestion,
   z.object({ kind: z.literal("snapshot"), bytesMax: Count }),
   z.object({ kind: z.literal("history"), moduleId: ModuleName, rangeMs: Count }),
   z.object({ kind: z.literal("installation"), template: DiscoverableTemplate }),
@@ -53,6 +55,9 @@ export const NodeOrder = z.discriminatedUnion("kind", [
   MovePrepareOrder,
   ProtectOrder,
   DiskOrder,
+  RehearsalOrder,
+  OfferOrder,
+  SyncOrder,
 ]);
 export type NodeOrder = z.infer<typeof NodeOrder>;
 

@@ -22,6 +22,7 @@ import {
 import { PreflightFinding } from "../diagnostics/preflight.ts";
 import { BACKUP_RUNS_MAX, BackupFacts } from "../jobs/backups.ts";
 import { PatchRun } from "../jobs/patching.ts";
+import { RehearsalFacts } from "../protect/standby.ts";
 import { AsideFacts } from "../status/aside.ts";
 import { ComparisonFacts } from "../status/comparison.ts";
 import { EventDraft } from "../status/events.ts";
@@ -248,6 +249,8 @@ export const ModuleReport = z.object({
   recoveryMs: z.optional(Count),
   /** Mirrors only: the time from the primary's last heartbeat until this node takes over. Since 0.4.0. */
   takeoverMs: z.optional(Count),
+  /** Mirrors only. Since 0.5.0. */
+  rehearsal: z.optional(RehearsalFacts),
   /** Farms only. */
   farm: z.optional(FarmFacts),
   warnings: z.optional(z.array(Sentence).check(z.maxLength(20))),

@@ -69,6 +69,9 @@ export const StepKind = z.enum([
   "carry",
   "machine",
   "grow",
+  "obtain",
+  "provision",
+  "rehearse",
 ]);
 export type StepKind = z.infer<typeof StepKind>;
 
@@ -87,6 +90,8 @@ export const JobStep = z.object({
   inSyncEpoch: z.optional(Count),
   /** `swap`: the set of the previous files needs a source that nothing keeps. */
   isSetAtRisk: z.optional(z.boolean()),
+  /** The step has found a fault that does not make its job fail. */
+  isWarning: z.optional(z.boolean()),
   /** `promote`: the history that began with the restored data. */
   historyId: z.optional(z.string()),
   /** Runs only after an earlier step has failed, to restore the state before the task. */

@@ -3,10 +3,12 @@
  * a survey describes what a node has of the paths, units, packages and accounts that they need.
  * Neither contains a command line, an environment, a file's content or a password hash.
  */
+
 import * as z from "zod/mini";
 import { Count, Sentence, Word } from "../common.ts";
 import { DiscoverableTemplate, Installations } from "./installations.ts";
 import { AbsolutePath, listOf, Port, UnitName } from "./protect-terms.ts";
+import { Lacking, Needs } from "./standby.ts";
 
 export const SIGHTINGS_MAX = 2_000;
 export const SURVEY_ITEMS_MAX = 256;
@@ -130,6 +132,8 @@ export const Inspection = z.object({
   installations: items(z.object({ template: DiscoverableTemplate, found: Installations })),
   /** Evidence that could not be gathered. */
   gaps: items(Sentence),
+  /** Since 0.5.0. */
+  needs: z.optional(Needs),
 });
 export type Inspection = z.infer<typeof Inspection>;
 
@@ -146,6 +150,7 @@ export const SurveyQuestion = z.object({
   groups: listOf(Word, 4 * SURVEY_ITEMS_MAX),
   /** A virtual IP that the nodes would move by ARP. `probes`: look for a machine that has it. */
   vip: z.optional(z.object({ address: Word, probes: z.boolean() })),
+  needs: z.optional(Needs),
 });
 export type SurveyQuestion = z.infer<typeof SurveyQuestion>;
 
@@ -212,6 +217,8 @@ export const Survey = z.object({
   vipError: z.optional(Sentence),
   /** Only for an application with images. `containers` have the restart policy `always`. */
   podmanRestart: z.optional(z.object({ isEnabled: z.boolean(), containers: items(Text) })),
+  /** Of the question's needs. Since 0.5.0. */
+  lacking: z.optional(Lacking),
   users: listOf(SurveyedUser, 8 * SURVEY_ITEMS_MAX),
   /** Includes the groups of the users. */
   groups: listOf(SurveyedGroup, 8 * SURVEY_ITEMS_MAX),

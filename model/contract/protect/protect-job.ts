@@ -1,9 +1,11 @@
 /** Carrying out a protection plan: the request, the job's settings and the orders to the nodes. */
+
 import * as z from "zod/mini";
 import { allowing } from "../../shared/validation.ts";
 import { Count, Epoch, Id, ModuleName, Sentence } from "../common.ts";
 import { PlannedAccount, ProtectionPlan } from "./protect.ts";
 import { listOf, UnitName } from "./protect-terms.ts";
+import { ManifestScope } from "./standby.ts";
 
 const UNITS_MAX = 200;
 const ACCOUNTS_MAX = 200;
@@ -51,6 +53,8 @@ export const ProtectSettings = z.extend(
     accounts: listOf(AccountChange, ACCOUNTS_MAX),
     /** The epoch that an earlier module of this name has left, or 0. */
     baseEpoch: Epoch,
+    /** Present if the job brings the standby to the application's manifest. */
+    manifest: z.optional(ManifestScope),
     timeoutMs: z.optional(Count),
   },
 );

@@ -1,8 +1,10 @@
 /** A node's services, and the plan for turning running systemd units into a mirror module. */
+
 import * as z from "zod/mini";
 import { allowing } from "../../shared/validation.ts";
 import { Address, Count, ModuleName, NodeName, Sentence, Word } from "../common.ts";
 import { AbsolutePath, listOf, Port, UnitName } from "./protect-terms.ts";
+import { Provision } from "./standby.ts";
 
 export const SERVICES_MAX = 500;
 
@@ -156,6 +158,8 @@ export const ProtectionPlan = z.object({
   /** Groups come before users. */
   accounts: z.array(PlannedAccount),
   packages: z.array(PlannedPackage),
+  /** Absent unless both nodes run release 0.5.0 or later. */
+  provision: z.optional(Provision),
   /** The host name that the units see on either node. Null: each node's own. */
   hostname: z.object({ value: z.nullable(z.string()), evidence: Evidence }),
   sourceAddress: z.object({ isVirtual: z.boolean(), evidence: Evidence }),

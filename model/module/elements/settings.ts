@@ -86,5 +86,15 @@ export const SETTINGS = {
     "off",
     "Reports [system passwords](../guides/protect.md#system-passwords) that differ between the nodes.",
   ),
+  STANDBY_SYNC: defaulted(
+    ON_OFF,
+    "off",
+    "The standby is [compared](../guides/standby.md) with the serving node, and the application's cron jobs and login users follow it.",
+  ),
+  REHEARSAL: defaulted(
+    oneOf("on", "off", "never"),
+    "off",
+    "The secondary [rehearses](../guides/rehearse.md) weekly, after a change and during a patch. Use never if the application cannot start without another server.",
+  ),
 };
 export type SettingName = keyof typeof SETTINGS;

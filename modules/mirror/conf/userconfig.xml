@@ -15,6 +15,8 @@
   <parameter name="hostname" type="name" default="" description="host name that the units see on every node; empty: the node's own"/>
   <parameter name="source_address" type="switch" default="off" description="send UDP replies and outgoing connections from the virtual IP"/>
   <parameter name="login_users" type="switch" default="off" description="the application logs in the node's users; the watch then compares their passwords"/>
+  <parameter name="rehearsal" type="name" choices="on,off,never" default="off" description="rehearse weekly and after a change; never: the application needs another server; a new module gets on"/>
+  <parameter name="standby_sync" type="switch" default="off" description="compare the standby with the serving node; cron jobs and login users follow"/>
   <parameter name="watch" type="name" choices="alert,warn,off" default="warn" description="report state outside the mirror, and configuration that differs; a new module gets alert"/>
   <parameter name="ignore" type="text" list="yes" default="" description="paths that the watch leaves to each node"/>
   <parameter name="network" type="name" default="default" description="cluster network for heartbeats"/>
@@ -41,6 +43,8 @@
       <var if="hostname" name="VHOST_UNITS" value="on"/>
       <var if="source_address" name="SEND_FROM_VIP" value="on"/>
       <var if="login_users" name="LOGIN_USERS" value="on"/>
+      <var name="REHEARSAL" value="%rehearsal%"/>
+      <var if="standby_sync" name="STANDBY_SYNC" value="on"/>
       <var name="PATH_WATCH" value="%watch%"/>
       <var if="ignore" name="IGNORED_PATHS" value="%ignore%"/>
     </user>

@@ -16,6 +16,7 @@ import type { Heartbeats, HeartbeatView, PeerStateMessage } from "./heartbeats.t
 import type { PeerLink } from "./link.ts";
 import { OwnerExchange } from "./owner-exchange.ts";
 import { PasswordExchange } from "./password-exchange.ts";
+import { PeerCalls } from "./peer-calls.ts";
 
 /** `files` are the indexes of the module's paths that are single files. */
 const RunningVersion = z.extend(VersionId, { files: z.optional(z.array(z.number())) });
@@ -66,6 +67,7 @@ export class Peering {
   readonly owners: OwnerExchange;
   readonly digests: DigestExchange;
   readonly passwords: PasswordExchange;
+  readonly calls: PeerCalls;
   readonly #options: PeeringOptions;
   readonly #listeners = new Map<ModuleId, PeerListener>();
   readonly #ports = new Map<ModuleId, number>();
@@ -88,6 +90,7 @@ export class Peering {
     this.owners = new OwnerExchange(link);
     this.digests = new DigestExchange(link);
     this.passwords = new PasswordExchange(link);
+    this.calls = new PeerCalls(link);
     link.onSessionUp((keys) => {
       this.#setPeerVersions({});
       this.#applyKeys(keys);

@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import type { LocalMirror } from "#model/announcements/decide-announced.ts";
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
@@ -19,8 +20,10 @@ import type { AsideStore } from "../../storage/aside/aside-store.ts";
 import type { EngineEvent, ReplicatedTree } from "../../storage/engine-port.ts";
 import { awaitGracefulStop } from "../lifecycle/await-graceful-stop.ts";
 import type { HostedModule, ModuleNeeds, Observed } from "../lifecycle/hosted-module.ts";
+import { directoriesOf } from "../lifecycle/module-ports.ts";
 import { runVerb } from "../lifecycle/run-verb.ts";
 import type { VerbRequest, VerbResult } from "../lifecycle/safekit-verbs.ts";
+import type { MachineParts } from "../lifecycle/service-parts.ts";
 import type { SwitchableMirror } from "../lifecycle/switchable-mirror.ts";
 import { repairFiles } from "./commands/repair-command.ts";
 import { hasCurrentCopy, runCommand } from "./commands/run-command.ts";
@@ -149,6 +152,17 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
   get watched(): Pick<HostedOptions, "folder" | "peering"> & Pick<OpenMirror, "containment"> {
     const { folder, peering } = this.#options;
     return { folder, peering, containment: this.#mirror.containment };
+  }
+
+  /** What a rehearsal needs to run the module's scripts and checkers. */
+  get rehearsed(): Pick<MachineParts, "moduleId" | "nodeId" | "directories"> &
+    Pick<HostedOptions, "config"> & { readonly isAddressRouted: boolean } {
+    const { ports, installed, config, folder } = this.#options;
+    return {
+      ...{ moduleId: installed.moduleId, nodeId: ports.nodeId, config },
+      directories: directoriesOf(ports, installed.folder, join(folder, "log")),
+      isAddressRouted: ports.isAddressRouted?.() === true,
+    };
   }
 
   get switchable(): SwitchableMirror {

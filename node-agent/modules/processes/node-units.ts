@@ -13,7 +13,7 @@ const NEEDS: readonly (NodeNeed & { readonly names: RegExp })[] = [
       "ListenAddress set to the virtual IP, and list that unit instead",
   },
   {
-    names: /^mirrorfarm(-(server|join|hold@.*))?\.service$/,
+    names: /^mirrorfarm(-(server|join|rehearsal|hold@.*))?\.service$/,
     purpose: "it is part of Mirrorfarm",
     advice: OWN_UNITS,
   },

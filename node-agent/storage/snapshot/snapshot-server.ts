@@ -7,7 +7,14 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import * as file from "../../platform/linux/file.ts";
 import type { Stat } from "../../platform/linux/stat.ts";
 import type { Exclusions } from "../exclusions.ts";
-import { putAttrOut, putEntryOut, putOpenOut, putStatfsOut } from "../fuse/protocol/attributes.ts";
+import {
+  putAttrOut,
+  putBytes,
+  putEntryOut,
+  putOpenOut,
+  putSized,
+  putStatfsOut,
+} from "../fuse/protocol/attributes.ts";
 import { direntBytes, putDirent } from "../fuse/protocol/directory-entries.ts";
 import { negotiate, WITHOUT_READDIRPLUS } from "../fuse/protocol/negotiation.ts";
 import { DATA_BYTES_MAX, FOPEN_DIRECT_IO, OPCODE, ROOT_NODE_ID } from "../fuse/protocol/opcodes.ts";
@@ -104,9 +111,11 @@ export class SnapshotServer {
       case OPCODE.GETATTR:
         return putAttrOut(reply, this.#stat(node), VALIDITY);
       case OPCODE.READLINK:
-        return putBytes(bytesOf(this.#attributes(node).target));
+        return putBytes(reply, bytesOf(this.#attributes(node).target));
       case OPCODE.LISTXATTR:
         return putSized(
+          request,
+          reply,
           bytesOf(
             this.#attributes(node)
               .xattrs.map(([name]) => `${name}\0`)
@@ -115,7 +124,9 @@ export class SnapshotServer {
         );
       case OPCODE.GETXATTR: {
         const value = new Map(this.#attributes(node).xattrs).get(pathKey(request.name(48)));
-        return value === undefined ? -ERRNO.ENODATA : putSized(Buffer.from(value, "base64"));
+        return value === undefined
+          ? -ERRNO.ENODATA
+          : putSized(request, reply, Buffer.from(value, "base64"));
       }
       case OPCODE.OPEN:
         this.#nodes.hold(nodeId, node);
@@ -221,17 +232,4 @@ export class SnapshotServer {
     if (fd >= 0) file.close(fd);
     this.#files.delete(handle);
   }
-}
-
-function putBytes(bytes: Uint8Array): number {
-  reply.payload(0, bytes.length).set(bytes);
-  return bytes.length;
-}
-
-/** As in getxattr(2), a size of 0 asks for the size. */
-function putSized(bytes: Uint8Array): number {
-  const sizeMax = request.u32(40);
-  if (sizeMax > 0) return bytes.length > sizeMax ? -ERRNO.ERANGE : putBytes(bytes);
-  reply.setU64(0, bytes.length);
-  return 8;
 }

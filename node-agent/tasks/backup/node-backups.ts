@@ -129,6 +129,13 @@ export class NodeBackups implements NodeTask {
     return { backupRuns: [...this.#runs.values()], canArchive: true };
   }
 
+  isUsingSnapshot(moduleId: string): boolean {
+    const isQueued = [QUEUES.backup, QUEUES.fetch].some((name) =>
+      this.#queues.has(`${moduleId}/${name}`),
+    );
+    return isQueued || this.#restores.get(moduleId)?.isWatching === true;
+  }
+
   /** An order is ignored while the list of runs is full, and the job sends it again. */
   #accept(order: BackupOrder): void {
     const { runId, moduleId, action } = order;

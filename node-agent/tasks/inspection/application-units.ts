@@ -18,6 +18,13 @@ export type ApplicationUnits = {
   readonly packages: readonly InstalledPackage[];
 };
 
+const ENGINE = /^(?:docker|containerd)(?:\.service|\.socket)?$/u;
+const ONLY_ENGINE = {
+  why: "Docker's own units would move neither its containers nor their volumes",
+  instead:
+    "start the containers from a unit, such as one that runs docker compose up, and list containerd, docker and that unit",
+};
+
 export async function findApplicationUnits(
   listed: readonly string[],
   index: PackageIndex,
@@ -50,7 +57,10 @@ export async function findApplicationUnits(
   const auxiliary = auxiliaryUnits(related, [...companions.keys()]);
   const units = related.map((member): InspectedUnit => {
     const { unit, relation, reason, facts } = member;
-    const refusal = whyUnitIsRefused(member, related);
+    const refusal =
+      unit === "docker.service" && listed.every((name) => ENGINE.test(name))
+        ? ONLY_ENGINE
+        : whyUnitIsRefused(member, related);
     const whole = related.find((one) => one.relation === "listed" && one.root === member.root);
     const own = relation === "listed" ? "listed" : "related";
     return {

@@ -22,6 +22,16 @@ export async function missingImages(images: readonly string[]): Promise<string[]
   return images.filter((image) => !present.includes(image));
 }
 
+/** The ids of those images that the node has. */
+export async function imageIds(names: readonly string[]): Promise<Map<string, string>> {
+  if (names.length === 0) return new Map();
+  const args = ["images", "--no-trunc", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}"];
+  const found = linesOf(await query("podman", args, NOT_INSTALLED)).map((line) => line.split(" "));
+  return new Map(
+    found.flatMap(([name = "", id = ""]) => (names.includes(name) ? [[name, id]] : [])),
+  );
+}
+
 export async function podmanRestart(): Promise<Survey["podmanRestart"]> {
   const [unit] = await readUnits(["podman-restart.service"]);
   const args = ["ps", "--all", "--filter", "restart-policy=always", "--format", "{{.Names}}"];

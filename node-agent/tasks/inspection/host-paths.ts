@@ -1,6 +1,8 @@
 /** Translates the paths of a process in another mount namespace or a chroot to paths of the host. */
+import { readlink } from "node:fs/promises";
 import { posix } from "node:path";
 import { isInside } from "#model/module/directory.ts";
+import { classifyPath } from "#model/protect/classify-path.ts";
 import { mountNamespaceOf, processLink, readLink } from "../../platform/proc/links.ts";
 import { type Mount, mountsOf } from "../../platform/proc/mounts.ts";
 
@@ -40,4 +42,27 @@ export function toHostPath(path: string, view: MountView, host: readonly Mount[]
     .sort((a, b) => a.root.length - b.root.length)
     .map((found) => join(found.path, inFileSystem.slice(found.root.length)));
   return candidates.includes(path) ? path : (candidates[0] ?? null);
+}
+
+/** Access to a FUSE or network mount could block, and its files are not this node's own. */
+export const isOnOwnDisk = (path: string, mounts: readonly Mount[]): boolean =>
+  classifyPath("/", mountOf(mounts, path)?.type).reason === undefined;
+
+const LINKS_MAX = 40;
+
+/** The symbolic links through which a path leads, with their absolute targets. */
+export async function linksOn(path: string): Promise<{ link: string; target: string }[]> {
+  const links: { link: string; target: string }[] = [];
+  const names = path.split("/");
+  for (let reached = "/"; names.length > 0 && links.length < LINKS_MAX; ) {
+    const link = posix.join(reached, names.shift() ?? "");
+    const content = await readlink(link).catch(() => null);
+    if (content === null) reached = link;
+    else {
+      links.push({ link, target: posix.resolve(reached, content) });
+      names.unshift(...content.split("/"));
+      if (content.startsWith("/")) reached = "/";
+    }
+  }
+  return links;
 }

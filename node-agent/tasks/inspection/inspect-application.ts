@@ -1,4 +1,6 @@
 /** Gathers the evidence about running units. Stops, signals and changes nothing. */
+
+import { existsSync } from "node:fs";
 import { hostname, networkInterfaces } from "node:os";
 import { basename } from "node:path";
 import {
@@ -7,11 +9,14 @@ import {
   type Listener,
   SURVEY_ITEMS_MAX,
 } from "#model/contract/protect/inspection.ts";
+import type { Needs } from "#model/contract/protect/standby.ts";
 import { classifyPath } from "#model/protect/classify-path.ts";
 import { absolutePathsIn, mentions } from "#model/protect/named-paths.ts";
+import { isFixedId } from "#model/protect/plan-accounts.ts";
 import { selectPaths } from "#model/protect/select-paths.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { readMounts } from "../../platform/proc/mounts.ts";
+import type { JobTerms } from "#model/standby/manifest.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import type { UnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { findInstallations } from "../diagnostics/find-installations.ts";
 import {
@@ -21,6 +26,7 @@ import {
 } from "./application-units.ts";
 import { ConfigurationScan } from "./configuration-scan.ts";
 import { imagesOf } from "./container-images.ts";
+import { findNeeds } from "./find-needs.ts";
 import { listSockets, parseListen } from "./listeners.ts";
 import { findUsers, loginUsers } from "./node-accounts.ts";
 import {
@@ -48,10 +54,19 @@ const MIRROR_TEMPLATES = ["postgresql", "mariadb", "redis"] as const;
 
 const bounded = <T>(items: Iterable<T>): T[] => [...items].slice(0, SURVEY_ITEMS_MAX);
 
-export async function inspectApplication({
-  units: listed,
-  add,
-}: InspectionQuestion): Promise<Inspection> {
+export async function inspectApplication(question: InspectionQuestion): Promise<Inspection> {
+  const { inspection, needs } = await examineApplication(question, {
+    mounts: readMounts(),
+    observes: true,
+  });
+  return { ...inspection, needs };
+}
+
+/** `observes`: also watch which files the processes open meanwhile. */
+export async function examineApplication(
+  { units: listed, add }: Pick<InspectionQuestion, "units" | "add">,
+  { mounts, observes }: { readonly mounts: readonly Mount[]; readonly observes: boolean },
+): Promise<{ inspection: Inspection; needs: Needs; jobTerms: JobTerms }> {
   const [index, everyProcess, users] = await Promise.all([
     readPackages("files"),
     listNodeProcesses(),
@@ -62,7 +77,7 @@ export async function inspectApplication({
   const names = units.map(({ unit }) => unit);
   const processes = processesOf(names, everyProcess);
   const contained = processes.filter(({ isContained }) => isContained);
-  const sightings = new Sightings(readMounts());
+  const sightings = new Sightings(mounts);
   const gaps: string[] = [];
   const optional = <T>(work: Promise<T[]>): Promise<T[]> =>
     work.catch((error) => {
@@ -71,7 +86,7 @@ export async function inspectApplication({
     });
   const observed = [...names, ...contained.map(({ unit }) => unit)];
   const [unobserved, running, sockets, images, installations] = await Promise.all([
-    processes.length === 0 ? [] : observe(observed, sightings),
+    processes.length === 0 || !observes ? [] : observe(observed, sightings),
     inspectProcesses(processes, sightings),
     listenersOf(processes, settings, units),
     optional(imagesOf(contained.map(({ id }) => id))),
@@ -131,7 +146,13 @@ export async function inspectApplication({
   );
   if (mail !== undefined) await sightings.add("/var/mail", "mail-spool", mail.by);
   const usesPam =
-    [...running.libraries].some((path) => basename(path).startsWith("libpam.so")) ||
+    // A server may load a module for PAM that nothing uses.
+    ([...running.libraries].some((path) => basename(path).startsWith("libpam.so")) &&
+      [
+        ...unitNames,
+        ...programs.map((path) => basename(path)),
+        ...own.map(({ source }) => source),
+      ].some((name) => existsSync(`/etc/pam.d/${name}`))) ||
     own.some(({ files }) => files.some((path) => path.startsWith("/etc/pam.d/")));
   const isPrivileged = processes.some(
     ({ uid, name, isContained }) =>
@@ -160,7 +181,29 @@ export async function inspectApplication({
   const main = [...application.packages, ...programPackages];
   const libraries = [...running.libraries].flatMap((path) => index.ownersOf(path));
   const allText = [...texts.values()].join("\n");
-  return {
+  const packages = describePackages({
+    main,
+    sibling: familyOf(index, [...application.packages, ...own]),
+    library: libraries,
+  });
+  const { needs, jobTerms } = await findNeeds({
+    ...{ index, sightings, programs, packages, units: names, libraries: [...running.libraries] },
+    jobTerms: {
+      users: serviceUsers
+        .filter(
+          ({ id, name }) =>
+            !isFixedId(id) && !users.some((login) => login.isAdministrator && login.name === name),
+        )
+        .map(({ name }) => name),
+      paths: selectPaths({ sightings: sightings.list, ownership, loginUsers: users }).paths.map(
+        ({ path }) => path,
+      ),
+      programs: family.flatMap(({ files }) =>
+        files.flatMap((path) => /^\/usr\/s?bin\/(.+)/u.exec(path)?.[1] ?? []),
+      ),
+    },
+  });
+  const inspection: Inspection = {
     hostname: hostname(),
     units: bounded(units),
     sightings: sightings.list,
@@ -169,13 +212,7 @@ export async function inspectApplication({
       ...socket,
       isConfigured: mentions(allText, String(socket.port)),
     })),
-    packages: bounded(
-      describePackages({
-        main,
-        sibling: familyOf(index, [...application.packages, ...own]),
-        library: libraries,
-      }),
-    ),
+    packages: bounded(packages),
     programs: bounded(programs.filter((path) => isUnpackaged(path, index))),
     images: bounded(images),
     accounts: bounded(accounts),
@@ -185,6 +222,7 @@ export async function inspectApplication({
     installations,
     gaps: [...unobserved, ...gaps],
   };
+  return { inspection, needs, jobTerms };
 }
 
 const isUnpackaged = (path: string, index: PackageIndex): boolean =>
@@ -242,7 +280,9 @@ async function listenersOf(
     if (holder === undefined) return [];
     return [{ ...socket, by: holder.name, isAuxiliary: !serving.includes(holder) }];
   });
-  const activated = settings.flatMap((unit) =>
+  const isListening = (unit: UnitSettings): boolean =>
+    units.some((one) => one.isRunning && unit("Id").includes(one.unit));
+  const activated = settings.filter(isListening).flatMap((unit) =>
     unit("Listen")
       .flatMap(parseListen)
       .map((socket) => ({

@@ -21,7 +21,7 @@ export type Group = {
 
 /** getent(1): one or more keys were not found. */
 const NOT_FOUND = 2;
-const ADMINISTRATOR_GROUPS = ["root", "sudo", "wheel", "admin", "adm"];
+export const ADMINISTRATOR_GROUPS = ["root", "sudo", "wheel", "admin", "adm"];
 const INTERACTIVE_SHELL = /\/(?:ba|da|z|k|t?c|fi)?sh$/u;
 
 const fieldsOf = (text: string): string[][] => linesOf(text).map((line) => line.split(":"));
@@ -56,8 +56,13 @@ export const findGroups = async (keys: readonly string[]): Promise<Group[]> =>
 
 export const localGroups = async (): Promise<Group[]> => parseGroups(await localFile("/etc/group"));
 
+export const localUsers = async (): Promise<User[]> => parseUsers(await localFile("/etc/passwd"));
+
+export const shadowEntries = async (): Promise<string[][]> =>
+  fieldsOf(await localFile("/etc/shadow"));
+
 const passwordEntries = async (): Promise<string[][]> =>
-  fieldsOf(await localFile("/etc/shadow")).filter(([, entry = ""]) => /^[^!*]/u.test(entry));
+  (await shadowEntries()).filter(([, entry = ""]) => /^[^!*]/u.test(entry));
 
 export const usersWithPassword = async (): Promise<string[]> =>
   (await passwordEntries()).map(([name = ""]) => name);
@@ -80,7 +85,7 @@ export async function loginUsers(): Promise<LoginUser[]> {
   const privileged = (await localGroups()).filter(({ name }) =>
     ADMINISTRATOR_GROUPS.includes(name),
   );
-  return parseUsers(await localFile("/etc/passwd"))
+  return (await localUsers())
     .filter(({ id }) => id >= first && id <= last)
     .map(({ name, id, gid, home, shell }) => ({
       name,

@@ -1,4 +1,5 @@
 /** Collects the paths that an application uses, resolved and bounded. */
+
 import { realpath, stat } from "node:fs/promises";
 import { posix } from "node:path";
 import {
@@ -6,6 +7,7 @@ import {
   type Sighting,
   type SightingSource,
 } from "#model/contract/protect/inspection.ts";
+import { isInside } from "#model/module/directory.ts";
 import {
   classifyPath,
   isRemoteFileSystem,
@@ -14,7 +16,7 @@ import {
 } from "#model/protect/classify-path.ts";
 import type { Mount } from "../../platform/proc/mounts.ts";
 import { resolveSafely } from "../../platform/safe-path.ts";
-import { mountOf } from "./host-paths.ts";
+import { linksOn, mountOf } from "./host-paths.ts";
 
 /** More open files of one private directory add no evidence. */
 const OPEN_FILES_PER_DIRECTORY_MAX = 4;
@@ -22,6 +24,8 @@ const LOOKUPS_MAX = 20_000;
 
 export class Sightings {
   readonly list: Sighting[] = [];
+  /** The paths, as they were given, that lead through a symbolic link. */
+  readonly linkedPaths = new Set<string>();
   readonly mounts: readonly Mount[];
   /** A bound was reached, so evidence is missing. */
   isTruncated = false;
@@ -47,6 +51,15 @@ export class Sightings {
     if (found === null) return null;
     const sighting = { ...found, source, by };
     this.list.push(sighting);
+    if (found.path === given || isRemoteFileSystem(found.fileSystem)) return sighting;
+    this.linkedPaths.add(given);
+    // A release moves a link such as /opt/app/current to another directory beside it.
+    for (const { link, target } of await linksOn(given)) {
+      const folder = parentOf(link);
+      const isOwn = classifyPath(folder).kind === "state" && !isSystemDirectory(folder);
+      if (isOwn && isInside(target, folder) && isInside(found.path, target))
+        await this.add(folder, "linked", link);
+    }
     return sighting;
   }
 

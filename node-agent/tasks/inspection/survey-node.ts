@@ -1,17 +1,22 @@
 /** Reports what this node has of the things that an application needs. Changes nothing. */
+
 import { createHash } from "node:crypto";
-import { access, readFile } from "node:fs/promises";
+import { access, lstat, readFile } from "node:fs/promises";
 import {
   SURVEY_ITEMS_MAX,
   type Survey,
   type SurveyQuestion,
 } from "#model/contract/protect/inspection.ts";
+import type { Lacking, Needs } from "#model/contract/protect/standby.ts";
 import { withoutComments } from "#model/protect/named-paths.ts";
 import { weakenedOptions } from "../../modules/identity/node-facts.ts";
 import { needByName } from "../../modules/processes/node-units.ts";
 import { isRunning, readUnits, type UnitFacts } from "../../modules/processes/unit-facts.ts";
 import { checkNewAddress } from "../../modules/vip/check-new-address.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
 import { missingImages, podmanRestart } from "./container-images.ts";
+import { hasApt, lackingPackages } from "./debian-packages.ts";
+import { isOnOwnDisk } from "./host-paths.ts";
 import { listSockets } from "./listeners.ts";
 import { findGroups, findUsers, localGroups, usersWithPassword } from "./node-accounts.ts";
 import { readPackages } from "./package-index.ts";
@@ -44,6 +49,7 @@ export async function surveyNode(question: SurveyQuestion): Promise<Survey> {
     missingPrograms,
     missingImages: images,
     listeners: await listenersOf(others),
+    ...(question.needs && { lacking: await lackingOf(question.needs) }),
     ...(vipError ? { vipError } : {}),
     ...(restart && { podmanRestart: restart }),
     ...(await surveyAccounts(
@@ -52,6 +58,15 @@ export async function surveyNode(question: SurveyQuestion): Promise<Survey> {
       others.filter(({ isContained }) => !isContained),
     )),
   };
+}
+
+async function lackingOf({ packages, paths }: Needs): Promise<Lacking> {
+  const mounts = readMounts();
+  const missing: string[] = [];
+  for (const { path } of paths)
+    if (isOnOwnDisk(path, mounts)) await lstat(path).catch(() => missing.push(path));
+  const lacking = hasApt() ? await lackingPackages(packages) : null;
+  return { packages: lacking?.map(({ name }) => name) ?? null, paths: missing };
 }
 
 /** Omits systemd's own sockets, which may be those of the application's socket units. */

@@ -14,7 +14,7 @@ import { cgroupOf } from "../../platform/proc/cgroups.ts";
 import { pathThrough, readLink } from "../../platform/proc/links.ts";
 import type { Mount } from "../../platform/proc/mounts.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
-import { mountOf } from "../inspection/host-paths.ts";
+import { isOnOwnDisk, mountOf } from "../inspection/host-paths.ts";
 import { openFilesOf } from "../inspection/open-files.ts";
 import { type Layer, layerOf, writtenFilesIn } from "./container-layer.ts";
 import { ModuleProcesses } from "./module-processes.ts";
@@ -40,8 +40,6 @@ export type NodeFacts = {
 /** Access to a FUSE or network mount could block, and its files are not this node's own. */
 const isLocal = (path: string, mounts: readonly Mount[]): boolean =>
   classifyPath(path, mountOf(mounts, path)?.type).reason === undefined;
-const isOnLocalDisk = (path: string, mounts: readonly Mount[]): boolean =>
-  classifyPath("/", mountOf(mounts, path)?.type).reason === undefined;
 
 export class ModuleWatch {
   readonly processes = new ModuleProcesses(() => ({
@@ -128,14 +126,14 @@ export class ModuleWatch {
       const logs = [1, 2].map((fd) => readLink(pathThrough(fd, id)));
       for (const { path, use } of await openFilesOf(id, this.#mounts)) {
         if ((use !== "written" && use !== "read") || logs.includes(path)) continue;
-        if (isOnLocalDisk(path, this.#mounts))
+        if (isOnOwnDisk(path, this.#mounts))
           this.add({ path, by }, use === "written", performance.now());
       }
       const layer = layerOf(id);
       if (layer !== null && !layers.has(layer.upper)) layers.set(layer.upper, { layer, by });
     }
     for (const { layer, by } of layers.values()) {
-      if (!isOnLocalDisk(layer.upper, this.#mounts)) continue;
+      if (!isOnOwnDisk(layer.upper, this.#mounts)) continue;
       for await (const path of writtenFilesIn(layer)) {
         if (path !== null) this.files.add({ path, by }, true, performance.now());
         yield;
@@ -153,7 +151,7 @@ export class ModuleWatch {
     const { mode, ignored } = watchSettingsOf(config);
     const covered = [...replicated, ...ignored];
     files.cover(replicated, ignored);
-    await files.checkWritten(nowMs, (path) => isOnLocalDisk(path, mounts));
+    await files.checkWritten(nowMs, (path) => isOnOwnDisk(path, mounts));
     const own = await files.compare(digests.take(moduleId), nodeAddresses, (path) =>
       isLocal(path, mounts),
     );

@@ -37,7 +37,8 @@ async function createWithTests(guest: Guest): Promise<void> {
   await guest.create("");
 }
 
-describe.each(KERNELS)("Linux %s", (version, release) => {
+// A sync(2) by another test would save the control file, and an emulated guest needs a whole core.
+describe.each(KERNELS)("Linux %s (runs alone)", (version, release) => {
   const machines = useGuest(release, createWithTests);
 
   test("POSIX calls behave as on ext4, with cold caches", async () => {

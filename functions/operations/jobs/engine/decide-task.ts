@@ -93,7 +93,7 @@ function endStep(task: JobTask, result: StepResult, nowMs: number): JobTask {
   const step = task.steps[currentStep(task)];
   if (step === undefined) return task;
   const { claimedUntilMs, provisionalSinceMs, ...rest } = step;
-  const { kind, serviceDownMs, historyId, isSetAtRisk } = result;
+  const { kind, serviceDownMs, historyId, isSetAtRisk, isWarning } = result;
   const text = asSentence(clip(result.text));
   if (kind === "unfit") return skipTask(task, text);
   const ended: JobStep = {
@@ -103,6 +103,7 @@ function endStep(task: JobTask, result: StepResult, nowMs: number): JobTask {
     serviceDownMs,
     historyId,
     isSetAtRisk,
+    ...(isWarning && { isWarning }),
     finishedAtMs: nowMs,
   };
   const isAbandoned = (other: JobStep): boolean =>

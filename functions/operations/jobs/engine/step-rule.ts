@@ -42,6 +42,7 @@ export interface StepResult {
   readonly text: string;
   readonly serviceDownMs?: number;
   readonly historyId?: string | undefined;
+  readonly isWarning?: boolean;
   readonly isSetAtRisk?: boolean | undefined;
   /** Steps to append to the task. */
   readonly steps?: readonly JobStep[];

@@ -1,7 +1,8 @@
 /** `fuse_attr`, `fuse_attr_out`, `fuse_entry_out` and `fuse_kstatfs`, from what statx(2) found. */
+import { ERRNO } from "../../../platform/linux/errno.ts";
 import type { Stat } from "../../../platform/linux/stat.ts";
 import { GENERATION_SHIFT, OUT_HEADER_BYTES } from "./opcodes.ts";
-import type { Reply } from "./request.ts";
+import type { Reply, Request } from "./request.ts";
 
 export const ATTR_OUT_BYTES = 104;
 export const ENTRY_OUT_BYTES = 128;
@@ -78,4 +79,17 @@ export function putStatfsOut(reply: Reply, statfs: Uint32Array): number {
   reply.words[base + 11] = statfs[16] ?? 0; // f_namelen
   reply.words[base + 12] = statfs[18] ?? 0; // f_frsize
   return STATFS_OUT_BYTES;
+}
+
+export function putBytes(reply: Reply, bytes: Uint8Array): number {
+  reply.payload(0, bytes.length).set(bytes);
+  return bytes.length;
+}
+
+/** As in getxattr(2), a size of 0 asks for the size. */
+export function putSized(request: Request, reply: Reply, bytes: Uint8Array): number {
+  const sizeMax = request.u32(40);
+  if (sizeMax > 0) return bytes.length > sizeMax ? -ERRNO.ERANGE : putBytes(reply, bytes);
+  reply.setU64(0, bytes.length);
+  return 8;
 }

@@ -77,6 +77,11 @@ export const WITHOUT_READDIRPLUS: KernelLimit = {
   ...NO_LIMIT,
   flagsMask: ~(FLAGS.DO_READDIRPLUS | FLAGS.READDIRPLUS_AUTO),
 };
+/** The kernel also applies the umask, and sends the short form of SETXATTR. */
+export const PLAIN_REQUESTS: KernelLimit = {
+  ...NO_LIMIT,
+  flagsMask: WITHOUT_READDIRPLUS.flagsMask & ~(FLAGS.DONT_MASK | FLAGS.SETXATTR_EXT),
+};
 
 /** Writes the reply to INIT. Returns null if the kernel's protocol version is unsupported. */
 export function negotiate(

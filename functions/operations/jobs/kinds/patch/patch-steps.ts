@@ -1,4 +1,5 @@
 /** The steps that upgrade one cluster's packages. An order is a step's request to its node. */
+
 import type { Job, JobStep, JobTask } from "#model/contract/jobs/jobs.ts";
 import type { PatchOrder } from "#model/contract/jobs/patching.ts";
 import { endWith } from "../../engine/decide-task.ts";
@@ -22,6 +23,7 @@ import {
   type Verdict,
   wait,
 } from "../../engine/step-rule.ts";
+import { pollRun, REHEARSAL_MS_MAX, rehearsalOrder } from "../../steps/node-orders.ts";
 import { REJOIN_STEPS } from "../../steps/rejoin-steps.ts";
 import { ROLE_STEPS } from "../../steps/role-steps.ts";
 import { type ClusterObservation, observeCluster } from "./observe-cluster.ts";
@@ -143,6 +145,10 @@ export const PATCH_STEPS = {
   upgrade: orderStep("upgrade", 2 * HOUR_MS),
   reboot: orderStep("reboot", HOUR_MS / 3),
   compare: ROLE_STEPS.compare,
+  rehearse: {
+    ...patchRule({ limitMs: REHEARSAL_MS_MAX, check: () => ACT }),
+    act: (deps, position) => pollRun(deps, position, rehearsalOrder(position)),
+  },
   switch: patchRule(ROLE_STEPS.switch),
   address: patchRule(ROLE_STEPS.address),
   return: patchRule(ROLE_STEPS.return),

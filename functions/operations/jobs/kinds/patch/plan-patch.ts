@@ -70,6 +70,8 @@ export function planNodes(
     for (const view of servedBy(nodeId)) {
       const peer = view.nodes.find((node) => node.nodeId !== nodeId)?.nodeId;
       primaries.set(view, peer);
+      if (work === upgrade && nodeOf(view, peer)?.report?.rehearsal?.mode === "on")
+        stages.push(stepsFor([view], "rehearse", peer));
       stages.push([
         ...stepsFor([view], "switch", peer),
         ...stepsFor([view], "address", peer),

@@ -1,4 +1,5 @@
 /** The steps that lead to a Protected module. */
+
 import type { JobStep } from "#model/contract/jobs/jobs.ts";
 import type { ProtectSettings } from "#model/contract/protect/protect-job.ts";
 import { hasCode, hasTrait } from "#model/problems/problem.ts";
@@ -27,6 +28,7 @@ import {
 } from "../../engine/step-rule.ts";
 import { checkProtected } from "../../steps/rejoin-steps.ts";
 import { draftOf, installerOf, isOverdue, ownModule, pollOrder, settingsOf } from "./protection.ts";
+import { pollSync, REHEARSAL_STEP } from "./standby-steps.ts";
 
 const MINUTE_MS = 60_000;
 const CALL_MS_MAX = 3 * MINUTE_MS;
@@ -34,16 +36,23 @@ const CALL_MS_MAX = 3 * MINUTE_MS;
 const ACCOUNTS_MS_MAX = 30 * MINUTE_MS;
 /** Longer than the templates' `start_timeout`, whose error is more precise. */
 const START_MS_MAX = 15 * MINUTE_MS;
+const SYNC_MS_MAX = 120 * MINUTE_MS;
 const RESYNC_MS_MAX = 48 * 60 * MINUTE_MS;
 
 /** The primary starts alone first, so an application that fails leaves the standby's files intact. */
-export const protectSteps = ({ primary, standby }: ProtectSettings): JobStep[] => [
+export const protectSteps = (
+  { primary, standby, manifest }: ProtectSettings,
+  rehearses: boolean,
+): JobStep[] => [
   step("record", primary),
+  ...(manifest ? [step("obtain", standby)] : []),
   step("accounts", standby),
+  ...(manifest ? [step("provision", standby)] : []),
   step("create"),
   step("handover", primary),
   step("resume", standby),
   step("protected"),
+  ...(rehearses ? [step("rehearse", standby)] : []),
   undo("recall", primary),
   undo("retire", standby),
   undo("uninstall"),
@@ -87,6 +96,13 @@ const orderStep = (limitMs: number, action: "record" | "prepare"): ClusterStep =
     limitMs,
     async () => ACT,
     (deps, position) => pollOrder(deps, position, action),
+  );
+
+const syncStep = (action: "download" | "apply"): ClusterStep =>
+  clusterStep(
+    SYNC_MS_MAX,
+    async () => ACT,
+    (deps, position) => pollSync(deps, position, action),
   );
 
 const moduleStep = (limitMs: number, check: (context: StepContext) => Verdict): StepRule => ({
@@ -169,8 +185,11 @@ function checkResync(context: StepContext): Verdict {
 export const PROTECT_STEPS = {
   record: orderStep(CALL_MS_MAX, "record"),
   accounts: orderStep(ACCOUNTS_MS_MAX, "prepare"),
+  obtain: syncStep("download"),
+  provision: syncStep("apply"),
   create: clusterStep(CALL_MS_MAX, checkCreate, install),
   handover: moduleStep(START_MS_MAX, checkHandover),
   resume: moduleStep(START_MS_MAX, checkResume),
   protected: moduleStep(RESYNC_MS_MAX, checkResync),
+  rehearse: REHEARSAL_STEP,
 };

@@ -14,7 +14,11 @@ function resultText({ subject, protect, tasks }: Job): string {
   const steps = tasks[0]?.steps ?? [];
   const [cause, rollback] = steps.filter(({ state }) => state === "failed" || state === "unknown");
   if (cause === undefined) {
-    return `${subject} is Protected on ${protect?.primary} and ${protect?.standby}.`;
+    const warning = steps.find(({ isWarning }) => isWarning)?.text;
+    const result = `${subject} is Protected on ${protect?.primary} and ${protect?.standby}.`;
+    return warning === undefined
+      ? result
+      : `${result} WARNING: a failover would probably fail. ${warning}`;
   }
   const outcome = steps
     .filter((step) => step === rollback || (isOnNode(step) && step.state === "done"))

@@ -1,4 +1,5 @@
 /** Facts about a protect job, and its orders to the nodes. */
+
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
 import type { Job, JobTask, StepKind } from "#model/contract/jobs/jobs.ts";
@@ -9,20 +10,11 @@ import {
 } from "#model/contract/protect/protect-job.ts";
 import { assert } from "#model/shared/assert.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
-import { askNode } from "../../../diagnostics/ask-nodes.ts";
-import { currentStep, decideTask, endWith } from "../../engine/decide-task.ts";
+import { endWith } from "../../engine/decide-task.ts";
 import type { JobDeps } from "../../engine/job-deps.ts";
-import {
-  failed,
-  provisional,
-  type StepPosition,
-  type StepResult,
-  type TaskUpdate,
-} from "../../engine/step-rule.ts";
+import { failed, type StepPosition, type TaskUpdate } from "../../engine/step-rule.ts";
+import { askOrder, type Overdue, pollAgain } from "../../steps/node-orders.ts";
 
-/** A request that reads the job also advances it, and clients wait 10 s for the response. */
-const ANSWER_MS_MAX = 4_000;
-const POLL_MS = 1_000;
 /** Leaves room for a job's id in `uploadedBy`. */
 const ACTOR_LENGTH_MAX = 68;
 
@@ -69,43 +61,22 @@ export const installerOf = ({ actor, id }: Job): string =>
 export const isOverdue = ({ step }: StepPosition, limitMs: number, nowMs: number): boolean =>
   nowMs >= (step.startedAtMs ?? nowMs) + limitMs;
 
-/** The result of an order that has run out of time, given the node's last response. */
-type Overdue = (text: string) => StepResult;
-
-/** Shows the progress, and repeats the step's action soon, unless `overdue` has persisted. */
-const pollAgain =
-  (text: string, overdue: Overdue | undefined): TaskUpdate =>
-  (task, nowMs) => {
-    const running = task.steps[currentStep(task)];
-    if (running === undefined) return task;
-    const step = { ...running, text, claimedUntilMs: nowMs + POLL_MS };
-    if (overdue !== undefined)
-      return decideTask(task, step, provisional(overdue(text)), nowMs).task;
-    return { ...task, steps: task.steps.with(currentStep(task), step) };
-  };
-
 /**
  * Sends the order to the step's node, or else to the primary. Once the node has a result, the step
  * ends, unless `onDone` continues it.
  */
 export async function pollOrder(
-  { cp }: JobDeps,
-  { job, step, clusterId, moduleId }: StepPosition,
+  deps: JobDeps,
+  position: StepPosition,
   action: ProtectOrder["action"],
   overdue?: Overdue,
   onDone?: () => Promise<TaskUpdate>,
 ): Promise<TaskUpdate> {
+  const { job, step, moduleId } = position;
   const { units, expected, accounts, primary } = settingsOf(job);
   const plan = { units, expected, accounts };
   const order = { kind: "protect", action, jobId: job.id, moduleId, ...plan } as const;
-  const query = {
-    clusterId,
-    question: () => order,
-    answer: ProtectProgress,
-    waitMs: ANSWER_MS_MAX,
-    signal: new AbortController().signal,
-  };
-  const response = await askNode(cp, query, step.node ?? primary);
+  const response = await askOrder(deps, position, step.node ?? primary, order, ProtectProgress);
   if (!response.ok) {
     const { reason, text } = response.error;
     return reason === "unsupported"

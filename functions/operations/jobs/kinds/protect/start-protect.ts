@@ -1,3 +1,4 @@
+import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import { type ProtectRequest, ProtectSettings } from "#model/contract/protect/protect-job.ts";
@@ -51,8 +52,14 @@ async function planProtect(
     runningOnPrimary: requested.filter((one) => one.isRunning).map(({ unit }) => unit),
     stoppedOnStandby: requested.filter((one) => !one.isRunningOnStandby).map(({ unit }) => unit),
   };
+  const manifest = {
+    units: requested.map(({ unit }) => unit),
+    replicated: plan.paths.map(({ path }) => path),
+    ignored: plan.values["ignore"]?.split(",") ?? [],
+  };
   const parsed = ProtectSettings.safeParse({
     ...plan,
+    ...(plan.values["standby_sync"] === "on" && { manifest }),
     units,
     expected,
     baseEpoch,
@@ -82,7 +89,12 @@ async function planProtect(
       return refuse(`${nodeId} is drained`, `run mirrorfarm node undrain ${nodeId} first`);
     }
   }
-  return ok({ protect, tasks: [taskOf(clusterId, moduleId, 0, { steps: protectSteps(protect) })] });
+  const standby = await deps.cp.reports.read(clusterId, protect.standby);
+  const steps = protectSteps(
+    protect,
+    standby !== null && agentSupports(standby.value.report, "rehearsal"),
+  );
+  return ok({ protect, tasks: [taskOf(clusterId, moduleId, 0, { steps })] });
 }
 
 /** The running step fails, and the job rolls back. */

@@ -1,0 +1,54 @@
+import { standbyApi } from "#model/contract/routes/standby.ts";
+import { readView } from "../../operations/jobs/engine/job-deps.ts";
+import { readRun, startRehearsal, startSync } from "../../operations/standby/standby-runs.ts";
+import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
+import { line } from "../http/command-lines.ts";
+import { type Route, route } from "../http/route.ts";
+
+export const standbyRoutes = (deps: ApiDeps): readonly Route[] => [
+  route(standbyApi.rehearse, {
+    role: "operator",
+    summary:
+      "Starts the application in a disposable copy of the secondary, while the primary serves.",
+    change: { command: ({ params: { c, m } }) => line(c, "rehearse", m) },
+    async handle({ params: { c, m }, signal }) {
+      const found = await findModule(deps, c, m);
+      if (!found.ok) return found;
+      return await startRehearsal({
+        ...deps,
+        ...found.value,
+        signal,
+        view: await readView(deps, c, m),
+      });
+    },
+  }),
+  route(standbyApi.sync, {
+    role: "admin",
+    summary:
+      "Gives a node the packages, units, programs and accounts of the serving node's application.",
+    change: {
+      command: ({ params: { c, m }, body: { node, dryRun } }) =>
+        dryRun
+          ? null
+          : line(c, "module", "sync", m, ...(node === undefined ? [] : ["--node", node])),
+    },
+    async handle({ params: { c, m }, body, signal }) {
+      const found = await findModule(deps, c, m);
+      if (!found.ok) return found;
+      return await startSync(
+        { ...deps, ...found.value, signal, view: await readView(deps, c, m) },
+        body,
+      );
+    },
+  }),
+  route(standbyApi.run, {
+    role: "operator",
+    summary: "Reads the progress of a rehearsal or a sync from its node.",
+    async handle({ params: { c, n, id }, signal }) {
+      const cluster = await findCluster(deps, c);
+      return cluster.ok
+        ? await readRun({ ...deps, cluster: cluster.value, signal }, n, id)
+        : cluster;
+    },
+  }),
+];

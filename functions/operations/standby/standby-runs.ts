@@ -1,0 +1,113 @@
+/** Starts a rehearsal or a sync on a mirror's other node, and reads its progress. */
+import * as z from "zod/mini";
+import type { NodeRequest } from "#model/contract/agent/node-queries.ts";
+import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { NodeRun, type StartedRun, type SyncRequest } from "#model/contract/protect/standby.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
+import { scopeOf } from "#model/standby/manifest-scope.ts";
+import { storedConfig } from "../configuration/configure.ts";
+import { askNode } from "../diagnostics/ask-nodes.ts";
+import type { InspectionTarget } from "../inspection/installed-modules.ts";
+
+type Target = InspectionTarget & { readonly module: ModuleEntry; readonly view: ModuleView | null };
+type Outcome<T> = Promise<Result<T, ApiFailure>>;
+
+/** A sync asks two nodes, and clients wait 10 s for the response. */
+const ANSWER_MS_MAX = 4_500;
+
+async function ask<T>(
+  { cp, cluster, signal }: InspectionTarget,
+  nodeId: string,
+  request: NodeRequest,
+  answer: z.ZodMiniType<T>,
+): Outcome<T> {
+  const query = {
+    clusterId: cluster.settings.id,
+    question: () => request,
+    answer,
+    signal,
+    waitMs: ANSWER_MS_MAX,
+  };
+  const response = await askNode(cp, query, nodeId);
+  if (response.ok) return ok(response.value.value);
+  const { reason, text } = response.error;
+  return err(failure(reason === "unsupported" ? "otherRelease" : "refused", text));
+}
+
+async function start(target: Target, nodeId: string, order: NodeRequest): Outcome<StartedRun> {
+  const started = await ask(target, nodeId, order, NodeRun);
+  return started.ok ? ok({ ...started.value, nodeId }) : started;
+}
+
+function pairOf({
+  module,
+  view,
+}: Target): Result<{ primary: string; standby: string }, ApiFailure> {
+  if (module.mode !== "mirror")
+    return err(failure("refused", `${module.id} is not a mirror, so it has no standby`));
+  const primary = view?.nodes.find(
+    ({ silent, report }) => !silent && (report?.state === "PRIM" || report?.state === "ALONE"),
+  )?.nodeId;
+  const standby = module.nodes.find((node) => node !== primary);
+  if (primary !== undefined && standby !== undefined) return ok({ primary, standby });
+  return err(failure("refused", `no node serves ${module.id}`, "see mirrorfarm status"));
+}
+
+export async function startRehearsal(target: Target): Outcome<StartedRun> {
+  const pair = pairOf(target);
+  if (!pair.ok) return pair;
+  const runId = target.cp.random.id("run");
+  return await start(target, pair.value.standby, {
+    kind: "rehearse",
+    runId,
+    moduleId: target.module.id,
+  });
+}
+
+export async function startSync(
+  target: Target,
+  { node, dryRun }: SyncRequest,
+): Outcome<StartedRun> {
+  const { cp, validateModule, cluster, module } = target;
+  const pair = pairOf(target);
+  if (!pair.ok) return pair;
+  const { primary, standby } = pair.value;
+  const [moduleId, peerId] = [module.id, node ?? standby];
+  if (peerId === primary)
+    return err(failure("refused", `${primary} serves ${moduleId}, and is the source of a sync`));
+  if (!cluster.settings.nodes.some(({ id }) => id === peerId))
+    return err(failure("notFound", `${cluster.settings.id} has no node ${peerId}`));
+  const config = await storedConfig(cp, validateModule, module.sha256);
+  const scope = config?.ok ? scopeOf(config.value) : null;
+  if (scope === null || scope.units.length === 0)
+    return err(
+      failure(
+        "refused",
+        `${moduleId} names no systemd unit`,
+        'list its units in <errd>, with service="yes"',
+      ),
+    );
+  const offered = await ask(
+    target,
+    primary,
+    { kind: "offerManifest", moduleId, peerId, scope },
+    z.literal(true),
+  );
+  if (!offered.ok) return offered;
+  const action = dryRun ? "compare" : "apply";
+  return await start(target, peerId, {
+    kind: "syncManifest",
+    runId: cp.random.id("run"),
+    moduleId,
+    peerId: primary,
+    action,
+  });
+}
+
+export const readRun = (
+  target: InspectionTarget,
+  nodeId: string,
+  runId: string,
+): Outcome<NodeRun> => ask(target, nodeId, { kind: "run", runId }, NodeRun);

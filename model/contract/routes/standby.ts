@@ -1,0 +1,16 @@
+import { NodeRun, StartedRun, SyncRequest } from "../protect/standby.ts";
+import { declareRoute } from "./route.ts";
+
+/** Both start work on a node. Poll `run` for its result. */
+export const standbyApi = {
+  rehearse: declareRoute("POST", "/v1/clusters/:c/modules/:m/rehearsal", {
+    response: StartedRun,
+    status: 202,
+  }),
+  sync: declareRoute("POST", "/v1/clusters/:c/modules/:m/sync", {
+    body: SyncRequest,
+    response: StartedRun,
+    status: 202,
+  }),
+  run: declareRoute("GET", "/v1/clusters/:c/nodes/:n/runs/:id", { response: NodeRun }),
+};

@@ -1,0 +1,66 @@
+/** Chooses the packages of a manifest from those that a Debian node has. */
+import type { InspectedPackage } from "../contract/protect/inspection.ts";
+import type { NeededPackage } from "../contract/protect/standby.ts";
+import { isAccessory } from "../protect/check-software.ts";
+
+export type PackageFacts = {
+  readonly name: string;
+  readonly version: string;
+  readonly section: string;
+  readonly isManual: boolean;
+  readonly hasService: boolean;
+  /** Names, including alternatives and virtual packages. */
+  readonly depends: readonly string[];
+  readonly recommends: readonly string[];
+  readonly provides: readonly string[];
+};
+
+/** These concern the machine, or its administrators. */
+const NODE_SECTION = /(?:^|\/)(?:kernel|admin|metapackages|tasks|doc|editors)$/u;
+
+/**
+ * No inspection sees every library of a script, or every tool that it calls. So each library or tool
+ * that an administrator has installed is an extra, and one that builds on the application is needed.
+ */
+export function choosePackages(
+  inspected: readonly InspectedPackage[],
+  installed: readonly PackageFacts[],
+): NeededPackage[] {
+  const chosen = new Map<string, NeededPackage>();
+  for (const { name, version, role } of inspected) {
+    if (role === "sibling" && isAccessory(name)) continue;
+    chosen.set(name, { name, version, role: role === "library" ? "needed" : "pinned" });
+  }
+  const providers = Map.groupBy(
+    installed.flatMap((facts) => [facts.name, ...facts.provides].map((name) => ({ name, facts }))),
+    ({ name }) => name,
+  );
+  const resolve = (name: string): PackageFacts[] =>
+    (providers.get(name) ?? []).map(({ facts }) => facts);
+  const recommended = new Set(installed.flatMap(({ recommends }) => recommends).flatMap(resolve));
+  const main = inspected.filter(({ role }) => role === "main").map(({ name }) => name);
+  for (const facts of installed) {
+    const { name, version, section, isManual, hasService } = facts;
+    if (chosen.has(name) || hasService || NODE_SECTION.test(section)) continue;
+    if (!isManual && !recommended.has(facts)) continue;
+    const closure = new Set([facts]);
+    for (const { depends } of closure)
+      for (const other of depends.flatMap(resolve)) closure.add(other);
+    const services = [...closure].filter((other) => other.hasService).map((other) => other.name);
+    const buildsOn = isManual && [...closure].some((other) => main.includes(other.name));
+    chosen.set(name, { name, version, role: buildsOn ? "needed" : "extra", services });
+  }
+  chosen.delete("mirrorfarm");
+  return [...chosen.values()];
+}
+
+/** The packages that a node with these names can take without gaining another application's service. */
+export function installable(
+  packages: readonly NeededPackage[],
+  installed: ReadonlySet<string>,
+): NeededPackage[] {
+  const own = packages.filter(({ services }) => services === undefined).map(({ name }) => name);
+  return packages.filter(({ services = [] }) =>
+    services.every((name) => installed.has(name) || own.includes(name)),
+  );
+}

@@ -1,0 +1,116 @@
+/**
+ * An application's cron jobs run only where it serves. Each node puts a condition before the jobs in
+ * its own crontabs, and keeps a copy of those that only its peer has.
+ */
+import * as z from "zod/mini";
+import { isInside } from "../module/directory.ts";
+import { absolutePathsIn, withoutComments, wordsIn } from "../protect/named-paths.ts";
+import type { JobTerms } from "./manifest.ts";
+
+/** `user`: the owner of a user's crontab. `isScript`: a file of /etc/cron.daily or the like. */
+export type Crontab = {
+  readonly path: string;
+  readonly text: string;
+  readonly user: string | null;
+  readonly isScript: boolean;
+};
+
+/** `line` is the index in its crontab. A script is one job, with its text as the command. */
+export type CronJob = {
+  readonly line: number;
+  readonly schedule: string;
+  readonly user: string;
+  readonly command: string;
+};
+
+/** The application's part of one crontab: a script, or lines as /etc/cron.d has them. */
+export const SharedJobs = z.object({ path: z.string(), text: z.string() });
+export type SharedJobs = z.infer<typeof SharedJobs>;
+
+const SCHEDULE = String.raw`\s*(@(?!reboot)\w+|[\d*]\S*(?:\s+\S+){4})\s+`;
+const USER_LINE = new RegExp(`^${SCHEDULE}()(\\S.*)$`, "u");
+const SYSTEM_LINE = new RegExp(`^${SCHEDULE}(\\S+)\\s+(\\S.*)$`, "u");
+const VARIABLE = /^\s*[A-Za-z_]\w*\s*=/u;
+const SHELL_SCRIPT = /^#!.*\b(?:ba|da)?sh\b.*\n/u;
+
+export const conditionOf = (moduleId: string): string =>
+  `[ -e /run/mirrorfarm-${moduleId}.serving ] || exit 0;`;
+/** A job with the conditions of two modules would run only where both serve. */
+const ANY_CONDITION = /\[ -e \/run\/mirrorfarm-\S+\.serving \] \|\| exit 0;/u;
+
+export function jobsOf({ text, user, isScript }: Crontab): CronJob[] {
+  if (isScript)
+    return SHELL_SCRIPT.test(text) ? [{ line: 0, schedule: "", user: "root", command: text }] : [];
+  return text.split("\n").flatMap((content, line) => {
+    const [, schedule, named, command] =
+      (user === null ? SYSTEM_LINE : USER_LINE).exec(content) ?? [];
+    if (schedule === undefined || command === undefined) return [];
+    return { line, schedule: schedule.replace(/\s+/gu, " "), user: user ?? named ?? "", command };
+  });
+}
+
+/** `scripts` are the texts of the local scripts that the job calls. */
+export function isApplicationJob(
+  { user, command }: CronJob,
+  scripts: readonly string[],
+  terms: JobTerms,
+): boolean {
+  if (terms.users.includes(user)) return true;
+  const text = [command, ...scripts.map(withoutComments)].join("\n");
+  const names = [...wordsIn(text)].map((word) => word.replace(/^\/usr\/s?bin\//u, ""));
+  return (
+    absolutePathsIn(text).some((path) => terms.paths.some((own) => isInside(path, own))) ||
+    terms.programs.some((program) => names.includes(program))
+  );
+}
+
+export const isUnclaimed = ({ command }: CronJob): boolean => !ANY_CONDITION.test(command);
+
+export function withConditions(
+  crontab: Crontab,
+  jobs: readonly CronJob[],
+  moduleId: string,
+): string {
+  const condition = conditionOf(moduleId);
+  const lines = crontab.text.split("\n");
+  for (const { line, command } of jobs.filter(isUnclaimed)) {
+    const content = lines[line] ?? "";
+    lines[line] = crontab.isScript
+      ? `${content}\n${condition}`
+      : `${content.slice(0, -command.length)}${condition} ${command}`;
+  }
+  return lines.join("\n");
+}
+
+export const withoutConditions = (text: string, moduleId: string): string =>
+  text.replaceAll(`${conditionOf(moduleId)} `, "").replaceAll(`${conditionOf(moduleId)}\n`, "");
+
+/** Null if no job of the crontab has the module's condition. */
+export function sharedPart(crontab: Crontab, moduleId: string): SharedJobs | null {
+  const { path, text, isScript } = crontab;
+  const jobs = jobsOf(crontab).filter(({ command }) => command.includes(conditionOf(moduleId)));
+  if (jobs.length === 0) return null;
+  if (isScript) return { path, text };
+  const lines = text.split("\n").flatMap((content, index) => {
+    const job = jobs.find(({ line }) => line === index);
+    if (job !== undefined) return `${job.schedule} ${job.user} ${job.command}\n`;
+    return VARIABLE.test(content) ? `${content}\n` : [];
+  });
+  return { path, text: lines.join("") };
+}
+
+/** The peer's jobs that this node does not have itself. Each crontab stays apart, with its own variables. */
+export function missingJobs(peer: readonly SharedJobs[], own: readonly SharedJobs[]): SharedJobs[] {
+  const known = new Set(
+    own.flatMap(({ text }) => (SHELL_SCRIPT.test(text) ? text : text.split("\n"))),
+  );
+  return peer.flatMap(({ path, text }) => {
+    if (SHELL_SCRIPT.test(text)) return known.has(text) ? [] : { path, text };
+    const lines = text
+      .split("\n")
+      .filter((line) => line !== "" && (VARIABLE.test(line) || !known.has(line)));
+    return lines.every((line) => VARIABLE.test(line))
+      ? []
+      : { path, text: `${lines.join("\n")}\n` };
+  });
+}

@@ -1,0 +1,85 @@
+/** What an application needs besides its data. It passes between two nodes, never through the control plane. */
+import * as z from "zod/mini";
+import { Count, Word } from "../contract/common.ts";
+import { AccountChange } from "../contract/protect/protect-job.ts";
+import { AbsolutePath } from "../contract/protect/protect-terms.ts";
+import { type ManifestScope, type NeededPath, Needs } from "../contract/protect/standby.ts";
+import { isInside } from "../module/directory.ts";
+
+/**
+ * Only a `file` and a `link` have a content. A `parent` and an `empty` file must exist, and a
+ * `directory` must also have its owner.
+ */
+export const Entry = z.object({
+  path: AbsolutePath,
+  type: z.enum(["parent", "directory", "empty", "file", "link"]),
+  mode: Count,
+  /** Names, because an account that owns no replicated file may have another id on each node. */
+  owner: z.string(),
+  group: z.string(),
+  /** A file's SHA-256, or a link's target. */
+  content: z.string(),
+  /** The value of `security.capability`, in Base64. */
+  capability: z.optional(z.string()),
+});
+export type Entry = z.infer<typeof Entry>;
+
+export const ManifestAccount = z.extend(
+  z.pick(AccountChange, { kind: true, name: true, id: true, user: true }),
+  {
+    /** The hash in /etc/shadow. */
+    password: z.optional(z.string().check(z.regex(/^[^:\n]*$/u))),
+    /** A login user or its group, which follows without a command. */
+    isLogin: z.boolean(),
+  },
+);
+export type ManifestAccount = z.infer<typeof ManifestAccount>;
+
+/** A scheduled job belongs to the application if it runs as one of the users, or names a path or a program. */
+export const JobTerms = z.object({
+  users: z.array(z.string()),
+  paths: z.array(AbsolutePath),
+  programs: z.array(z.string()),
+});
+export type JobTerms = z.infer<typeof JobTerms>;
+
+/** The result of an inspection, from which the manifest is read. */
+export const Discovery = z.object({
+  needs: Needs,
+  images: z.array(z.object({ name: z.string(), id: z.string() })),
+  /** Names or ids. */
+  users: z.array(Word),
+  groups: z.array(Word),
+  servesLoginUsers: z.boolean(),
+  jobTerms: JobTerms,
+  /** The node's enabled units. `starts`: it runs, and not as a part of the application. */
+  enabledUnits: z.array(z.object({ unit: z.string(), starts: z.boolean() })),
+});
+export type Discovery = z.infer<typeof Discovery>;
+
+export const Manifest = z.extend(
+  z.pick(Discovery, { images: true, jobTerms: true, enabledUnits: true }),
+  {
+    packages: Needs.shape.packages,
+    /** Parents come first. */
+    entries: z.array(Entry),
+    /** The roots of the entries that are copied. */
+    trees: z.array(AbsolutePath),
+    /** The sources and keys of the package manager, for a node that lacks them. */
+    repositories: z.array(Entry),
+    /** Groups come first. */
+    accounts: z.array(ManifestAccount),
+  },
+);
+export type Manifest = z.infer<typeof Manifest>;
+
+/** Leaves out what the mirror replicates. An ignored directory is created, and stays empty. */
+export const neededPaths = (
+  paths: readonly NeededPath[],
+  { replicated, ignored }: Omit<ManifestScope, "units">,
+): NeededPath[] =>
+  paths.filter(
+    ({ path, kind }) =>
+      !replicated.some((outer) => isInside(path, outer)) &&
+      !ignored.some((outer) => isInside(path, outer) && (kind !== "directory" || path !== outer)),
+  );

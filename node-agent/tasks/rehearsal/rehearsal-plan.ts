@@ -1,0 +1,40 @@
+/** What the agent, the copy's server and the runner inside the copy pass to each other. */
+import * as z from "zod/mini";
+import type { MirrorConfig } from "#model/module/config.ts";
+import type { ModuleDirectories } from "../../modules/scripts/script-environment.ts";
+
+export const REHEARSAL_UNIT = "mirrorfarm-rehearsal.service";
+/** The unit's `RuntimeDirectory=`, which systemd removes with it. */
+export const RUNTIME_NAME = "mirrorfarm-rehearsal";
+export const PLAN_FILE = `/run/${RUNTIME_NAME}/plan`;
+export const STATUS_FILE = `/run/${RUNTIME_NAME}/status`;
+
+export type RehearsalPlan = {
+  readonly agentId: number;
+  readonly nodeId: string;
+  readonly moduleId: string;
+  readonly config: MirrorConfig;
+  readonly directories: ModuleDirectories;
+  readonly isAddressRouted: boolean;
+  /** The replicated directories, each with its snapshot. */
+  readonly trees: readonly {
+    readonly path: string;
+    readonly snapshot: string;
+    readonly notReplicated: readonly string[];
+  }[];
+  /** The node's own services, which a failover would find running. */
+  readonly neighbours: readonly string[];
+  readonly diskBytesMax: number;
+};
+
+/** `skipped` says nothing about the application. `details` are the last lines of its log. */
+export const Verdict = z.object({
+  state: z.enum(["done", "failed", "skipped"]),
+  text: z.string(),
+  details: z.optional(z.array(z.string())),
+});
+export type Verdict = z.infer<typeof Verdict>;
+
+/** `enter` is absent if the copy did not boot. */
+export const CopyStatus = z.extend(Verdict, { enter: z.optional(z.array(z.string())) });
+export type CopyStatus = z.infer<typeof CopyStatus>;

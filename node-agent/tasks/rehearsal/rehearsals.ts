@@ -1,0 +1,195 @@
+/** Rehearses this node's mirrors on request and on schedule, one at a time, and reports the evidence. */
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { LocalRehearsal, LocalRehearsalRequest } from "#model/contract/protect/standby.ts";
+import { settingOf } from "#model/module/variables.ts";
+import { newProblem } from "#model/problems/problem.ts";
+import { areEqual } from "#model/shared/equal.ts";
+import { isRehearsalDue } from "#model/standby/rehearsal-schedule.ts";
+import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
+import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
+import { redact } from "../../platform/redaction.ts";
+import type { ModuleEvent } from "../../platform/reports/module-event.ts";
+import { reportedProblems } from "../../platform/reports/problem-list.ts";
+import { sentence } from "../../platform/reports/sentence.ts";
+import type { NodeRuns, OnProgress, RunResult } from "../node-runs.ts";
+import type { Handlers, NodeTask } from "../node-task.ts";
+import type { CopyStatus, Verdict } from "./rehearsal-plan.ts";
+import { runRehearsal, skipped } from "./run-rehearsal.ts";
+import { isInSync, StartEvidence } from "./start-evidence.ts";
+
+const POLL_MS = 1_000;
+/** For another rehearsal or a backup to end. */
+const TURN_MS_MAX = 10 * 60_000;
+/** The copy of a command ends this long after the command's last request. */
+const KEEP_MS = 15_000;
+
+type Host = {
+  readonly modules: ReadonlyMap<string, HostedModule>;
+  readonly isStopping: boolean;
+  log(moduleId: string, event: ModuleEvent): void;
+  reportSoon(): void;
+};
+
+type Options = {
+  readonly nodeId: string;
+  readonly runs: NodeRuns;
+  host(): Host;
+  /** A module has one snapshot at a time, and a backup or a restore has the first claim. */
+  isSnapshotInUse(moduleId: string): boolean;
+  /** The files outside packages that the application runs. */
+  programsOf(moduleId: string): readonly string[];
+};
+
+/** A local command's claim on the copy. */
+type Visit = { readonly runId: string; untilMs: number; status?: CopyStatus | undefined };
+
+const modeOf = ({ installed }: HostedMirror): string => settingOf(installed.config, "REHEARSAL");
+
+export class Rehearsals implements NodeTask {
+  readonly capabilities = ["rehearsal"] as const;
+  readonly orders: Handlers<NodeOrder> = {
+    rehearse: ({ runId, moduleId }) =>
+      this.#options.runs.run(runId, (onProgress) => this.#rehearse(moduleId, onProgress)),
+  };
+  readonly #options: Options;
+  readonly #evidence = new WeakMap<HostedMirror, StartEvidence>();
+  readonly #polling = new Set<HostedMirror>();
+  readonly #visits = new Map<string, Visit>();
+  #isBusy = false;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  start(): void {
+    setInterval(() => {
+      for (const module of this.#options.host().modules.values())
+        if (module instanceof HostedMirror) void this.#poll(module);
+    }, POLL_MS).unref();
+  }
+
+  moduleReport(
+    { moduleId, problems = [] }: ModuleReport,
+    module: HostedModule,
+  ): Partial<ModuleReport> {
+    if (!(module instanceof HostedMirror)) return {};
+    const { proof, error } = this.#evidenceOf(module);
+    const rehearsal = { mode: modeOf(module), proof };
+    if (error === undefined || rehearsal.mode === "never") return { rehearsal };
+    const problem = newProblem("rehearsalFailed", error, { moduleId });
+    return { rehearsal, problems: reportedProblems([...problems, problem]) };
+  }
+
+  /** For `mirrorfarm rehearse` on this node, which repeats its request until it has ended. */
+  visit(moduleId: string, { runId, keepsCopy }: LocalRehearsalRequest): LocalRehearsal {
+    const run = this.#options.runs.run(runId, (onProgress) => {
+      const visit: Visit = { runId, untilMs: 0 };
+      this.#visits.set(runId, visit);
+      return this.#rehearse(moduleId, onProgress, visit).finally(() => this.#visits.delete(runId));
+    });
+    const visit = this.#visits.get(runId);
+    if (visit === undefined) return run;
+    visit.untilMs = keepsCopy ? performance.now() + KEEP_MS : 0;
+    const { status } = visit;
+    return status?.enter === undefined
+      ? run
+      : { ...run, text: this.#describe(moduleId, status), enter: status.enter };
+  }
+
+  #evidenceOf(mirror: HostedMirror): StartEvidence {
+    const programs = (): readonly string[] => this.#options.programsOf(mirror.installed.moduleId);
+    const evidence = this.#evidence.get(mirror) ?? new StartEvidence(mirror, programs);
+    this.#evidence.set(mirror, evidence);
+    return evidence;
+  }
+
+  async #poll(mirror: HostedMirror): Promise<void> {
+    if (this.#polling.has(mirror)) return;
+    this.#polling.add(mirror);
+    const evidence = this.#evidenceOf(mirror);
+    const before = evidence.proof;
+    await evidence.poll().finally(() => this.#polling.delete(mirror));
+    if (!areEqual(before, evidence.proof)) this.#options.host().reportSoon();
+    const { moduleId } = mirror.installed;
+    if (modeOf(mirror) !== "on" || !this.#isFree(moduleId) || !isRehearsalDue(evidence.ages))
+      return;
+    if (this.#whyNot(mirror) === null)
+      this.orders.rehearse?.({ kind: "rehearse", runId: randomUUID(), moduleId });
+  }
+
+  #isFree(moduleId: string): boolean {
+    return !this.#isBusy && !this.#options.isSnapshotInUse(moduleId);
+  }
+
+  #whyNot(mirror: HostedMirror): string | null {
+    const { modules, isStopping } = this.#options.host();
+    if (isStopping) return "the agent is stopping";
+    if (modules.get(mirror.installed.moduleId) !== mirror) return "the module has changed";
+    return isInSync(mirror) ? null : `${this.#options.nodeId} is not a secondary in sync`;
+  }
+
+  async #rehearse(moduleId: string, onProgress: OnProgress, visit?: Visit): Promise<RunResult> {
+    const verdict = await this.#attempt(moduleId, onProgress, visit);
+    const text = this.#describe(moduleId, verdict);
+    const severity = verdict.state === "failed" ? "E" : "I";
+    this.#options.host().log(moduleId, { kind: "decided", severity, text });
+    return { state: verdict.state, text, details: verdict.details };
+  }
+
+  async #attempt(moduleId: string, onProgress: OnProgress, visit?: Visit): Promise<Verdict> {
+    const mirror = this.#options.host().modules.get(moduleId);
+    if (!(mirror instanceof HostedMirror))
+      return skipped(`${moduleId} is not a mirror of this node`);
+    if (modeOf(mirror) === "never" && visit === undefined)
+      return skipped("the module is marked as needing another server");
+    for (
+      const endMs = performance.now() + TURN_MS_MAX;
+      !this.#isFree(moduleId);
+      await sleep(POLL_MS)
+    ) {
+      if (performance.now() > endMs)
+        return skipped("a backup or another rehearsal is still running");
+      onProgress("Waiting for a backup or another rehearsal.");
+    }
+    const refusal = this.#whyNot(mirror);
+    if (refusal !== null) return skipped(refusal);
+    this.#isBusy = true;
+    try {
+      onProgress(`Starting the application in a copy of ${this.#options.nodeId}.`);
+      return await this.#run(this.#evidenceOf(mirror), visit);
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  async #run(evidence: StartEvidence, visit?: Visit): Promise<Verdict> {
+    const { mirror } = evidence;
+    await evidence.noteAttempt();
+    const proof = await evidence.draft(true);
+    const verdict = await runRehearsal(mirror, {
+      whyEnd: () => this.#whyNot(mirror),
+      keeps(status) {
+        if (visit === undefined || status.enter === undefined) return false;
+        visit.status = status;
+        return performance.now() < visit.untilMs;
+      },
+    }).catch((error: Error) => skipped(error.message));
+    if (verdict.state === "done") await evidence.accept(proof);
+    if (verdict.state === "failed")
+      await evidence.reject(this.#describe(mirror.installed.moduleId, verdict));
+    return verdict;
+  }
+
+  #describe(moduleId: string, { state, text }: Verdict): string {
+    const place = `In a rehearsal on ${this.#options.nodeId}, ${moduleId}`;
+    const texts = {
+      done: `${place} ${text}`,
+      failed: `${place} did not start: ${text}`,
+      skipped: `The rehearsal of ${moduleId} was skipped: ${text}`,
+    };
+    return sentence(redact(texts[state]));
+  }
+}

@@ -1,0 +1,103 @@
+/** Inside the copy: starts the application as a failover would, with the module's scripts and checkers. */
+import { mkdirSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { CheckConfig } from "#model/module/config.ts";
+import { durationText } from "#model/shared/quantity-text.ts";
+import { Service } from "../../modules/lifecycle/service.ts";
+import { machineParts } from "../../modules/lifecycle/service-parts.ts";
+import { openContainment } from "../../modules/processes/open-containment.ts";
+import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
+import { journalctl, systemctl } from "../../platform/systemd/tools.ts";
+import type { RehearsalPlan, Verdict } from "./rehearsal-plan.ts";
+
+const POLL_MS = 100;
+const BOOT_MS_MAX = 120_000;
+const START_MS_DEFAULT = 10 * 60_000;
+/** A daemon may report its start, and fail just after it. */
+const STEADY_MS = 2_000;
+const LOG_LINES = 12;
+const APPLICATION_CHECKS: readonly CheckConfig["kind"][] = ["tcp", "http", "command", "custom"];
+
+/** The other checkers concern the node and its network, which the copy does not have. */
+const checksApplication = ({ kind, when }: CheckConfig): boolean =>
+  when !== "pre" && APPLICATION_CHECKS.includes(kind);
+
+export function openService(plan: RehearsalPlan): Service {
+  const { moduleId, nodeId, directories, isAddressRouted } = plan;
+  mkdirSync(directories.userVar, { recursive: true });
+  const parts = machineParts({
+    ...{ moduleId, nodeId, directories },
+    config: { ...plan.config, checks: plan.config.checks.filter(checksApplication) },
+    containment: openContainment(readCgroupFiles(), nodeId, moduleId),
+    // All of the copy's files are on one device, so every process would count as their user.
+    mountPoints: [],
+    areAddressesMovedByArp: false,
+    isAddressRouted: () => isAddressRouted,
+    sparedProcessIds: () => [process.pid],
+    nowUnixMs: Date.now,
+  });
+  return new Service({
+    parts,
+    beforeServing: async () => true,
+    // The first failure is the result, so no rule may restart the application.
+    isInMaintenance: () => true,
+    save: () => undefined,
+    onEvent: () => undefined,
+  });
+}
+
+export async function awaitBoot(): Promise<void> {
+  for (const endMs = performance.now() + BOOT_MS_MAX; performance.now() < endMs; ) {
+    const { stdout } = await systemctl.run(["is-system-running", "--wait"], {
+      timeout: BOOT_MS_MAX,
+    });
+    if (/^(?:running|degraded)/u.test(stdout)) return;
+    await sleep(POLL_MS);
+  }
+  const { stdout } = await systemctl.run(["list-jobs", "--no-legend"]);
+  throw new Error(`its boot did not end: ${stdout.trim().replace(/\s+/gu, " ")}`);
+}
+
+export async function startApplication(service: Service): Promise<Verdict> {
+  const { application } = service;
+  const limitMs = service.config.user?.startTimeoutMs || START_MS_DEFAULT;
+  const waitUntil = async (isReached: () => boolean): Promise<string | null> => {
+    for (
+      const endMs = performance.now() + limitMs;
+      performance.now() < endMs;
+      await sleep(POLL_MS)
+    ) {
+      if (application.status.kind === "failed") return application.error;
+      if (isReached()) return null;
+    }
+    return `the start timed out after ${durationText(limitMs)}: ${application.progress}`;
+  };
+  service.setTarget("SECOND", "start");
+  let error = await waitUntil(() => service.state === "SECOND");
+  const startedAtMs = performance.now();
+  service.setTarget("ALONE", "start");
+  error ??= await waitUntil(() => service.state === "ALONE" && application.status.kind === "up");
+  const upAtMs = performance.now();
+  error ??= await waitUntil(() => performance.now() > upAtMs + STEADY_MS);
+  error ??= await failedUnit(service.config.errd?.procs.filter(({ isService }) => isService) ?? []);
+  if (error !== null)
+    return { state: "failed", text: error, details: await lastLines(service.units) };
+  return { state: "done", text: `started in ${((upAtMs - startedAtMs) / 1000).toFixed(1)} s` };
+}
+
+/** The units' own checker polls less often than a rehearsal lasts. */
+async function failedUnit(procs: readonly { readonly name: string }[]): Promise<string | null> {
+  for (const { name } of procs) {
+    const { stdout } = await systemctl.run(["is-failed", "--", name]);
+    if (stdout.trim() === "failed") return `${name} failed just after its start`;
+  }
+  return null;
+}
+
+async function lastLines(units: readonly string[]): Promise<string[]> {
+  if (units.length === 0) return [];
+  await journalctl.run(["--sync"]);
+  const args = ["--quiet", "--output=cat", `--lines=${LOG_LINES}`];
+  const { stdout } = await journalctl.run([...args, ...units.map((unit) => `--unit=${unit}`)]);
+  return stdout.split("\n").filter((line) => line.trim() !== "");
+}

@@ -1,0 +1,125 @@
+/** Whether a mirror's application has started on this node, with its current software and configuration. */
+import { join } from "node:path";
+import * as z from "zod/mini";
+import type { RehearsalFacts } from "#model/contract/protect/standby.ts";
+import type { RehearsalAges } from "#model/standby/rehearsal-schedule.ts";
+import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
+import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
+import { fingerprintOf, ownPathsOf } from "./fingerprint.ts";
+
+const CHECK_MS = 20_000;
+/** A check takes at most this share of the time. */
+const CHECK_SHARE = 0.01;
+
+const Proof = z.object({
+  atMs: z.number(),
+  isRehearsal: z.boolean(),
+  ownPaths: z.array(z.string()),
+  fingerprint: z.string(),
+});
+type Proof = z.infer<typeof Proof>;
+
+const Stored = z.object({
+  proof: z.optional(Proof),
+  attemptedAtMs: z.optional(z.number()),
+  /** Of the last rehearsal, unless the application has started here since. */
+  error: z.optional(z.string()),
+});
+type Stored = z.infer<typeof Stored>;
+
+export const isInSync = ({ module: { control, target, hearsPeer } }: HostedMirror): boolean =>
+  control.isStartWanted && target.state === "SECOND" && target.isReady && hearsPeer;
+
+const ageOf = (atMs: number | undefined): number =>
+  atMs === undefined ? Number.POSITIVE_INFINITY : Math.abs(Date.now() - atMs);
+
+export class StartEvidence {
+  readonly mirror: HostedMirror;
+  readonly #path: string;
+  readonly #programs: () => readonly string[];
+  #stored: Stored;
+  /** False until the stored proof has been compared with the files. */
+  #isCurrent = false;
+  /** The application of an earlier agent may have started with other files. */
+  #wasUp = true;
+  #nextCheckMs = 0;
+  #waitingSinceMs = performance.now();
+
+  constructor(mirror: HostedMirror, programs: () => readonly string[]) {
+    this.mirror = mirror;
+    this.#programs = programs;
+    this.#path = join(mirror.watched.folder, "rehearsal.json");
+    const record = readRecord(this.#path);
+    this.#stored = Stored.safeParse(record.kind === "read" ? record.value : null).data ?? {};
+  }
+
+  get error(): string | undefined {
+    return this.#stored.error;
+  }
+
+  get proof(): RehearsalFacts["proof"] {
+    const { proof } = this.#stored;
+    return this.#isCurrent && proof
+      ? { atMs: proof.atMs, isRehearsal: proof.isRehearsal }
+      : undefined;
+  }
+
+  get ages(): RehearsalAges {
+    return {
+      waitingMs: performance.now() - this.#waitingSinceMs,
+      proofMs: ageOf(this.proof?.atMs),
+      lastAttemptMs: ageOf(this.#stored.attemptedAtMs),
+      hasFailed: this.error !== undefined,
+    };
+  }
+
+  /** Call about once a second, and never twice at a time. */
+  async poll(): Promise<void> {
+    const { application } = this.mirror.module.service;
+    const isUp = application.isServing;
+    const hasStarted = isUp && !this.#wasUp;
+    this.#wasUp = isUp;
+    if (hasStarted) await this.accept(await this.draft(false));
+    if (isInSync(this.mirror)) return await this.#check();
+    this.#waitingSinceMs = performance.now();
+    this.#nextCheckMs = 0;
+  }
+
+  /** The proof that a start with the current files would give. */
+  async draft(isRehearsal: boolean): Promise<Proof | null> {
+    const ownPaths = ownPathsOf(this.mirror, this.#programs());
+    const fingerprint = await fingerprintOf(this.mirror, ownPaths);
+    return fingerprint === null ? null : { atMs: Date.now(), isRehearsal, ownPaths, fingerprint };
+  }
+
+  accept(proof: Proof | null): Promise<void> {
+    this.#isCurrent = proof !== null;
+    return this.#save({ proof: proof ?? undefined, error: undefined });
+  }
+
+  reject(error: string): Promise<void> {
+    return this.#save({ proof: undefined, error });
+  }
+
+  noteAttempt(): Promise<void> {
+    return this.#save({ attemptedAtMs: Date.now() });
+  }
+
+  async #check(): Promise<void> {
+    const { proof } = this.#stored;
+    const startedMs = performance.now();
+    if (proof === undefined || startedMs < this.#nextCheckMs) return;
+    const fingerprint = await fingerprintOf(this.mirror, proof.ownPaths);
+    this.#nextCheckMs =
+      startedMs + Math.max(CHECK_MS, (performance.now() - startedMs) / CHECK_SHARE);
+    if (proof !== this.#stored.proof) return;
+    if (this.#isCurrent && fingerprint !== proof.fingerprint) this.#waitingSinceMs = startedMs;
+    this.#isCurrent = fingerprint === proof.fingerprint;
+  }
+
+  /** A full state disk loses the evidence at the next restart, which is safe. */
+  async #save(change: Stored): Promise<void> {
+    this.#stored = { ...this.#stored, ...change };
+    await writeRecordAsync(this.#path, this.#stored).catch(() => undefined);
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * Inspects the application of a `ManifestScope`, and prints its `Discovery`. This is a process of its
+ * own, because it reads the replicated directories, which block their readers while a node is fenced.
+ */
+import { lstat, readdir } from "node:fs/promises";
+import { ManifestScope } from "#model/contract/protect/standby.ts";
+import { describeError } from "#model/shared/describe-error.ts";
+import type { Discovery } from "#model/standby/manifest.ts";
+import { needByName } from "../../modules/processes/node-units.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
+import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
+import { imageIds } from "../inspection/container-images.ts";
+import { examineApplication } from "../inspection/inspect-application.ts";
+import { listUnits } from "./unit-states.ts";
+
+const ENTRIES_MAX = 500;
+
+/** Of the replicated paths and their first entries. */
+async function ownersOf(paths: readonly string[]): Promise<{ uid: number; gid: number }[]> {
+  const owners: { uid: number; gid: number }[] = [];
+  for (const path of paths) {
+    const names = (await readdir(path).catch(() => [])).slice(0, ENTRIES_MAX);
+    for (const entry of [path, ...names.map((name) => `${path}/${name}`)]) {
+      const stats = await lstat(entry).catch(() => null);
+      if (stats !== null) owners.push(stats);
+    }
+  }
+  return owners;
+}
+
+async function discover({ units, replicated }: ManifestScope): Promise<Discovery> {
+  const mounts = readMounts().map((mount) =>
+    mount.type === MOUNT_TYPE ? { ...mount, type: "ext4" } : mount,
+  );
+  const { inspection, needs, jobTerms } = await examineApplication(
+    { units, add: replicated },
+    { mounts, observes: false },
+  );
+  const { accounts, images, servesLoginUsers } = inspection;
+  const owners = images.length > 0 ? [] : await ownersOf(replicated);
+  const keysOf = (kind: "uid" | "gid"): string[] => [
+    ...new Set([
+      ...accounts.filter((account) => account.kind === kind).map(({ key }) => key),
+      ...owners.map((owner) => String(owner[kind])),
+    ]),
+  ];
+  const [ids, enabled, running] = await Promise.all([
+    imageIds(images),
+    listUnits("enabled"),
+    listUnits("active"),
+  ]);
+  const isOther = (unit: string): boolean =>
+    needByName(unit) === null && !inspection.units.some((own) => own.unit === unit);
+  return {
+    ...{ needs, jobTerms, servesLoginUsers, users: keysOf("uid"), groups: keysOf("gid") },
+    images: [...ids].map(([name, id]) => ({ name, id })),
+    enabledUnits: enabled.map((unit) => ({
+      unit,
+      starts: running.includes(unit) && isOther(unit),
+    })),
+  };
+}
+
+try {
+  console.log(
+    JSON.stringify(await discover(ManifestScope.parse(JSON.parse(process.argv[2] ?? "")))),
+  );
+} catch (error) {
+  console.error(describeError(error));
+  process.exitCode = 1;
+}

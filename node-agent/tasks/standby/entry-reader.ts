@@ -1,0 +1,123 @@
+/** Describes this node's files as the entries of a manifest. */
+import { createHash } from "node:crypto";
+import { constants, type Stats } from "node:fs";
+import { type FileHandle, lstat, readdir, readlink } from "node:fs/promises";
+import { dirname } from "node:path";
+import type { ManifestScope, NeededPath } from "#model/contract/protect/standby.ts";
+import { isInside } from "#model/module/directory.ts";
+import { isDisposable, prefixesOf } from "#model/protect/classify-path.ts";
+import type { Entry } from "#model/standby/manifest.ts";
+import { getxattr } from "../../platform/linux/file.ts";
+import { cString } from "../../platform/linux/library.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
+import { openSafely } from "../../platform/safe-path.ts";
+import { isOnOwnDisk } from "../inspection/host-paths.ts";
+import type { LocalAccounts } from "./local-accounts.ts";
+
+export const CAPABILITY = cString("security.capability");
+const ENTRIES_MAX = 100_000;
+const PERMISSIONS = 0o7777;
+
+type Content = Pick<Entry, "content" | "capability">;
+/** File contents by path, which outlast a reader. */
+export type DigestCache = Map<string, Content & { readonly stamp: string }>;
+
+/** Rejects unless the path leads to a regular file. */
+export async function openRegular(path: string): Promise<FileHandle> {
+  const file = await openSafely(
+    path,
+    constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY,
+  );
+  if ((await file.stat()).isFile()) return file;
+  await file.close();
+  throw new Error(`${path} is not a regular file`);
+}
+
+export class EntryReader {
+  readonly #accounts: LocalAccounts;
+  readonly #cache: DigestCache;
+  readonly #mounts: readonly Mount[] = readMounts();
+
+  constructor(accounts: LocalAccounts, cache: DigestCache) {
+    this.#accounts = accounts;
+    this.#cache = cache;
+  }
+
+  isReadable(path: string): boolean {
+    return isOnOwnDisk(path, this.#mounts);
+  }
+
+  /** Null if there is no directory, regular file or link. `hasContent`: a file is read too. */
+  async read(path: string, hasContent: boolean): Promise<Entry | null> {
+    const stats = this.isReadable(path) ? await lstat(path).catch(() => null) : null;
+    if (stats === null) return null;
+    const [owner, group] = [
+      this.#accounts.nameOf("uid", stats.uid),
+      this.#accounts.nameOf("gid", stats.gid),
+    ];
+    const entry = { path, owner, group, mode: stats.mode & PERMISSIONS, content: "" };
+    if (stats.isDirectory()) return { ...entry, type: "directory" };
+    if (stats.isSymbolicLink()) return { ...entry, type: "link", content: await readlink(path) };
+    if (!stats.isFile()) return null;
+    return { ...entry, type: "file", ...(hasContent && (await this.#content(path, stats))) };
+  }
+
+  /** The needed paths with their parents, and the parents of the replicated ones. */
+  async readAll(
+    paths: readonly NeededPath[],
+    { replicated, ignored }: Omit<ManifestScope, "units">,
+  ): Promise<Entry[]> {
+    const entries = new Map<string, Entry>();
+    const visit = async (path: string, root: string): Promise<void> => {
+      if ([...replicated, ...ignored].some((outer) => isInside(path, outer))) return;
+      const isVolatile = isDisposable(path.slice(root.length));
+      const entry = await this.read(path, !isVolatile);
+      if (
+        entry === null ||
+        (isVolatile && (entry.type !== "directory" || path.endsWith("/__pycache__")))
+      )
+        return;
+      if (entries.set(path, entry).size > ENTRIES_MAX)
+        throw new Error(`${root} has over ${ENTRIES_MAX} files: replicate it, or ignore it`);
+      if (entry.type !== "directory" || isVolatile) return;
+      for (const name of await readdir(path).catch(() => [])) await visit(`${path}/${name}`, root);
+    };
+    for (const { path, kind } of paths) {
+      if (kind === "tree") await visit(path, path);
+      const entry = entries.has(path) ? null : await this.read(path, false);
+      if (entry?.type === "directory" && kind === "directory") entries.set(path, entry);
+      if (entry?.type === "file" && kind === "empty") entries.set(path, { ...entry, type: kind });
+    }
+    const roots = [
+      ...paths.map(({ path }) => path).filter((path) => entries.has(path)),
+      ...replicated,
+    ];
+    for (const path of new Set(roots.flatMap((root) => prefixesOf(dirname(root))))) {
+      const entry = entries.has(path) ? null : await this.read(path, false);
+      if (entry?.type === "directory") entries.set(path, { ...entry, type: "parent" });
+    }
+    // With the slash as the lowest character, a directory's entries follow it directly.
+    const keyOf = ({ path }: Entry): string => path.replaceAll("/", "\0");
+    return [...entries.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+  }
+
+  async #content(path: string, { ino, size, ctimeMs }: Stats): Promise<Content> {
+    const stamp = `${ino} ${size} ${ctimeMs}`;
+    const { stamp: cachedStamp, ...cached } = this.#cache.get(path) ?? { stamp: "", content: "" };
+    if (cachedStamp === stamp) return cached;
+    await using file = await openRegular(path);
+    if ((await file.stat()).ino !== ino) throw new Error(`${path} has changed while it was read`);
+    const hash = createHash("sha256");
+    for await (const chunk of file.createReadStream({ autoClose: false })) hash.update(chunk);
+    const value = Buffer.alloc(64);
+    const length = getxattr(cString(pathThrough(file.fd)), CAPABILITY, value, value.length);
+    const found = {
+      content: hash.digest("hex"),
+      ...(length > 0 && { capability: value.toString("base64", 0, length) }),
+    };
+    if (this.#cache.size > 2 * ENTRIES_MAX) this.#cache.clear();
+    this.#cache.set(path, { ...found, stamp });
+    return found;
+  }
+}

@@ -1,0 +1,112 @@
+/** Creates the entries of a manifest on this node. A file gets its name only once it is complete. */
+import { createHash } from "node:crypto";
+import { constants } from "node:fs";
+import {
+  type FileHandle,
+  lchown,
+  lstat,
+  mkdir,
+  open,
+  rename,
+  rm,
+  symlink,
+  unlink,
+} from "node:fs/promises";
+import { basename, dirname } from "node:path";
+import type { Entry } from "#model/standby/manifest.ts";
+import { setxattr } from "../../platform/linux/file.ts";
+import { cString } from "../../platform/linux/library.ts";
+import { through } from "../../platform/path-walk.ts";
+import { pathThrough } from "../../platform/proc/links.ts";
+import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
+import { CAPABILITY } from "./entry-reader.ts";
+import type { LocalAccounts } from "./local-accounts.ts";
+import type { ReplacedFiles } from "./replaced-files.ts";
+
+export type EntryPorts = {
+  readonly accounts: Pick<LocalAccounts, "idOf">;
+  readonly replaced: ReplacedFiles;
+  fetch(path: string): AsyncIterable<Buffer>;
+};
+
+/** systemd, cron and apt all skip this name. */
+const TEMPORARY = ".mirrorfarm-sync~";
+const SET_IDS = 0o6000;
+const NOBODY = 65_534;
+
+const heldIn = (parent: FileHandle, path: string): Buffer =>
+  through(parent.fd, Buffer.from(basename(path)).toString("latin1"));
+
+/** Resolves with true if the path did not exist. */
+export async function installEntry(entry: Entry, ports: EntryPorts): Promise<boolean> {
+  const { path, type } = entry;
+  await using parent = await openSafely(dirname(path), DIRECTORY);
+  const [held, temporary] = [heldIn(parent, path), heldIn(parent, TEMPORARY)];
+  const existing = await lstat(held).catch(() => null);
+  if (existing !== null && (type === "parent" || type === "empty")) return false;
+  if (type === "parent" || type === "directory") {
+    if (existing === null) await mkdir(held, 0o700);
+    else if (!existing.isDirectory())
+      throw new Error(`${path} is not a directory on this node: move it away`);
+    await using directory = await open(held, DIRECTORY | constants.O_NOFOLLOW);
+    await setAttributes(directory, entry, ports);
+  } else {
+    await rm(temporary, { force: true });
+    try {
+      await (type === "link" ? createLink : createFile)(temporary, entry, ports);
+      if (existing !== null) await ports.replaced.keep(path, held);
+      await rename(temporary, held);
+    } finally {
+      await rm(temporary, { force: true });
+    }
+  }
+  await parent.sync();
+  return existing === null;
+}
+
+export async function removeEntry(path: string, replaced: ReplacedFiles): Promise<void> {
+  await using parent = await openSafely(dirname(path), DIRECTORY);
+  await replaced.keep(path, heldIn(parent, path));
+  await unlink(heldIn(parent, path));
+}
+
+async function createLink(
+  held: Buffer,
+  { content, owner, group }: Entry,
+  { accounts }: EntryPorts,
+): Promise<void> {
+  await symlink(content, held);
+  // Root trusts its own links, so the link of an account that this node lacks must not become one.
+  const uid = accounts.idOf("uid", owner) || (owner === "root" ? 0 : NOBODY);
+  await lchown(held, uid, accounts.idOf("gid", group));
+}
+
+async function createFile(held: Buffer, entry: Entry, ports: EntryPorts): Promise<void> {
+  await using file = await open(held, "wx", 0o600);
+  if (entry.type === "file") {
+    const hash = createHash("sha256");
+    for await (const chunk of ports.fetch(entry.path)) {
+      hash.update(chunk);
+      await file.appendFile(chunk);
+    }
+    if (hash.digest("hex") !== entry.content)
+      throw new Error(`${entry.path} has changed during the copy: repeat the command`);
+  }
+  await setAttributes(file, entry, ports);
+  const capability = Buffer.from(entry.capability ?? "", "base64");
+  if (capability.length > 0)
+    setxattr(cString(pathThrough(file.fd)), CAPABILITY, capability, capability.length, 0);
+  await file.sync();
+}
+
+/** Root stands in for an account that this node lacks, and must not lend its rights to that account's program. */
+async function setAttributes(
+  file: FileHandle,
+  { owner, group, mode }: Entry,
+  { accounts }: EntryPorts,
+): Promise<void> {
+  const [uid, gid] = [accounts.idOf("uid", owner), accounts.idOf("gid", group)];
+  const isStandIn = (uid === 0 && owner !== "root") || (gid === 0 && group !== "root");
+  await file.chown(uid, gid);
+  await file.chmod(isStandIn ? mode & ~SET_IDS : mode);
+}

@@ -1,0 +1,59 @@
+/** What a node remembers of a module's manifest. It may precede the module's installation. */
+import { mkdir, readdir } from "node:fs/promises";
+import { join } from "node:path";
+import * as z from "zod/mini";
+import { areEqual } from "#model/shared/equal.ts";
+import { JobTerms } from "#model/standby/manifest.ts";
+import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
+
+const StandbyRecord = z.object({
+  /** The files and links that a sync has created. Only these may be removed. */
+  installed: z.optional(z.array(z.string())),
+  trees: z.optional(z.array(z.string())),
+  jobTerms: z.optional(JobTerms),
+  /** Some cron jobs may have the module's condition. */
+  claimsJobs: z.optional(z.boolean()),
+  /** The machine from which the copied cron jobs come. */
+  peerMachine: z.optional(z.string()),
+});
+export type StandbyRecord = z.infer<typeof StandbyRecord>;
+
+export class StandbyRecords {
+  readonly folder: string;
+  readonly #records = new Map<string, StandbyRecord>();
+  #writing: Promise<unknown> = Promise.resolve();
+
+  constructor(stateDirectory: string) {
+    this.folder = join(stateDirectory, "standby");
+  }
+
+  async moduleIds(): Promise<string[]> {
+    const names = await readdir(this.folder).catch(() => []);
+    return names.flatMap((name) => /^(.*)\.json$/u.exec(name)?.[1] ?? []);
+  }
+
+  read(moduleId: string): StandbyRecord {
+    const known = this.#records.get(moduleId);
+    if (known !== undefined) return known;
+    const stored = readRecord(this.#pathOf(moduleId));
+    const record = StandbyRecord.safeParse(stored.kind === "read" ? stored.value : null).data ?? {};
+    this.#records.set(moduleId, record);
+    return record;
+  }
+
+  update(moduleId: string, change: StandbyRecord): Promise<void> {
+    const written = this.#writing.then(async () => {
+      const record = { ...this.read(moduleId), ...change };
+      if (areEqual(record, this.read(moduleId))) return;
+      await mkdir(this.folder, { recursive: true, mode: 0o700 });
+      await writeRecordAsync(this.#pathOf(moduleId), record);
+      this.#records.set(moduleId, record);
+    });
+    this.#writing = written.catch(() => undefined);
+    return written;
+  }
+
+  #pathOf(moduleId: string): string {
+    return join(this.folder, `${moduleId}.json`);
+  }
+}

@@ -1,0 +1,228 @@
+/** Offers the manifests of this node's applications to their other nodes, and follows those of its peers. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { ManifestScope, OfferOrder, SyncOrder } from "#model/contract/protect/standby.ts";
+import { settingOf } from "#model/module/variables.ts";
+import { areEqual } from "#model/shared/equal.ts";
+import { differenceTexts, isOptional } from "#model/standby/compare-manifest.ts";
+import type { Manifest } from "#model/standby/manifest.ts";
+import { isServing } from "#model/states/lifecycle.ts";
+import { PeerUnavailable } from "../../cluster/peer/peer-calls.ts";
+import type { Peering } from "../../cluster/peer/peering.ts";
+import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
+import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
+import type { ModuleEvent } from "../../platform/reports/module-event.ts";
+import { reportedProblems } from "../../platform/reports/problem-list.ts";
+import type { NodeRuns, OnProgress, RunResult } from "../node-runs.ts";
+import type { Handlers, NodeTask } from "../node-task.ts";
+import { ManifestSource } from "./manifest-source.ts";
+import { ModuleJobs } from "./module-jobs.ts";
+import { OpenStreams } from "./open-streams.ts";
+import { PeerReader } from "./peer-reader.ts";
+import { type Chunk, PeerRequest } from "./peer-requests.ts";
+import { StandbyRecords } from "./standby-record.ts";
+import { StandbySync, type SyncNode } from "./standby-sync.ts";
+import { StandbyWatch } from "./standby-watch.ts";
+
+const POLL_MS = 1_000;
+const RELEASE_MS = 10_000;
+const OFFER_MS = 2 * 3_600_000;
+const CONNECT_MS_MAX = 60_000;
+
+type Host = {
+  readonly modules: ReadonlyMap<string, HostedModule>;
+  readonly configuredModules: readonly string[];
+  readonly peerings: readonly Peering[];
+  readonly isStopping: boolean;
+  /** Opens a link to a node that shares no mirror with this one. */
+  borrowPeer(peerId: string, forMs: number): void;
+  log(moduleId: string, event: ModuleEvent): void;
+  reportSoon(): void;
+};
+
+export class StandbyTask implements NodeTask {
+  readonly capabilities = ["manifest"] as const;
+  readonly orders: Handlers<NodeOrder> = {
+    offerManifest: (order) => {
+      this.#offers.set(order.moduleId, { ...order, untilMs: performance.now() + OFFER_MS });
+      this.#host().borrowPeer(order.peerId, OFFER_MS);
+      return true;
+    },
+    syncManifest: (order) =>
+      this.#runs.run(order.runId, (onProgress) => this.#sync(order, onProgress)),
+  };
+  readonly #node: SyncNode;
+  readonly #runs: NodeRuns;
+  readonly #host: () => Host;
+  readonly #offers = new Map<string, OfferOrder & { readonly untilMs: number }>();
+  readonly #sources = new Map<string, ManifestSource>();
+  readonly #watches = new Map<string, StandbyWatch>();
+  readonly #streams = new OpenStreams();
+  #changing: Promise<unknown> = Promise.resolve();
+  #releaseDueMs = 0;
+  #isConfigured = false;
+
+  constructor(stateDirectory: string, runs: NodeRuns, host: () => Host) {
+    const replicated = (): string[] =>
+      [...host().modules.values()]
+        .flatMap((one) => (one instanceof HostedMirror ? one.trees : []))
+        .map(({ path }) => path);
+    this.#node = { stateDirectory, replicated, records: new StandbyRecords(stateDirectory) };
+    this.#runs = runs;
+    this.#host = host;
+  }
+
+  configure(): void {
+    this.#isConfigured = true;
+  }
+
+  start(): void {
+    setInterval(() => this.#poll(), POLL_MS).unref();
+  }
+
+  moduleReport({ moduleId, problems = [] }: ModuleReport): Partial<ModuleReport> {
+    const problem = this.#watches.get(moduleId)?.problem;
+    return problem ? { problems: reportedProblems([...problems, problem]) } : {};
+  }
+
+  programsOf(moduleId: string): readonly string[] {
+    return this.#node.records.read(moduleId).trees ?? [];
+  }
+
+  #poll(): void {
+    const host = this.#host();
+    if (host.isStopping) return;
+    for (const { calls, peerId } of host.peerings)
+      calls.answer = (request) => this.#answer(peerId, request);
+    for (const [moduleId, { mirror }] of this.#watches)
+      if (host.modules.get(moduleId) !== mirror) this.#watches.delete(moduleId);
+    for (const [moduleId, mirror] of host.modules) {
+      if (!(mirror instanceof HostedMirror) || !settingOf(mirror.installed.config, "STANDBY_SYNC"))
+        continue;
+      const log = (text: string): void =>
+        host.log(moduleId, { kind: "decided", severity: "I", text });
+      const watch = this.#watches.get(moduleId) ?? new StandbyWatch(mirror, this.#node, log);
+      this.#watches.set(moduleId, watch);
+      if (performance.now() < watch.dueMs) continue;
+      const before = watch.problem;
+      void watch
+        .check((work) => this.#exclusively(work))
+        .then(() => areEqual(before, watch.problem) || host.reportSoon());
+    }
+    if (!this.#isConfigured || performance.now() < this.#releaseDueMs) return;
+    this.#releaseDueMs = performance.now() + RELEASE_MS;
+    // It is repeated until it succeeds.
+    this.#releaseJobs().catch(() => undefined);
+  }
+
+  async #releaseJobs(): Promise<void> {
+    const { records } = this.#node;
+    for (const moduleId of await records.moduleIds()) {
+      const { modules, configuredModules } = this.#host();
+      const isRemoved = !modules.has(moduleId) && !configuredModules.includes(moduleId);
+      if (isRemoved && records.read(moduleId).claimsJobs)
+        await new ModuleJobs(moduleId, records).release();
+    }
+  }
+
+  #exclusively<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#changing.then(work);
+    this.#changing = result.catch(() => undefined);
+    return result;
+  }
+
+  async #answer(peerId: string, body: unknown): Promise<Chunk> {
+    const request = PeerRequest.parse(body);
+    if (request.kind === "read") return await this.#streams.read(peerId, request.streamId);
+    const { moduleId, content } = request;
+    const found = this.#watches.get(moduleId);
+    const watch = found?.mirror.watched.peering.peerId === peerId ? found : undefined;
+    if (content.what === "jobs") {
+      const jobs = await watch?.jobs.shared();
+      return jobs === undefined
+        ? null
+        : await this.#streams.open(peerId, [Buffer.from(JSON.stringify(jobs))]);
+    }
+    const offer = this.#offers.get(moduleId);
+    const isOffered = offer?.peerId === peerId && performance.now() < offer.untilMs;
+    const scope = watch?.scope ?? (isOffered ? offer.scope : undefined);
+    const hosted = this.#host().modules.get(moduleId);
+    const isDown = hosted !== undefined && !hosted.observed.service.application.isServing;
+    return scope === undefined || isDown
+      ? null
+      : await this.#streams.open(peerId, this.#sourceOf(moduleId, scope).read(content));
+  }
+
+  #sourceOf(moduleId: string, scope: ManifestScope): ManifestSource {
+    const known = this.#sources.get(moduleId);
+    if (known !== undefined && areEqual(known.scope, scope)) return known;
+    const source = new ManifestSource(scope, ({ trees, jobTerms }) =>
+      this.#node.records.update(moduleId, { trees, jobTerms }),
+    );
+    this.#sources.set(moduleId, source);
+    return source;
+  }
+
+  async #sync({ moduleId, peerId, action }: SyncOrder, onProgress: OnProgress): Promise<RunResult> {
+    const hosted = this.#host().modules.get(moduleId);
+    if (hosted !== undefined && isServing(hosted.observed.service.view.state))
+      return { state: "skipped", text: `this node serves ${moduleId}` };
+    onProgress(`Reading the manifest of ${peerId}.`);
+    const { peer, manifest } = await this.#connect(moduleId, peerId, action !== "apply");
+    const sync = new StandbySync(moduleId, peer, this.#node);
+    return await this.#exclusively(async () => {
+      if (action === "download") return { state: "done", text: await sync.download(manifest) };
+      if (action === "compare") {
+        const all = await sync.compare(manifest);
+        const details = [
+          ...differenceTexts(all.filter((one) => !isOptional(one))),
+          ...all.filter(isOptional).map(({ text }) => `${text} (optional)`),
+        ];
+        return {
+          state: "done",
+          text: `${details.length} ${details.length === 1 ? "difference" : "differences"} from ${peerId}`,
+          details,
+        };
+      }
+      const applied = await sync.apply(manifest, onProgress);
+      await this.#node.records.update(moduleId, {
+        trees: manifest.trees,
+        jobTerms: manifest.jobTerms,
+      });
+      const watch = this.#watches.get(moduleId);
+      if (watch !== undefined) watch.problem = null;
+      this.#host().log(moduleId, {
+        kind: "decided",
+        severity: "S",
+        text: `synced with ${peerId}: ${applied.text}`,
+      });
+      return { state: "done", ...applied };
+    });
+  }
+
+  async #connect(
+    moduleId: string,
+    peerId: string,
+    isFresh: boolean,
+  ): Promise<{ peer: PeerReader; manifest: Manifest }> {
+    this.#host().borrowPeer(peerId, OFFER_MS);
+    let cause = "there is no link";
+    for (
+      const endMs = performance.now() + CONNECT_MS_MAX;
+      performance.now() < endMs;
+      await sleep(POLL_MS / 4)
+    ) {
+      const peering = this.#host().peerings.find((one) => one.peerId === peerId);
+      if (peering === undefined) continue;
+      const peer = new PeerReader(peering, moduleId);
+      try {
+        return { peer, manifest: await peer.manifest(isFresh) };
+      } catch (error) {
+        if (!(error instanceof PeerUnavailable)) throw error;
+        cause = error.message;
+      }
+    }
+    throw new Error(`cannot read the manifest of ${peerId}: ${cause}`);
+  }
+}

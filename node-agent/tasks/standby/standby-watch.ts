@@ -1,0 +1,89 @@
+/** The periodic work of a mirror with `STANDBY_SYNC`: its cron jobs, and a standby's comparison. */
+import type { ManifestScope } from "#model/contract/protect/standby.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { newProblem } from "#model/problems/problem.ts";
+import { describeError } from "#model/shared/describe-error.ts";
+import { differenceProblem, differenceTexts } from "#model/standby/compare-manifest.ts";
+import { scopeOf } from "#model/standby/manifest-scope.ts";
+import { isServing } from "#model/states/lifecycle.ts";
+import { PeerUnavailable } from "../../cluster/peer/peer-calls.ts";
+import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
+import { ModuleJobs } from "./module-jobs.ts";
+import { PeerReader } from "./peer-reader.ts";
+import { StandbySync, type SyncNode } from "./standby-sync.ts";
+
+const CHECK_MS = 15_000;
+/** Comparing many files takes at most this share of the time. */
+const CHECK_SHARE = 0.02;
+/** A single error may come from a restart of the application. */
+const ERRORS_MAX = 3;
+
+export class StandbyWatch {
+  readonly mirror: HostedMirror;
+  readonly scope: ManifestScope;
+  readonly jobs: ModuleJobs;
+  problem: NodeProblem | null = null;
+  /** The time of the next check, by `performance.now`. */
+  dueMs = 0;
+  readonly #node: SyncNode;
+  readonly #sync: StandbySync;
+  readonly #log: (text: string) => void;
+  #errors = 0;
+
+  constructor(mirror: HostedMirror, node: SyncNode, log: (text: string) => void) {
+    const { moduleId, config } = mirror.installed;
+    this.mirror = mirror;
+    this.scope = scopeOf(config);
+    this.jobs = new ModuleJobs(moduleId, node.records);
+    this.#node = node;
+    this.#log = log;
+    this.#sync = new StandbySync(moduleId, new PeerReader(mirror.watched.peering, moduleId), node);
+  }
+
+  /** `exclusively` keeps a change from overlapping with an operator's sync. Never rejects. */
+  async check(exclusively: <T>(work: () => Promise<T>) => Promise<T>): Promise<void> {
+    const { installed, module, watched } = this.mirror;
+    const { moduleId } = installed;
+    const { peerId } = watched.peering;
+    this.dueMs = Number.POSITIVE_INFINITY;
+    let costMs = 0;
+    try {
+      if (isServing(module.service.view.state)) this.problem = null;
+      if (module.durable.epoch === 0) return;
+      await this.jobs.claim(this.scope.replicated, this.scope.ignored);
+      await this.jobs.copy(peerId, await this.#sync.peer.jobs());
+      if (module.service.view.state === "SECOND") {
+        const manifest = await this.#sync.peer.manifest(false);
+        await this.#node.records.update(moduleId, {
+          trees: manifest.trees,
+          jobTerms: manifest.jobTerms,
+        });
+        await exclusively(async () => {
+          const startedMs = performance.now();
+          const differences = await this.#sync.compare(manifest);
+          costMs = performance.now() - startedMs;
+          const followed = await this.#sync.follow(differences);
+          for (const text of differenceTexts(followed))
+            this.#log(`following ${peerId}, because ${text}`);
+          this.problem = differenceProblem(
+            differences.filter((one) => !followed.includes(one)),
+            { moduleId, peerId },
+          );
+        });
+      }
+      this.#errors = 0;
+    } catch (error) {
+      if (!(error instanceof PeerUnavailable) && ++this.#errors >= ERRORS_MAX)
+        this.problem = newProblem(
+          "standbyNotCompared",
+          `cannot compare this node with ${peerId}: ${describeError(error)}`,
+        );
+    } finally {
+      const pauseMs =
+        module.durable.epoch === 0
+          ? 0
+          : Math.max(CHECK_MS, Math.min(costMs / CHECK_SHARE, 8 * CHECK_MS));
+      this.dueMs = performance.now() + pauseMs;
+    }
+  }
+}

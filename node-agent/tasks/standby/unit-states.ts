@@ -1,0 +1,39 @@
+/** Gives the units that a sync has added the states that they have on the other node. */
+import type { Manifest } from "#model/standby/manifest.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
+import { linesOf } from "../inspection/tools.ts";
+
+const CALL = { timeout: 120_000 };
+const LISTS = {
+  all: ["list-unit-files"],
+  enabled: ["list-unit-files", "--state=enabled"],
+  active: ["list-units", "--state=active", "--plain"],
+};
+
+export const listUnits = async (which: keyof typeof LISTS): Promise<string[]> =>
+  linesOf((await systemctl.run([...LISTS[which], "--no-legend", "--full"], CALL)).stdout).map(
+    (line) => line.trim().split(" ")[0] ?? "",
+  );
+
+/** `before` are the units that the node had. The application's own units are never started. */
+export async function alignNewUnits(
+  { enabledUnits }: Manifest,
+  before: readonly string[],
+): Promise<void> {
+  await systemctl.output(["daemon-reload"], CALL);
+  const added = (await listUnits("all")).filter(
+    (unit) => !before.includes(unit) && !unit.includes("@."),
+  );
+  if (before.length === 0 || added.length === 0) return;
+  const enabled = (await listUnits("enabled")).filter((unit) => added.includes(unit));
+  const wanted = enabledUnits.filter(({ unit }) => added.includes(unit));
+  const changes = {
+    disable: enabled.filter((unit) => !wanted.some((one) => one.unit === unit)),
+    enable: wanted.map(({ unit }) => unit).filter((unit) => !enabled.includes(unit)),
+    // A rehearsal shows whether the application can do without one that fails.
+    start: wanted.filter(({ starts }) => starts).map(({ unit }) => unit),
+  };
+  for (const [verb, units] of Object.entries(changes)) {
+    if (units.length > 0) await systemctl.run([verb, "--no-block", "--", ...units], CALL);
+  }
+}
