@@ -252,7 +252,15 @@ describe("doctor", () => {
   test("prints each check and exits 0 if a failover would work", async () => {
     const preflight = [{ subject: "scripts", outcome: "green" as const, text: "executable" }];
     await clients[0]?.report(withModule(report("PRIM"), { preflight }));
-    await clients[1]?.report(withModule(report("SECOND"), { preflight }));
+    await clients[1]?.report(
+      withModule(report("SECOND"), { preflight, rehearsal: { mode: "off" } }),
+    );
+    expect(await cli(["doctor", "shop"])).toMatchObject({
+      status: 0,
+      out: expect.stringMatching(/is not tried.* mirrorfarm rehearse shop\.$/),
+    });
+    const rehearsal = { mode: "off", proof: { atMs: 1, isRehearsal: true } };
+    await clients[1]?.report(withModule(report("SECOND"), { preflight, rehearsal }));
     const { status, out } = await cli(["doctor", "shop"]);
     expect(out).toMatch(/^green +data on node2: in sync, and ready to take over$/m);
     expect(out.split("\n").at(-1)).toBe("A failover of shop would work right now.");

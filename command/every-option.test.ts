@@ -377,6 +377,9 @@ const CASES: readonly Case[] = [
     /\/var\/lib\/shop +state, .*\(open for writing by shop\)/,
     /"dryRun":true}\n(> .*\n)+$/,
   ],
+  ["protect shop --verbose --dry-run", 0, /^ +- /m],
+  ["rehearse shop", 1, "/modules/shop/rehearsal", "/nodes/node2/runs/run_1", "did not start"],
+  ["module sync shop --node node3 --dry-run", 1, '{"node":"node3","dryRun":true}'],
   ["protect shop", 2, "add --yes"],
   ["protect shop --add var", 2, 'invalid --add "var"'],
   ["protect shop --yes --no-wait --timeout 1m", 0, '"timeoutMs":60000}', "job op_1 --wait"],
@@ -435,6 +438,8 @@ const STUBS: readonly (readonly [RegExp, (body: string) => unknown])[] = [
   [/\/drills$|drain$|\/jobs\/|\/rollouts$|^POST .*\/patches$/, () => JOB],
   [/^POST .*\/(backups|verify|restores|moves)$/, () => JOB],
   [/^POST .*\/protections/, () => JOB],
+  [/\/(rehearsal|sync)$/, () => ({ runId: "run_1", nodeId: "node2", state: "running", text: "" })],
+  [/\/runs\//, () => ({ runId: "run_1", state: "failed", text: "shop did not start" })],
   [/\/backup-jobs\?module=/, () => ({ jobs: [], next: null })],
   [/\/protection-plan$/, () => SHOP_PLAN],
   [

@@ -58,7 +58,7 @@ export async function rehearse(
     process.off("SIGINT", ignore);
   }
   const last = await ask(false);
-  if (last.state !== "running")
-    session.terminal.err("The copy ended early, because of a failover or a lack of room.");
-  else await pollRun(session, last, () => ask(false));
+  if (last.enter === undefined)
+    session.terminal.err("The copy ended early, because of a change of role or a lack of room.");
+  await pollRun(session, last, async () => ({ ...(await ask(false)), text: last.text }));
 }

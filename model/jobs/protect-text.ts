@@ -85,6 +85,7 @@ export function planSections(plan: ProtectionPlan): PlanSection[] {
     Identity: identityLines(plan),
     [`Added to ${standby}`]: provisionLines(plan),
     Packages: plan.packages
+      .filter(({ standbyVersion }) => standbyVersion !== null || plan.provision === undefined)
       .filter(({ name }) => !plan.provision?.packages.some((one) => one.name === name))
       .map(({ name, version, standbyVersion }) => ({
         subject: `${name} ${version}`,

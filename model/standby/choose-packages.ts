@@ -38,16 +38,23 @@ export function choosePackages(
   const resolve = (name: string): PackageFacts[] =>
     (providers.get(name) ?? []).map(({ facts }) => facts);
   const recommended = new Set(installed.flatMap(({ recommends }) => recommends).flatMap(resolve));
+  const withDependencies = (packages: readonly PackageFacts[]): PackageFacts[] => {
+    const closure = new Set(packages);
+    for (const { depends } of closure)
+      for (const other of depends.flatMap(resolve)) closure.add(other);
+    return [...closure];
+  };
+  const own = new Set(withDependencies(installed.filter(({ name }) => chosen.has(name))));
   const main = inspected.filter(({ role }) => role === "main").map(({ name }) => name);
   for (const facts of installed) {
     const { name, version, section, isManual, hasService } = facts;
     if (chosen.has(name) || hasService || NODE_SECTION.test(section)) continue;
     if (!isManual && !recommended.has(facts)) continue;
-    const closure = new Set([facts]);
-    for (const { depends } of closure)
-      for (const other of depends.flatMap(resolve)) closure.add(other);
-    const services = [...closure].filter((other) => other.hasService).map((other) => other.name);
-    const buildsOn = isManual && [...closure].some((other) => main.includes(other.name));
+    const closure = withDependencies([facts]);
+    const services = closure
+      .filter((other) => other.hasService && !own.has(other))
+      .map((other) => other.name);
+    const buildsOn = isManual && closure.some((other) => main.includes(other.name));
     chosen.set(name, { name, version, role: buildsOn ? "needed" : "extra", services });
   }
   chosen.delete("mirrorfarm");
@@ -55,12 +62,8 @@ export function choosePackages(
 }
 
 /** The packages that a node with these names can take without gaining another application's service. */
-export function installable(
+export const installable = (
   packages: readonly NeededPackage[],
   installed: ReadonlySet<string>,
-): NeededPackage[] {
-  const own = packages.filter(({ services }) => services === undefined).map(({ name }) => name);
-  return packages.filter(({ services = [] }) =>
-    services.every((name) => installed.has(name) || own.includes(name)),
-  );
-}
+): NeededPackage[] =>
+  packages.filter(({ services = [] }) => services.every((name) => installed.has(name)));

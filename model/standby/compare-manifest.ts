@@ -117,8 +117,10 @@ export function unattended(differences: readonly Difference[]): Difference[] {
   );
 }
 
+/** A sync supplies these, but nothing reports them. A rotation may have removed a log file. */
 export const isOptional = (one: Difference): boolean =>
-  one.kind === "package" && one.package.role === "extra";
+  (one.kind === "package" && one.package.role === "extra") ||
+  (one.kind === "entry" && one.entry.type === "empty");
 
 /** The children of a missing directory would only repeat it. */
 export function differenceTexts(differences: readonly Difference[]): string[] {

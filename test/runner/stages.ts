@@ -26,9 +26,9 @@ export const SMOKE = [
 ];
 /** Tests beside the source that need real mounts, disks, processes or accounts, or that mock modules. */
 const AGENT = [
-  "node-agent/storage/{engine,process,restore}/*.test.ts",
+  "node-agent/storage/{engine,process,restore,scratch}/*.test.ts",
   "node-agent/storage/{offline-changes/repair,repair/repair,resync/resync,verify/comparison}.test.ts",
-  "node-agent/{storage/fuse/mounting,tasks/protect/account-ids}.test.ts",
+  "node-agent/{storage/fuse/mounting,tasks/protect/account-ids,tasks/standby/install-entries}.test.ts",
   "node-agent/tasks/backup/*.test.ts",
   "node-agent/modules/lifecycle/application{,-evidence}.test.ts",
   "node-agent/{guard/guard,platform/compiled-code/compiled-code}.test.ts",

@@ -13,7 +13,7 @@ import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { problemsOf } from "#model/states/problems.ts";
 import { versionText } from "#model/states/reported-health.ts";
 import { probeFindings, switchoverFindings, versionFindings } from "./application-findings.ts";
-import { evidenceFindings, missingEvidence } from "./start-evidence.ts";
+import { evidenceFindings } from "./start-evidence.ts";
 
 /** Signatures correct for skew, but certificates and displayed times use the node's clock. */
 const CLOCK_MS_MAX = 30_000;
@@ -234,12 +234,12 @@ function localFindings({ nodeId, report, silent }: ModuleOnNode): readonly Prefl
   }));
 }
 
+/** `trial` is the command that would give a missing proof that the standby starts the application. */
 export function preflightSummary(
-  module: ModuleView,
+  id: string,
   findings: readonly PreflightFinding[],
+  trial: string | null,
 ): string {
-  const { id, configuration } = module;
-  const trial = configuration.mode === "mirror" ? missingEvidence(id, standbysOf(module)) : null;
   const count = (expected: PreflightOutcome) =>
     findings.filter(({ outcome }) => outcome === expected).length;
   const checks = (n: number) => `${n} ${n === 1 ? "check" : "checks"}`;

@@ -11,6 +11,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { conflictsWith } from "#model/module/fit.ts";
 import { isReachedOnlyAtVips } from "#model/module/port-scope.ts";
+import { settingOf } from "#model/module/variables.ts";
 import { hasTrait } from "#model/problems/problem.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -46,11 +47,12 @@ export async function movePreflight(
   move: MoveCandidate,
 ): Promise<Result<string[], ApiFailure>> {
   const { cluster, module, remaining, to } = move;
-  const refuse = (obstacles: readonly string[]): Result<never, ApiFailure> => {
+  const refuse = (
+    obstacles: readonly string[],
+    remedy = "correct this",
+  ): Result<never, ApiFailure> => {
     const text = `cannot move ${module.id} to ${to}: ${obstacles.join("; ")}`.slice(0, 900);
-    return err(
-      failure("refused", text, "nothing was changed: correct this, or choose another node"),
-    );
+    return err(failure("refused", text, `nothing was changed: ${remedy}, or choose another node`));
   };
   const config = await storedConfig(deps.cp, deps.validateModule, module.sha256);
   if (!config.ok) return refuse([config.error]);
@@ -69,7 +71,13 @@ export async function movePreflight(
     deps.preflights.checkStandby(cluster.settings, module.id, [remaining, to], to),
   ]);
   const red = findings.filter(({ outcome }) => outcome === "red").map(({ text }) => text);
-  if (!checked.ok || red.length > 0) return refuse([...(checked.ok ? [] : checked.error), ...red]);
+  const sync = `install the application there with mirrorfarm module sync ${module.id} --node ${to}`;
+  if (!checked.ok)
+    return refuse(
+      [...checked.error, ...red],
+      settingOf(config.value, "STANDBY_SYNC") ? sync : undefined,
+    );
+  if (red.length > 0) return refuse(red);
   const notes = [...checked.value, ...preferenceNotes(config.value, move)];
   if (lost !== undefined) {
     notes.push(

@@ -107,7 +107,7 @@ describe("the preflight reports obstacles", () => {
     await sendReport(1, "WAIT");
     const findings = await evaluate();
     expect(redOf(findings)).toEqual(["data on node2"]);
-    expect(preflightSummary("shop", findings)).toContain("1 check failed");
+    expect(preflightSummary("shop", findings, null)).toContain("1 check failed");
     await sendReport(1, "SECOND");
   });
 
@@ -156,7 +156,7 @@ describe("the preflight reports obstacles", () => {
   test("an unmeasured value makes the outcome unknown", async () => {
     const findings = await evaluate({ clockOffsetMs: null });
     expect(outcomeOf(findings)).toBe("unknown");
-    expect(preflightSummary("shop", findings)).toContain("as far as checked");
+    expect(preflightSummary("shop", findings, null)).toContain("as far as checked");
   });
 });
 

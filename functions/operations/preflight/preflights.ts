@@ -1,4 +1,5 @@
 /** Runs the read-only failover readiness check, on request and hourly. */
+
 import type { AddressPreflight } from "#model/contract/cluster/address-drivers.ts";
 import { addressDriverOf, type ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import type {
@@ -21,6 +22,7 @@ import { withBackupFinding } from "./backup-finding.ts";
 import { withCapacityFinding } from "./capacity-finding.ts";
 import { evaluatePreflight, preflightSummary, standbysOf } from "./evaluate-preflight.ts";
 import { failoverTimeFindings } from "./failover-time.ts";
+import { missingEvidence } from "./start-evidence.ts";
 
 /** Limits cloud API calls, however many users request the check. */
 const CACHE_MS = 10_000;
@@ -172,7 +174,12 @@ export class Preflights {
       ...addressFindings,
       ...failoverTimeFindings(module, addressDriverOf(cluster.settings, moduleId).driver),
     ].slice(0, FINDINGS_MAX);
-    const text = preflightSummary(module, findings);
+    const isMirror = module.configuration.mode === "mirror";
+    const text = preflightSummary(
+      moduleId,
+      findings,
+      isMirror ? missingEvidence(moduleId, standbysOf(module)) : null,
+    );
     return { moduleId, atMs, outcome: outcomeOf(findings), text, findings };
   }
 

@@ -86,7 +86,7 @@ export const NeededPackage = z.object({
    * `extra`: a library or tool that the application may use.
    */
   role: z.enum(["pinned", "needed", "extra"]),
-  /** For an extra: the packages with services that it depends on. It must not bring them along. */
+  /** The packages of other services that it depends on. It must not bring them along. */
   services: z.optional(z.array(Word)),
 });
 export type NeededPackage = z.infer<typeof NeededPackage>;

@@ -54,7 +54,9 @@ rm -f /etc/fstab /etc/crypttab /etc/resolv.conf
 printf '\\n127.0.1.1 %s\\n' "$(cat proc/sys/kernel/hostname)" >>/etc/hosts
 cd /etc/systemd/system
 rm -rf sysinit.target.wants local-fs.target.wants network-online.target.wants
-for unit in timers.target mirrorfarm.service mirrorfarm-server.service; do ln -sf /dev/null $unit; done
+for unit in timers.target mirrorfarm.service mirrorfarm-server.service sys-fs-fuse-connections.mount; do
+  ln -sf /dev/null $unit
+done
 printf '[Unit]\\nWants=basic.target dbus.service %s\\nAfter=basic.target\\n' "$NEIGHBOURS" >mirrorfarm-rehearsal.target
 mkdir -p ../journald.conf.d
 printf '[Journal]\\nStorage=volatile\\nRuntimeMaxUse=16M\\n' >../journald.conf.d/zz-mirrorfarm.conf

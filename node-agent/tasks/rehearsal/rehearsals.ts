@@ -172,9 +172,9 @@ export class Rehearsals implements NodeTask {
     const verdict = await runRehearsal(mirror, {
       whyEnd: () => this.#whyNot(mirror),
       keeps(status) {
-        if (visit === undefined || status.enter === undefined) return false;
+        if (visit === undefined) return false;
         visit.status = status;
-        return performance.now() < visit.untilMs;
+        return status.enter !== undefined && performance.now() < visit.untilMs;
       },
     }).catch((error: Error) => skipped(error.message));
     if (verdict.state === "done") await evidence.accept(proof);

@@ -31,7 +31,7 @@ const BOOT_MS_MAX = 15 * 60_000;
 export type RehearsalWatch = {
   /** Why the rehearsal must end now, or null. */
   whyEnd(): string | null;
-  /** Called once the start has a result. The copy stays while this returns true. */
+  /** Called once the start has a result, and when the copy must end. The copy stays while this returns true. */
   keeps(status: CopyStatus): boolean;
 };
 
@@ -92,7 +92,10 @@ async function awaitVerdict(mirror: HostedMirror, watch: RehearsalWatch): Promis
       parseJson(await readFile(STATUS_FILE, "utf8").catch(() => "")),
     ).data;
     const reason = watch.whyEnd() ?? whyCopyEnds();
-    if (reason !== null) return status?.state === "done" ? status : skipped(reason);
+    if (reason !== null) {
+      watch.keeps(skipped(reason));
+      return status ?? skipped(reason);
+    }
     if (status !== undefined && !watch.keeps(status)) return status;
     if (status === undefined && performance.now() > endMs)
       return skipped("the copy does not respond");

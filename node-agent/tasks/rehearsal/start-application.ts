@@ -1,4 +1,5 @@
 /** Inside the copy: starts the application as a failover would, with the module's scripts and checkers. */
+
 import { mkdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CheckConfig } from "#model/module/config.ts";
@@ -6,6 +7,7 @@ import { durationText } from "#model/shared/quantity-text.ts";
 import { Service } from "../../modules/lifecycle/service.ts";
 import { machineParts } from "../../modules/lifecycle/service-parts.ts";
 import { openContainment } from "../../modules/processes/open-containment.ts";
+import { isPattern, readUnits } from "../../modules/processes/unit-facts.ts";
 import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
 import { journalctl, systemctl } from "../../platform/systemd/tools.ts";
 import type { RehearsalPlan, Verdict } from "./rehearsal-plan.ts";
@@ -79,25 +81,45 @@ export async function startApplication(service: Service): Promise<Verdict> {
   error ??= await waitUntil(() => service.state === "ALONE" && application.status.kind === "up");
   const upAtMs = performance.now();
   error ??= await waitUntil(() => performance.now() > upAtMs + STEADY_MS);
-  error ??= await failedUnit(service.config.errd?.procs.filter(({ isService }) => isService) ?? []);
-  if (error !== null)
-    return { state: "failed", text: error, details: await lastLines(service.units) };
-  return { state: "done", text: `started in ${((upAtMs - startedAtMs) / 1000).toFixed(1)} s` };
-}
-
-/** The units' own checker polls less often than a rehearsal lasts. */
-async function failedUnit(procs: readonly { readonly name: string }[]): Promise<string | null> {
-  for (const { name } of procs) {
-    const { stdout } = await systemctl.run(["is-failed", "--", name]);
-    if (stdout.trim() === "failed") return `${name} failed just after its start`;
-  }
-  return null;
-}
-
-async function lastLines(units: readonly string[]): Promise<string[]> {
-  if (units.length === 0) return [];
+  // The units' own checker polls less often than a rehearsal lasts.
+  const watched = service.config.errd?.procs.filter(({ isService }) => isService) ?? [];
+  const auxiliary = service.config.user?.vars
+    .find(({ name }) => name === "AUXILIARY_SERVICES")
+    ?.value.split(",");
+  const [crashed] = await failedUnits(
+    watched.map(({ name }) => name).filter((name) => !auxiliary?.includes(name)),
+  );
+  error ??= crashed === undefined ? null : `${crashed} failed just after its start`;
+  if (error === null)
+    return { state: "done", text: `started in ${((upAtMs - startedAtMs) / 1000).toFixed(1)} s` };
   await journalctl.run(["--sync"]);
-  const args = ["--quiet", "--output=cat", `--lines=${LOG_LINES}`];
-  const { stdout } = await journalctl.run([...args, ...units.map((unit) => `--unit=${unit}`)]);
+  const failed = await failedUnits(service.units);
+  const [last] = await lastLines(
+    1,
+    failed.map((unit) => `_SYSTEMD_UNIT=${unit}`),
+  );
+  const details = await lastLines(
+    LOG_LINES,
+    (failed.length > 0 ? failed : service.units).map((unit) => `--unit=${unit}`),
+  );
+  const text = last === undefined || error.includes(last) ? error : `${error}: ${last}`;
+  return { state: "failed", text, details };
+}
+
+async function failedUnits(units: readonly string[]): Promise<string[]> {
+  const states = await readUnits(units.filter((unit) => !isPattern(unit)));
+  return states
+    .filter(({ ActiveState, SubState }) => ActiveState === "failed" || SubState === "auto-restart")
+    .map(({ Id }) => Id);
+}
+
+async function lastLines(count: number, matches: readonly string[]): Promise<string[]> {
+  if (matches.length === 0) return [];
+  const { stdout } = await journalctl.run([
+    "--quiet",
+    "--output=cat",
+    `--lines=${count}`,
+    ...matches,
+  ]);
   return stdout.split("\n").filter((line) => line.trim() !== "");
 }

@@ -6,7 +6,6 @@ import { lstat, readdir } from "node:fs/promises";
 import { ManifestScope } from "#model/contract/protect/standby.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { Discovery } from "#model/standby/manifest.ts";
-import { needByName } from "../../modules/processes/node-units.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import { imageIds } from "../inspection/container-images.ts";
@@ -49,8 +48,7 @@ async function discover({ units, replicated }: ManifestScope): Promise<Discovery
     listUnits("enabled"),
     listUnits("active"),
   ]);
-  const isOther = (unit: string): boolean =>
-    needByName(unit) === null && !inspection.units.some((own) => own.unit === unit);
+  const isOther = (unit: string): boolean => !inspection.units.some((own) => own.unit === unit);
   return {
     ...{ needs, jobTerms, servesLoginUsers, users: keysOf("uid"), groups: keysOf("gid") },
     images: [...ids].map(([name, id]) => ({ name, id })),

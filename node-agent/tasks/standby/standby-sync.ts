@@ -13,7 +13,7 @@ import type { Entry, Manifest } from "#model/standby/manifest.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { imageIds } from "../inspection/container-images.ts";
 import { lackingPackages, packageStamp } from "../inspection/debian-packages.ts";
-import type { OnProgress } from "../node-runs.ts";
+import type { OnProgress, RunResult } from "../node-runs.ts";
 import { type DigestCache, EntryReader } from "./entry-reader.ts";
 import { feed, installAccounts, installPasswords } from "./install-accounts.ts";
 import { installEntry, removeEntry } from "./install-entries.ts";
@@ -33,6 +33,9 @@ export type SyncNode = {
 
 const packagesOf = (differences: readonly Difference[]): LocalState["packages"] =>
   differences.flatMap((one) => (one.kind === "package" ? one.package : []));
+
+const countText = ({ length }: readonly string[]): string =>
+  `${length} ${length === 1 ? "difference" : "differences"}`;
 
 export class StandbySync {
   readonly peer: PeerReader;
@@ -81,24 +84,37 @@ export class StandbySync {
     return differences;
   }
 
-  async download(manifest: Manifest): Promise<string> {
-    const packages = await downloadPackages(
-      packagesOf(await this.compare(manifest)),
-      this.#packagePorts(manifest),
+  async describe(manifest: Manifest): Promise<RunResult> {
+    const all = await this.compare(manifest);
+    const optional = all.filter(isOptional).map(({ text }) => `${text} (optional)`);
+    const details = [...differenceTexts(all.filter((one) => !isOptional(one))), ...optional];
+    return {
+      state: "done",
+      text: `${countText(details)} from ${this.peer.peering.peerId}`,
+      details,
+    };
+  }
+
+  async download(manifest: Manifest): Promise<RunResult> {
+    const lacking = packagesOf(await this.compare(manifest));
+    const names = (await downloadPackages(lacking, this.#packagePorts(manifest))).map(
+      ({ name }) => name,
     );
-    return packages.length === 0
-      ? "No package is missing"
-      : `Downloaded ${listText(packages.map(({ name }) => name))}`;
+    return {
+      state: "done",
+      text: names.length === 0 ? "No package is missing" : `Downloaded ${listText(names)}`,
+    };
   }
 
   /** Accounts come before packages, which would otherwise create them with other ids. */
-  async apply(
-    manifest: Manifest,
-    onProgress: OnProgress,
-  ): Promise<{ text: string; details: string[] }> {
+  async apply(manifest: Manifest, onProgress: OnProgress): Promise<RunResult> {
     const replaced = this.#newReplaced();
     const first = await this.compare(manifest);
-    if (first.length === 0) return { text: "Nothing had to change", details: [] };
+    await this.#node.records.update(this.#moduleId, {
+      trees: manifest.trees,
+      jobTerms: manifest.jobTerms,
+    });
+    if (first.length === 0) return { state: "done", text: "Nothing had to change" };
     const [ports, unitsBefore] = [this.#packagePorts(manifest), await listUnits("all")];
     onProgress("Downloading packages.");
     const packages = await downloadPackages(packagesOf(first), ports);
@@ -121,13 +137,13 @@ export class StandbySync {
       first.filter(({ text }) => !left.some((one) => one.text === text)),
     );
     const notes = [
-      `Resolved ${details.length} ${details.length === 1 ? "difference" : "differences"}`,
+      `Resolved ${countText(details)}`,
       ...(replaced.isUsed ? [`The previous files are in ${replaced.folder}`] : []),
       ...(left.length > 0
         ? [`Optional and not available: ${listText(packagesOf(left).map(({ name }) => name))}`]
         : []),
     ];
-    return { text: notes.join(". "), details };
+    return { state: "done", text: notes.join(". "), details };
   }
 
   #newReplaced(): ReplacedFiles {

@@ -1,11 +1,15 @@
 /** Offers the manifests of this node's applications to their other nodes, and follows those of its peers. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { ManifestScope, OfferOrder, SyncOrder } from "#model/contract/protect/standby.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { settingOf } from "#model/module/variables.ts";
+import { hasCode } from "#model/problems/problem.ts";
+import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
-import { differenceTexts, isOptional } from "#model/standby/compare-manifest.ts";
 import type { Manifest } from "#model/standby/manifest.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { PeerUnavailable } from "../../cluster/peer/peer-calls.ts";
@@ -35,6 +39,8 @@ type Host = {
   readonly configuredModules: readonly string[];
   readonly peerings: readonly Peering[];
   readonly isStopping: boolean;
+  readonly problems: { readonly all: readonly NodeProblem[] };
+  reapply(): void;
   /** Opens a link to a node that shares no mirror with this one. */
   borrowPeer(peerId: string, forMs: number): void;
   log(moduleId: string, event: ModuleEvent): void;
@@ -61,7 +67,9 @@ export class StandbyTask implements NodeTask {
   readonly #streams = new OpenStreams();
   #changing: Promise<unknown> = Promise.resolve();
   #releaseDueMs = 0;
-  #isConfigured = false;
+  #configured: NodeConfiguration["modules"] | null = null;
+  /** The modules that this node has tried to build by itself, or is asking about. */
+  readonly #built = new Set<string>();
 
   constructor(stateDirectory: string, runs: NodeRuns, host: () => Host) {
     const replicated = (): string[] =>
@@ -73,8 +81,8 @@ export class StandbyTask implements NodeTask {
     this.#host = host;
   }
 
-  configure(): void {
-    this.#isConfigured = true;
+  configure({ modules }: NodeConfiguration): void {
+    this.#configured = modules;
   }
 
   start(): void {
@@ -110,10 +118,31 @@ export class StandbyTask implements NodeTask {
         .check((work) => this.#exclusively(work))
         .then(() => areEqual(before, watch.problem) || host.reportSoon());
     }
-    if (!this.#isConfigured || performance.now() < this.#releaseDueMs) return;
+    if (this.#configured === null || performance.now() < this.#releaseDueMs) return;
     this.#releaseDueMs = performance.now() + RELEASE_MS;
     // It is repeated until it succeeds.
     this.#releaseJobs().catch(() => undefined);
+    for (const { moduleId = "" } of host.problems.all.filter(hasCode("installFailed")))
+      void this.#buildReplacement(moduleId);
+  }
+
+  /** A new machine gets the application once by itself, if the serving node offers its manifest. */
+  async #buildReplacement(moduleId: string): Promise<void> {
+    const host = this.#host();
+    const { nodes = [] } = this.#configured?.find(({ id }) => id === moduleId) ?? {};
+    const peering = host.peerings.find(({ peerId }) => nodes.includes(peerId));
+    const isKnown =
+      host.modules.has(moduleId) || this.#node.records.read(moduleId).trees !== undefined;
+    if (peering === undefined || isKnown || this.#built.has(moduleId)) return;
+    this.#built.add(moduleId);
+    try {
+      const peer = new PeerReader(peering, moduleId);
+      await this.#apply(moduleId, peer, await peer.manifest(true), () => undefined);
+    } catch (error) {
+      const text = `cannot install the application: ${describeError(error)}; run mirrorfarm module sync ${moduleId}`;
+      if (error instanceof PeerUnavailable) this.#built.delete(moduleId);
+      else host.log(moduleId, { kind: "decided", severity: "E", text });
+    }
   }
 
   async #releaseJobs(): Promise<void> {
@@ -169,42 +198,38 @@ export class StandbyTask implements NodeTask {
     if (hosted !== undefined && isServing(hosted.observed.service.view.state))
       return { state: "skipped", text: `this node serves ${moduleId}` };
     onProgress(`Reading the manifest of ${peerId}.`);
-    const { peer, manifest } = await this.#connect(moduleId, peerId, action !== "apply");
+    const { peer, manifest } = await this.#connect(moduleId, peerId);
+    if (action === "apply") return await this.#apply(moduleId, peer, manifest, onProgress);
     const sync = new StandbySync(moduleId, peer, this.#node);
-    return await this.#exclusively(async () => {
-      if (action === "download") return { state: "done", text: await sync.download(manifest) };
-      if (action === "compare") {
-        const all = await sync.compare(manifest);
-        const details = [
-          ...differenceTexts(all.filter((one) => !isOptional(one))),
-          ...all.filter(isOptional).map(({ text }) => `${text} (optional)`),
-        ];
-        return {
-          state: "done",
-          text: `${details.length} ${details.length === 1 ? "difference" : "differences"} from ${peerId}`,
-          details,
-        };
-      }
-      const applied = await sync.apply(manifest, onProgress);
-      await this.#node.records.update(moduleId, {
-        trees: manifest.trees,
-        jobTerms: manifest.jobTerms,
-      });
-      const watch = this.#watches.get(moduleId);
+    return await this.#exclusively(() =>
+      action === "download" ? sync.download(manifest) : sync.describe(manifest),
+    );
+  }
+
+  #apply(
+    moduleId: string,
+    peer: PeerReader,
+    manifest: Manifest,
+    onProgress: OnProgress,
+  ): Promise<RunResult> {
+    return this.#exclusively(async () => {
+      const result = await new StandbySync(moduleId, peer, this.#node).apply(manifest, onProgress);
+      const [host, watch] = [this.#host(), this.#watches.get(moduleId)];
       if (watch !== undefined) watch.problem = null;
-      this.#host().log(moduleId, {
+      host.log(moduleId, {
         kind: "decided",
         severity: "S",
-        text: `synced with ${peerId}: ${applied.text}`,
+        text: `synced with ${peer.peering.peerId}: ${result.text}`,
       });
-      return { state: "done", ...applied };
+      // The module may have been refused for what was missing.
+      if (!host.modules.has(moduleId)) host.reapply();
+      return result;
     });
   }
 
   async #connect(
     moduleId: string,
     peerId: string,
-    isFresh: boolean,
   ): Promise<{ peer: PeerReader; manifest: Manifest }> {
     this.#host().borrowPeer(peerId, OFFER_MS);
     let cause = "there is no link";
@@ -217,7 +242,7 @@ export class StandbyTask implements NodeTask {
       if (peering === undefined) continue;
       const peer = new PeerReader(peering, moduleId);
       try {
-        return { peer, manifest: await peer.manifest(isFresh) };
+        return { peer, manifest: await peer.manifest(true) };
       } catch (error) {
         if (!(error instanceof PeerUnavailable)) throw error;
         cause = error.message;

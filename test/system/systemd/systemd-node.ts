@@ -151,13 +151,15 @@ export class SystemdNode extends VirtualMachine {
     return readIfThere(`/proc/${this.initPid}/mounts`).includes(` ${mountPoint} ext4 `);
   }
 
-  /** Whether a process of this name exists outside frozen control groups. */
+  /** Whether a process of this name exists outside frozen control groups and rehearsals. */
   isRunning(processName: string): boolean {
     return globSync("**/cgroup.freeze", { cwd: this.cgroup }).some(
       (file) =>
+        !file.includes("mirrorfarm-rehearsal") &&
         this.processIds(dirname(file)).some(
           (id) => readIfThere(`/proc/${id}/comm`).trim() === processName,
-        ) && readIfThere(join(this.cgroup, file)).trim() === "0",
+        ) &&
+        readIfThere(join(this.cgroup, file)).trim() === "0",
     );
   }
 

@@ -6,14 +6,16 @@
  * `ADDRESS` of the server, the number of the latest `RECORD`, and the current value of the `SETTING`.
  */
 export type Application = {
-  /** Debian packages for both nodes. Their services start on both, as they do on Debian. */
+  /** The nodes boot from a minimal Debian instead of the host's root, which may have the packages. */
+  readonly isMinimal?: boolean;
+  /** Debian packages. Their services start, as they do on Debian. */
   readonly packages: readonly string[];
   /** For both nodes, before the packages: adds what a host made from a container image lacks. */
   readonly prepare?: string;
   readonly clientPackages?: readonly string[];
   /** Each node gets a data disk here. */
   readonly mountPoint?: string;
-  /** For both nodes: installs software that is not packaged, such as a unit file or an image. */
+  /** Installs software that is not packaged, such as a unit file or an image. */
   readonly install?: string;
   /**
    * For node1: configures and starts the application. The client's credentials go into `~/client`,
@@ -27,6 +29,8 @@ export type Application = {
   readonly processes: readonly RegExp[];
   /** Units of the node itself, which must keep running on both nodes. */
   readonly nodeUnits?: readonly string[];
+  /** A path of another user, which the plan must not list. */
+  readonly notReplicated?: string;
   /** For the client: stores `RECORD`, and succeeds only if the application acknowledges it. */
   readonly write: string;
   /** For the client: prints the numbers of all records. */
@@ -41,6 +45,12 @@ export type Application = {
   readonly keeps: "acknowledged" | "written back";
   /** For the serving node, if the application holds records in memory: returns once `RECORD` is in a file. */
   readonly save?: string;
+  /** A new release: `install` runs on the serving node after the packages, and `verify` on the client. */
+  readonly release?: {
+    readonly packages: readonly string[];
+    readonly install: string;
+    readonly verify: string;
+  };
 };
 
 /** Shell: writes a file. The shell expands variables in the lines. */

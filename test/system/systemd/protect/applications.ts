@@ -1,5 +1,6 @@
 import type { Application } from "./application.ts";
 import { compose } from "./applications/compose.ts";
+import { lamp } from "./applications/lamp.ts";
 import { mail } from "./applications/mail.ts";
 import { mosquitto } from "./applications/mosquitto.ts";
 import { openldap } from "./applications/openldap.ts";
@@ -8,6 +9,7 @@ import { prometheus } from "./applications/prometheus.ts";
 import { rabbitmq } from "./applications/rabbitmq.ts";
 import { samba } from "./applications/samba.ts";
 import { sftp } from "./applications/sftp.ts";
+import { vendorStack } from "./applications/vendor-stack.ts";
 
 export const APPLICATIONS: Readonly<Record<string, Application>> = {
   rabbitmq,
@@ -19,4 +21,6 @@ export const APPLICATIONS: Readonly<Record<string, Application>> = {
   openvpn,
   prometheus,
   compose,
+  lamp,
+  "vendor-stack": vendorStack,
 };

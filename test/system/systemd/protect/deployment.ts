@@ -1,5 +1,6 @@
 import { expect } from "vitest";
 import { type Finished, must } from "../../../lab/command.ts";
+import { installOnPrimary, serveRepository } from "../../../site/apt-repository.ts";
 import { installPackages } from "../../../site/packages.ts";
 import type { Site, SiteOptions } from "../../../site/site.ts";
 import type { Application } from "./application.ts";
@@ -9,7 +10,8 @@ const PATIENCE = { timeout: 120_000, interval: 1_000 };
 /** A container image's policy forbids packages to start their services. */
 const ALLOW_SERVICES = "rm -f /usr/sbin/policy-rc.d";
 /** Takes the next free ids, so that the packages' accounts get other ids than on node1. */
-const SHIFT_IDS = "adduser --quiet --system --group monitoring; useradd operator2";
+const SHIFT_IDS =
+  "useradd --system --uid $(($(cut -d: -f3 /etc/passwd | sort -n | awk '$1 < 200' | tail -1) + 1)) monitoring; useradd operator2";
 /** A plain `sync` would also flush the other machines, which share the kernel. */
 const WRITE_BACK = "findmnt -rno TARGET -t fuse.mirrorfarm,ext4 | xargs sync -f";
 
@@ -36,6 +38,7 @@ export class Deployment {
   readonly #expected: string[] = [];
   #record = 0;
   #changes = 0;
+  #isReleased = false;
   /** The address that the client uses. */
   address = "10.77.0.11";
 
@@ -44,17 +47,17 @@ export class Deployment {
     this.#application = application;
   }
 
-  /** Installs the software on all nodes and the client, and sets the application up on node1. */
-  async setUp(): Promise<void> {
+  /** Installs the software and the client, and sets the application up on node1. */
+  async setUp(on: "node1" | "all nodes" = "all nodes"): Promise<void> {
     const site = this.#site;
     const { packages, clientPackages, install = "", setUp, setUpClient = "" } = this.#application;
     await site.onNodes(`${ALLOW_SERVICES}; [ $(hostname) = node1 ] || { ${SHIFT_IDS}; }`);
     await site.onNodes(this.#application.prepare ?? "");
     await Promise.all([
-      installPackages(site, packages),
+      (on === "node1" ? installOnPrimary : installPackages)(site, packages),
       clientPackages && installPackages(site, clientPackages, ["client"]),
     ]);
-    await site.onNodes(`cd\n${install}`);
+    await (on === "node1" ? site.on(on, `cd\n${install}`) : site.onNodes(`cd\n${install}`));
     await site.on("node1", this.#script(`mkdir -p client\n${setUp}`));
     const home = (machine: string): string => site.machine(machine).path("/srv/home");
     for (const { name } of site.nodes.slice(1))
@@ -80,6 +83,20 @@ export class Deployment {
     await this.#waitForSetting();
   }
 
+  /** Installs the row's new release on the serving node only. */
+  async release(node: string): Promise<void> {
+    const { packages = [], install = "" } = this.#application.release ?? {};
+    await serveRepository(this.#site, packages);
+    await this.#site.on(
+      node,
+      this.#script(
+        `apt-get -q update; apt-get install -yqq --no-install-recommends ${packages.join(" ")}\n${install}`,
+      ),
+    );
+    this.#isReleased = true;
+    await this.verify();
+  }
+
   /** Does now what the application's and the kernel's timers would do within minutes. */
   async writeBack(node: string): Promise<void> {
     await this.#site.on(node, this.#script(`${this.#application.save ?? ""}\n${WRITE_BACK}`));
@@ -95,6 +112,10 @@ export class Deployment {
   /** Waits for the service, which must have the latest setting and every expected record. */
   async verify(): Promise<void> {
     await this.#waitForSetting();
+    if (this.#isReleased) {
+      const { verify = "" } = this.#application.release ?? {};
+      await expect.poll(() => this.#request(verify), PATIENCE).toMatchObject({ code: 0 });
+    }
     // A mail server, for example, acknowledges a record before it can be read.
     await expect.poll(() => this.read(), PATIENCE).toEqual(expect.arrayContaining(this.#expected));
     const previous = await this.#request(this.#application.verify, this.#changes - 1);

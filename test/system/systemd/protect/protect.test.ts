@@ -1,5 +1,6 @@
-/** `mirrorfarm protect` takes over Debian's applications, given only unit names and an address. */
+/** `mirrorfarm protect` takes over Debian's applications, given only unit names, an address and an empty node. */
 // @module-tag part
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { Preflight } from "#model/contract/diagnostics/preflight.ts";
@@ -8,6 +9,7 @@ import { waitFor } from "../../../lab/command.ts";
 import { LAB_VIP } from "../../../lab/lab.ts";
 import type { Site } from "../../../site/site.ts";
 import { eventually, useSite } from "../../../site/use-site.ts";
+import { debianRoot } from "../../platforms/debian-root.ts";
 import { APPLICATIONS } from "./applications.ts";
 import { Deployment, siteOptions } from "./deployment.ts";
 
@@ -62,12 +64,26 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
   if (application === undefined)
     throw new Error(`no application "${name}"; there are ${Object.keys(APPLICATIONS).join(", ")}`);
   const { units, processes, nodeUnits = [] } = application;
-  const site = useSite(siteOptions(application));
+  const root: Record<string, string> = {};
+  const site = useSite(
+    { ...siteOptions(application), ...(application.isMinimal && { root }) },
+    async (site) => {
+      if (application.isMinimal) root["node1"] = root["node2"] = await debianRoot(12, "minimal");
+      await site.up();
+    },
+  );
   const deployment = new Deployment(site, application);
 
   async function protect(): Promise<string> {
-    // Debian has started the packaged services on both nodes, so the command cannot know which has the data.
-    await site.cli(`protect ${units.join(" ")} --vip ${LAB_VIP} --node node1 --yes`);
+    const { code, stdout, stderr } = await site.tryCli(
+      `protect ${units.join(" ")} --vip ${LAB_VIP} --yes`,
+    );
+    if (process.env["MIRRORFARM_TRANSCRIPT"]) console.log(stdout, stderr);
+    expect([code, stdout + stderr]).toEqual([
+      0,
+      expect.stringMatching(/In a rehearsal on node2, \S+ started/),
+    ]);
+    if (application.notReplicated) expect(stdout).not.toContain(application.notReplicated);
     deployment.address = LAB_VIP;
     const { modules } = await site.snapshot();
     expect(modules).toMatchObject([{ health: "Protected" }]);
@@ -115,6 +131,11 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
     await deployment.writeBack("node2");
     await checkPair(module, "node1");
 
+    if (application.release) {
+      await deployment.release("node2");
+      await site.cli(`module sync ${module}`);
+      await site.waitForHealth(module, "Protected");
+    }
     await deployment.writeAndPowerOff("node2");
     await checkService("node1", module);
     await site.boot("node2");
@@ -131,10 +152,14 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
   test(
     "keeps its records and settings through a switchover, a power cut, the way back and removal",
     async () => {
-      await deployment.setUp();
+      await deployment.setUp("node1");
       await deployment.write();
       await deployment.write();
-      expect(await warningsDuring(site, scenario)).toEqual([]);
+      const isOfRelease = (text: string) =>
+        application.release && /differs from node2: .*(php|python3)-/.test(text);
+      expect((await warningsDuring(site, scenario)).filter((text) => !isOfRelease(text))).toEqual(
+        [],
+      );
     },
     TEST_MS_MAX,
   );

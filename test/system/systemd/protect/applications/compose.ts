@@ -14,13 +14,14 @@ export const compose: Application = {
   // Podman's overlay storage cannot live on the node's root, which is an overlay itself.
   mountPoint: "/var/lib/containers",
   // crun and the default ulimits need CAP_SYS_RESOURCE, and lab nodes have no pids controller.
-  install: `${writeFile(
-    "/etc/containers/containers.conf",
-    "[containers]",
-    'default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]',
-    "pids_limit = 0",
-  )}
-    cd $(mktemp -d); mkdir -p web/bin web/www/cgi-bin db/bin
+  prepare: `mkdir -p /etc/containers
+${writeFile(
+  "/etc/containers/containers.conf",
+  "[containers]",
+  'default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]',
+  "pids_limit = 0",
+)}`,
+  install: `cd $(mktemp -d); mkdir -p web/bin web/www/cgi-bin db/bin
     cp /bin/busybox web/bin; ln -s busybox web/bin/sh
     ${cgi("add", 'printf "RPUSH records $QUERY_STRING\\r\\nQUIT\\r\\n" | busybox nc db 6379')}
     ${cgi("list", 'printf "LRANGE records 0 -1\\r\\nQUIT\\r\\n" | busybox nc db 6379')}
