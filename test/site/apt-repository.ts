@@ -36,13 +36,17 @@ export async function serveRepository(site: Site, packages: readonly string[]): 
   );
 }
 
-/** Installs on node1, as an administrator would. No other node is told of the repository. */
-export async function installOnPrimary(site: Site, packages: readonly string[]): Promise<void> {
+/** No other node is told of the repository. */
+export async function offerToPrimary(site: Site, packages: readonly string[]): Promise<void> {
   await serveRepository(site, packages);
   await site.onNodes(WITHOUT_SOURCES);
   await site.on(
     "node1",
-    `echo 'deb [trusted=yes] http://10.77.0.10:8000 ./' >${SITE_SOURCE}
-    apt-get -q update; apt-get install -yqq --no-install-recommends ${packages.join(" ")}`,
+    `echo 'deb [trusted=yes] http://10.77.0.10:8000 ./' >${SITE_SOURCE}; apt-get -q update`,
   );
+}
+
+export async function installOnPrimary(site: Site, packages: readonly string[]): Promise<void> {
+  await offerToPrimary(site, packages);
+  await site.on("node1", `apt-get install -yqq --no-install-recommends ${packages.join(" ")}`);
 }

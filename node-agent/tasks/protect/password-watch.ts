@@ -57,6 +57,8 @@ export class PasswordWatch implements NodeTask {
       const { moduleId, config } = installed;
       const { peerId, passwords } = watched.peering;
       passwords.publish(own);
+      // The standby then follows the passwords, and reports those that it cannot.
+      if (settingOf(config, "STANDBY_SYNC")) continue;
       if (passwords.received === null || !isServing(module.service.view.state)) continue;
       const differing = differingUsers(served, own, passwords.received);
       const isAlert = watchSettingsOf(config).mode === "alert";

@@ -4,6 +4,7 @@ import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ROOT } from "../../../packaging/sources.ts";
+import { offerToPrimary } from "../../site/apt-repository.ts";
 import { postgresVersion, psql } from "../../site/databases.ts";
 import { Guide, joinLines } from "../../site/guide.ts";
 import { SqlClient } from "../../site/sql-client.ts";
@@ -55,10 +56,11 @@ async function prepareMachines(): Promise<void> {
       await shell(machine, `mkdir -p '${path}'; mount -t tmpfs tmpfs '${path}'`);
   }
   await site.copyPackage("control", "/srv/home");
-  // PostgreSQL is already installed; its installation would have created and started this database.
+  // The nodes' root is the host's, which has PostgreSQL.
   await site.onNodes(
-    `chown postgres: /var/lib/postgresql; pg_createcluster --start ${postgresVersion()} main`,
+    `dpkg --purge --force-depends postgresql postgresql-${postgresVersion()}; chown postgres: /var/lib/postgresql`,
   );
+  await offerToPrimary(site, ["postgresql"]);
 }
 
 test("the guide's cluster keeps every commit through a power cut", async () => {
@@ -69,7 +71,7 @@ test("the guide's cluster keeps every commit through a power cut", async () => {
   expect(await shell("node2", "dpkg -s mirrorfarm")).toContain("install ok installed");
   await expectBlockedPortReported();
   await guide.follow("3. Install PostgreSQL");
-  await guide.follow("4. Protect it");
+  expect(await guide.follow("4. Protect it")).toContain("In a rehearsal on node2, db started");
   await shell("control", "mirrorfarm server backup farm.backup");
   // Flushes the guide's configuration files, as writeback would have. The database is on another disk.
   await shell("node1", "sync --file-system /srv");
