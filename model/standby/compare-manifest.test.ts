@@ -91,6 +91,16 @@ describe("without a command", () => {
   });
 });
 
+test.each([
+  [false, ["user ann has uid 5 instead of 1001"]],
+  [true, []],
+])("an account that owns no data may have another id: %s", (hasAnyId, expected) => {
+  const accounts = [local({ id: 5 })];
+  expect(differenceTexts(compare({ accounts: [user({ hasAnyId })] }, { accounts }))).toEqual(
+    expected,
+  );
+});
+
 test("an administrator of this node is no difference", () => {
   expect(
     compare(

@@ -79,10 +79,12 @@ function compareEntry(wanted: Entry, { entries, accounts }: LocalState): string 
   return isSame ? null : "has other permissions";
 }
 
-function compareAccount(account: ManifestAccount, local: readonly LocalAccount[]): Difference[] {
-  const { kind, name, id, user, password } = account;
+function compareAccount(wanted: ManifestAccount, local: readonly LocalAccount[]): Difference[] {
+  const { kind, name, user, password } = wanted;
   const alike = local.filter((other) => other.kind === kind);
   const found = alike.find((other) => other.name === name);
+  const id = wanted.hasAnyId === true ? (found?.id ?? wanted.id) : wanted.id;
+  const account = { ...wanted, id };
   if (found?.isAdministrator === true) return [];
   const subject = `${kind === "uid" ? "user" : "group"} ${name}`;
   const lacksGroup = (group: string): boolean =>

@@ -31,6 +31,8 @@ export const ManifestAccount = z.extend(
     password: z.optional(z.string().check(z.regex(/^[^:\n]*$/u))),
     /** A login user or its group, which follows without a command. */
     isLogin: z.boolean(),
+    /** The account only runs a process and owns no data, so it may keep another id. */
+    hasAnyId: z.optional(z.boolean()),
   },
 );
 export type ManifestAccount = z.infer<typeof ManifestAccount>;
@@ -50,6 +52,8 @@ export const Discovery = z.object({
   /** Names or ids. */
   users: z.array(Word),
   groups: z.array(Word),
+  /** The accounts that own replicated paths or their first entries. */
+  owners: z.object({ uid: z.array(Count), gid: z.array(Count) }),
   servesLoginUsers: z.boolean(),
   jobTerms: JobTerms,
   /** The node's enabled units. `starts`: it runs, and not as a part of the application. */

@@ -37,10 +37,11 @@ async function discover({ units, replicated }: ManifestScope): Promise<Discovery
   );
   const { accounts, images, servesLoginUsers } = inspection;
   const owners = images.length > 0 ? [] : await ownersOf(replicated);
+  const idsOf = (kind: "uid" | "gid"): number[] => [...new Set(owners.map((owner) => owner[kind]))];
   const keysOf = (kind: "uid" | "gid"): string[] => [
     ...new Set([
       ...accounts.filter((account) => account.kind === kind).map(({ key }) => key),
-      ...owners.map((owner) => String(owner[kind])),
+      ...idsOf(kind).map(String),
     ]),
   ];
   const [ids, enabled, running] = await Promise.all([
@@ -51,6 +52,7 @@ async function discover({ units, replicated }: ManifestScope): Promise<Discovery
   const isOther = (unit: string): boolean => !inspection.units.some((own) => own.unit === unit);
   return {
     ...{ needs, jobTerms, servesLoginUsers, users: keysOf("uid"), groups: keysOf("gid") },
+    owners: { uid: idsOf("uid"), gid: idsOf("gid") },
     images: [...ids].map(([name, id]) => ({ name, id })),
     enabledUnits: enabled.map((unit) => ({
       unit,

@@ -65,7 +65,9 @@ export class LocalAccounts {
   }
 
   /** An administrator who runs the application gets no password and no privileges on the other node. */
-  neededBy(discovery: Pick<Discovery, "users" | "groups" | "servesLoginUsers">): ManifestAccount[] {
+  neededBy(
+    discovery: Pick<Discovery, "users" | "groups" | "owners" | "servesLoginUsers">,
+  ): ManifestAccount[] {
     const { users, groups, passwords, logins } = this.#tables;
     const isAmong = (keys: readonly string[], { name, id }: User | Group): boolean =>
       keys.includes(name) || keys.includes(String(id));
@@ -97,7 +99,10 @@ export class LocalAccounts {
         password: isLogin(user) || /^[^!*]/u.test(password ?? "") ? password : undefined,
       };
     });
-    return [...neededGroups, ...neededUsers];
+    return [...neededGroups, ...neededUsers].map((account) => ({
+      ...account,
+      hasAnyId: !account.isLogin && !discovery.owners[account.kind].includes(account.id),
+    }));
   }
 
   #table(kind: "uid" | "gid"): readonly (User | Group)[] {
