@@ -112,7 +112,7 @@ export class StandbyTask implements NodeTask {
         host.log(moduleId, { kind: "decided", severity: "I", text });
       const watch = this.#watches.get(moduleId) ?? new StandbyWatch(mirror, this.#node, log);
       this.#watches.set(moduleId, watch);
-      if (performance.now() < watch.dueMs) continue;
+      if (!watch.isDue) continue;
       const before = watch.problem;
       void watch
         .check((work) => this.#exclusively(work))

@@ -23,12 +23,13 @@ export class StandbyWatch {
   readonly scope: ManifestScope;
   readonly jobs: ModuleJobs;
   problem: NodeProblem | null = null;
-  /** The time of the next check, by `performance.now`. */
-  dueMs = 0;
   readonly #node: SyncNode;
   readonly #sync: StandbySync;
   readonly #log: (text: string) => void;
   #errors = 0;
+  /** The time of the next check, by `performance.now`. */
+  #dueMs = 0;
+  #wasSecond = false;
 
   constructor(mirror: HostedMirror, node: SyncNode, log: (text: string) => void) {
     const { moduleId, config } = mirror.installed;
@@ -40,12 +41,19 @@ export class StandbyWatch {
     this.#sync = new StandbySync(moduleId, new PeerReader(mirror.watched.peering, moduleId), node);
   }
 
+  /** A node that has just become the standby is compared at once: it may have missed a release. */
+  get isDue(): boolean {
+    const isNewStandby = !this.#wasSecond && this.mirror.module.service.view.state === "SECOND";
+    return performance.now() >= this.#dueMs || (isNewStandby && Number.isFinite(this.#dueMs));
+  }
+
   /** `exclusively` keeps a change from overlapping with an operator's sync. Never rejects. */
   async check(exclusively: <T>(work: () => Promise<T>) => Promise<T>): Promise<void> {
     const { installed, module, watched } = this.mirror;
     const { moduleId } = installed;
     const { peerId } = watched.peering;
-    this.dueMs = Number.POSITIVE_INFINITY;
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    this.#wasSecond = module.service.view.state === "SECOND";
     let costMs = 0;
     try {
       if (isServing(module.service.view.state)) this.problem = null;
@@ -83,7 +91,7 @@ export class StandbyWatch {
         module.durable.epoch === 0
           ? 0
           : Math.max(CHECK_MS, Math.min(costMs / CHECK_SHARE, 8 * CHECK_MS));
-      this.dueMs = performance.now() + pauseMs;
+      this.#dueMs = performance.now() + pauseMs;
     }
   }
 }

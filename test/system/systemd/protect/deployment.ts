@@ -90,7 +90,7 @@ export class Deployment {
     await this.#site.on(
       node,
       this.#script(
-        `apt-get -q update; apt-get install -yqq --no-install-recommends ${packages.join(" ")}\n${install}`,
+        `apt-get -q update; apt-get install -yqq --no-install-recommends ${packages.join(" ")}\n${install}\n${WRITE_BACK}`,
       ),
     );
     this.#isReleased = true;
