@@ -15,7 +15,11 @@ const INSTALL_FILES = `rm -f /etc/apt/apt.conf.d/*packagekit
   rm -r /tmp/packages`;
 
 /** Returns the file names of the packages, and of the dependencies that the host lacks. */
-export async function download(site: Site, packages: readonly string[], options = ""): Promise<readonly string[]> {
+export async function download(
+  site: Site,
+  packages: readonly string[],
+  options = "",
+): Promise<readonly string[]> {
   const apt = (archives: string, option: string): Promise<string> => {
     mkdirSync(join(archives, "partial"), { recursive: true });
     const command = `${APT_INSTALL} ${packages.join(" ")} ${option} ${options} -oDebug::NoLocking=1 -oDir::Cache::Archives=${archives}`;

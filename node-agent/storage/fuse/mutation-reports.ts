@@ -4,7 +4,7 @@ import type { Touch } from "#model/replication/write-intents.ts";
 import { S_IFDIR } from "../../platform/linux/file.ts";
 import { joinPath } from "../tree/tree.ts";
 import type { Node } from "./inode-table.ts";
-import { type FoundPath, type PathFinder } from "./paths.ts";
+import type { FoundPath, PathFinder } from "./paths.ts";
 
 export class MutationReports {
   listener: MutationListener | null = null;

@@ -8,7 +8,7 @@ import { allocatedLength } from "../operation.ts";
 import { RENAME_EXCHANGE, RENAME_WHITEOUT } from "../rename-entry.ts";
 import { joinPath } from "../tree/tree.ts";
 import type { Node } from "./inode-table.ts";
-import { type FoundPath } from "./paths.ts";
+import type { FoundPath } from "./paths.ts";
 import { isWriteTime } from "./protocol/cached-requests.ts";
 import { FATTR, OPCODE } from "./protocol/opcodes.ts";
 import type { TreeContext } from "./tree-context.ts";

@@ -53,8 +53,8 @@ export async function runRehearsal(mirror: HostedMirror, watch: RehearsalWatch):
   if (!snapshot.ok) return skipped(snapshot.error);
   const verdict = await startCopy(mirror, snapshot.value, limits.value)
     .then(() => awaitVerdict(mirror, watch))
-    .finally(stopCopy)
     .catch((error: Error) => skipped(error.message));
+  await stopCopy();
   const closed = await engine.closeSnapshot(snapshot.value.id);
   if (closed.ok || verdict.state !== "failed") return verdict;
   return skipped(`a backup, a resync or a full disk has ended its snapshot (${closed.error})`);

@@ -70,11 +70,11 @@ export async function installAccounts(
       await systemdUnits.stop(paused);
     },
   });
-  await ports
-    .settle()
-    .then(() => alignAccounts(ports, changes))
-    .finally(() => ports.settle())
-    .finally(() => systemdUnits.start(paused));
+  await using cleanUp = new AsyncDisposableStack();
+  cleanUp.defer(() => systemdUnits.start(paused));
+  cleanUp.defer(() => ports.settle());
+  await ports.settle();
+  await alignAccounts(ports, changes);
 }
 
 export async function installPasswords(

@@ -63,7 +63,7 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
   const application = APPLICATIONS[name];
   if (application === undefined)
     throw new Error(`no application "${name}"; there are ${Object.keys(APPLICATIONS).join(", ")}`);
-  const { units, processes, nodeUnits = [] } = application;
+  const { units, processes, nodeUnits = [], notReplicated, release } = application;
   const root: Record<string, string> = {};
   const site = useSite(
     { ...siteOptions(application), ...(application.isMinimal && { root }) },
@@ -83,7 +83,7 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
       0,
       expect.stringMatching(/In a rehearsal on node2, \S+ started/),
     ]);
-    if (application.notReplicated) expect(stdout).not.toContain(application.notReplicated);
+    if (notReplicated) expect(stdout).not.toContain(notReplicated);
     deployment.address = LAB_VIP;
     const { modules } = await site.snapshot();
     expect(modules).toMatchObject([{ health: "Protected" }]);
@@ -131,7 +131,7 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
     await deployment.writeBack("node2");
     await checkPair(module, "node1");
 
-    if (application.release) {
+    if (release) {
       await deployment.release("node2");
       await site.cli(`module sync ${module}`);
       await site.waitForHealth(module, "Protected");
@@ -156,7 +156,7 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
       await deployment.write();
       await deployment.write();
       const isOfRelease = (text: string) =>
-        application.release && /differs from node2: .*(php|python3)-/.test(text);
+        release && /differs from node2: .*(php|python3)-/.test(text);
       expect((await warningsDuring(site, scenario)).filter((text) => !isOfRelease(text))).toEqual(
         [],
       );
