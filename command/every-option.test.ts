@@ -379,6 +379,7 @@ const CASES: readonly Case[] = [
   ],
   ["protect shop --verbose --dry-run", 0, /^ +- /m],
   ["rehearse shop", 1, "/modules/shop/rehearsal", "/nodes/node2/runs/run_1", "did not start"],
+  ["rehearse shop --at 2026-01-01T00:00:00Z", 1, '{"at":{"atMs":1767225600000'],
   ["module sync shop --node node3 --dry-run", 1, '{"node":"node3","dryRun":true}'],
   ["protect shop", 2, "add --yes"],
   ["protect shop --add var", 2, 'invalid --add "var"'],

@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import type { LocalRehearsal } from "#model/contract/protect/standby.ts";
 import { standbyApi } from "#model/contract/routes/standby.ts";
+import { typedTime } from "../backup/repository-access.ts";
 import { LocalAgent } from "../local/local-agent.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
@@ -16,17 +17,20 @@ export async function rehearse(
   session: Session,
   m: string,
   command: readonly string[],
+  options: { readonly at?: string },
 ): Promise<void> {
+  const time = typedTime(session, options.at);
+  const at = time && { atMs: time.atMs, untilMs: time.untilMs };
   if (command.length === 0 && !session.local)
     return showRun(
       session,
-      await followRun(session, await session.api().call(standbyApi.rehearse, { m })),
+      await followRun(session, await session.api().call(standbyApi.rehearse, { m, body: { at } })),
     );
   // Ctrl-C belongs to the command, so it must not abort these requests.
   const agent = new LocalAgent(session.stateDirectory, new AbortController().signal);
   const runId = randomUUID();
   const ask = (keepsCopy = command.length > 0): Promise<LocalRehearsal> =>
-    agent.rehearse(m, { runId, keepsCopy });
+    agent.rehearse(m, { runId, keepsCopy, at });
   const first = await ask().catch((cause: unknown) => {
     if (!(cause instanceof CliError) || command.length === 0) throw cause;
     throw new CliError(

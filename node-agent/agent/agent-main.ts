@@ -269,6 +269,8 @@ function standbyTasks(
   const standby = new StandbyTask(resolve(settings.stateDirectory), runs, host);
   const rehearsals = new Rehearsals({
     ...{ nodeId: identity.nodeId, runs, host },
+    stateDirectory: resolve(settings.stateDirectory),
+    repositoryOf: (moduleId) => backups.repositoryOf(moduleId),
     isSnapshotInUse: (moduleId) => backups.isUsingSnapshot(moduleId),
     programsOf: (moduleId) => standby.programsOf(moduleId),
   });

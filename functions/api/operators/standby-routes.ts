@@ -1,3 +1,4 @@
+import { LATEST } from "#model/backup/typed-time.ts";
 import { standbyApi } from "#model/contract/routes/standby.ts";
 import { readView } from "../../operations/jobs/engine/job-deps.ts";
 import { readRun, startRehearsal, startSync } from "../../operations/standby/standby-runs.ts";
@@ -5,21 +6,25 @@ import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { type Route, route } from "../http/route.ts";
 
+const timeText = (atMs: number): string =>
+  atMs === LATEST ? "latest" : new Date(atMs).toISOString();
+
 export const standbyRoutes = (deps: ApiDeps): readonly Route[] => [
   route(standbyApi.rehearse, {
     role: "operator",
     summary:
       "Starts the application in a disposable copy of the secondary, while the primary serves.",
-    change: { command: ({ params: { c, m } }) => line(c, "rehearse", m) },
-    async handle({ params: { c, m }, signal }) {
+    change: {
+      command: ({ params: { c, m }, body: { at } }) =>
+        line(c, "rehearse", m, ...(at === undefined ? [] : ["--at", timeText(at.atMs)])),
+    },
+    async handle({ params: { c, m }, body, signal }) {
       const found = await findModule(deps, c, m);
       if (!found.ok) return found;
-      return await startRehearsal({
-        ...deps,
-        ...found.value,
-        signal,
-        view: await readView(deps, c, m),
-      });
+      return await startRehearsal(
+        { ...deps, ...found.value, signal, view: await readView(deps, c, m) },
+        body,
+      );
     },
   }),
   route(standbyApi.sync, {

@@ -3,7 +3,12 @@ import * as z from "zod/mini";
 import type { NodeRequest } from "#model/contract/agent/node-queries.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { NodeRun, type StartedRun, type SyncRequest } from "#model/contract/protect/standby.ts";
+import {
+  NodeRun,
+  type RehearsalRequest,
+  type StartedRun,
+  type SyncRequest,
+} from "#model/contract/protect/standby.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { scopeOf } from "#model/standby/manifest-scope.ts";
@@ -55,7 +60,10 @@ function pairOf({
   return err(failure("refused", `no node serves ${module.id}`, "see mirrorfarm status"));
 }
 
-export async function startRehearsal(target: Target): Outcome<StartedRun> {
+export async function startRehearsal(
+  target: Target,
+  { at }: RehearsalRequest,
+): Outcome<StartedRun> {
   const pair = pairOf(target);
   if (!pair.ok) return pair;
   const runId = target.cp.random.id("run");
@@ -63,6 +71,7 @@ export async function startRehearsal(target: Target): Outcome<StartedRun> {
     kind: "rehearse",
     runId,
     moduleId: target.module.id,
+    at,
   });
 }
 

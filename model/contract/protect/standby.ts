@@ -18,7 +18,13 @@ export const RunQuestion = z.object({ kind: z.literal("run"), runId: Id });
 export const StartedRun = z.extend(NodeRun, { nodeId: NodeName });
 export type StartedRun = z.infer<typeof StartedRun>;
 
-export const RehearsalOrder = z.object({
+export const RehearsalRequest = z.object({
+  /** Starts the application on the backup of this time, instead of the present data. */
+  at: z.optional(z.object({ atMs: UnixMs, untilMs: UnixMs })),
+});
+export type RehearsalRequest = z.infer<typeof RehearsalRequest>;
+
+export const RehearsalOrder = z.extend(RehearsalRequest, {
   kind: z.literal("rehearse"),
   runId: Id,
   moduleId: ModuleName,
@@ -26,7 +32,10 @@ export const RehearsalOrder = z.object({
 export type RehearsalOrder = z.infer<typeof RehearsalOrder>;
 
 /** On the node itself. The copy stays after the start, for as long as the request is repeated. */
-export const LocalRehearsalRequest = z.object({ runId: Id, keepsCopy: z.boolean() });
+export const LocalRehearsalRequest = z.extend(RehearsalRequest, {
+  runId: Id,
+  keepsCopy: z.boolean(),
+});
 export type LocalRehearsalRequest = z.infer<typeof LocalRehearsalRequest>;
 
 /** `enter`: the prefix that runs a command in the copy. Absent while there is none. */

@@ -1,9 +1,10 @@
-import { NodeRun, StartedRun, SyncRequest } from "../protect/standby.ts";
+import { NodeRun, RehearsalRequest, StartedRun, SyncRequest } from "../protect/standby.ts";
 import { declareRoute } from "./route.ts";
 
 /** Both start work on a node. Poll `run` for its result. */
 export const standbyApi = {
   rehearse: declareRoute("POST", "/v1/clusters/:c/modules/:m/rehearsal", {
+    body: RehearsalRequest,
     response: StartedRun,
     status: 202,
   }),

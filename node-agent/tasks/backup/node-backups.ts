@@ -136,6 +136,12 @@ export class NodeBackups implements NodeTask {
     return isQueued || this.#restores.get(moduleId)?.isWatching === true;
   }
 
+  /** The module's own repository. Null if backups are not enabled. */
+  repositoryOf(moduleId: string): BackupRepository | null {
+    const settings = this.#settingsOf(moduleId);
+    return settings === undefined ? null : this.#openToRead(moduleId, settings.repository);
+  }
+
   /** An order is ignored while the list of runs is full, and the job sends it again. */
   #accept(order: BackupOrder): void {
     const { runId, moduleId, action } = order;
@@ -351,10 +357,7 @@ export class NodeBackups implements NodeTask {
         nodeId: this.#node.nodeId,
         folder: join(this.#stateDirectory, "modules", moduleId),
         run: runInChild,
-        repository: () => {
-          const settings = this.#settingsOf(moduleId);
-          return settings === undefined ? null : this.#openToRead(moduleId, settings.repository);
-        },
+        repository: () => this.repositoryOf(moduleId),
         enqueue: (task) => void this.#enqueue(`${moduleId}/${QUEUES.fetch}`, task),
       });
     this.#restores.set(moduleId, restores);

@@ -2,7 +2,6 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathNotes } from "#model/backup/match-paths.ts";
-import { withCorrectedDates } from "#model/backup/timeline.ts";
 import type { ReadAnswer } from "#model/contract/jobs/backup-lists.ts";
 import {
   ARCHIVE_PIECE_BYTES,
@@ -14,6 +13,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { RepositoryLost } from "./restic-error.ts";
+import { backupsUntil } from "./restore-source.ts";
 
 /** How long a query waits for its read. It is short, because queries run one at a time. */
 const WAIT_MS = 2_500;
@@ -65,18 +65,13 @@ export class RepositoryReads {
     try {
       if (archive !== undefined)
         return await repository.archive(await repository.find(archive.backupId));
-      const { backups: all, logs, otherModules, warning } = await repository.list();
+      const catalogue = await repository.list();
+      const { backups: all, otherModules, warning } = catalogue;
       if (all.length === 0 && otherModules.length > 0)
         throw new Error(
           `the repository has backups of ${otherModules.join(", ")}, but none of ${moduleId}`,
         );
-      const backups = withCorrectedDates(all, isServerClockConfirmed)
-        .map((backup) => ({
-          ...backup,
-          isBase: backup.log === undefined ? undefined : true,
-          window: logs.windowOf(backup.log),
-        }))
-        .filter(({ atMs, window }) => Math.min(atMs, window?.fromMs ?? atMs) <= (untilMs ?? atMs));
+      const backups = backupsUntil(catalogue, untilMs, isServerClockConfirmed);
       const saved = all.find(({ id }) => id === notesOf)?.paths.map(({ path }) => path);
       return {
         isOrdered: true,

@@ -1,6 +1,9 @@
 /** The source of a restore: a base backup, and optionally further changes on top of it. */
 
-import type { RestoreSpec } from "#model/contract/jobs/backups.ts";
+import { baseFor } from "#model/backup/restore-point.ts";
+import { withCorrectedDates } from "#model/backup/timeline.ts";
+import { LATEST, type TypedTime } from "#model/backup/typed-time.ts";
+import type { Backup, RestoreSpec } from "#model/contract/jobs/backups.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import type { FurtherChanges } from "../../storage/restore/origin.ts";
 import { archivedChanges } from "./archived-changes.ts";
@@ -22,4 +25,34 @@ export async function findSource(
   const backup = await repository.find(backupId, catalogue);
   if (atMs === undefined) return { backup };
   return { backup, changes: await archivedChanges(repository, backup, atMs, catalogue.logs) };
+}
+
+/** Newest first, each with the times that the archive adds to it. */
+export const backupsUntil = (
+  { backups, logs }: Awaited<ReturnType<BackupRepository["list"]>>,
+  untilMs: number | undefined,
+  isServerClockConfirmed: boolean,
+): (StoredBackup & Pick<Backup, "isBase" | "window">)[] =>
+  withCorrectedDates(backups, isServerClockConfirmed)
+    .map((backup) => ({
+      ...backup,
+      isBase: backup.log === undefined ? undefined : true,
+      window: logs.windowOf(backup.log),
+    }))
+    .filter(({ atMs, window }) => Math.min(atMs, window?.fromMs ?? atMs) <= (untilMs ?? atMs));
+
+/** The last restorable state up to that time. */
+export async function sourceAt(
+  repository: BackupRepository,
+  time: Omit<TypedTime, "isAge">,
+): Promise<RestoreSource> {
+  const backups = backupsUntil(await repository.list(), time.untilMs, false);
+  const [newest] = backups;
+  if (newest === undefined) {
+    const limit = time.untilMs === LATEST ? "" : ` up to ${utcText(time.atMs)}`;
+    throw new Error(`there is no backup${limit}: see mirrorfarm backup ls`);
+  }
+  const atMs = Math.min(time.atMs, newest.window?.toMs ?? time.atMs);
+  const base = baseFor(backups, atMs);
+  return await findSource(repository, base ? { backupId: base.id, atMs } : { backupId: newest.id });
 }

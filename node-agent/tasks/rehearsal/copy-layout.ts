@@ -25,7 +25,7 @@ const latin1 = (path: string): string => Buffer.from(path).toString("latin1");
 
 /** Network mounts, other modules' data, and the agent's state and keys are empty directories. */
 export function layoutOf(
-  { trees, directories }: RehearsalPlan,
+  { trees, restored, directories }: RehearsalPlan,
   mounts: readonly Mount[],
 ): CopyLayout {
   const state = realpathSync(directories.state);
@@ -52,6 +52,7 @@ export function layoutOf(
     for (const local of notReplicated.filter((one) => !isPattern(one)))
       grafts.set(join(path, local), join(path, local));
   }
+  for (const [path, place] of restored) grafts.set(resolveDirectory(path, mounts), place);
   return {
     grafts: new Map([...grafts].map(([path, shown]) => [latin1(path), shown && latin1(shown)])),
     mountPoints: [...mountPoints].sort(),

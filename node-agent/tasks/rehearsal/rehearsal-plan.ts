@@ -22,6 +22,8 @@ export type RehearsalPlan = {
     readonly snapshot: string;
     readonly notReplicated: readonly string[];
   }[];
+  /** The directories and single files that come from a backup instead, each with its place. */
+  readonly restored: ReadonlyMap<string, string>;
   /** The node's own services, which a failover would find running. */
   readonly neighbours: readonly string[];
   readonly diskBytesMax: number;

@@ -3,7 +3,11 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
-import type { LocalRehearsal, LocalRehearsalRequest } from "#model/contract/protect/standby.ts";
+import type {
+  LocalRehearsal,
+  LocalRehearsalRequest,
+  RehearsalRequest,
+} from "#model/contract/protect/standby.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { areEqual } from "#model/shared/equal.ts";
@@ -14,9 +18,11 @@ import { redact } from "../../platform/redaction.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
+import type { BackupRepository } from "../backup/backup-repository.ts";
 import type { NodeRuns, OnProgress, RunResult } from "../node-runs.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
 import type { CopyStatus, Verdict } from "./rehearsal-plan.ts";
+import { RehearsedBackup, type RestoredBackup } from "./rehearsed-backup.ts";
 import { runRehearsal, skipped } from "./run-rehearsal.ts";
 import { isInSync, StartEvidence } from "./start-evidence.ts";
 
@@ -35,10 +41,12 @@ type Host = {
 
 type Options = {
   readonly nodeId: string;
+  readonly stateDirectory: string;
   readonly runs: NodeRuns;
   host(): Host;
   /** A module has one snapshot at a time, and a backup or a restore has the first claim. */
   isSnapshotInUse(moduleId: string): boolean;
+  repositoryOf(moduleId: string): BackupRepository | null;
   /** The files outside packages that the application runs. */
   programsOf(moduleId: string): readonly string[];
 };
@@ -46,25 +54,34 @@ type Options = {
 /** A local command's claim on the copy. */
 type Visit = { readonly runId: string; untilMs: number; status?: CopyStatus | undefined };
 
+type Attempt = RehearsalRequest & {
+  readonly moduleId: string;
+  readonly onProgress: OnProgress;
+  readonly visit?: Visit;
+};
+
 const modeOf = ({ installed }: HostedMirror): string => settingOf(installed.config, "REHEARSAL");
 
 export class Rehearsals implements NodeTask {
   readonly capabilities = ["rehearsal"] as const;
   readonly orders: Handlers<NodeOrder> = {
-    rehearse: ({ runId, moduleId }) =>
-      this.#options.runs.run(runId, (onProgress) => this.#rehearse(moduleId, onProgress)),
+    rehearse: ({ runId, moduleId, at }) =>
+      this.#options.runs.run(runId, (onProgress) => this.#rehearse({ moduleId, onProgress, at })),
   };
   readonly #options: Options;
   readonly #evidence = new WeakMap<HostedMirror, StartEvidence>();
   readonly #polling = new Set<HostedMirror>();
   readonly #visits = new Map<string, Visit>();
+  readonly #backup: RehearsedBackup;
   #isBusy = false;
 
   constructor(options: Options) {
     this.#options = options;
+    this.#backup = new RehearsedBackup(options.stateDirectory, options.nodeId);
   }
 
   start(): void {
+    void this.#backup.remove();
     setInterval(() => {
       for (const module of this.#options.host().modules.values())
         if (module instanceof HostedMirror) void this.#poll(module);
@@ -84,11 +101,13 @@ export class Rehearsals implements NodeTask {
   }
 
   /** For `mirrorfarm rehearse` on this node, which repeats its request until it has ended. */
-  visit(moduleId: string, { runId, keepsCopy }: LocalRehearsalRequest): LocalRehearsal {
+  visit(moduleId: string, { runId, keepsCopy, at }: LocalRehearsalRequest): LocalRehearsal {
     const run = this.#options.runs.run(runId, (onProgress) => {
       const visit: Visit = { runId, untilMs: 0 };
       this.#visits.set(runId, visit);
-      return this.#rehearse(moduleId, onProgress, visit).finally(() => this.#visits.delete(runId));
+      return this.#rehearse({ moduleId, onProgress, at, visit }).finally(() =>
+        this.#visits.delete(runId),
+      );
     });
     const visit = this.#visits.get(runId);
     if (visit === undefined) return run;
@@ -131,15 +150,16 @@ export class Rehearsals implements NodeTask {
     return isInSync(mirror) ? null : `${this.#options.nodeId} is not a secondary in sync`;
   }
 
-  async #rehearse(moduleId: string, onProgress: OnProgress, visit?: Visit): Promise<RunResult> {
-    const verdict = await this.#attempt(moduleId, onProgress, visit);
+  async #rehearse(attempt: Attempt): Promise<RunResult> {
+    const { moduleId } = attempt;
+    const verdict = await this.#attempt(attempt);
     const text = this.#describe(moduleId, verdict);
     const severity = verdict.state === "failed" ? "E" : "I";
     this.#options.host().log(moduleId, { kind: "decided", severity, text });
     return { state: verdict.state, text, details: verdict.details };
   }
 
-  async #attempt(moduleId: string, onProgress: OnProgress, visit?: Visit): Promise<Verdict> {
+  async #attempt({ moduleId, onProgress, at, visit }: Attempt): Promise<Verdict> {
     const mirror = this.#options.host().modules.get(moduleId);
     if (!(mirror instanceof HostedMirror))
       return skipped(`${moduleId} is not a mirror of this node`);
@@ -158,25 +178,36 @@ export class Rehearsals implements NodeTask {
     if (refusal !== null) return skipped(refusal);
     this.#isBusy = true;
     try {
+      const backup =
+        at && (await this.#backup.restore(this.#options.repositoryOf(moduleId), at, onProgress));
       onProgress(`Starting the application in a copy of ${this.#options.nodeId}.`);
-      return await this.#run(this.#evidenceOf(mirror), visit);
+      return await (backup ? this.#run(mirror, visit, backup) : this.#prove(mirror, visit));
     } finally {
+      if (at) await this.#backup.remove();
       this.#isBusy = false;
     }
   }
 
-  async #run(evidence: StartEvidence, visit?: Visit): Promise<Verdict> {
-    const { mirror } = evidence;
-    await evidence.noteAttempt();
-    const proof = await evidence.draft(true);
-    const verdict = await runRehearsal(mirror, {
+  async #run(mirror: HostedMirror, visit?: Visit, backup?: RestoredBackup): Promise<Verdict> {
+    const withSource = <T extends Verdict>(verdict: T): T =>
+      backup ? { ...verdict, text: `${verdict.text}. Data: ${backup.name}` } : verdict;
+    const verdict = await runRehearsal(mirror, backup?.places ?? new Map(), {
       whyEnd: () => this.#whyNot(mirror),
       keeps(status) {
         if (visit === undefined) return false;
-        visit.status = status;
+        visit.status = withSource(status);
         return status.enter !== undefined && performance.now() < visit.untilMs;
       },
     }).catch((error: Error) => skipped(error.message));
+    return withSource(verdict);
+  }
+
+  /** Only a start on the present data is evidence for a failover. */
+  async #prove(mirror: HostedMirror, visit?: Visit): Promise<Verdict> {
+    const evidence = this.#evidenceOf(mirror);
+    await evidence.noteAttempt();
+    const proof = await evidence.draft(true);
+    const verdict = await this.#run(mirror, visit);
     if (verdict.state === "done") await evidence.accept(proof);
     if (verdict.state === "failed")
       await evidence.reject(this.#describe(mirror.installed.moduleId, verdict));

@@ -40,7 +40,11 @@ export const skipped = (text: string): Verdict => ({ state: "skipped", text });
 const availableMemory = (): number => readMemory()?.availableBytes ?? 0;
 const stopCopy = (): Promise<unknown> => systemctl.run(["stop", REHEARSAL_UNIT], CALL);
 
-export async function runRehearsal(mirror: HostedMirror, watch: RehearsalWatch): Promise<Verdict> {
+export async function runRehearsal(
+  mirror: HostedMirror,
+  restored: RehearsalPlan["restored"],
+  watch: RehearsalWatch,
+): Promise<Verdict> {
   if (readOrEmpty("/sys/fs/selinux/enforce") === "1")
     return skipped("SELinux is enforcing, and the copy's files would have no labels");
   const { bavail, bsize } = await statfs(mirror.watched.folder);
@@ -51,7 +55,7 @@ export async function runRehearsal(mirror: HostedMirror, watch: RehearsalWatch):
   await stopCopy();
   const snapshot = await engine.openSnapshot();
   if (!snapshot.ok) return skipped(snapshot.error);
-  const verdict = await startCopy(mirror, snapshot.value, limits.value)
+  const verdict = await startCopy(mirror, snapshot.value, restored, limits.value)
     .then(() => awaitVerdict(mirror, watch))
     .catch((error: Error) => skipped(error.message));
   await stopCopy();
@@ -63,6 +67,7 @@ export async function runRehearsal(mirror: HostedMirror, watch: RehearsalWatch):
 async function startCopy(
   mirror: HostedMirror,
   { directories }: MountedSnapshot,
+  restored: RehearsalPlan["restored"],
   limits: CopyLimits,
 ): Promise<void> {
   const plan: RehearsalPlan = {
@@ -73,6 +78,7 @@ async function startCopy(
       notReplicated,
       snapshot: directories[index]?.mountedAt ?? "",
     })),
+    restored,
     neighbours: await listeningServices(),
     diskBytesMax: limits.diskBytes,
   };

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { EXTRA, extraUnless } from "#model/testing/length.ts";
 import { installOnPrimary, serveRepository, WITHOUT_SOURCES } from "../../site/apt-repository.ts";
+import { appendOnlyTarget } from "../../site/backups.ts";
 import { Guide } from "../../site/guide.ts";
 import { followRemedy } from "../../site/remedy.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
@@ -87,6 +88,22 @@ test("a command in the copy sees today's data, and changes and reaches nothing",
   ]);
   expect(await leftovers()).toBe("");
   expect((await site.module("shop").view()).health).toBe("Protected");
+});
+
+test("a rehearsal of a backup has that time's data, and leaves no copy", EXTRA, async () => {
+  expect((await site.tryCli("rehearse shop --at latest")).stdout).toContain("has no backups");
+  await site.cli(`backup enable shop --to ${await appendOnlyTarget(site)}/shop --append-only`);
+  await site.cli("backup now shop");
+  await site.on("node1", "echo third >/var/lib/shop/order; sync /var/lib/shop/order");
+  expect(await new Guide(site, "rehearse").follow("Rehearse a backup")).toMatch(
+    /started in .*Data: Backup/,
+  );
+  const command = "curl -s 10.77.0.50:8080/order";
+  expect(await site.on("node2", `mirrorfarm rehearse shop --at 0s -- ${command}`)).toBe("second");
+  expect((await site.tryCli("rehearse shop --at 1d")).stdout).toContain("there is no backup up to");
+  expect(await get("order")).toBe("third");
+  await site.on("node2", "test ! -e /var/lib/mirrorfarm/rehearsal-backup");
+  await site.cli("backup disable shop --yes --confirm shop");
 });
 
 describe("a rehearsal fails if the standby has", () => {
