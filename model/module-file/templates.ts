@@ -22,6 +22,8 @@ const SCRIPTS = {
   mirror: { ...COMMON_SCRIPTS, start_prim: "start", stop_prim: "stop" },
   farm: { ...COMMON_SCRIPTS, start_both: "start", stop_both: "stop" },
 };
+/** The `mirror` template applies the hooks of these to the units of a stack. */
+const PARTS = ["postgresql", "mariadb", "redis", "nginx", "apache"];
 const WINDOWS_SCRIPTS = ["bin/confcheck.cmd", "bin/start_both.cmd", "bin/stop_both.cmd"];
 
 const file = (path: string, text: string): ModuleFile => ({
@@ -64,6 +66,9 @@ export class Templates {
       ...templateFile(CONFIGURATION_PATH),
       ...templateFile("bin/application.sh"),
       ...templateFile("bin/checker.sh"),
+      ...(name === "mirror" ? PARTS : []).flatMap((part) =>
+        copy(`bin/parts/${part}.sh`, `${part}/bin/application.sh`),
+      ),
       ...copy("bin/units.sh", "units.sh"),
       ...Object.entries(SCRIPTS[mode]).map(([script, action]) =>
         file(`bin/${script}`, `#!/bin/sh\nexec sh "$SAFEUSERBIN/units.sh" ${action} "$@"\n`),

@@ -35,6 +35,10 @@ const SOURCE_NEEDS_NAT = warning(
   "if the application connects to the internet, give the subnet a NAT gateway",
 );
 
+/** The units for which the `mirror` template has the hooks of a ready template. */
+const DATABASE_UNIT = /^(?:postgresql(?:@.*|-\d+)?|mariadb)$/u;
+const OTHER_KNOWN_UNIT = /^(?:(?:redis|valkey)(?:-server)?|nginx|apache2|httpd)$/u;
+
 const withoutSuffix = (unit: string): string => unit.replace(/\.service$/u, "");
 
 /** `openvpn-server@office.service` becomes `openvpn-server-office`. */
@@ -157,7 +161,7 @@ export function planProtection(given: PlanInput): ProtectionPlan {
 }
 
 function genericValues(
-  { inspection, choice, surveys }: PlanInput,
+  { request, inspection, choice, surveys }: PlanInput,
   { ports, servicePorts }: PortPlan,
   hostname: string | null,
   isSourceVirtual: boolean,
@@ -167,6 +171,8 @@ function genericValues(
   // A boot starts enabled units side by side, and a slow one must not delay the others.
   const isParallel =
     services.length > 1 && services.every(({ unit }) => isEnabled(surveys.primary, unit));
+  const has = (pattern: RegExp): boolean =>
+    !request.generic && inspection.units.some(({ unit }) => pattern.test(withoutSuffix(unit)));
   const values = {
     services: services.map(({ unit }) => withoutSuffix(unit)).join(),
     auxiliary: services
@@ -174,6 +180,8 @@ function genericValues(
       .map(({ unit }) => withoutSuffix(unit))
       .join(),
     parallel_start: isParallel ? "on" : "",
+    known_parts: has(DATABASE_UNIT) || has(OTHER_KNOWN_UNIT) ? "on" : "",
+    start_timeout: has(DATABASE_UNIT) ? "30m" : "",
     directories: choice.paths.map(({ path }) => path).join(),
     ports: checked.join(),
     service_ports: servicePorts.join() === checked.join() ? "" : servicePorts.join(),

@@ -11,6 +11,8 @@
   <parameter name="check_command" type="text" default="" description="shell command that validates the application's configuration"/>
   <parameter name="start_timeout" type="duration" default="10m" description="time allowed for a start, including crash recovery"/>
   <parameter name="parallel_start" type="switch" default="off" description="start the units as a boot does: one waits for another only with After="/>
+  <parameter name="known_parts" type="switch" default="off" description="check PostgreSQL, MariaDB, Redis, nginx and Apache among the units as their own templates do"/>
+  <parameter name="recovery_target" type="duration" default="0" description="with known_parts: limit a database's crash recovery to about this long; 0: no limit; a new module gets 10s"/>
   <parameter name="probe_switchover" type="switch" default="off" description="switch over when the service is unreachable for 30 s; a new module gets on"/>
   <parameter name="hostname" type="name" default="" description="host name that the units see on every node; empty: the node's own"/>
   <parameter name="source_address" type="switch" default="off" description="send UDP replies and outgoing connections from the virtual IP"/>
@@ -36,6 +38,8 @@
       <var name="SERVICES" value="%services%"/>
       <var if="auxiliary" name="AUXILIARY_SERVICES" value="%auxiliary%"/>
       <var if="parallel_start" name="PARALLEL_START" value="on"/>
+      <var if="known_parts" name="KNOWN_PARTS" value="on"/>
+      <var if="known_parts" name="RECOVERY_TARGET" value="%recovery_target%"/>
       <var if="files" name="REPLICATED_FILES" value="%files%"/>
       <var name="SERVICE_PORTS" value="%service_ports%"/>
       <var name="PROBE_SWITCHOVER" value="%probe_switchover%"/>
@@ -53,6 +57,7 @@
       <proc each="services" name="%services%" service="yes" class="prim" action="restart"/>
     </errd>
     <check>
+      <command if="known_parts" ident="ready" when="prim" exec="units.sh" arg="ready" timeout="15s"/>
       <http if="url" ident="health" when="prim" url="%url%"/>
       <tcp each="ports" ident="port_%ports%" when="prim"><to addr="127.0.0.1" port="%ports%"/></tcp>
     </check>

@@ -33,7 +33,10 @@ export async function applicationUserIds(
 
 async function readTexts(folder: string): Promise<readonly string[]> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true });
-  const paths = entries.filter((one) => one.isFile()).map((one) => join(one.parentPath, one.name));
+  // The hooks of a stack's parts name accounts that most modules never use.
+  const paths = entries
+    .filter((one) => one.isFile() && one.parentPath !== join(folder, "bin/parts"))
+    .map((one) => join(one.parentPath, one.name));
   const texts: string[] = [];
   for (const path of paths.sort().slice(0, FILES_MAX)) {
     if ((await stat(path)).size <= FILE_BYTES_MAX) texts.push(await readFile(path, "latin1"));

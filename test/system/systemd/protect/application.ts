@@ -31,6 +31,8 @@ export type Application = {
   readonly nodeUnits?: readonly string[];
   /** A path of another user, which the plan must not list. */
   readonly notReplicated?: string;
+  /** For the serving node: succeeds only if a ready template's setting applies to a part of the stack. */
+  readonly isTuned?: string;
   /** For the client: stores `RECORD`, and succeeds only if the application acknowledges it. */
   readonly write: string;
   /** For the client: prints the numbers of all records. */

@@ -63,7 +63,7 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
   const application = APPLICATIONS[name];
   if (application === undefined)
     throw new Error(`no application "${name}"; there are ${Object.keys(APPLICATIONS).join(", ")}`);
-  const { units, processes, nodeUnits = [], notReplicated, release } = application;
+  const { units, processes, nodeUnits = [], notReplicated, isTuned, release } = application;
   const root: Record<string, string> = {};
   const site = useSite(
     { ...siteOptions(application), ...(application.isMinimal && { root }) },
@@ -95,6 +95,7 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
     await deployment.verify();
     await deployment.write();
     await deployment.change(node, module);
+    if (module && isTuned) await site.on(node, isTuned);
     await eventually(() => deployment.processesOn(node)).toEqual(processes);
   }
 

@@ -58,6 +58,7 @@ export const vendorStack: Application = {
   units: ["postgresql", "acme", "nginx"],
   processes: [/^nginx: master/, /bin\/postgres -D/, /current\/acme/],
   notReplicated: "/home/visitor",
+  isTuned: "runuser -u postgres -- psql -Atc 'SHOW max_wal_size' | grep -x 240MB",
   write: get("add/$RECORD"),
   read: get("records"),
   change: SET_TITLE,
