@@ -175,7 +175,13 @@ export const PROBLEMS = {
     "on the node with the right password: `getent shadow {users} | cut -d: -f1,2`; pass that output to `chpasswd -e` on the other node; or, if the application checks no system passwords: `mirrorfarm module path ignore {moduleId} /etc/shadow`",
   ),
   standbyDiffers: none("apply the differences: `mirrorfarm module sync {moduleId}`"),
-  standbyNotCompared: none(""),
+  standbyNotCompared: none(
+    "correct the cause, then run `mirrorfarm module sync {moduleId}`",
+    "failsDoctor",
+  ),
+  cronJobDiffers: none(
+    "correct that file, or leave it to each node with `mirrorfarm module path ignore {moduleId} PATH`",
+  ),
   rehearsalFailed: none(
     "correct the cause, which a sync may do, then run `mirrorfarm rehearse {moduleId}`; if the application cannot start without another server, set the module's REHEARSAL to never",
     "failsDoctor",

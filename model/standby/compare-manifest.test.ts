@@ -3,6 +3,7 @@ import {
   compareManifest,
   differenceProblem,
   differenceTexts,
+  isAddition,
   type LocalAccount,
   type LocalState,
   unattended,
@@ -62,14 +63,42 @@ test.each([
   [{ capability: "x" }, {}, ["/a has other permissions"]],
   [{ owner: "ann" }, {}, ["/a belongs to root instead of ann"]],
   [{ owner: "unknown" }, {}, []],
+  [{ owner: "unknown", mode: 0o4755 }, {}, []],
+  [{ group: "ann" }, {}, ["/a has the group root instead of ann"]],
   [{ type: "link" }, { type: "link", content: "2" }, ["/a leads to 2 instead of 1"]],
   [{ type: "link" }, {}, ["/a is not a link"]],
   [{ type: "directory" }, { type: "link" }, []],
   [{ type: "parent", owner: "ann" }, { type: "directory" }, []],
   [{ type: "empty" }, { content: "2" }, []],
 ] as const)("an entry %j against %j: %j", (wanted, found, expected) => {
-  const state = { entries: new Map([["/a", entry(found)]]), accounts: [local()] };
+  const state = {
+    entries: new Map([["/a", entry(found)]]),
+    accounts: [local(), local({ kind: "gid" })],
+  };
   expect(differenceTexts(compare({ entries: [entry(wanted)] }, state))).toEqual(expected);
+});
+
+test.each([
+  ["root", []],
+  ["ann", ["/a/b is not a directory"]],
+])(
+  "a link stands for a directory with entries only below a folder of root: %s",
+  (owner, expected) => {
+    const [folder, file] = [entry({ type: "directory", owner }), entry({ path: "/a/b/c" })];
+    const entries = [folder, entry({ path: "/a/b", type: "directory" }), file];
+    const found = [folder, entry({ path: "/a/b", type: "link" }), file];
+    const state = { entries: new Map(found.map((one) => [one.path, one])) };
+    expect(differenceTexts(compare({ entries }, state))).toEqual(expected);
+  },
+);
+
+test.each([
+  [[], true],
+  [[local({ name: "bob" })], false],
+  [[local()], false],
+])("a machine with the accounts %j is empty: %s", (accounts, expected) => {
+  const manifest = { accounts: [user({ password: "new" })], entries: [entry()] };
+  expect(compare(manifest, { accounts }).every(isAddition)).toBe(expected);
 });
 
 test("a missing directory stands for its content", () => {

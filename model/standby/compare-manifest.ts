@@ -2,6 +2,7 @@
 import type { NeededPackage } from "../contract/protect/standby.ts";
 import type { NodeProblem } from "../contract/status/problems.ts";
 import { newProblem } from "../problems/problem.ts";
+import { parentOf } from "../protect/classify-path.ts";
 import { listText } from "../protect/findings.ts";
 import type { Entry, Manifest, ManifestAccount } from "./manifest.ts";
 
@@ -34,7 +35,7 @@ export type Difference = { readonly text: string } & (
       readonly isNew: boolean;
       readonly holder: LocalAccount | undefined;
     }
-  | { readonly kind: "password"; readonly account: ManifestAccount }
+  | { readonly kind: "password"; readonly account: ManifestAccount; readonly isNew: boolean }
 );
 
 export function compareManifest(manifest: Manifest, local: LocalState): Difference[] {
@@ -45,8 +46,9 @@ export function compareManifest(manifest: Manifest, local: LocalState): Differen
       const state = installed === undefined ? "missing" : `${installed} instead of ${version}`;
       return { kind: "package", package: one, text: `package ${name} is ${state}` };
     }),
-    ...manifest.entries.flatMap((entry): Difference[] => {
-      const state = compareEntry(entry, local);
+    ...manifest.entries.flatMap((entry, index): Difference[] => {
+      const hasEntries = manifest.entries[index + 1]?.path.startsWith(`${entry.path}/`) === true;
+      const state = compareEntry(entry, hasEntries, local);
       return state === null ? [] : [{ kind: "entry", entry, text: `${entry.path} ${state}` }];
     }),
     ...local.obsolete.map(
@@ -61,21 +63,43 @@ export function compareManifest(manifest: Manifest, local: LocalState): Differen
   ];
 }
 
-function compareEntry(wanted: Entry, { entries, accounts }: LocalState): string | null {
-  const found = entries.get(wanted.path);
+const SET_IDS = 0o6000;
+const OTHERS_WRITE = 0o022;
+
+function compareEntry(wanted: Entry, hasEntries: boolean, local: LocalState): string | null {
+  const found = local.entries.get(wanted.path);
   if (found === undefined) return "is missing";
-  const { type, content, mode, capability } = wanted;
-  // The node may keep a directory or a log on another disk.
-  if (type === "parent" || type === "empty" || (type === "directory" && found.type === "link"))
-    return null;
+  const { type, content } = wanted;
+  if (found.type === "link" && (type === "parent" || type === "directory")) {
+    // The node may keep a directory on another disk. But an account that can replace the link on the
+    // other node could have root write its files to the link's target.
+    const { owner = "root", mode = 0 } = local.entries.get(parentOf(wanted.path)) ?? {};
+    return !hasEntries || (owner === "root" && (mode & OTHERS_WRITE) === 0)
+      ? null
+      : "is not a directory";
+  }
+  if (type === "parent" || type === "empty") return null;
   if (found.type !== type) return `is not a ${type}`;
   if (type === "link")
     return found.content === content ? null : `leads to ${found.content} instead of ${content}`;
-  if (found.content !== content) return "differs";
-  const isKnown = accounts.some(({ kind, name }) => kind === "uid" && name === wanted.owner);
-  if (isKnown && found.owner !== wanted.owner)
+  return found.content === content ? compareAttributes(wanted, found, local.accounts) : "differs";
+}
+
+function compareAttributes(
+  wanted: Entry,
+  found: Entry,
+  accounts: readonly LocalAccount[],
+): string | null {
+  const hasOwner = accounts.some(({ kind, name }) => kind === "uid" && name === wanted.owner);
+  const hasGroup = accounts.some(({ kind, name }) => kind === "gid" && name === wanted.group);
+  if (hasOwner && found.owner !== wanted.owner)
     return `belongs to ${found.owner} instead of ${wanted.owner}`;
-  const isSame = type === "directory" || (found.mode === mode && found.capability === capability);
+  if (hasGroup && found.group !== wanted.group)
+    return `has the group ${found.group} instead of ${wanted.group}`;
+  // Root stands in for a missing account, without the set-id bits.
+  const changed = (found.mode ^ wanted.mode) & (hasOwner && hasGroup ? ~0 : ~SET_IDS);
+  const isSame =
+    wanted.type === "directory" || (changed === 0 && found.capability === wanted.capability);
   return isSame ? null : "has other permissions";
 }
 
@@ -102,7 +126,12 @@ function compareAccount(wanted: ManifestAccount, local: readonly LocalAccount[])
     differences.push({ kind: "account", account, isNew: found === undefined, holder, text });
   }
   if (password !== undefined && password !== found?.password)
-    differences.push({ kind: "password", account, text: `the password of ${name} differs` });
+    differences.push({
+      kind: "password",
+      account,
+      isNew: found === undefined,
+      text: `the password of ${name} differs`,
+    });
   return differences;
 }
 
@@ -117,6 +146,13 @@ export function unattended(differences: readonly Difference[]): Difference[] {
       one.account.isLogin &&
       ![one.account.name, one.account.user?.group].some((name) => blocked.includes(name ?? "")),
   );
+}
+
+/** Resolving it changes nothing that the node already has. */
+export function isAddition(one: Difference): boolean {
+  if (one.kind === "account") return one.isNew && one.holder === undefined;
+  if (one.kind === "password") return one.isNew;
+  return one.text.endsWith(" is missing");
 }
 
 /** A sync supplies these, but nothing reports them. A rotation may have removed a log file. */

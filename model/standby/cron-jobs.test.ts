@@ -30,6 +30,12 @@ describe("a job belongs to the application", () => {
   });
 });
 
+test("a script with many paths on one line is read to its end", () => {
+  const script = `#!/bin/sh\ntar cf out ${"/a ".repeat(20_000)}"x"${"\n".repeat(50_000)}shopctl`;
+  const job = { line: 0, schedule: "@daily", user: "root", command: "/root/nightly" };
+  expect(cron.isApplicationJob(job, [script], TERMS)).toBe(true);
+});
+
 describe("the condition", () => {
   test.each([
     [
@@ -66,9 +72,20 @@ describe("the peer's copy", () => {
       crontab("A=1\n* * * * * shop one\n* * * * * shop two\n* * * * * root other\n"),
     );
     const own = shared(crontab("*  * * * * one\n", "shop"));
-    expect(cron.missingJobs(peer, own)).toMatchObject([
+    expect(cron.compareJobs(peer, own, []).missing).toMatchObject([
       { text: `A=1\n* * * * * shop ${IF} two\n` },
     ]);
-    expect(cron.missingJobs(peer, peer)).toEqual([]);
+    expect(cron.compareJobs(peer, peer, []).missing).toEqual([]);
+  });
+
+  test("does not bring back a job that both nodes had and one has edited, and the other reports it", () => {
+    const [old, edited] = [
+      shared(crontab("@daily shop old\n")),
+      shared(crontab("@daily shop new\n")),
+    ];
+    const { common } = cron.compareJobs(old, old, []);
+    expect(cron.compareJobs(old, edited, common)).toEqual({ missing: [], stalePaths: [], common });
+    expect(cron.compareJobs(edited, old, common)).toMatchObject({ stalePaths: ["/etc/cron.d/a"] });
+    expect(cron.compareJobs(edited, edited, common).common).not.toContain(common[0]);
   });
 });

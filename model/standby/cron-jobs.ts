@@ -23,6 +23,9 @@ export type CronJob = {
   readonly command: string;
 };
 
+/** A crontab with those of its jobs that belong to the application. */
+export type FoundJobs = { readonly crontab: Crontab; readonly jobs: readonly CronJob[] };
+
 /** The application's part of one crontab: a script, or lines as /etc/cron.d has them. */
 export const SharedJobs = z.object({ path: z.string(), text: z.string() });
 export type SharedJobs = z.infer<typeof SharedJobs>;
@@ -39,8 +42,7 @@ export const conditionOf = (moduleId: string): string =>
 const ANY_CONDITION = /\[ -e \/run\/mirrorfarm-\S+\.serving \] \|\| exit 0;/u;
 
 export function jobsOf({ text, user, isScript }: Crontab): CronJob[] {
-  if (isScript)
-    return SHELL_SCRIPT.test(text) ? [{ line: 0, schedule: "", user: "root", command: text }] : [];
+  if (isScript) return [{ line: 0, schedule: "", user: "root", command: text }];
   return text.split("\n").flatMap((content, line) => {
     const [, schedule, named, command] =
       (user === null ? SYSTEM_LINE : USER_LINE).exec(content) ?? [];
@@ -66,11 +68,15 @@ export function isApplicationJob(
 
 export const isUnclaimed = ({ command }: CronJob): boolean => !ANY_CONDITION.test(command);
 
+export const takesCondition = ({ isScript, text }: Crontab): boolean =>
+  !isScript || SHELL_SCRIPT.test(text);
+
 export function withConditions(
   crontab: Crontab,
   jobs: readonly CronJob[],
   moduleId: string,
 ): string {
+  if (!takesCondition(crontab)) return crontab.text;
   const condition = conditionOf(moduleId);
   const lines = crontab.text.split("\n");
   for (const { line, command } of jobs.filter(isUnclaimed)) {
@@ -99,18 +105,38 @@ export function sharedPart(crontab: Crontab, moduleId: string): SharedJobs | nul
   return { path, text: lines.join("") };
 }
 
-/** The peer's jobs that this node does not have itself. Each crontab stays apart, with its own variables. */
-export function missingJobs(peer: readonly SharedJobs[], own: readonly SharedJobs[]): SharedJobs[] {
-  const known = new Set(
-    own.flatMap(({ text }) => (SHELL_SCRIPT.test(text) ? text : text.split("\n"))),
-  );
-  return peer.flatMap(({ path, text }) => {
-    if (SHELL_SCRIPT.test(text)) return known.has(text) ? [] : { path, text };
-    const lines = text
-      .split("\n")
-      .filter((line) => line !== "" && (VARIABLE.test(line) || !known.has(line)));
-    return lines.every((line) => VARIABLE.test(line))
-      ? []
-      : { path, text: `${lines.join("\n")}\n` };
-  });
+/** A script, or a line without the variables. */
+const itemsOf = ({ text }: SharedJobs): string[] =>
+  SHELL_SCRIPT.test(text)
+    ? [text]
+    : text.split("\n").filter((line) => line !== "" && !VARIABLE.test(line));
+
+/**
+ * `before` are the jobs that both nodes have had in their own crontabs. One that only the peer still
+ * has was changed or removed here, so it is not copied back. One that only this node has is stale.
+ */
+export function compareJobs(
+  peer: readonly SharedJobs[],
+  own: readonly SharedJobs[],
+  before: readonly string[],
+): { missing: SharedJobs[]; stalePaths: string[]; common: string[] } {
+  const [theirs, ours] = [new Set(peer.flatMap(itemsOf)), new Set(own.flatMap(itemsOf))];
+  const common = new Set([
+    ...before.filter((item) => theirs.has(item) || ours.has(item)),
+    ...[...ours].filter((item) => theirs.has(item)),
+  ]);
+  const isStale = (item: string): boolean => common.has(item) && !theirs.has(item);
+  return {
+    missing: peer.flatMap((jobs) => without(jobs, common)),
+    stalePaths: own.filter((jobs) => itemsOf(jobs).some(isStale)).map(({ path }) => path),
+    common: [...common],
+  };
+}
+
+/** Each crontab stays apart, with its own variables. */
+function without(jobs: SharedJobs, known: ReadonlySet<string>): SharedJobs[] {
+  if (itemsOf(jobs).every((item) => known.has(item))) return [];
+  if (SHELL_SCRIPT.test(jobs.text)) return [jobs];
+  const lines = jobs.text.split("\n").filter((line) => line !== "" && !known.has(line));
+  return [{ path: jobs.path, text: `${lines.join("\n")}\n` }];
 }

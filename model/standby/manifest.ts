@@ -56,8 +56,8 @@ export const Discovery = z.object({
   owners: z.object({ uid: z.array(Count), gid: z.array(Count) }),
   servesLoginUsers: z.boolean(),
   jobTerms: JobTerms,
-  /** The node's enabled units. `starts`: it runs, and not as a part of the application. */
-  enabledUnits: z.array(z.object({ unit: z.string(), starts: z.boolean() })),
+  /** The node's enabled units. `isOwn`: it is a part of the application. */
+  enabledUnits: z.array(z.object({ unit: z.string(), isRunning: z.boolean(), isOwn: z.boolean() })),
 });
 export type Discovery = z.infer<typeof Discovery>;
 

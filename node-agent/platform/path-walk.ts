@@ -156,7 +156,11 @@ function* openEntry(
  * Node reads a symlink only by name. Null if that name may have stood for another link meanwhile,
  * which the ctime shows once its clock tick is over.
  */
-function* readUnchanged(parent: number, name: string, link: Stats): FileSteps<string | null> {
+export function* readUnchanged(
+  parent: number,
+  name: string,
+  link: Stats,
+): FileSteps<string | null> {
   const tickMs = TICK_MS + (link.ctimeMs % 1000 === 0 ? 1000 : 0);
   if (Math.abs(Date.now() - link.ctimeMs) < tickMs) yield* steps.sleep(tickMs);
   const target = yield* steps.readlink(through(parent, name));

@@ -6,7 +6,7 @@ import { type CronJob, type Crontab, isApplicationJob, jobsOf } from "#model/sta
 import type { JobTerms } from "#model/standby/manifest.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { readRegularFile } from "../../platform/safe-path.ts";
-import { isOnOwnDisk } from "./host-paths.ts";
+import { foreignMountOn } from "./host-paths.ts";
 
 export const SYSTEM_CRONTABS = "/etc/cron.d";
 export const SCRIPT_FOLDERS = ["hourly", "daily", "weekly", "monthly"].map(
@@ -14,6 +14,7 @@ export const SCRIPT_FOLDERS = ["hourly", "daily", "weekly", "monthly"].map(
 );
 /** Of Debian, and of Red Hat. */
 const USER_FOLDERS = ["/var/spool/cron/crontabs", "/var/spool/cron"];
+const CALLED_MAX = 8;
 const TEXT_BYTES_MAX = 256 * 1024;
 /** run-parts(8) skips backups, such as NAME.dpkg-old. */
 const ACTIVE_NAME = /\/[\w-]+$/u;
@@ -55,10 +56,11 @@ export async function applicationJobs(
   const mounts = readMounts();
   for (const job of jobsOf(crontab)) {
     const called = absolutePathsIn(job.command).filter(
-      (path) => !/^\/(?:usr\/(?!local\/)|s?bin\/|lib\/)/u.test(path) && isOnOwnDisk(path, mounts),
+      (path) => !/^\/(?:usr\/(?!local\/)|s?bin\/|lib\/)/u.test(path),
     );
     const scripts: string[] = [];
-    for (const path of called) scripts.push(await readText(path));
+    for (const path of called.slice(0, CALLED_MAX))
+      if ((await foreignMountOn(path, mounts)) === undefined) scripts.push(await readText(path));
     if (
       !isApplicationJob(
         job,

@@ -28,9 +28,10 @@ const LOCAL_LIBRARIES = "/usr/local/lib";
 
 const namesIn = (folder: string): Promise<string[]> => readdir(folder).catch(() => []);
 
-export async function findNeeds(
-  evidence: NeedEvidence,
-): Promise<{ needs: Needs; jobTerms: JobTerms }> {
+/** `jobUsers` run the application's cron jobs. */
+export type FoundNeeds = { needs: Needs; jobTerms: JobTerms; jobUsers: string[] };
+
+export async function findNeeds(evidence: NeedEvidence): Promise<FoundNeeds> {
   const { index, sightings, units, programs, libraries } = evidence;
   const found = new NeededPaths(index, sightings.mounts);
   const isPackaged = (path: string): boolean => index.ownersOf(path).length > 0;
@@ -55,13 +56,14 @@ export async function findNeeds(
       if (isNamed || places.some((place) => text.includes(`${place.path}/`))) found.addFile(path);
     }
   }
-  let jobCount = 0;
+  const users: string[] = [];
   for (const crontab of await readCrontabs()) {
-    for (const { command } of await applicationJobs(crontab, jobTerms, isPackaged)) {
-      jobCount += 1;
+    for (const { command, user } of await applicationJobs(crontab, jobTerms, isPackaged)) {
+      users.push(user);
       await found.addCalls(command);
     }
   }
+  const [jobCount, jobUsers] = [users.length, [...new Set(users)]];
   if (jobCount > 0) await found.addCode("/usr/sbin/cron");
   const paths = await found.list();
   const used = index.packages
@@ -70,5 +72,5 @@ export async function findNeeds(
     )
     .map(({ name, version }): InspectedPackage => ({ name, version, role: "library" }));
   const packages = choosePackages([...evidence.packages, ...used], await readPackageFacts(index));
-  return { needs: { packages: packages.slice(0, NEEDS_MAX), paths, jobCount }, jobTerms };
+  return { needs: { packages: packages.slice(0, NEEDS_MAX), paths, jobCount }, jobTerms, jobUsers };
 }

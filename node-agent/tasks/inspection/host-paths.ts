@@ -2,7 +2,7 @@
 import { readlink } from "node:fs/promises";
 import { posix } from "node:path";
 import { isInside } from "#model/module/directory.ts";
-import { classifyPath } from "#model/protect/classify-path.ts";
+import { classifyPath, isRemoteFileSystem } from "#model/protect/classify-path.ts";
 import { mountNamespaceOf, processLink, readLink } from "../../platform/proc/links.ts";
 import { type Mount, mountsOf } from "../../platform/proc/mounts.ts";
 
@@ -49,6 +49,27 @@ export const isOnOwnDisk = (path: string, mounts: readonly Mount[]): boolean =>
   classifyPath("/", mountOf(mounts, path)?.type).reason === undefined;
 
 const LINKS_MAX = 40;
+
+/** The type of the first FUSE or network mount that the path leads into, without touching it. */
+export async function foreignMountOn(
+  path: string,
+  mounts: readonly Mount[],
+): Promise<string | undefined> {
+  const names = path.split("/");
+  for (let [reached, links] = ["/", 0]; names.length > 0 && links < LINKS_MAX; ) {
+    const next = posix.join(reached, names.shift() ?? "");
+    const type = mountOf(mounts, next)?.type ?? "";
+    if (isRemoteFileSystem(type)) return type;
+    const content = await readlink(next).catch(() => null);
+    if (content === null) reached = next;
+    else {
+      links += 1;
+      names.unshift(...content.split("/"));
+      if (content.startsWith("/")) reached = "/";
+    }
+  }
+  return undefined;
+}
 
 /** The symbolic links through which a path leads, with their absolute targets. */
 export async function linksOn(path: string): Promise<{ link: string; target: string }[]> {

@@ -9,13 +9,11 @@ import {
   type Listener,
   SURVEY_ITEMS_MAX,
 } from "#model/contract/protect/inspection.ts";
-import type { Needs } from "#model/contract/protect/standby.ts";
 import { classifyPath } from "#model/protect/classify-path.ts";
 import { absolutePathsIn, mentions } from "#model/protect/named-paths.ts";
 import { isFixedId } from "#model/protect/plan-accounts.ts";
 import { selectPaths } from "#model/protect/select-paths.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import type { JobTerms } from "#model/standby/manifest.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import type { UnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { findInstallations } from "../diagnostics/find-installations.ts";
@@ -26,7 +24,7 @@ import {
 } from "./application-units.ts";
 import { ConfigurationScan } from "./configuration-scan.ts";
 import { imagesOf } from "./container-images.ts";
-import { findNeeds } from "./find-needs.ts";
+import { type FoundNeeds, findNeeds } from "./find-needs.ts";
 import { listSockets, parseListen } from "./listeners.ts";
 import { findUsers, loginUsers } from "./node-accounts.ts";
 import {
@@ -66,7 +64,7 @@ export async function inspectApplication(question: InspectionQuestion): Promise<
 export async function examineApplication(
   { units: listed, add }: Pick<InspectionQuestion, "units" | "add">,
   { mounts, observes }: { readonly mounts: readonly Mount[]; readonly observes: boolean },
-): Promise<{ inspection: Inspection; needs: Needs; jobTerms: JobTerms }> {
+): Promise<FoundNeeds & { inspection: Inspection }> {
   const [index, everyProcess, users] = await Promise.all([
     readPackages("files"),
     listNodeProcesses(),
@@ -186,7 +184,7 @@ export async function examineApplication(
     sibling: familyOf(index, [...application.packages, ...own]),
     library: libraries,
   });
-  const { needs, jobTerms } = await findNeeds({
+  const found = await findNeeds({
     ...{ index, sightings, programs, packages, units: names, libraries: [...running.libraries] },
     jobTerms: {
       users: serviceUsers
@@ -222,7 +220,7 @@ export async function examineApplication(
     installations,
     gaps: [...unobserved, ...gaps],
   };
-  return { inspection, needs, jobTerms };
+  return { inspection, ...found };
 }
 
 const isUnpackaged = (path: string, index: PackageIndex): boolean =>

@@ -1,9 +1,13 @@
 /** The node's users and groups, through NSS. */
+
 import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import type { LoginUser } from "#model/contract/protect/inspection.ts";
 import type { PasswordDigests } from "#model/protect/compare-passwords.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
+import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
+import { foreignMountOn } from "./host-paths.ts";
 import { linesOf, query } from "./tools.ts";
 
 export type User = {
@@ -85,14 +89,23 @@ export async function loginUsers(): Promise<LoginUser[]> {
   const privileged = (await localGroups()).filter(({ name }) =>
     ADMINISTRATOR_GROUPS.includes(name),
   );
-  return (await localUsers())
-    .filter(({ id }) => id >= first && id <= last)
-    .map(({ name, id, gid, home, shell }) => ({
-      name,
-      home,
-      isAdministrator:
-        privileged.some((group) => group.id === gid || group.members.includes(name)) ||
-        (INTERACTIVE_SHELL.test(shell) &&
-          [`${home}/.ssh/authorized_keys`, `/run/systemd/users/${id}`].some(existsSync)),
-    }));
+  const mounts = readMounts();
+  const users = (await localUsers()).filter(({ id }) => id >= first && id <= last);
+  const found: LoginUser[] = [];
+  for (const { name, id, gid, home, shell } of users) {
+    const isAdministrator =
+      privileged.some((group) => group.id === gid || group.members.includes(name)) ||
+      (INTERACTIVE_SHELL.test(shell) &&
+        (existsSync(`/run/systemd/users/${id}`) || (await mayHaveKeys(home, mounts))));
+    found.push({ name, home, isAdministrator });
+  }
+  return found;
+}
+
+/** A network mount may hang, so it is not asked. A replicated home belongs to the application. */
+async function mayHaveKeys(home: string, mounts: readonly Mount[]): Promise<boolean> {
+  const path = `${home}/.ssh/authorized_keys`;
+  const type = await foreignMountOn(path, mounts);
+  if (type !== undefined) return type !== MOUNT_TYPE;
+  return (await stat(path).catch(() => null)) !== null;
 }

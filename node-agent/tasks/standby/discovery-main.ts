@@ -31,7 +31,7 @@ async function discover({ units, replicated }: ManifestScope): Promise<Discovery
   const mounts = readMounts().map((mount) =>
     mount.type === MOUNT_TYPE ? { ...mount, type: "ext4" } : mount,
   );
-  const { inspection, needs, jobTerms } = await examineApplication(
+  const { inspection, needs, jobTerms, jobUsers } = await examineApplication(
     { units, add: replicated },
     { mounts, observes: false },
   );
@@ -49,14 +49,20 @@ async function discover({ units, replicated }: ManifestScope): Promise<Discovery
     listUnits("enabled"),
     listUnits("active"),
   ]);
-  const isOther = (unit: string): boolean => !inspection.units.some((own) => own.unit === unit);
   return {
-    ...{ needs, jobTerms, servesLoginUsers, users: keysOf("uid"), groups: keysOf("gid") },
+    ...{
+      needs,
+      jobTerms,
+      servesLoginUsers,
+      users: [...keysOf("uid"), ...jobUsers],
+      groups: keysOf("gid"),
+    },
     owners: { uid: idsOf("uid"), gid: idsOf("gid") },
     images: [...ids].map(([name, id]) => ({ name, id })),
     enabledUnits: enabled.map((unit) => ({
       unit,
-      starts: running.includes(unit) && isOther(unit),
+      isRunning: running.includes(unit),
+      isOwn: inspection.units.some((own) => own.unit === unit),
     })),
   };
 }

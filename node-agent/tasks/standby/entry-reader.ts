@@ -1,17 +1,19 @@
 /** Describes this node's files as the entries of a manifest. */
 import { createHash } from "node:crypto";
 import { constants, type Stats } from "node:fs";
-import { type FileHandle, lstat, readdir, readlink } from "node:fs/promises";
-import { dirname } from "node:path";
+import { type FileHandle, lstat, readdir } from "node:fs/promises";
+import { basename, dirname } from "node:path";
 import type { ManifestScope, NeededPath } from "#model/contract/protect/standby.ts";
 import { isInside } from "#model/module/directory.ts";
 import { isDisposable, prefixesOf } from "#model/protect/classify-path.ts";
 import type { Entry } from "#model/standby/manifest.ts";
+import { runSteps } from "../../platform/file-steps.ts";
 import { getxattr } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
+import { readUnchanged, through } from "../../platform/path-walk.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
-import { openSafely } from "../../platform/safe-path.ts";
+import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
 import { isOnOwnDisk } from "../inspection/host-paths.ts";
 import type { LocalAccounts } from "./local-accounts.ts";
 
@@ -52,13 +54,9 @@ export class EntryReader {
   async read(path: string, hasContent: boolean): Promise<Entry | null> {
     const stats = this.isReadable(path) ? await lstat(path).catch(() => null) : null;
     if (stats === null) return null;
-    const [owner, group] = [
-      this.#accounts.nameOf("uid", stats.uid),
-      this.#accounts.nameOf("gid", stats.gid),
-    ];
-    const entry = { path, owner, group, mode: stats.mode & PERMISSIONS, content: "" };
+    const entry = this.#attributes(path, stats);
     if (stats.isDirectory()) return { ...entry, type: "directory" };
-    if (stats.isSymbolicLink()) return { ...entry, type: "link", content: await readlink(path) };
+    if (stats.isSymbolicLink()) return await this.#link(path);
     if (!stats.isFile()) return null;
     return { ...entry, type: "file", ...(hasContent && (await this.#content(path, stats))) };
   }
@@ -100,6 +98,22 @@ export class EntryReader {
     // With the slash as the lowest character, a directory's entries follow it directly.
     const keyOf = ({ path }: Entry): string => path.replaceAll("/", "\0");
     return [...entries.values()].sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+  }
+
+  #attributes(path: string, { uid, gid, mode }: Stats): Omit<Entry, "type"> {
+    const [owner, group] = [this.#accounts.nameOf("uid", uid), this.#accounts.nameOf("gid", gid)];
+    return { path, owner, group, mode: mode & PERMISSIONS, content: "" };
+  }
+
+  /** Root trusts its own links, so the owner and the target must be those of the same link. */
+  async #link(path: string): Promise<Entry> {
+    await using parent = await openSafely(dirname(path), DIRECTORY);
+    const name = Buffer.from(basename(path)).toString("latin1");
+    const stats = await lstat(through(parent.fd, name));
+    const target = await runSteps(readUnchanged(parent.fd, name, stats));
+    if (target === null) throw new Error(`${path} has changed while it was read`);
+    const content = Buffer.from(target, "latin1").toString();
+    return { ...this.#attributes(path, stats), type: "link", content };
   }
 
   async #content(path: string, { ino, size, ctimeMs }: Stats): Promise<Content> {

@@ -43,7 +43,8 @@ export async function installEntry(entry: Entry, ports: EntryPorts): Promise<boo
   await using parent = await openSafely(dirname(path), DIRECTORY);
   const [held, temporary] = [heldIn(parent, path), heldIn(parent, TEMPORARY)];
   const existing = await lstat(held).catch(() => null);
-  if (existing !== null && (type === "parent" || type === "empty")) return false;
+  if (existing !== null && (type === "empty" || (type === "parent" && existing.isDirectory())))
+    return false;
   if (type === "parent" || type === "directory") {
     if (existing === null) await mkdir(held, 0o700);
     else if (!existing.isDirectory())

@@ -13,6 +13,8 @@ const StandbyRecord = z.object({
   jobTerms: z.optional(JobTerms),
   /** Some cron jobs may have the module's condition. */
   claimsJobs: z.optional(z.boolean()),
+  /** The cron jobs that both nodes have had in their own crontabs. */
+  commonJobs: z.optional(z.array(z.string())),
   /** The machine from which the copied cron jobs come. */
   peerMachine: z.optional(z.string()),
 });

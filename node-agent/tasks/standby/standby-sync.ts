@@ -22,13 +22,15 @@ import { LocalAccounts } from "./local-accounts.ts";
 import type { PeerReader } from "./peer-reader.ts";
 import { ReplacedFiles } from "./replaced-files.ts";
 import type { StandbyRecords } from "./standby-record.ts";
-import { alignNewUnits, listUnits } from "./unit-states.ts";
+import { alignNewUnits, holdNewUnits, listUnits } from "./unit-states.ts";
 
 export type SyncNode = {
   readonly stateDirectory: string;
   readonly records: StandbyRecords;
   /** The directories of all mirrors of this node. */
   replicated(): readonly string[];
+  isInstalled(moduleId: string): boolean;
+  isServing(moduleId: string): boolean;
 };
 
 const packagesOf = (differences: readonly Difference[]): LocalState["packages"] =>
@@ -119,6 +121,9 @@ export class StandbySync {
     onProgress("Downloading packages.");
     const packages = await downloadPackages(packagesOf(first), ports);
     await this.#installAccounts(first);
+    this.#requireStandby();
+    if (this.#node.isInstalled(this.#moduleId))
+      await holdNewUnits(manifest, unitsBefore, this.#moduleId);
     try {
       onProgress(`Installing ${packages.length} packages.`);
       await installPackages(packages, ports);
@@ -146,12 +151,19 @@ export class StandbySync {
     return { state: "done", text: notes.join(". "), details };
   }
 
+  /** A failover may come at any time. */
+  #requireStandby(): void {
+    if (this.#node.isServing(this.#moduleId))
+      throw new Error(`this node has begun to serve ${this.#moduleId}, so the sync has ended`);
+  }
+
   #newReplaced(): ReplacedFiles {
     return new ReplacedFiles(this.#node.stateDirectory, this.#moduleId);
   }
 
   #installAccounts(differences: readonly Difference[]): Promise<void> {
     const { stateDirectory, replicated } = this.#node;
+    this.#requireStandby();
     return installAccounts(differences, { stateDirectory, replicated: replicated() });
   }
 
@@ -169,6 +181,7 @@ export class StandbySync {
     const installed = new Set(records.read(this.#moduleId).installed);
     try {
       for (const one of differences) {
+        this.#requireStandby();
         if (one.kind === "image")
           await feed(["podman", "load"], this.peer.stream({ what: "image", name: one.name }));
         if (one.kind === "obsolete")

@@ -10,6 +10,7 @@ import { settingOf } from "#model/module/variables.ts";
 import { hasCode } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
+import { isAddition } from "#model/standby/compare-manifest.ts";
 import type { Manifest } from "#model/standby/manifest.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { PeerUnavailable } from "../../cluster/peer/peer-calls.ts";
@@ -76,7 +77,12 @@ export class StandbyTask implements NodeTask {
       [...host().modules.values()]
         .flatMap((one) => (one instanceof HostedMirror ? one.trees : []))
         .map(({ path }) => path);
-    this.#node = { stateDirectory, replicated, records: new StandbyRecords(stateDirectory) };
+    this.#node = {
+      ...{ stateDirectory, replicated, records: new StandbyRecords(stateDirectory) },
+      isInstalled: (moduleId) => host().modules.has(moduleId),
+      isServing: (moduleId) =>
+        isServing(host().modules.get(moduleId)?.observed.service.view.state ?? "STOP"),
+    };
     this.#runs = runs;
     this.#host = host;
   }
@@ -90,8 +96,8 @@ export class StandbyTask implements NodeTask {
   }
 
   moduleReport({ moduleId, problems = [] }: ModuleReport): Partial<ModuleReport> {
-    const problem = this.#watches.get(moduleId)?.problem;
-    return problem ? { problems: reportedProblems([...problems, problem]) } : {};
+    const found = this.#watches.get(moduleId)?.problems ?? [];
+    return found.length > 0 ? { problems: reportedProblems([...problems, ...found]) } : {};
   }
 
   programsOf(moduleId: string): readonly string[] {
@@ -113,10 +119,10 @@ export class StandbyTask implements NodeTask {
       const watch = this.#watches.get(moduleId) ?? new StandbyWatch(mirror, this.#node, log);
       this.#watches.set(moduleId, watch);
       if (!watch.isDue) continue;
-      const before = watch.problem;
+      const before = watch.problems;
       void watch
         .check((work) => this.#exclusively(work))
-        .then(() => areEqual(before, watch.problem) || host.reportSoon());
+        .then(() => areEqual(before, watch.problems) || host.reportSoon());
     }
     if (this.#configured === null || performance.now() < this.#releaseDueMs) return;
     this.#releaseDueMs = performance.now() + RELEASE_MS;
@@ -126,7 +132,7 @@ export class StandbyTask implements NodeTask {
       void this.#buildReplacement(moduleId);
   }
 
-  /** A new machine gets the application once by itself, if the serving node offers its manifest. */
+  /** An empty machine gets the application once by itself, if the serving node offers its manifest. */
   async #buildReplacement(moduleId: string): Promise<void> {
     const host = this.#host();
     const { nodes = [] } = this.#configured?.find(({ id }) => id === moduleId) ?? {};
@@ -137,7 +143,11 @@ export class StandbyTask implements NodeTask {
     this.#built.add(moduleId);
     try {
       const peer = new PeerReader(peering, moduleId);
-      await this.#apply(moduleId, peer, await peer.manifest(true), () => undefined);
+      const manifest = await peer.manifest(true);
+      const differences = await new StandbySync(moduleId, peer, this.#node).compare(manifest);
+      const [change] = differences.filter((one) => !isAddition(one));
+      if (change !== undefined) throw new Error(`this machine is not empty, and ${change.text}`);
+      await this.#apply(moduleId, peer, manifest, () => undefined);
     } catch (error) {
       const text = `cannot install the application: ${describeError(error)}; run mirrorfarm module sync ${moduleId}`;
       if (error instanceof PeerUnavailable) this.#built.delete(moduleId);
@@ -194,8 +204,7 @@ export class StandbyTask implements NodeTask {
   }
 
   async #sync({ moduleId, peerId, action }: SyncOrder, onProgress: OnProgress): Promise<RunResult> {
-    const hosted = this.#host().modules.get(moduleId);
-    if (hosted !== undefined && isServing(hosted.observed.service.view.state))
+    if (this.#node.isServing(moduleId))
       return { state: "skipped", text: `this node serves ${moduleId}` };
     onProgress(`Reading the manifest of ${peerId}.`);
     const { peer, manifest } = await this.#connect(moduleId, peerId);
@@ -215,7 +224,7 @@ export class StandbyTask implements NodeTask {
     return this.#exclusively(async () => {
       const result = await new StandbySync(moduleId, peer, this.#node).apply(manifest, onProgress);
       const [host, watch] = [this.#host(), this.#watches.get(moduleId)];
-      if (watch !== undefined) watch.problem = null;
+      if (watch !== undefined) watch.difference = null;
       host.log(moduleId, {
         kind: "decided",
         severity: "S",

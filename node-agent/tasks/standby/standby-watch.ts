@@ -22,7 +22,8 @@ export class StandbyWatch {
   readonly mirror: HostedMirror;
   readonly scope: ManifestScope;
   readonly jobs: ModuleJobs;
-  problem: NodeProblem | null = null;
+  difference: NodeProblem | null = null;
+  #jobErrors: { own: readonly string[]; copied: readonly string[] } = { own: [], copied: [] };
   readonly #node: SyncNode;
   readonly #sync: StandbySync;
   readonly #log: (text: string) => void;
@@ -41,6 +42,14 @@ export class StandbyWatch {
     this.#sync = new StandbySync(moduleId, new PeerReader(mirror.watched.peering, moduleId), node);
   }
 
+  get problems(): NodeProblem[] {
+    const { moduleId } = this.mirror.installed;
+    const [error] = [...this.#jobErrors.own, ...this.#jobErrors.copied];
+    const jobs =
+      error === undefined ? [] : newProblem("cronJobDiffers", error.slice(0, 500), { moduleId });
+    return [this.difference ?? [], jobs].flat();
+  }
+
   /** A node that has just become the standby is compared at once: it may have missed a release. */
   get isDue(): boolean {
     const isNewStandby = !this.#wasSecond && this.mirror.module.service.view.state === "SECOND";
@@ -56,10 +65,12 @@ export class StandbyWatch {
     this.#wasSecond = module.service.view.state === "SECOND";
     let costMs = 0;
     try {
-      if (isServing(module.service.view.state)) this.problem = null;
+      if (isServing(module.service.view.state)) this.difference = null;
       if (module.durable.epoch === 0) return;
-      await this.jobs.claim(this.scope.replicated, this.scope.ignored);
-      await this.jobs.copy(peerId, await this.#sync.peer.jobs());
+      this.#jobErrors.own = await this.jobs
+        .claim(this.scope)
+        .catch((error) => [describeError(error)]);
+      this.#jobErrors.copied = await this.jobs.copy(peerId, await this.#sync.peer.jobs());
       if (module.service.view.state === "SECOND") {
         const manifest = await this.#sync.peer.manifest(false);
         await this.#node.records.update(moduleId, {
@@ -67,13 +78,14 @@ export class StandbyWatch {
           jobTerms: manifest.jobTerms,
         });
         await exclusively(async () => {
+          if (this.#node.isServing(moduleId)) return;
           const startedMs = performance.now();
           const differences = await this.#sync.compare(manifest);
           costMs = performance.now() - startedMs;
           const followed = await this.#sync.follow(differences);
           for (const text of differenceTexts(followed))
             this.#log(`following ${peerId}, because ${text}`);
-          this.problem = differenceProblem(
+          this.difference = differenceProblem(
             differences.filter((one) => !followed.includes(one)),
             { moduleId, peerId },
           );
@@ -82,9 +94,10 @@ export class StandbyWatch {
       this.#errors = 0;
     } catch (error) {
       if (!(error instanceof PeerUnavailable) && ++this.#errors >= ERRORS_MAX)
-        this.problem = newProblem(
+        this.difference = newProblem(
           "standbyNotCompared",
           `cannot compare this node with ${peerId}: ${describeError(error)}`,
+          { moduleId },
         );
     } finally {
       const pauseMs =

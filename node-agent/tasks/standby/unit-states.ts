@@ -1,5 +1,8 @@
 /** Gives the units that a sync has added the states that they have on the other node. */
+import { mkdir } from "node:fs/promises";
 import type { Manifest } from "#model/standby/manifest.ts";
+import { permitPath } from "../../modules/processes/unit-list.ts";
+import { replaceFile } from "../../platform/files/replace-file.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
 import { linesOf } from "../inspection/tools.ts";
 
@@ -14,6 +17,24 @@ export const listUnits = async (which: keyof typeof LISTS): Promise<string[]> =>
   linesOf((await systemctl.run([...LISTS[which], "--no-legend", "--full"], CALL)).stdout).map(
     (line) => line.trim().split(" ")[0] ?? "",
   );
+
+/** Keeps a boot from starting the application's new units. The module's scripts adopt these conditions. */
+export async function holdNewUnits(
+  { enabledUnits }: Manifest,
+  before: readonly string[],
+  moduleId: string,
+): Promise<void> {
+  for (const { unit } of enabledUnits.filter((one) => one.isOwn && !before.includes(one.unit))) {
+    const folder = `/etc/systemd/system/${unit}.d`;
+    await mkdir(folder, { recursive: true, mode: 0o755 });
+    const condition = `[Unit]\nConditionPathExists=${permitPath(moduleId)}\n`;
+    replaceFile(`${folder}/mirrorfarm-${moduleId}.conf`, condition, {
+      mode: 0o644,
+      ignoresUmask: true,
+      flush: true,
+    });
+  }
+}
 
 /** `before` are the units that the node had. The application's own units are never started. */
 export async function alignNewUnits(
@@ -31,7 +52,7 @@ export async function alignNewUnits(
     disable: enabled.filter((unit) => !wanted.some((one) => one.unit === unit)),
     enable: wanted.map(({ unit }) => unit).filter((unit) => !enabled.includes(unit)),
     // A rehearsal shows whether the application can do without one that fails.
-    start: wanted.filter(({ starts }) => starts).map(({ unit }) => unit),
+    start: wanted.filter(({ isRunning, isOwn }) => isRunning && !isOwn).map(({ unit }) => unit),
   };
   for (const [verb, units] of Object.entries(changes)) {
     if (units.length > 0) await systemctl.run([verb, "--no-block", "--", ...units], CALL);
