@@ -326,12 +326,25 @@ remove_stale_containers() {
   done
 }
 
+# Docker leaves its bridges behind, and creates those that it needs. The route of a network that was
+# removed on the other node would take the traffic of its successor.
+remove_stale_bridges() {
+  claimed_units | grep -qx docker.service && ! systemctl is-active --quiet docker.service || return 0
+  for bridge in $(ls /sys/class/net | grep -Ex 'br-[0-9a-f]{12}'); do
+    ip link delete "$bridge" || continue
+    for table in nat filter; do
+      iptables -w -t "$table" -S | sed -n "/ $bridge /s/^-A /-D /p" | xargs -r -L 1 iptables -w -t "$table" || true
+    done
+  done
+}
+
 start_units() {
   if finds_units; then
     update_claims
     # A fence kills the monitor with its container, and Podman then lists the container as running.
     [ ! -d /run/libpod ] || timeout 30 podman ps --all --sync > /dev/null 2>&1 || true
     if command -v podman > /dev/null; then remove_stale_containers; fi
+    remove_stale_bridges
     claimed_units | xargs -r -d '\n' systemctl reset-failed 2> /dev/null || true
     ln -sfn "$(findmnt -nfo TARGET -t cgroup2)$(sed -n 's/^0:://p' /proc/self/cgroup)" "$cgroup_link"
     units=$(essential_units)

@@ -138,6 +138,7 @@ function checkLeftOut(sightings: Inspection["sightings"]): Finding[] {
 export function checkDisks(
   surveys: { readonly primary: Survey; readonly standby: Survey },
   nodes: NodePair,
+  stores: readonly string[] = [],
 ): Finding[] {
   const findings: Finding[] = [];
   for (const role of ["primary", "standby"] as const) {
@@ -152,7 +153,8 @@ export function checkDisks(
           ),
         );
       }
-      if (mounts.length > 0) {
+      // Docker unmounts its containers' files when it stops.
+      if (mounts.length > 0 && !stores.includes(path)) {
         findings.push(
           blocker(
             "mount-inside",

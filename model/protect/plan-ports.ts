@@ -20,10 +20,12 @@ const isLoopback = (address: string): boolean => address.startsWith("127.") || a
 const endpointOf = ({ address, port }: Pick<Listener, "address" | "port">): string =>
   address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
 
+/** `isEngineOnly`: the operator replaces Docker's containers at will, which must restart nothing. */
 export function planPorts(
   { listeners, mentions }: Pick<Inspection, "listeners" | "mentions">,
   vip: string | undefined,
   { primary, standby }: NodePair,
+  isEngineOnly = false,
 ): PortPlan {
   const plan: PortPlan = { ports: [], servicePorts: [], findings: [] };
   // The kernel chose such a port, and chooses another at the next start.
@@ -55,7 +57,9 @@ export function planPorts(
       isEssential &&
       protocol === "tcp" &&
       (bindsEach || addresses.some((one) => ["*", family, vip].includes(one)));
-    const isChecked = isService && addresses.some((address) => CHECKABLE.includes(address));
+    const isPublished = isEngineOnly && sockets.some(({ by }) => by.startsWith("docker"));
+    const isChecked =
+      isService && !isPublished && addresses.some((address) => CHECKABLE.includes(address));
     const evidence = [...new Set(sockets.map((one) => `${one.by} listens on ${endpointOf(one)}`))];
     plan.ports.push({ protocol, port, reach, isChecked, evidence: evidence.slice(0, 3) });
     if (isService) plan.servicePorts.push(port);

@@ -306,3 +306,29 @@ test("only an application that serves login users gets their passwords compared"
   expect(planOf("sftp").values).toMatchObject({ login_users: "on" });
   expect(planOf("rabbitmq").values).not.toHaveProperty("login_users");
 });
+
+test.each([
+  [{}, []],
+  [{ kernel: "5.15.0-91-generic" }, []],
+  [{ kernel: "4.18.0-553.el8" }, ["docker-kernel"]],
+  [{ driver: "btrfs" }, ["docker-driver"]],
+  [{ isSwarm: true }, ["docker-swarm"]],
+  [{ unrestarted: ["wiki"] }, ["no-restart-policy"]],
+  [{ unrestarted: ["wiki"], hasClientUnit: true }, []],
+])("Docker with %j replicates its store, or is refused: %j", (facts, codes) => {
+  const store = "/var/lib/docker";
+  const plan = planOf("mosquitto", {
+    change({ inspection }) {
+      const docker = { driver: "overlay2", kernel: "6.1.0", isSwarm: false, unrestarted: [] };
+      inspection.docker = { ...docker, stores: [store], ...facts };
+      inspection.sightings.push(
+        seen(store, "unit-directory", "directory"),
+        seen(`${store}/volumes/pages/_data`, "volume", "directory"),
+      );
+    },
+  });
+  expect(plan.paths.map(({ path }) => path).filter((path) => path.startsWith(store))).toEqual([
+    store,
+  ]);
+  expect(codesOf(plan.blockers)).toEqual(codes);
+});

@@ -2,6 +2,7 @@
 
 import type { Inspection, Survey } from "../contract/protect/inspection.ts";
 import type { PlanFinding, PlanRequest, ProtectionPlan } from "../contract/protect/protect.ts";
+import { checkDocker, isEngineOnly } from "./check-docker.ts";
 import { checkDisks, checkSelection } from "./check-paths.ts";
 import { checkBootContainers, checkPackages, checkUnits } from "./check-software.ts";
 import { type Choice, GENERIC_TEMPLATE, overlap } from "./choose-template.ts";
@@ -73,7 +74,7 @@ function listUnitsEnabledOnPrimary({ inspection, choice, surveys, nodes }: PlanI
 export function planProtection(given: PlanInput): ProtectionPlan {
   const input = { ...given, inspection: listUnitsEnabledOnPrimary(given) };
   const { request, nodes, inspection, choice, surveys } = input;
-  const ports = planPorts(inspection, request.vip, nodes);
+  const ports = planPorts(inspection, request.vip, nodes, isEngineOnly(inspection));
   const accounts = planAccounts(
     inspection,
     surveys,
@@ -94,7 +95,8 @@ export function planProtection(given: PlanInput): ProtectionPlan {
     ...checkUnits(inspection, surveys, nodes),
     ...checkBootContainers(surveys, nodes),
     ...checkSelection(choice, inspection, request, nodes),
-    ...checkDisks(surveys, nodes),
+    ...checkDisks(surveys, nodes, inspection.docker?.stores),
+    ...checkDocker(inspection),
     ...ports.findings.filter(({ code }) => code !== "loopback-only" || !choice.setsListenAddress),
     ...checkStandbyPorts(inspection, surveys.standby, nodes.standby),
     ...accounts.findings,
@@ -182,6 +184,7 @@ function genericValues(
     parallel_start: isParallel ? "on" : "",
     known_parts: has(DATABASE_UNIT) || has(OTHER_KNOWN_UNIT) ? "on" : "",
     start_timeout: has(DATABASE_UNIT) ? "30m" : "",
+    watch_containers: isEngineOnly(inspection) ? "off" : "",
     directories: choice.paths.map(({ path }) => path).join(),
     ports: checked.join(),
     service_ports: servicePorts.join() === checked.join() ? "" : servicePorts.join(),

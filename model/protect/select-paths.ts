@@ -10,7 +10,7 @@ import {
   prefixesOf,
 } from "./classify-path.ts";
 
-export type PathEvidence = Pick<Inspection, "sightings" | "ownership" | "loginUsers">;
+export type PathEvidence = Pick<Inspection, "sightings" | "ownership" | "loginUsers" | "docker">;
 export type SelectedPath = Omit<PlannedPath, "bytes" | "replacesData"> & {
   readonly sources: readonly SightingSource[];
 };
@@ -124,7 +124,8 @@ function decide(
   exclude: readonly string[],
 ): Root | Omission {
   if (seen.source === "added") return { path: seen.path, type: seen.type };
-  const found = rootOf(seen, evidence);
+  const isStore = evidence.docker?.stores.includes(seen.path) === true;
+  const found = isStore ? { path: seen.path, type: seen.type } : rootOf(seen, evidence);
   const excluded = exclude.find((path) => isInside(found.path, path));
   if (excluded === undefined || !("type" in found)) return found;
   return { path: excluded, kind: "excluded", reason: "excluded on request" };

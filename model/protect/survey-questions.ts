@@ -15,9 +15,10 @@ export function primaryQuestion(inspection: Inspection, { paths }: Selection): S
   return {
     kind: "survey",
     // The ids in a volume are those of the container's image, whatever their names on the host.
-    paths: paths
-      .slice(0, SURVEY_ITEMS_MAX)
-      .map(({ path, sources }) => ({ path, hasOwners: !sources.includes("volume") })),
+    paths: paths.slice(0, SURVEY_ITEMS_MAX).map(({ path, sources }) => ({
+      path,
+      hasOwners: !sources.includes("volume") && !inspection.docker?.stores.includes(path),
+    })),
     units: inspection.units.map(({ unit }) => unit),
     packages: [],
     programs: [],

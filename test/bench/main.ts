@@ -7,6 +7,7 @@ import { benchControlPlane, CONTROL_PLANE_WORKLOADS } from "./control-plane/benc
 import { benchFailover, failoverText, machineLine } from "./failover.ts";
 import { benchRecovery, recoveryText } from "./recovery/bench-recovery.ts";
 import { RECOVERY_HELP, recoveryOptions } from "./recovery/options.ts";
+import { benchRehearsal, REHEARSAL_HELP } from "./rehearsal.ts";
 import {
   benchReplication,
   REPLICATION_HELP,
@@ -34,6 +35,8 @@ ${BACKUP_HELP}
 ${CONTINUOUS_HELP}
 
 ${RECOVERY_HELP}
+
+${REHEARSAL_HELP}
 
 ${REPLICATION_HELP}`;
 
@@ -118,6 +121,19 @@ if (area === "backup") {
   };
   if (values.json) console.log(JSON.stringify({ machine, ...figures }));
   process.exit(0);
+}
+if (area === "rehearsal") {
+  const sizes = (values.sizes ?? "1,10").split(",").map(Number);
+  if (!sizes.every((size) => Number.isInteger(size) && size > 0))
+    exitWithUsage("--sizes takes whole numbers of GiB");
+  requireRoot();
+  const machine = machineLine();
+  for (const size of sizes) {
+    const { figures, isMet } = await benchRehearsal(size);
+    console.log(JSON.stringify({ machine, ...figures }, null, values.json ? 0 : 2));
+    if (!isMet) process.exitCode = 1;
+  }
+  process.exit();
 }
 if (area === "recovery") {
   const selected = recoveryOptions(values);

@@ -111,6 +111,19 @@ export const LoginUser = z.object({
 });
 export type LoginUser = z.infer<typeof LoginUser>;
 
+export const DockerFacts = z.object({
+  /** The directories that are replicated as a whole. */
+  stores: items(AbsolutePath),
+  driver: Word,
+  kernel: Text,
+  isSwarm: z.boolean(),
+  /** The running containers whose restart policy does not start them with the daemon. */
+  unrestarted: items(Text),
+  /** A unit of the application starts containers itself. */
+  hasClientUnit: z.optional(z.boolean()),
+});
+export type DockerFacts = z.infer<typeof DockerFacts>;
+
 export const Inspection = z.object({
   hostname: Text,
   units: items(InspectedUnit),
@@ -134,6 +147,8 @@ export const Inspection = z.object({
   gaps: items(Sentence),
   /** Since 0.5.0. */
   needs: z.optional(Needs),
+  /** Since 0.5.0, if Docker is a part of the application. */
+  docker: z.optional(DockerFacts),
 });
 export type Inspection = z.infer<typeof Inspection>;
 

@@ -86,6 +86,11 @@ export const SETTINGS = {
     "off",
     "Reports [system passwords](../guides/protect.md#system-passwords) that differ between the nodes.",
   ),
+  WATCH_CONTAINERS: defaulted(
+    ON_OFF,
+    "on",
+    "A [container](units.md#containers) that stops fails the checker of its unit.",
+  ),
   STANDBY_SYNC: defaulted(
     ON_OFF,
     "off",

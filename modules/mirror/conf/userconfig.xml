@@ -13,6 +13,7 @@
   <parameter name="parallel_start" type="switch" default="off" description="start the units as a boot does: one waits for another only with After="/>
   <parameter name="known_parts" type="switch" default="off" description="check PostgreSQL, MariaDB, Redis, nginx and Apache among the units as their own templates do"/>
   <parameter name="recovery_target" type="duration" default="0" description="with known_parts: limit a database's crash recovery to about this long; 0: no limit; a new module gets 10s"/>
+  <parameter name="watch_containers" type="switch" default="on" description="restart the application if one of its containers stops; off: their restart policies decide"/>
   <parameter name="probe_switchover" type="switch" default="off" description="switch over when the service is unreachable for 30 s; a new module gets on"/>
   <parameter name="hostname" type="name" default="" description="host name that the units see on every node; empty: the node's own"/>
   <parameter name="source_address" type="switch" default="off" description="send UDP replies and outgoing connections from the virtual IP"/>
@@ -40,6 +41,7 @@
       <var if="parallel_start" name="PARALLEL_START" value="on"/>
       <var if="known_parts" name="KNOWN_PARTS" value="on"/>
       <var if="known_parts" name="RECOVERY_TARGET" value="%recovery_target%"/>
+      <var unless="watch_containers" name="WATCH_CONTAINERS" value="off"/>
       <var if="files" name="REPLICATED_FILES" value="%files%"/>
       <var name="SERVICE_PORTS" value="%service_ports%"/>
       <var name="PROBE_SWITCHOVER" value="%probe_switchover%"/>

@@ -1,5 +1,6 @@
 import { checksOf, isActive } from "#model/checking/watches.ts";
 import type { CheckConfig, ModuleConfig, PingCheck } from "#model/module/config.ts";
+import { settingOf } from "#model/module/variables.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import type { ModuleState } from "#model/states/lifecycle.ts";
@@ -84,7 +85,11 @@ export class CheckerSet {
       this.#startOrStop(resource, this.#shouldRun(check.when), () => this.#start(resource, check));
     }
     const errd = this.#options.config.errd;
-    const timing = { pollMs: errd?.pollMs ?? 0, isAdopted: this.#isAdopted };
+    const timing = {
+      pollMs: errd?.pollMs ?? 0,
+      isAdopted: this.#isAdopted,
+      ignoresContainers: !settingOf(this.#options.config, "WATCH_CONTAINERS"),
+    };
     for (const proc of errd?.procs ?? []) {
       const shouldRun = this.#shouldRun(proc.class);
       this.#startOrStop(`proc.${proc.name}`, shouldRun, () =>

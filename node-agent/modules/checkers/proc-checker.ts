@@ -47,16 +47,24 @@ const WATCHED_MAX = 64;
  */
 export function startProcChecker(
   proc: ProcConfig,
-  { pollMs, isAdopted }: { readonly pollMs: number; readonly isAdopted: boolean },
+  {
+    pollMs,
+    isAdopted,
+    ignoresContainers,
+  }: { readonly pollMs: number; readonly isAdopted: boolean; readonly ignoresContainers?: boolean },
   ports: ProcessPorts,
 ): RunningWatch {
   const find = processFinder(proc, ports);
   const unitWatch = new UnitWatch({
     read: readUnits,
-    findContainers: (units) => ports.related?.findContainers(units) ?? [],
+    findContainers(units) {
+      // A fence needs the result of this search too.
+      const found = ports.related?.findContainers(units) ?? [];
+      return ignoresContainers ? [] : found;
+    },
     hasContainerMonitor,
     inspect: inspectContainer,
-    startedContainers,
+    startedContainers: ignoresContainers ? async () => [] : startedContainers,
     nowMs: () => performance.now(),
   });
   let graceMs = pollMs * Math.max(1, proc.startAfter);

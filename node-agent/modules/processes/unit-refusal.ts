@@ -6,7 +6,7 @@ import { auxiliaryUnits, unitRoles } from "./unit-roles.ts";
 
 export type UnitRefusal = { readonly unit: string; readonly why: string; readonly instead: string };
 
-const DOCKER_CLIENT = /\bdocker(-compose\b| (compose|run|start|container)\b)/;
+export const DOCKER_CLIENT = /\bdocker(-compose\b| (compose|run|start|container)\b)/;
 const PODMAN_AS_OTHER_USER = /\b(sudo|su|runuser) [^;]*\bpodman\b/;
 const DOCKER_UNITS = ["containerd.service", "docker.service"];
 

@@ -2,10 +2,11 @@
 import type { InspectedUnit } from "#model/contract/protect/inspection.ts";
 import { needByName } from "../../modules/processes/node-units.ts";
 import { findRelatedUnits, type RelatedUnit } from "../../modules/processes/related-units.ts";
-import { isRunning, readUnits } from "../../modules/processes/unit-facts.ts";
+import { isRunning, readUnits, unitName } from "../../modules/processes/unit-facts.ts";
 import { whyUnitIsRefused } from "../../modules/processes/unit-refusal.ts";
 import { auxiliaryUnits } from "../../modules/processes/unit-roles.ts";
 import type { UnitSettings } from "../../platform/systemd/unit-properties.ts";
+import { CONTAINERD, DOCKER } from "./docker-engine.ts";
 import { servicesOf } from "./package-evidence.ts";
 import type { InstalledPackage, PackageIndex } from "./package-index.ts";
 import { isAmong, type NodeProcess, processesOf } from "./process-list.ts";
@@ -18,18 +19,22 @@ export type ApplicationUnits = {
   readonly packages: readonly InstalledPackage[];
 };
 
-const ENGINE = /^(?:docker|containerd)(?:\.service|\.socket)?$/u;
-const ONLY_ENGINE = {
-  why: "Docker's own units would move neither its containers nor their volumes",
-  instead:
-    "start the containers from a unit, such as one that runs docker compose up, and list containerd, docker and that unit",
-};
+/** Docker's containers are children of containerd, which must start first and stop last. */
+function withContainerd(
+  listed: readonly string[],
+  processes: readonly NodeProcess[],
+): readonly string[] {
+  const names = listed.map(unitName);
+  const needs = names.includes(DOCKER) && processes.some(({ unit }) => unit === CONTAINERD);
+  return needs ? [CONTAINERD, ...names.filter((name) => name !== CONTAINERD)] : listed;
+}
 
 export async function findApplicationUnits(
-  listed: readonly string[],
+  requested: readonly string[],
   index: PackageIndex,
   processes: readonly NodeProcess[],
 ): Promise<ApplicationUnits> {
+  const listed = withContainerd(requested, processes);
   let related = await findRelatedUnits(listed);
   let settings = await settingsOf(related);
   const packages = settings
@@ -57,10 +62,7 @@ export async function findApplicationUnits(
   const auxiliary = auxiliaryUnits(related, [...companions.keys()]);
   const units = related.map((member): InspectedUnit => {
     const { unit, relation, reason, facts } = member;
-    const refusal =
-      unit === "docker.service" && listed.every((name) => ENGINE.test(name))
-        ? ONLY_ENGINE
-        : whyUnitIsRefused(member, related);
+    const refusal = whyUnitIsRefused(member, related);
     const whole = related.find((one) => one.relation === "listed" && one.root === member.root);
     const own = relation === "listed" ? "listed" : "related";
     return {

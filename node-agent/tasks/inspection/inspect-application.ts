@@ -14,6 +14,7 @@ import { absolutePathsIn, mentions } from "#model/protect/named-paths.ts";
 import { isFixedId } from "#model/protect/plan-accounts.ts";
 import { selectPaths } from "#model/protect/select-paths.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { DOCKER_CLIENT } from "../../modules/processes/unit-refusal.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import type { UnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { findInstallations } from "../diagnostics/find-installations.ts";
@@ -24,6 +25,7 @@ import {
 } from "./application-units.ts";
 import { ConfigurationScan } from "./configuration-scan.ts";
 import { imagesOf } from "./container-images.ts";
+import { DOCKER, DOCKER_TOOLS, inspectDocker } from "./docker-engine.ts";
 import { type FoundNeeds, findNeeds } from "./find-needs.ts";
 import { listSockets, parseListen } from "./listeners.ts";
 import { findUsers, loginUsers } from "./node-accounts.ts";
@@ -92,6 +94,9 @@ export async function examineApplication(
   ]);
 
   for (const path of add) await sightings.add(path, "added", path);
+  const hasDocker = units.some(({ unit, isRunning }) => unit === DOCKER && isRunning);
+  const hasClientUnit = settings.some((unit) => DOCKER_CLIENT.test(unit("ExecStart").join(" ")));
+  const docker = hasDocker ? { ...(await inspectDocker(sightings)), hasClientUnit } : undefined;
   const texts = new Map(running.commandLines);
   for (const unit of settings) {
     const [name = ""] = unit("Id");
@@ -185,7 +190,8 @@ export async function examineApplication(
     library: libraries,
   });
   const found = await findNeeds({
-    ...{ index, sightings, programs, packages, units: names, libraries: [...running.libraries] },
+    ...{ index, sightings, packages, units: names, libraries: [...running.libraries] },
+    programs: hasDocker ? [...programs, ...DOCKER_TOOLS] : programs,
     jobTerms: {
       users: serviceUsers
         .filter(
@@ -218,6 +224,7 @@ export async function examineApplication(
     loginUsers: bounded(users),
     mentions: bounded(mentionsIn(texts)),
     installations,
+    docker,
     gaps: [...unobserved, ...gaps],
   };
   return { inspection, ...found };

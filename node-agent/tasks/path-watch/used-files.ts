@@ -63,8 +63,9 @@ export class UsedFiles {
   #isCovered(path: string): boolean {
     // A container that writes a replicated path without mounting it still loses the data.
     const inContainer = pathInContainer(path);
-    const paths = inContainer === null ? this.#covered : this.#ignored;
-    return paths.some((covered) => isInside(inContainer ?? path, covered));
+    const isIgnored =
+      inContainer !== null && this.#ignored.some((one) => isInside(inContainer, one));
+    return isIgnored || this.#covered.some((covered) => isInside(path, covered));
   }
 
   add({ path, by }: UsedFile, isWrite: boolean, nowMs: number): void {

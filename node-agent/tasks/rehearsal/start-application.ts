@@ -2,7 +2,9 @@
 
 import { mkdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { servicePortsOf } from "#model/health/probe-plan.ts";
 import type { CheckConfig } from "#model/module/config.ts";
+import { settingOf } from "#model/module/variables.ts";
 import { durationText } from "#model/shared/quantity-text.ts";
 import { Service } from "../../modules/lifecycle/service.ts";
 import { machineParts } from "../../modules/lifecycle/service-parts.ts";
@@ -10,6 +12,7 @@ import { openContainment } from "../../modules/processes/open-containment.ts";
 import { isPattern, readUnits } from "../../modules/processes/unit-facts.ts";
 import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
 import { journalctl, systemctl } from "../../platform/systemd/tools.ts";
+import { listSockets } from "../inspection/listeners.ts";
 import type { RehearsalPlan, Verdict } from "./rehearsal-plan.ts";
 
 const POLL_MS = 100;
@@ -90,6 +93,7 @@ export async function startApplication(service: Service): Promise<Verdict> {
     watched.map(({ name }) => name).filter((name) => !auxiliary?.includes(name)),
   );
   error ??= crashed === undefined ? null : `${crashed} failed just after its start`;
+  if (!settingOf(service.config, "WATCH_CONTAINERS")) error ??= await closedPort(service);
   if (error === null)
     return { state: "done", text: `started in ${((upAtMs - startedAtMs) / 1000).toFixed(1)} s` };
   await journalctl.run(["--sync"]);
@@ -104,6 +108,14 @@ export async function startApplication(service: Service): Promise<Verdict> {
   );
   const text = last === undefined || error.includes(last) ? error : `${error}: ${last}`;
   return { state: "failed", text, details };
+}
+
+/** No checker watches such containers, but Docker publishes a port only while its container runs. */
+async function closedPort({ config }: Service): Promise<string | null> {
+  const ports = servicePortsOf(config);
+  const listening = (await listSockets()).map(({ port }) => port);
+  const port = ports.ok ? ports.value.find((one) => !listening.includes(one)) : undefined;
+  return port === undefined ? null : `nothing listens on port ${port}`;
 }
 
 async function failedUnits(units: readonly string[]): Promise<string[]> {

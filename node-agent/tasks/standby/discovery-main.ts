@@ -36,7 +36,8 @@ async function discover({ units, replicated }: ManifestScope): Promise<Discovery
     { mounts, observes: false },
   );
   const { accounts, images, servesLoginUsers } = inspection;
-  const owners = images.length > 0 ? [] : await ownersOf(replicated);
+  const owners =
+    images.length > 0 || inspection.docker !== undefined ? [] : await ownersOf(replicated);
   const idsOf = (kind: "uid" | "gid"): number[] => [...new Set(owners.map((owner) => owner[kind]))];
   const keysOf = (kind: "uid" | "gid"): string[] => [
     ...new Set([

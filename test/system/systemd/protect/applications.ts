@@ -1,5 +1,6 @@
 import type { Application } from "./application.ts";
 import { compose } from "./applications/compose.ts";
+import { docker } from "./applications/docker.ts";
 import { lamp } from "./applications/lamp.ts";
 import { mail } from "./applications/mail.ts";
 import { mosquitto } from "./applications/mosquitto.ts";
@@ -21,6 +22,7 @@ export const APPLICATIONS: Readonly<Record<string, Application>> = {
   openvpn,
   prometheus,
   compose,
+  docker,
   lamp,
   "vendor-stack": vendorStack,
 };
