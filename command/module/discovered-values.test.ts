@@ -86,6 +86,7 @@ test("values are discovered on the --data-from node, and later versions keep the
     listen: "*",
     probe_switchover: "on",
     watch: "alert",
+    rehearsal: "on",
     recovery_target: "10s",
     version: "17",
     port: "5433",
@@ -111,6 +112,7 @@ test("the API refuses a conflict, and installs the layout of the RPM packages", 
     listen: "*",
     probe_switchover: "on",
     watch: "alert",
+    rehearsal: "on",
     recovery_target: "10s",
   });
 });

@@ -35,6 +35,7 @@ const ANSWERS: Readonly<Record<string, unknown>> = {
       refusal: null,
     },
   ],
+  run: { runId: "run_1", state: "done", text: "Nothing had to change" },
   snapshot: {
     files: [{ path: "configuration.json", text: JSON.stringify(addressSettings) }],
     notes: [],

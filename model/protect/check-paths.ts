@@ -36,7 +36,7 @@ export function checkSelection(
       ),
     );
   }
-  for (const { path, sources } of paths) {
+  for (const { path, type, sources } of paths) {
     const problem = problemOf(path, sources.includes("added"));
     if (problem !== null) {
       findings.push(
@@ -44,6 +44,15 @@ export function checkSelection(
           "path-refused",
           `${path} ${problem}`,
           "leave it out, and add only the application's own files or directories",
+        ),
+      );
+    }
+    if (type === "file" && sources.includes("written")) {
+      findings.push(
+        warning(
+          "written-single-file",
+          `the application writes ${path}, which is copied just after each change, so a power cut can lose the last one`,
+          "move the file to a directory of the application's own",
         ),
       );
     }

@@ -63,6 +63,7 @@ test("a template is installed, edited and guarded against a concurrent edit", as
     ...first.values,
     probe_switchover: "on",
     watch: "alert",
+    rehearsal: "on",
     recovery_target: "10s",
   });
   const xml = before.files[0]?.text ?? "";
@@ -93,6 +94,7 @@ test("a template is installed, edited and guarded against a concurrent edit", as
     port: "5433",
     probe_switchover: "on",
     watch: "alert",
+    rehearsal: "on",
     recovery_target: "10s",
   });
   expect(after.files.map(({ path }) => path)).toContain("bin/transition");
@@ -159,7 +161,7 @@ test("a template update does not turn on the switches that only a new module get
   const base = { template: "redis" };
   await install("cache", {
     base,
-    values: { probe_switchover: null, replicate_config: null, watch: null },
+    values: { probe_switchover: null, replicate_config: null, watch: null, rehearsal: null },
   });
   await install("cache", { base, values: { port: "6380" } });
   expect((await source("cache")).values).toEqual({ port: "6380" });

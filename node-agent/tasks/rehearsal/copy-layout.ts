@@ -17,7 +17,8 @@ export type CopyLayout = {
   readonly mountPoints: readonly string[];
 };
 
-const EMPTY = ["/proc", "/sys", "/dev", "/run", "/tmp", "/var/log/journal", SYSTEM_SERVER_STATE];
+/** Besides the mounts that are no disks. */
+const EMPTY = ["/dev", "/run", "/tmp", "/var/log/journal", SYSTEM_SERVER_STATE];
 /** An application creates these itself. */
 const VIRTUAL_INTERFACE = /^(?:docker|br-|veth|cni|podman|virbr|tun|tap|wg)/u;
 
