@@ -274,6 +274,7 @@ function standbyTasks(
     isSnapshotInUse: (moduleId) => backups.isUsingSnapshot(moduleId),
     programsOf: (moduleId) => standby.programsOf(moduleId),
   });
+  standby.onChanged = () => rehearsals.onNodeChanged();
   return [runs, standby, rehearsals];
 }
 

@@ -14,6 +14,7 @@ import { startPolledWatch } from "./polled-watch.ts";
 import { type ProcessPorts, startProcChecker } from "./proc-checker.ts";
 import { tcpChecker } from "./tcp-checker.ts";
 import { tolerateGaps } from "./tolerate-gaps.ts";
+import { retryMsOf } from "./unit-watch.ts";
 
 export type CheckerSetOptions = ProcessPorts & {
   readonly config: ModuleConfig;
@@ -88,6 +89,7 @@ export class CheckerSet {
     const timing = {
       pollMs: errd?.pollMs ?? 0,
       isAdopted: this.#isAdopted,
+      retryMs: this.#isAdopted ? 0 : retryMsOf(this.#options.config),
       ignoresContainers: !settingOf(this.#options.config, "WATCH_CONTAINERS"),
     };
     for (const proc of errd?.procs ?? []) {

@@ -40,6 +40,14 @@ const STABLE_POLLS = 3;
 const AFTER_EXIT_MS = 200;
 const WATCHED_MAX = 64;
 
+type ProcWatchOptions = {
+  readonly pollMs: number;
+  readonly isAdopted: boolean;
+  readonly ignoresContainers?: boolean;
+  /** For this long, systemd may restart a unit that fails. */
+  readonly retryMs?: number;
+};
+
 /**
  * A missing process is reported from one poll after the start, or after `start_after`. Earlier
  * checks only confirm that the application is up. `isAdopted`: an earlier agent started the
@@ -47,26 +55,25 @@ const WATCHED_MAX = 64;
  */
 export function startProcChecker(
   proc: ProcConfig,
-  {
-    pollMs,
-    isAdopted,
-    ignoresContainers,
-  }: { readonly pollMs: number; readonly isAdopted: boolean; readonly ignoresContainers?: boolean },
+  { pollMs, isAdopted, ignoresContainers, retryMs }: ProcWatchOptions,
   ports: ProcessPorts,
 ): RunningWatch {
   const find = processFinder(proc, ports);
-  const unitWatch = new UnitWatch({
-    read: readUnits,
-    findContainers(units) {
-      // A fence needs the result of this search too.
-      const found = ports.related?.findContainers(units) ?? [];
-      return ignoresContainers ? [] : found;
+  const unitWatch = new UnitWatch(
+    {
+      read: readUnits,
+      findContainers(units) {
+        // A fence needs the result of this search too.
+        const found = ports.related?.findContainers(units) ?? [];
+        return ignoresContainers ? [] : found;
+      },
+      hasContainerMonitor,
+      inspect: inspectContainer,
+      startedContainers: ignoresContainers ? async () => [] : startedContainers,
+      nowMs: () => performance.now(),
     },
-    hasContainerMonitor,
-    inspect: inspectContainer,
-    startedContainers: ignoresContainers ? async () => [] : startedContainers,
-    nowMs: () => performance.now(),
-  });
+    retryMs,
+  );
   let graceMs = pollMs * Math.max(1, proc.startAfter);
   let successes = 0;
   let isStopped = false;

@@ -12,7 +12,7 @@ const trigger = (type: string, state = ACTIVE) => ({
   [`app.${type}`]: `${state}; Triggers=app.service; WantedBy=multi-user.target`,
 });
 
-function watchApp(units: Record<string, string>, auxiliary: readonly string[] = []) {
+function watchApp(units: Record<string, string>, auxiliary: readonly string[] = [], retryMs = 0) {
   const node = {
     containers: [] as string[],
     started: [] as string[],
@@ -20,14 +20,17 @@ function watchApp(units: Record<string, string>, auxiliary: readonly string[] = 
     nowMs: 0,
   };
   const read = fakeUnits(units);
-  const watch = new UnitWatch({
-    read,
-    findContainers: () => node.containers,
-    startedContainers: async () => node.started,
-    hasContainerMonitor: () => false,
-    inspect: async () => node.exit,
-    nowMs: () => node.nowMs,
-  });
+  const watch = new UnitWatch(
+    {
+      read,
+      findContainers: () => node.containers,
+      startedContainers: async () => node.started,
+      hasContainerMonitor: () => false,
+      inspect: async () => node.exit,
+      nowMs: () => node.nowMs,
+    },
+    retryMs,
+  );
   const check = async (): Promise<string> => {
     const claimed = parseUnitList(formatUnitList(await findRelatedUnits(["app"], read), auxiliary));
     const { status, detail, warnings = [] } = await watch.check(claimed);
@@ -131,4 +134,15 @@ test("a listed unit that is declared auxiliary only causes a warning", async () 
   expect(await watchApp({ "app.service": "" }, ["app"]).check()).toBe(
     "up: idle; app.service is not active",
   );
+});
+
+test("a unit of a stack may fail and be restarted by systemd, but only just after the start", async () => {
+  const { node, check } = watchApp(
+    { "app.service": "ActiveState=activating; SubState=auto-restart" },
+    [],
+    60_000,
+  );
+  expect(await check()).toBe("unknown: systemd is restarting app.service");
+  node.nowMs = 60_000;
+  expect(await check()).toBe("down: not active");
 });

@@ -1,5 +1,6 @@
 /** Checks a service together with its related units and containers. */
 import { existsSync } from "node:fs";
+import type { ModuleConfig } from "#model/module/config.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { readProcess } from "../../platform/proc/process-table.ts";
 import { journalctl } from "../../platform/systemd/tools.ts";
@@ -12,6 +13,8 @@ import { type CheckResult, down, unknown, up } from "./checker.ts";
 const CALL_MS_MAX = 5_000;
 /** Containers that start this soon after the first one are the application; later ones are its jobs. */
 const CONTAINER_START_MS = 60_000;
+/** After a start, a unit may rely on its `Restart=` to wait for another unit, as it does at a boot. */
+const RETRY_MS = 60_000;
 const COMPOSE = /\bpodman[- ]compose\b/;
 
 export type ContainerExit = {
@@ -32,6 +35,12 @@ export type UnitWatchPorts = {
   nowMs(): number;
 };
 
+export const isAwaitingRestart = ({ SubState }: UnitFacts): boolean =>
+  SubState.includes("auto-restart");
+
+export const retryMsOf = ({ errd }: ModuleConfig): number =>
+  (errd?.procs.filter(({ isService }) => isService).length ?? 0) > 1 ? RETRY_MS : 0;
+
 /** Lasts for one run of the application. */
 export class UnitWatch {
   readonly #ports: UnitWatchPorts;
@@ -43,8 +52,11 @@ export class UnitWatch {
   #firstContainerMs: number | undefined;
   #firstCheckMs: number | undefined;
 
-  constructor(ports: UnitWatchPorts) {
+  readonly #retriesUntilMs: number;
+
+  constructor(ports: UnitWatchPorts, retryMs = 0) {
     this.#ports = ports;
+    this.#retriesUntilMs = ports.nowMs() + retryMs;
   }
 
   async check(claimed: readonly ClaimedUnit[]): Promise<CheckResult> {
@@ -56,6 +68,8 @@ export class UnitWatch {
       const own = facts.find(({ Id }) => Id === member.unit);
       if (own === undefined) return unknown(`systemctl did not report ${member.unit}`);
       const fault = this.#faultOf(member, own, facts);
+      const isRetrying = isAwaitingRestart(own) && this.#ports.nowMs() < this.#retriesUntilMs;
+      if (isRetrying && !member.isAuxiliary) return unknown(`systemd is restarting ${own.Id}`);
       if (fault !== null && !member.isAuxiliary)
         return down(member.relation === "listed" ? fault : `${own.Id} is ${fault}`);
       if (own.ActiveState === "failed") warnings.push(`${own.Id} has failed`);
@@ -128,7 +142,7 @@ export class UnitWatch {
       if (unit.Type === "forking" && unit.SubState === "running") this.#daemons.add(unit.Id);
       return unit.SubState === "exited" && this.#daemons.has(unit.Id) ? "without a process" : null;
     }
-    const hasCrashed = unit.ActiveState === "failed" || unit.SubState.includes("auto-restart");
+    const hasCrashed = unit.ActiveState === "failed" || isAwaitingRestart(unit);
     const triggers = all.filter((one) => unit.TriggeredBy.includes(one.Id) && isRunning(one));
     // A failed job runs again at its next event, and restarting the application would not help it.
     if (triggers.some(({ Id }) => !Id.endsWith(".socket")) && unit.Restart === "no") return null;

@@ -118,6 +118,14 @@ export class Rehearsals implements NodeTask {
       : { ...run, text: this.#describe(moduleId, status), enter: status.enter };
   }
 
+  /** A sync may have changed what any of the node's applications runs. */
+  onNodeChanged(): void {
+    const host = this.#options.host();
+    for (const module of host.modules.values())
+      if (module instanceof HostedMirror) this.#evidenceOf(module).doubt();
+    host.reportSoon();
+  }
+
   #evidenceOf(mirror: HostedMirror): StartEvidence {
     const programs = (): readonly string[] => this.#options.programsOf(mirror.installed.moduleId);
     const evidence = this.#evidence.get(mirror) ?? new StartEvidence(mirror, programs);

@@ -6,10 +6,11 @@ import { servicePortsOf } from "#model/health/probe-plan.ts";
 import type { CheckConfig } from "#model/module/config.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { durationText } from "#model/shared/quantity-text.ts";
+import { isAwaitingRestart, retryMsOf } from "../../modules/checkers/unit-watch.ts";
 import { Service } from "../../modules/lifecycle/service.ts";
 import { machineParts } from "../../modules/lifecycle/service-parts.ts";
 import { openContainment } from "../../modules/processes/open-containment.ts";
-import { isPattern, readUnits } from "../../modules/processes/unit-facts.ts";
+import { isPattern, readUnits, type UnitFacts } from "../../modules/processes/unit-facts.ts";
 import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
 import { journalctl, systemctl } from "../../platform/systemd/tools.ts";
 import { listSockets } from "../inspection/listeners.ts";
@@ -83,21 +84,13 @@ export async function startApplication(service: Service): Promise<Verdict> {
   service.setTarget("ALONE", "start");
   error ??= await waitUntil(() => service.state === "ALONE" && application.status.kind === "up");
   const upAtMs = performance.now();
-  error ??= await waitUntil(() => performance.now() > upAtMs + STEADY_MS);
-  // The units' own checker polls less often than a rehearsal lasts.
-  const watched = service.config.errd?.procs.filter(({ isService }) => isService) ?? [];
-  const auxiliary = service.config.user?.vars
-    .find(({ name }) => name === "AUXILIARY_SERVICES")
-    ?.value.split(",");
-  const [crashed] = await failedUnits(
-    watched.map(({ name }) => name).filter((name) => !auxiliary?.includes(name)),
-  );
-  error ??= crashed === undefined ? null : `${crashed} failed just after its start`;
+  error ??= await awaitSteady(service, startedAtMs + retryMsOf(service.config));
+  error ??= await waitUntil(() => true);
   if (!settingOf(service.config, "WATCH_CONTAINERS")) error ??= await closedPort(service);
   if (error === null)
     return { state: "done", text: `started in ${((upAtMs - startedAtMs) / 1000).toFixed(1)} s` };
   await journalctl.run(["--sync"]);
-  const failed = await failedUnits(service.units);
+  const failed = (await failedUnits(service.units)).map(({ Id }) => Id);
   const [last] = await lastLines(
     1,
     failed.map((unit) => `_SYSTEMD_UNIT=${unit}`),
@@ -110,6 +103,25 @@ export async function startApplication(service: Service): Promise<Verdict> {
   return { state: "failed", text, details };
 }
 
+/** The units' own checker polls less often than a rehearsal lasts. */
+async function awaitSteady({ config }: Service, retriesUntilMs: number): Promise<string | null> {
+  const auxiliary = config.user?.vars
+    .find(({ name }) => name === "AUXILIARY_SERVICES")
+    ?.value.split(",");
+  const units = (config.errd?.procs ?? [])
+    .filter(({ isService, name }) => isService && !auxiliary?.includes(name))
+    .map(({ name }) => name);
+  for (let endMs = performance.now() + STEADY_MS; performance.now() < endMs; ) {
+    await sleep(STEADY_MS / 8);
+    const [crashed] = await failedUnits(units);
+    if (crashed === undefined) continue;
+    if (!isAwaitingRestart(crashed) || performance.now() > retriesUntilMs)
+      return `${crashed.Id} failed just after its start`;
+    endMs = performance.now() + STEADY_MS;
+  }
+  return null;
+}
+
 /** No checker watches such containers, but Docker publishes a port only while its container runs. */
 async function closedPort({ config }: Service): Promise<string | null> {
   const ports = servicePortsOf(config);
@@ -118,11 +130,9 @@ async function closedPort({ config }: Service): Promise<string | null> {
   return port === undefined ? null : `nothing listens on port ${port}`;
 }
 
-async function failedUnits(units: readonly string[]): Promise<string[]> {
+async function failedUnits(units: readonly string[]): Promise<UnitFacts[]> {
   const states = await readUnits(units.filter((unit) => !isPattern(unit)));
-  return states
-    .filter(({ ActiveState, SubState }) => ActiveState === "failed" || SubState === "auto-restart")
-    .map(({ Id }) => Id);
+  return states.filter((unit) => unit.ActiveState === "failed" || isAwaitingRestart(unit));
 }
 
 async function lastLines(count: number, matches: readonly string[]): Promise<string[]> {

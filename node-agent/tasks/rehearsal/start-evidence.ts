@@ -101,6 +101,11 @@ export class StartEvidence {
     return this.#save({ proof: undefined, error });
   }
 
+  /** The proof counts again once it has been compared with the files. */
+  doubt(): void {
+    [this.#isCurrent, this.#nextCheckMs, this.#waitingSinceMs] = [false, 0, performance.now()];
+  }
+
   noteAttempt(): Promise<void> {
     return this.#save({ attemptedAtMs: Date.now() });
   }

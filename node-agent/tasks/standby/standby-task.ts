@@ -59,6 +59,8 @@ export class StandbyTask implements NodeTask {
     syncManifest: (order) =>
       this.#runs.run(order.runId, (onProgress) => this.#sync(order, onProgress)),
   };
+  /** Called after each sync that has resolved a difference. */
+  onChanged = (): void => undefined;
   readonly #node: SyncNode;
   readonly #runs: NodeRuns;
   readonly #host: () => Host;
@@ -225,6 +227,7 @@ export class StandbyTask implements NodeTask {
       const result = await new StandbySync(moduleId, peer, this.#node).apply(manifest, onProgress);
       const [host, watch] = [this.#host(), this.#watches.get(moduleId)];
       if (watch !== undefined) watch.difference = null;
+      if (result.details?.length) this.onChanged();
       host.log(moduleId, {
         kind: "decided",
         severity: "S",

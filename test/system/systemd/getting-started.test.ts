@@ -58,7 +58,7 @@ async function prepareMachines(): Promise<void> {
   await site.copyPackage("control", "/srv/home");
   // The nodes' root is the host's, which has PostgreSQL.
   await site.onNodes(
-    `dpkg --purge --force-depends postgresql postgresql-${postgresVersion()}; chown postgres: /var/lib/postgresql`,
+    `apt-get purge -yqq postgresql postgresql-${postgresVersion()}; chown postgres: /var/lib/postgresql`,
   );
   await offerToPrimary(site, ["postgresql"]);
 }
