@@ -54,8 +54,18 @@ export const vendorStack: Application = {
       "/etc/nginx/conf.d/acme.conf",
       "server { listen 8000; access_log /var/log/nginx/acme/access.log; location / { proxy_pass http://127.0.0.1:9000; } }",
     )}
-    systemctl enable --now acme; systemctl restart nginx`,
-  units: ["postgresql", "acme", "nginx"],
+    ${writeFile(
+      "/etc/systemd/system/worker.service",
+      "[Service]",
+      // It fails until nginx has run for a while.
+      'ExecStart=/bin/sh -c "find /run/nginx.pid -mmin +0.13 | grep . && exec sleep infinity"',
+      "Restart=always",
+      "RestartSec=3",
+      "[Install]",
+      "WantedBy=multi-user.target",
+    )}
+    systemctl enable --now acme worker; systemctl restart nginx`,
+  units: ["postgresql", "acme", "nginx", "worker"],
   processes: [/^nginx: master/, /bin\/postgres -D/, /current\/acme/],
   notReplicated: "/home/visitor",
   isTuned: "runuser -u postgres -- psql -Atc 'SHOW max_wal_size' | grep -x 240MB",
