@@ -5,7 +5,7 @@
 import { lstatSync, readdirSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { applicationUsers } from "#model/module-file/application-users.ts";
+import { applicationUsers, PARTS_FOLDER } from "#model/module-file/application-users.ts";
 import { listTemplates, templateFiles } from "../command/module/module-templates.ts";
 import { CAN_BECOME_POSTGRES, POSTGRESQL_PROGRAMS, scriptSandbox } from "./setup/script-sandbox.ts";
 
@@ -176,7 +176,9 @@ describe.runIf(CAN_BECOME_POSTGRES)("shipped scripts (needs root and PostgreSQL)
 
 test("the templates' scripts open a module's files to no unrelated account", () => {
   const users = listTemplates().flatMap((template) => {
-    const texts = templateFiles(template).map(({ bytes }) => Buffer.from(bytes).toString());
+    const texts = templateFiles(template)
+      .filter(({ path }) => !path.startsWith(PARTS_FOLDER))
+      .map(({ bytes }) => Buffer.from(bytes).toString());
     return applicationUsers(texts, []);
   });
   expect(users).toEqual(["postgres"]);

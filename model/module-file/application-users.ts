@@ -3,6 +3,9 @@ import { settingOf } from "../module/variables.ts";
 
 export const USERS_VARIABLE = "APPLICATION_USERS";
 
+/** The hooks of a stack's parts. They name accounts that most modules never use, and give them no file. */
+export const PARTS_FOLDER = "bin/parts";
+
 const USERS_MAX = 32;
 const REFERENCES_MAX = 1_000;
 const ACCOUNT = /^\w[\w.@-]{0,63}$/u;

@@ -3,6 +3,7 @@ import * as z from "zod/mini";
 import { ModuleTemplate } from "../contract/cluster/drafts.ts";
 import { didYouMean, quote } from "../module/problem.ts";
 import { err, ok, type Result } from "../shared/result.ts";
+import { PARTS_FOLDER } from "./application-users.ts";
 import { CONFIGURATION_PATH, type ModuleFile, type ModuleFiles } from "./module-files.ts";
 
 /** Holds the name of the template that a module was created from. */
@@ -67,7 +68,7 @@ export class Templates {
       ...templateFile("bin/application.sh"),
       ...templateFile("bin/checker.sh"),
       ...(name === "mirror" ? PARTS : []).flatMap((part) =>
-        copy(`bin/parts/${part}.sh`, `${part}/bin/application.sh`),
+        copy(`${PARTS_FOLDER}/${part}.sh`, `${part}/bin/application.sh`),
       ),
       ...copy("bin/units.sh", "units.sh"),
       ...Object.entries(SCRIPTS[mode]).map(([script, action]) =>

@@ -1,5 +1,4 @@
 /** Requests to the peer's agent, over the link. An agent before 0.5.0 does not answer. */
-import { randomUUID } from "node:crypto";
 import * as z from "zod/mini";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { PeerLink } from "./link.ts";
@@ -42,19 +41,17 @@ export class PeerCalls {
     });
   }
 
-  async call(body: unknown, timeoutMs: number): Promise<unknown> {
-    const id = randomUUID();
+  /** `id` must not repeat, even after a restart. `deadline` ends the wait. */
+  async call(id: string, body: unknown, deadline: AbortSignal): Promise<unknown> {
     if (!this.#link.send(REQUEST, { id, body })) throw new PeerUnavailable("the link is down");
     const pending = Promise.withResolvers<unknown>();
-    const timer = setTimeout(
-      () => pending.reject(new PeerUnavailable("it does not answer")),
-      timeoutMs,
-    ).unref();
+    const giveUp = (): void => pending.reject(new PeerUnavailable("it does not answer"));
+    deadline.addEventListener("abort", giveUp);
     this.#pending.set(id, pending);
     try {
       return await pending.promise;
     } finally {
-      clearTimeout(timer);
+      deadline.removeEventListener("abort", giveUp);
       this.#pending.delete(id);
     }
   }

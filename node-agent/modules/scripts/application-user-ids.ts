@@ -1,7 +1,7 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { ModuleConfig } from "#model/module/config.ts";
-import { applicationUsers } from "#model/module-file/application-users.ts";
+import { applicationUsers, PARTS_FOLDER } from "#model/module-file/application-users.ts";
 import { systemAccounts } from "../../platform/accounts.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
 import { unitsInScripts } from "./script-units.ts";
@@ -33,9 +33,8 @@ export async function applicationUserIds(
 
 async function readTexts(folder: string): Promise<readonly string[]> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true });
-  // The hooks of a stack's parts name accounts that most modules never use.
   const paths = entries
-    .filter((one) => one.isFile() && one.parentPath !== join(folder, "bin/parts"))
+    .filter((one) => one.isFile() && one.parentPath !== join(folder, PARTS_FOLDER))
     .map((one) => join(one.parentPath, one.name));
   const texts: string[] = [];
   for (const path of paths.sort().slice(0, FILES_MAX)) {

@@ -1,5 +1,5 @@
 /** Reads one module's manifest and content from the node that runs the application. */
-import { hash } from "node:crypto";
+import { hash, randomUUID } from "node:crypto";
 import { text as textOf } from "node:stream/consumers";
 import * as z from "zod/mini";
 import { Manifest } from "#model/standby/manifest.ts";
@@ -32,7 +32,9 @@ export class PeerReader {
     let request: PeerRequest = { kind: "open", moduleId: this.#moduleId, content };
     for (;;) {
       const limitMs: number = request.kind === "open" ? OPEN_MS_MAX : READ_MS_MAX;
-      const chunk: Chunk = Chunk.parse(await this.peering.calls.call(request, limitMs));
+      const chunk: Chunk = Chunk.parse(
+        await this.peering.calls.call(randomUUID(), request, AbortSignal.timeout(limitMs)),
+      );
       if (chunk === null) throw new PeerUnavailable("it does not run the application");
       yield Buffer.from(chunk.data, "base64");
       if (chunk.streamId === undefined) return;
