@@ -207,11 +207,14 @@ describe.each(CLOUDS)("a farm on $name", ({ name, region }) => {
     const { host } = cloud.connectionIn(await create(cloud, line));
     const request = async (): Promise<string> =>
       (await cloud.site.tryOn("client", `sleep 0.2; curl -sSfm 10 ${host} 2>&1 >/dev/null`)).stdout;
-    await eventually(request).toBe("");
+    // An AWS balancer without a healthy target also sends clients to a VM that is still booting.
+    await eventually(() => cloud.healthyNodes()).toEqual(["node1", "node2"]);
+    expect(await request()).toBe("");
     let isRunning = true;
     const guide = new Guide("cloud-changes", cloud);
     const resize = async (): Promise<void> => {
       await guide.follow("Resize a farm");
+      await eventually(() => cloud.healthyNodes()).toContain("node3");
       await eventually(() => readIfThere(cloud.site.machine("node3").path(ACCESS_LOG))).toMatch(
         /"GET \/ HTTP.* 200 .*curl/,
       );
@@ -225,7 +228,7 @@ describe.each(CLOUDS)("a farm on $name", ({ name, region }) => {
       while (isRunning) errors.push(await request());
     };
     await Promise.all([resizing, client()]);
-    expect(errors.filter(Boolean)).toEqual([]);
+    expect(errors.join("")).toBe("");
     expect(await cloud.workstation.type("mirrorfarm cluster show web")).not.toContain("node3");
     expect(await cloud.workstation.resources(name)).not.toContainEqual(
       expect.stringContaining("node3"),

@@ -107,6 +107,11 @@ export class Cloud {
     await this.booted();
   }
 
+  /** The nodes that have passed the load balancer's probes. */
+  async healthyNodes(): Promise<string[]> {
+    return JSON.parse(await this.workstation.type(`curl -fsS ${API_URL}/lab/healthy`));
+  }
+
   /** Parses the endpoint and the password from the output of `cluster create`. */
   connectionIn(output: string): Record<"host" | "port" | "password", string> {
     const [, host = "", port = ""] = /^Endpoint: (\S+):(\d+)/m.exec(output) ?? [];

@@ -5,10 +5,11 @@ import { Hono } from "hono";
 import { replaceInstance, volumes } from "./auto-scaling.ts";
 import { aws } from "./aws.ts";
 import { azure, azureResources } from "./azure.ts";
+import { isHealthy } from "./balancer.ts";
 import { stacks } from "./cloudformation.ts";
 import { issuers, requestVmAction, setPower } from "./compute.ts";
 import { google, googleResources } from "./google.ts";
-import { API_PORT, AZURE_PORT, HOST, nodeIn } from "./layout.ts";
+import { API_PORT, AZURE_PORT, HOST, NODES, nodeIn } from "./layout.ts";
 import { TLS } from "./public-ca.ts";
 import { buckets, keys, tables } from "./storage.ts";
 
@@ -40,6 +41,7 @@ const app = new Hono({ strict: false })
       gcp: [...googleResources.values()].map(({ name }) => name),
     }),
   )
+  .get("/lab/healthy", (c) => c.json(NODES.filter(isHealthy)))
   // The arguments of `az` or `gcloud`.
   .post("/lab/power", async (c) => {
     const line = await c.req.text();
