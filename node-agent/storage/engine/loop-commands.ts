@@ -152,6 +152,9 @@ export class LoopCommands {
       case "freeze":
         this.#deps.reply(id, this.#freeze(command.undo));
         return;
+      case "freed":
+        this.#wait(id, BACKLOG_MS, () => (this.#deps.blocking.isFreeing ? null : ok(0)));
+        return;
       case "metrics":
         this.#deps.reply(id, ok(this.#metrics()));
         return;

@@ -39,6 +39,8 @@ export type Command =
   /** Starts a snapshot for a backup: from now on, old data is saved in the `undo` logs. */
   | { readonly kind: "freeze"; readonly undo: SharedUndo }
   | { readonly kind: "archiveState" }
+  /** Answered once the deleted files have been freed. */
+  | { readonly kind: "freed" }
   | { readonly kind: "drain" | "flush" | "metrics" | "cachedFiles" | "standing" | "close" };
 
 type Frozen = { readonly position: Pick<MountedSnapshot, "role" | "epoch" | "sequence" | "log"> };

@@ -10,7 +10,7 @@ import { Worker } from "node:worker_threads";
 import { assert } from "#model/shared/assert.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { kernelUnixMs } from "../../platform/linux/clock.ts";
-import { RESERVE_TEXT } from "../../platform/linux/disk-space.ts";
+import { RESERVE_TEXT, spareBytes } from "../../platform/linux/disk-space.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { openBeneath } from "../../platform/linux/open-beneath.ts";
@@ -123,6 +123,10 @@ export class Snapshots {
 
   async #freeze(snapshot: OpenSnapshot): Promise<MountedSnapshot> {
     const { id, set } = snapshot;
+    if (this.#rootFds.some((fd) => spareBytes(fd) < 0)) {
+      await this.#thread.request({ kind: "freed" });
+      if (set.endReason !== null) throw new Error(set.endReason);
+    }
     for (const log of set.logs) set.requireRoom(log, 0);
     const frozenAtMs = Date.now();
     const freeze = { bootId: bootId(), atMs: kernelUnixMs() };

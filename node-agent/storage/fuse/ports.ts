@@ -54,6 +54,8 @@ export class FileIdAllocator {
 export interface BlockingCalls {
   /** `done` gets 0 or -errno. Returns false, without queuing the call, if the queue is full. */
   submit(kind: BlockingKind, fd: number, done: (result: number) => void): boolean;
+  /** A call that frees a deleted file is still running. */
+  readonly isFreeing?: boolean;
 }
 
 export interface BlockingReads extends BlockingCalls {
