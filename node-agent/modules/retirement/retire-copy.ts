@@ -76,8 +76,11 @@ export function unblockedCopyWarning(
   moduleId: ModuleId,
   removals: Removals,
 ): string | null {
-  const wasMirror = existsSync(join(store.folder(moduleId), "quorum.json"));
-  if (!wasMirror || store.isInstalled(moduleId) || !recordRemoval(store, moduleId)) return null;
+  const path = join(store.folder(moduleId), "quorum.json");
+  if (!existsSync(path) || store.isInstalled(moduleId)) return null;
+  // The target of a move has such a record before it gets the module.
+  if (new QuorumStore(path, moduleId, nodeId).read().durable?.epoch === 0) return null;
+  if (!recordRemoval(store, moduleId)) return null;
   const reason = reasonFor(store, nodeId, moduleId, true, removals);
   return reason === null
     ? null
