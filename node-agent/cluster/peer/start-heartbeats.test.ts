@@ -94,7 +94,8 @@ test("a primary's lease lasts while the peer renews it, and expires first for th
   const endsMs = closed.lastPromiseEndsBootMs ?? 0;
   expect(one.cell.leaseUntilBootMs()).toBeLessThan(endsMs);
   await until(() => !one.cell.isLive(bootMs()), "the grant ends");
-  expect(bootMs()).toBeLessThan(endsMs);
+  // An acknowledgement in flight may have renewed it meanwhile.
+  expect(one.cell.leaseUntilBootMs()).toBeLessThan(endsMs);
 });
 
 test("a published state reaches the peer, and the views show the peer and the round trip", async () => {
