@@ -1,4 +1,4 @@
-/** Chooses the packages of a manifest from those that a Debian node has. */
+/** Chooses the packages of a manifest from those that a node has. */
 import type { InspectedPackage } from "../contract/protect/inspection.ts";
 import type { NeededPackage } from "../contract/protect/standby.ts";
 import { isAccessory } from "../protect/check-software.ts";

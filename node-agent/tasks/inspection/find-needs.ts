@@ -6,8 +6,8 @@ import { NEEDS_MAX, type Needs } from "#model/contract/protect/standby.ts";
 import { choosePackages } from "#model/standby/choose-packages.ts";
 import type { JobTerms } from "#model/standby/manifest.ts";
 import { applicationJobs, readCrontabs, readText } from "./crontabs.ts";
-import { readPackageFacts } from "./debian-packages.ts";
 import { NeededPaths } from "./needed-paths.ts";
+import { readPackageFacts } from "./package-database.ts";
 import type { PackageIndex } from "./package-index.ts";
 import type { Sightings } from "./sightings.ts";
 

@@ -8,8 +8,8 @@ import { classifyPath, isSystemDirectory } from "#model/protect/classify-path.ts
 import { absolutePathsIn, withoutComments, wordsIn } from "#model/protect/named-paths.ts";
 import type { Mount } from "../../platform/proc/mounts.ts";
 import { readText } from "./crontabs.ts";
-import { findOwners } from "./debian-packages.ts";
 import { isOnOwnDisk, linksOn } from "./host-paths.ts";
+import { findOwners } from "./package-database.ts";
 import type { PackageIndex } from "./package-index.ts";
 
 /** The folder that an installation without a package fills. */

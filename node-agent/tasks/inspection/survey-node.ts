@@ -15,10 +15,10 @@ import { isRunning, readUnits, type UnitFacts } from "../../modules/processes/un
 import { checkNewAddress } from "../../modules/vip/check-new-address.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { missingImages, podmanRestart } from "./container-images.ts";
-import { hasApt, lackingPackages } from "./debian-packages.ts";
 import { isOnOwnDisk } from "./host-paths.ts";
 import { listSockets } from "./listeners.ts";
 import { findGroups, findUsers, localGroups, usersWithPassword } from "./node-accounts.ts";
+import { lackingPackages, packageDatabase } from "./package-database.ts";
 import { readPackages } from "./package-index.ts";
 import { listNodeProcesses, type NodeProcess, processesOf } from "./process-list.ts";
 import { surveyPaths } from "./survey-paths.ts";
@@ -65,7 +65,7 @@ async function lackingOf({ packages, paths }: Needs): Promise<Lacking> {
   const missing: string[] = [];
   for (const { path } of paths)
     if (isOnOwnDisk(path, mounts)) await lstat(path).catch(() => missing.push(path));
-  const lacking = hasApt() ? await lackingPackages(packages) : null;
+  const lacking = packageDatabase() ? await lackingPackages(packages) : null;
   return { packages: lacking?.map(({ name }) => name) ?? null, paths: missing };
 }
 

@@ -5,7 +5,7 @@
 import type { FoundJobs } from "#model/standby/cron-jobs.ts";
 import { JobTerms } from "#model/standby/manifest.ts";
 import { applicationJobs, readCrontabs } from "../inspection/crontabs.ts";
-import { findOwners } from "../inspection/debian-packages.ts";
+import { findOwners } from "../inspection/package-database.ts";
 
 const terms = JobTerms.parse(JSON.parse(process.argv[2] ?? ""));
 const isPackaged = async (path: string): Promise<boolean> => (await findOwners([path])).size > 0;

@@ -1,11 +1,12 @@
-/** Installs the packages of a manifest with apt, without starting their services. */
+/** Installs the packages of a manifest with apt or dnf, without starting their services. */
 import { mkdir, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { NeededPackage } from "#model/contract/protect/standby.ts";
 import { listText } from "#model/protect/findings.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { systemdRun } from "../../platform/systemd/tools.ts";
-import { hasApt } from "../inspection/debian-packages.ts";
+import { packageDatabase } from "../inspection/package-database.ts";
+import { INSTALLERS, type Installer } from "./installers.ts";
 
 export type PackagePorts = {
   readonly peerId: string;
@@ -14,46 +15,48 @@ export type PackagePorts = {
   addRepositories(): Promise<boolean>;
 };
 
-const APT_MS_MAX = 2 * 3_600_000;
+const RUN_MS_MAX = 2 * 3_600_000;
 const ERROR_LINES = 3;
-const PACKAGE_NAME = /^[a-z0-9][a-z0-9+.-]+$/u;
+const PACKAGE_NAME = /^\w[\w+.-]*$/u;
 /** With SYSTEMD_OFFLINE, a package's scripts can enable its units, but not start them. */
-const APT = [
-  ...[
-    "env",
-    "DEBIAN_FRONTEND=noninteractive",
-    "SYSTEMD_OFFLINE=1",
-    "LC_ALL=C.UTF-8",
-    "apt-get",
-    "-qy",
-  ],
-  ...["-oDPkg::Lock::Timeout=600", "-oDpkg::Options::=--force-confold", "-oDpkg::Use-Pty=0"],
-];
-const INSTALL = ["install", "--no-install-recommends", "--no-remove"];
+const UNATTENDED = ["env", "DEBIAN_FRONTEND=noninteractive", "SYSTEMD_OFFLINE=1", "LC_ALL=C.UTF-8"];
 
-const specOf = ({ name, version, role }: NeededPackage): string =>
-  role === "pinned" ? `${name}=${version}` : name;
-
-/** Returns the error, or null. The scope and the log let dpkg finish if the agent stops. */
-async function apt({ log }: PackagePorts, args: readonly string[]): Promise<string | null> {
-  await mkdir(dirname(log), { recursive: true, mode: 0o700 });
-  const logged = ["sh", "-c", 'umask 022; exec "$@" >"$0" 2>&1 </dev/null', log, ...APT, ...args];
-  const { error, stderr } = await systemdRun.run(["--scope", "--collect", "--quiet", ...logged], {
-    timeout: APT_MS_MAX,
-  });
-  if (error === null) return null;
-  const lines = `${await readFile(log, "utf8").catch(() => "")}${stderr}`.trim().split(/\s*\n\s*/u);
-  return `apt-get failed: ${lines.slice(-ERROR_LINES).join(" ")} (see ${log} on that node)`;
+function findInstaller(): Installer | undefined {
+  const database = packageDatabase();
+  return database && INSTALLERS[database.installer];
 }
 
-async function notOffered(packages: readonly NeededPackage[]): Promise<NeededPackage[]> {
+const specsOf = ({ pin }: Installer, packages: readonly NeededPackage[]): string[] =>
+  packages.map((one) => (one.role === "pinned" ? pin(one) : one.name));
+
+/** Returns the error, or null. The scope and the log let a transaction finish if the agent stops. */
+async function run(
+  { command }: Installer,
+  { log }: PackagePorts,
+  args: readonly string[],
+): Promise<string | null> {
+  await mkdir(dirname(log), { recursive: true, mode: 0o700 });
+  const logged = ["sh", "-c", 'umask 022; exec "$@" >"$0" 2>&1 </dev/null', log];
+  const { error, stderr } = await systemdRun.run(
+    ["--scope", "--collect", "--quiet", ...logged, ...UNATTENDED, ...command, ...args],
+    { timeout: RUN_MS_MAX },
+  );
+  if (error === null) return null;
+  const lines = `${await readFile(log, "utf8").catch(() => "")}${stderr}`.trim().split(/\s*\n\s*/u);
+  return `${command[0]} failed: ${lines.slice(-ERROR_LINES).join(" ")} (see ${log} on that node)`;
+}
+
+async function notOffered(
+  { listOffers: [program, ...args], offer }: Installer,
+  packages: readonly NeededPackage[],
+): Promise<NeededPackage[]> {
   const options = { timeout: 120_000, maxBuffer: 2 ** 24 };
   const { stdout } = await runProgram(
-    "apt-cache",
-    ["madison", ...packages.map(({ name }) => name)],
+    program,
+    [...args, ...packages.map(({ name }) => name)],
     options,
   );
-  const offers = [...stdout.matchAll(/^\s*(\S+) \|\s*(\S+) \|.* Packages$/gmu)];
+  const offers = [...stdout.matchAll(offer)];
   return packages.filter(
     (one) =>
       !offers.some(
@@ -68,25 +71,30 @@ export async function downloadPackages(
   packages: readonly NeededPackage[],
   ports: PackagePorts,
 ): Promise<NeededPackage[]> {
+  const installer = findInstaller();
   const required = packages.filter(({ role }) => role !== "extra");
-  if (!hasApt() && required.length > 0)
+  if (installer === undefined && required.length > 0)
     throw new Error(
-      `install ${listText(required.map(({ name }) => name))}: only apt does that automatically`,
+      `install ${listText(required.map(({ name }) => name))}: only apt and dnf do that automatically`,
     );
-  if (packages.length === 0 || !hasApt()) return [];
+  if (packages.length === 0 || installer === undefined) return [];
   if (!packages.every(({ name }) => PACKAGE_NAME.test(name)))
     throw new Error("the manifest has an invalid package name");
   // One unreachable repository makes the update fail, although the others may suffice.
-  let updateError = await apt(ports, ["update", "--error-on=any"]);
-  let missing = await notOffered(packages);
+  let updateError = await run(installer, ports, installer.update);
+  let missing = await notOffered(installer, packages);
   if (missing.some((one) => required.includes(one)) && (await ports.addRepositories())) {
-    updateError = await apt(ports, ["update", "--error-on=any"]);
-    missing = await notOffered(packages);
+    updateError = await run(installer, ports, installer.update);
+    missing = await notOffered(installer, packages);
   }
   const lost = missing.filter((one) => required.includes(one));
-  if (lost.length > 0) throw new Error(lostText(lost, ports.peerId, updateError));
+  if (lost.length > 0) throw new Error(lostText(installer, lost, ports.peerId, updateError));
   const download = (some: readonly NeededPackage[]): Promise<string | null> =>
-    apt(ports, [...INSTALL, "--download-only", ...some.map(specOf)]);
+    run(installer, ports, [
+      ...installer.install,
+      installer.downloadOnly,
+      ...specsOf(installer, some),
+    ]);
   const offered = packages.filter((one) => !missing.includes(one));
   if (offered.length > required.length && (await download(offered)) === null) return offered;
   const error = required.length === 0 ? null : await download(required);
@@ -95,25 +103,28 @@ export async function downloadPackages(
 }
 
 function lostText(
+  installer: Installer,
   lost: readonly NeededPackage[],
   peerId: string,
   updateError: string | null,
 ): string {
-  const names = lost
-    .slice(0, 4)
-    .map(({ name }) => name)
-    .join(" ");
+  const first = lost.slice(0, 4);
+  const names = first.map(({ name }) => name).join(" ");
   const remedy =
     updateError ??
-    `Run apt-get update && apt-get install --only-upgrade ${names} on ${peerId}, or install the same package files on both nodes`;
-  return `no repository offers ${listText(lost.slice(0, 4).map(specOf))}${lost.length > 4 ? " and others" : ""}. ${remedy}`;
+    `Run ${installer.upgrade} ${names} on ${peerId}, or install the same package files on both nodes`;
+  return `no repository offers ${listText(specsOf(installer, first))}${lost.length > 4 ? " and others" : ""}. ${remedy}`;
 }
 
 export async function installPackages(
   packages: readonly NeededPackage[],
   ports: PackagePorts,
 ): Promise<void> {
-  const error =
-    packages.length === 0 ? null : await apt(ports, [...INSTALL, ...packages.map(specOf)]);
+  const installer = findInstaller();
+  if (packages.length === 0 || installer === undefined) return;
+  const error = await run(installer, ports, [
+    ...installer.install,
+    ...specsOf(installer, packages),
+  ]);
   if (error !== null) throw new Error(error);
 }

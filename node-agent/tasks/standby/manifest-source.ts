@@ -9,7 +9,7 @@ import { Discovery, type Manifest, neededPaths } from "#model/standby/manifest.t
 import { runProgram } from "../../platform/exec-file.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
 import { readCrontabs } from "../inspection/crontabs.ts";
-import { packageStamp } from "../inspection/debian-packages.ts";
+import { packageStamp } from "../inspection/package-database.ts";
 import { type DigestCache, EntryReader, openRegular } from "./entry-reader.ts";
 import { LocalAccounts } from "./local-accounts.ts";
 import type { Content } from "./peer-requests.ts";
@@ -23,7 +23,7 @@ const REPOSITORIES = [
   ...["sources.list.d", "preferences.d", "auth.conf.d", "trusted.gpg.d", "keyrings"].map(
     (name) => `/etc/apt/${name}`,
   ),
-  "/usr/share/keyrings",
+  ...["/usr/share/keyrings", "/etc/yum.repos.d", "/etc/pki/rpm-gpg", "/etc/dnf/modules.d"],
 ].map((path): NeededPath => ({ path, kind: "tree" }));
 
 type Current = {

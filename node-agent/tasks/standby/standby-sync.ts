@@ -12,7 +12,7 @@ import {
 import type { Entry, Manifest } from "#model/standby/manifest.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { imageIds } from "../inspection/container-images.ts";
-import { lackingPackages, packageStamp } from "../inspection/debian-packages.ts";
+import { lackingPackages, packageStamp } from "../inspection/package-database.ts";
 import type { OnProgress, RunResult } from "../node-runs.ts";
 import { type DigestCache, EntryReader } from "./entry-reader.ts";
 import { feed, installAccounts, installPasswords } from "./install-accounts.ts";
@@ -122,8 +122,8 @@ export class StandbySync {
     const packages = await downloadPackages(packagesOf(first), ports);
     await this.#installAccounts(first);
     this.#requireStandby();
-    if (this.#node.isInstalled(this.#moduleId))
-      await holdNewUnits(manifest, unitsBefore, this.#moduleId);
+    const isInstalled = this.#node.isInstalled(this.#moduleId);
+    const release = await holdNewUnits(manifest, unitsBefore, this.#moduleId, isInstalled);
     try {
       onProgress(`Installing ${packages.length} packages.`);
       await installPackages(packages, ports);
@@ -133,6 +133,7 @@ export class StandbySync {
       onProgress("Copying files and images.");
       await this.#installFiles(differences, replaced);
     } finally {
+      await release();
       await alignNewUnits(manifest, unitsBefore);
     }
     const left = await this.compare(manifest);
@@ -201,7 +202,7 @@ export class StandbySync {
   #packagePorts({ repositories }: Manifest): PackagePorts {
     return {
       peerId: this.peer.peering.peerId,
-      log: join(this.#node.records.folder, "apt.log"),
+      log: join(this.#node.records.folder, "packages.log"),
       addRepositories: async () => {
         const ports = await this.#entryPorts(this.#newReplaced());
         const reader = new EntryReader(await LocalAccounts.read(), this.#cache);

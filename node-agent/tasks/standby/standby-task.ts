@@ -34,6 +34,8 @@ const POLL_MS = 1_000;
 const RELEASE_MS = 10_000;
 const OFFER_MS = 2 * 3_600_000;
 const CONNECT_MS_MAX = 60_000;
+/** A link that a sync has opened ends this long after the sync, or after its other end. */
+const UNUSED_MS = 2 * CONNECT_MS_MAX;
 
 type Host = {
   readonly modules: ReadonlyMap<string, HostedModule>;
@@ -52,19 +54,30 @@ export class StandbyTask implements NodeTask {
   readonly capabilities = ["manifest"] as const;
   readonly orders: Handlers<NodeOrder> = {
     offerManifest: (order) => {
-      this.#offers.set(order.moduleId, { ...order, untilMs: performance.now() + OFFER_MS });
+      const nowMs = performance.now();
+      this.#offers.set(order.moduleId, { ...order, untilMs: nowMs + OFFER_MS, heardAtMs: nowMs });
       this.#host().borrowPeer(order.peerId, OFFER_MS);
       return true;
     },
     syncManifest: (order) =>
-      this.#runs.run(order.runId, (onProgress) => this.#sync(order, onProgress)),
+      this.#runs.run(order.runId, (onProgress) => {
+        this.#syncs.add(order);
+        return this.#sync(order, onProgress).finally(() => {
+          this.#syncs.delete(order);
+          this.#releaseLink(order.peerId, UNUSED_MS);
+        });
+      }),
   };
   /** Called after each sync that has resolved a difference. */
   onChanged = (): void => undefined;
   readonly #node: SyncNode;
   readonly #runs: NodeRuns;
   readonly #host: () => Host;
-  readonly #offers = new Map<string, OfferOrder & { readonly untilMs: number }>();
+  readonly #offers = new Map<
+    string,
+    OfferOrder & { readonly untilMs: number; heardAtMs: number }
+  >();
+  readonly #syncs = new Set<SyncOrder>();
   readonly #sources = new Map<string, ManifestSource>();
   readonly #watches = new Map<string, StandbyWatch>();
   readonly #streams = new OpenStreams();
@@ -128,10 +141,27 @@ export class StandbyTask implements NodeTask {
     }
     if (this.#configured === null || performance.now() < this.#releaseDueMs) return;
     this.#releaseDueMs = performance.now() + RELEASE_MS;
+    this.#endOffers();
     // It is repeated until it succeeds.
     this.#releaseJobs().catch(() => undefined);
     for (const { moduleId = "" } of host.problems.all.filter(hasCode("installFailed")))
       void this.#buildReplacement(moduleId);
+  }
+
+  #endOffers(): void {
+    const nowMs = performance.now();
+    for (const [moduleId, offer] of this.#offers) {
+      const peering = this.#host().peerings.find(({ peerId }) => peerId === offer.peerId);
+      if (peering?.links().some(({ up }) => up)) offer.heardAtMs = nowMs;
+      if (nowMs < Math.min(offer.untilMs, offer.heardAtMs + UNUSED_MS)) continue;
+      this.#offers.delete(moduleId);
+      this.#releaseLink(offer.peerId, 0);
+    }
+  }
+
+  #releaseLink(peerId: string, afterMs: number): void {
+    const users = [...this.#offers.values(), ...this.#syncs];
+    if (!users.some((one) => one.peerId === peerId)) this.#host().borrowPeer(peerId, afterMs);
   }
 
   /** An empty machine gets the application once by itself, if the serving node offers its manifest. */

@@ -1,5 +1,5 @@
 /** Gives the units that a sync has added the states that they have on the other node. */
-import { mkdir } from "node:fs/promises";
+import { mkdir, rm, rmdir } from "node:fs/promises";
 import type { Manifest } from "#model/standby/manifest.ts";
 import { permitPath } from "../../modules/processes/unit-list.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
@@ -18,22 +18,36 @@ export const listUnits = async (which: keyof typeof LISTS): Promise<string[]> =>
     (line) => line.trim().split(" ")[0] ?? "",
   );
 
-/** Keeps a boot from starting the application's new units. The module's scripts adopt these conditions. */
+/**
+ * Keeps the application's new units from starting, even through a package's `systemctl enable --now`.
+ * An installed module's scripts adopt these conditions. Otherwise the returned function removes them.
+ */
 export async function holdNewUnits(
   { enabledUnits }: Manifest,
   before: readonly string[],
   moduleId: string,
-): Promise<void> {
-  for (const { unit } of enabledUnits.filter((one) => one.isOwn && !before.includes(one.unit))) {
-    const folder = `/etc/systemd/system/${unit}.d`;
+  isInstalled: boolean,
+): Promise<() => Promise<void>> {
+  const name = `mirrorfarm-${moduleId}.conf`;
+  const folders = enabledUnits
+    .filter(({ unit, isOwn }) => isOwn && !before.includes(unit))
+    .map(({ unit }) => `${isInstalled ? "/etc" : "/run"}/systemd/system/${unit}.d`);
+  for (const folder of folders) {
     await mkdir(folder, { recursive: true, mode: 0o755 });
     const condition = `[Unit]\nConditionPathExists=${permitPath(moduleId)}\n`;
-    replaceFile(`${folder}/mirrorfarm-${moduleId}.conf`, condition, {
+    replaceFile(`${folder}/${name}`, condition, {
       mode: 0o644,
       ignoresUmask: true,
       flush: true,
     });
   }
+  return async () => {
+    for (const folder of isInstalled ? [] : folders) {
+      await rm(`${folder}/${name}`, { force: true });
+      // It may have other drop-ins by now.
+      await rmdir(folder).catch(() => undefined);
+    }
+  };
 }
 
 /** `before` are the units that the node had. The application's own units are never started. */
