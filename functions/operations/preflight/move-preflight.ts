@@ -1,5 +1,6 @@
 /** Checks whether a node can become a mirror's new secondary. Changes nothing. */
 
+import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import {
   addressDriverOf,
   type ModuleEntry,
@@ -7,6 +8,7 @@ import {
 } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { CopyFacts, TargetFacts } from "#model/contract/jobs/moves.ts";
+import type { ManifestScope } from "#model/contract/protect/standby.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { conflictsWith } from "#model/module/fit.ts";
@@ -15,6 +17,7 @@ import { settingOf } from "#model/module/variables.ts";
 import { hasTrait } from "#model/problems/problem.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { scopeOf } from "#model/standby/manifest-scope.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
@@ -41,18 +44,22 @@ export interface MoveCandidate extends Move {
   readonly signal: AbortSignal;
 }
 
-/** Returns the notes for the operator. */
+/** `notes` are for the operator. With `manifest`, the move first installs the application. */
+export type MoveFindings = {
+  readonly notes: string[];
+  readonly manifest: ManifestScope | undefined;
+};
+
 export async function movePreflight(
   deps: MoveDeps,
   move: MoveCandidate,
-): Promise<Result<string[], ApiFailure>> {
+): Promise<Result<MoveFindings, ApiFailure>> {
   const { cluster, module, remaining, to } = move;
-  const refuse = (
-    obstacles: readonly string[],
-    remedy = "correct this",
-  ): Result<never, ApiFailure> => {
+  const refuse = (obstacles: readonly string[]): Result<never, ApiFailure> => {
     const text = `cannot move ${module.id} to ${to}: ${obstacles.join("; ")}`.slice(0, 900);
-    return err(failure("refused", text, `nothing was changed: ${remedy}, or choose another node`));
+    return err(
+      failure("refused", text, "nothing was changed: correct this, or choose another node"),
+    );
   };
   const config = await storedConfig(deps.cp, deps.validateModule, module.sha256);
   if (!config.ok) return refuse([config.error]);
@@ -66,17 +73,13 @@ export async function movePreflight(
     ...(await moduleConflicts(deps, move, config.value)),
   ];
   if (known.length > 0) return refuse(known);
+  const isSynced = settingOf(config.value, "STANDBY_SYNC") && (await haveManifests(deps.cp, move));
   const [checked, findings] = await Promise.all([
-    queryBothNodes(deps.cp, move),
+    queryBothNodes(deps.cp, move, isSynced),
     deps.preflights.checkStandby(cluster.settings, module.id, [remaining, to], to),
   ]);
   const red = findings.filter(({ outcome }) => outcome === "red").map(({ text }) => text);
-  const sync = `install the application there with mirrorfarm module sync ${module.id} --node ${to}`;
-  if (!checked.ok)
-    return refuse(
-      [...checked.error, ...red],
-      settingOf(config.value, "STANDBY_SYNC") ? sync : undefined,
-    );
+  if (!checked.ok) return refuse([...checked.error, ...red]);
   if (red.length > 0) return refuse(red);
   const notes = [...checked.value, ...preferenceNotes(config.value, move)];
   if (lost !== undefined) {
@@ -84,7 +87,21 @@ export async function movePreflight(
       `${lost.text}. They stay in .mirrorfarm-aside there, but status will not show them.`,
     );
   }
-  return ok(notes.map((note) => note.slice(0, 900)));
+  return ok({
+    notes: notes.map((note) => note.slice(0, 900)),
+    manifest: isSynced ? scopeOf(config.value) : undefined,
+  });
+}
+
+async function haveManifests(
+  cp: ControlPlane,
+  { cluster, view, to }: MoveCandidate,
+): Promise<boolean> {
+  for (const nodeId of [view.witness?.primary ?? to, to]) {
+    const record = (await cp.reports.read(cluster.settings.id, nodeId))?.value;
+    if (record === undefined || !agentSupports(record.report, "manifest")) return false;
+  }
+  return true;
 }
 
 async function nodeObstacles(cp: ControlPlane, move: MoveCandidate): Promise<string[]> {
@@ -131,9 +148,10 @@ async function moduleConflicts(
 }
 
 /** Queries the remaining node and the target. Returns notes, or obstacles as the error. */
-async function queryBothNodes(
+export async function queryBothNodes(
   cp: ControlPlane,
-  { cluster: { settings }, module, remaining, to, signal }: MoveCandidate,
+  { cluster: { settings }, module, remaining, to, signal }: Omit<MoveCandidate, "view">,
+  isBeforeSync: boolean,
 ): Promise<Result<string[], string[]>> {
   const { id: clusterId, timers } = settings;
   const { modules = [] } = (await cp.reports.read(clusterId, remaining))?.value.report ?? {};
@@ -149,7 +167,8 @@ async function queryBothNodes(
   if (!measured.ok) return err([measured.error.text]);
   const source = measured.value.value;
   const isAddressRouted = addressDriverOf(settings, module.id).driver !== "arp";
-  const check = () => ({ kind: "moveTarget", module, timers, isAddressRouted, source }) as const;
+  const check = () =>
+    ({ kind: "moveTarget", module, timers, isAddressRouted, source, isBeforeSync }) as const;
   const checked = await askNode(
     cp,
     { clusterId, signal, question: check, answer: TargetFacts, waitMs: TARGET_MS_MAX },

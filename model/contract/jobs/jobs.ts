@@ -18,6 +18,7 @@ import {
 } from "../common.ts";
 import { PreflightFinding } from "../diagnostics/preflight.ts";
 import { ProtectSettings } from "../protect/protect-job.ts";
+import { ManifestScope } from "../protect/standby.ts";
 import { RestoreSpec } from "./backups.ts";
 import { PatchSettings, RebootPolicy } from "./patching.ts";
 import { UpdateSettings } from "./updates.ts";
@@ -172,7 +173,9 @@ export const Job = z.extend(JobSummary, {
   rollout: z.optional(z.object({ sha256: Sha256Hex, watchMs: Count })),
   patch: z.optional(PatchSettings),
   restore: z.optional(RestoreSpec),
-  move: z.optional(z.extend(Move, { notes: z.array(Sentence) })),
+  move: z.optional(
+    z.extend(Move, { notes: z.array(Sentence), manifest: z.optional(ManifestScope) }),
+  ),
   protect: z.optional(ProtectSettings),
   update: z.optional(UpdateSettings),
 });

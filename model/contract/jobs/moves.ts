@@ -33,6 +33,8 @@ export const TargetQuestion = z.object({
   timers: TimerProfile,
   isAddressRouted: z.boolean(),
   source: CopyFacts,
+  /** The move will install the application and its accounts, so they are not checked. */
+  isBeforeSync: z.optional(z.boolean()),
 });
 export type TargetQuestion = z.infer<typeof TargetQuestion>;
 

@@ -77,16 +77,18 @@ function markOutdated(
 async function checkModule(
   { client, modules }: MoveDependencies,
   { scripts }: Host,
-  { module, timers, isAddressRouted, source }: TargetQuestion,
+  { module, timers, isAddressRouted, source, isBeforeSync }: TargetQuestion,
 ): Promise<TargetFacts> {
   const archive = await client.archive(module);
   if (!archive.ok) throw new Error(describeFailure(archive.error));
   const loaded = await modules.validate(module, archive.value, timers);
   if (!loaded.ok) throw new Error(loaded.error);
   const { config } = loaded.value;
-  const rejection = await scripts.check(module.id, loaded.value);
+  const rejection = isBeforeSync ? null : await scripts.check(module.id, loaded.value);
   const addresses = config.mode === "mirror" ? checkAddresses(config, isAddressRouted) : [];
-  const { obstacles, occupied } = await checkTarget(source);
+  const { obstacles, occupied } = await checkTarget(
+    isBeforeSync ? { ...source, owners: [] } : source,
+  );
   const all = [rejection ?? [], addresses.map(({ text }) => text), obstacles].flat();
   return { obstacles: all.map((text) => text.slice(0, 500)), occupied };
 }

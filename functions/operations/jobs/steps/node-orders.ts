@@ -1,7 +1,7 @@
 /** Steps that repeat an order until its node answers with a result. */
-import type * as z from "zod/mini";
+import * as z from "zod/mini";
 import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
-import { NodeRun } from "#model/contract/protect/standby.ts";
+import { type ManifestScope, NodeRun, type SyncOrder } from "#model/contract/protect/standby.ts";
 import { askNode } from "../../diagnostics/ask-nodes.ts";
 import { currentStep, decideTask, endWith } from "../engine/decide-task.ts";
 import type { JobDeps } from "../engine/job-deps.ts";
@@ -18,6 +18,7 @@ const ANSWER_MS_MAX = 4_000;
 const POLL_MS = 1_000;
 /** Longer than the node allows a rehearsal with the templates' `start_timeout`. */
 export const REHEARSAL_MS_MAX = 40 * 60_000;
+export const SYNC_MS_MAX = 120 * 60_000;
 
 /** The result of an order that has run out of time, given the node's last response. */
 export type Overdue = (text: string) => StepResult;
@@ -65,6 +66,33 @@ export async function pollRun(
   }
   const { state, text } = response.value.value;
   return state === "running" ? pollAgain(text) : endWith(resultOf({ kind: state, text }));
+}
+
+/** Brings the step's node to the manifest of `primary`. */
+export async function pollSync(
+  deps: JobDeps,
+  position: StepPosition,
+  {
+    primary,
+    manifest: scope,
+  }: { readonly primary: string; readonly manifest?: ManifestScope | undefined },
+  action: SyncOrder["action"],
+): Promise<TaskUpdate> {
+  const { runId, moduleId, step } = position;
+  const peerId = step.node ?? "";
+  // The node waits for the offer, and reports if it never comes.
+  const [update] = await Promise.all([
+    pollRun(deps, position, { kind: "syncManifest", runId, moduleId, peerId: primary, action }),
+    scope &&
+      askOrder(
+        deps,
+        position,
+        primary,
+        { kind: "offerManifest", moduleId, peerId, scope },
+        z.unknown(),
+      ),
+  ]);
+  return update;
 }
 
 export const rehearsalOrder = ({ runId, moduleId }: StepPosition): NodeOrder => ({

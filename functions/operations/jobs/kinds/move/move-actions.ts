@@ -2,6 +2,7 @@
 import * as z from "zod/mini";
 import type { ModuleEntry, Move } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import type { ManifestScope } from "#model/contract/protect/standby.ts";
 import { isOnlyCopy } from "#model/quorum/members.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { changeCluster, settingsProblem } from "../../../../state/change-cluster.ts";
@@ -10,13 +11,36 @@ import { EVERYWHERE } from "../../../../state/records.ts";
 import { moduleReportOf } from "../../../../state/versions/node-versions.ts";
 import { witnessRows } from "../../../../witness/arbiter/outbox.ts";
 import { askNode } from "../../../diagnostics/ask-nodes.ts";
+import { queryBothNodes } from "../../../preflight/move-preflight.ts";
 
-type ModuleMove = Move & { readonly clusterId: string; readonly moduleId: string };
+/** With `manifest`, the target's application could not be checked before the job. */
+type ModuleMove = Move & {
+  readonly clusterId: string;
+  readonly moduleId: string;
+  readonly manifest?: ManifestScope | undefined;
+};
 type Outcome = Promise<Result<unknown, ApiFailure>>;
 
 const retryLater = (text: string): Result<never, ApiFailure> => err(failure("stale", text));
 
-async function prepare(cp: ControlPlane, { clusterId, moduleId, to }: ModuleMove): Outcome {
+async function checkTarget(
+  cp: ControlPlane,
+  { clusterId, moduleId, from, to }: ModuleMove,
+): Outcome {
+  const cluster = (await cp.clusters.read(EVERYWHERE, clusterId))?.value;
+  const module = cluster?.modules.find(({ id }) => id === moduleId);
+  const remaining = module?.nodes.find((node) => node !== from);
+  if (cluster === undefined || module === undefined || remaining === undefined)
+    return retryLater(`${clusterId} has changed`);
+  const { signal } = new AbortController();
+  const checked = await queryBothNodes(cp, { cluster, module, from, to, remaining, signal }, false);
+  return checked.ok ? checked : err(failure("refused", checked.error.join("; ").slice(0, 900)));
+}
+
+async function prepare(cp: ControlPlane, move: ModuleMove): Outcome {
+  const { clusterId, moduleId, to } = move;
+  const checked = move.manifest === undefined ? ok(null) : await checkTarget(cp, move);
+  if (!checked.ok) return checked;
   const primary = (await witnessRows(cp.records).read(clusterId, moduleId))?.value.primary;
   const reported = primary ? await cp.reports.read(clusterId, primary) : null;
   const paths = moduleReportOf(reported?.value, moduleId)?.replication?.trees ?? [];

@@ -7,6 +7,7 @@ import { assert } from "#model/shared/assert.ts";
 import { resyncOf } from "#model/states/resync-text.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { afterRejectedAction, endWith, releaseClaim } from "../../engine/decide-task.ts";
+import { readView } from "../../engine/job-deps.ts";
 import { step, undo } from "../../engine/plan.ts";
 import {
   ACT,
@@ -26,6 +27,7 @@ import {
   type Verdict,
   wait,
 } from "../../engine/step-rule.ts";
+import { pollSync, SYNC_MS_MAX } from "../../steps/node-orders.ts";
 import { moveTo, returnTo } from "../../steps/plan-switchover.ts";
 import { checkProtected, REJOIN_STEPS } from "../../steps/rejoin-steps.ts";
 import { BACKUP_STEPS } from "../backup/backup-steps.ts";
@@ -190,7 +192,18 @@ const connectBackups: typeof BACKUP_STEPS.connect = {
   },
 };
 
+const provision: StepRule = {
+  limitMs: SYNC_MS_MAX,
+  check: ({ view }) => (view.health === "Stopped" ? failed(healthText(view)) : ACT),
+  async act(deps, position) {
+    const { job, clusterId, moduleId } = position;
+    const primary = (await readView(deps, clusterId, moduleId))?.witness?.primary ?? "";
+    return await pollSync(deps, position, { ...job.move, primary }, "apply");
+  },
+};
+
 export const MOVE_STEPS = {
+  provision,
   prepare: rule(CHANGE_MS_MAX, () => ACT, "prepare"),
   retire: rule(APPLICATION_MS_MAX, checkRetire),
   pair: rule(CHANGE_MS_MAX, checkPair, "begin"),

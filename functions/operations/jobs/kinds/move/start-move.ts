@@ -14,7 +14,7 @@ import {
 import { type JobDeps, readView } from "../../engine/job-deps.ts";
 import type { JobPlan } from "../../engine/job-kind.ts";
 import { clusterConflict, listJobs } from "../../engine/job-store.ts";
-import { taskOf } from "../../engine/plan.ts";
+import { step, taskOf } from "../../engine/plan.ts";
 import { type JobRequest, startJob } from "../../engine/start-job.ts";
 import { healthText, isReady, nodeOf } from "../../engine/step-rule.ts";
 import { drainedTargetFailure } from "../../steps/plan-switchover.ts";
@@ -54,7 +54,8 @@ async function planMove(
   if (invalid !== null) return err(invalid);
   const view = await readView(deps, clusterId, module.id);
   if (view === null) return err(failure("notFound", `module ${module.id} not found`));
-  const tasks = [taskOf(clusterId, module.id, 0, { steps: moveSteps(view, request) })];
+  const steps = moveSteps(view, request);
+  const tasks = [taskOf(clusterId, module.id, 0, { steps })];
   if (isAssigned) return ok({ tasks, move: { from, to, notes: [] } });
   const earlier = await listJobs(deps.cp, clusterId);
   if (openDrains(earlier, to).length > 0) {
@@ -63,14 +64,19 @@ async function planMove(
   const problem = stateProblem(view, request) ?? drainedTargetFailure(tasks, earlier);
   if (problem !== null) return err(problem);
   const remaining = remainingNode(view, request);
-  const notes = await movePreflight(deps, { ...request, view, remaining });
-  if (!notes.ok) return notes;
+  const findings = await movePreflight(deps, { ...request, view, remaining });
+  if (!findings.ok) return findings;
+  const { notes, manifest } = findings.value;
   const backups = hasUnsharedBackups(view)
     ? [
         `The backup directory is not shared: the backups that ${from} took stay there, and will no longer be listed.`,
       ]
     : [];
-  return ok({ tasks, move: { from, to, notes: [...notes.value, ...backups] } });
+  const sync = manifest === undefined ? [] : [step("provision", to)];
+  return ok({
+    tasks: [taskOf(clusterId, module.id, 0, { steps: [...sync, ...steps] })],
+    move: { from, to, notes: [...notes, ...backups], ...(manifest && { manifest }) },
+  });
 }
 
 function requestProblem({ cluster, module, from, to }: Request): ApiFailure | null {

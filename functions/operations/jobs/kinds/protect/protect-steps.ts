@@ -26,9 +26,10 @@ import {
   type Verdict,
   wait,
 } from "../../engine/step-rule.ts";
+import { pollSync, SYNC_MS_MAX } from "../../steps/node-orders.ts";
 import { checkProtected } from "../../steps/rejoin-steps.ts";
 import { draftOf, installerOf, isOverdue, ownModule, pollOrder, settingsOf } from "./protection.ts";
-import { pollSync, REHEARSAL_STEP } from "./standby-steps.ts";
+import { REHEARSAL_STEP } from "./rehearsal-step.ts";
 
 const MINUTE_MS = 60_000;
 const CALL_MS_MAX = 3 * MINUTE_MS;
@@ -36,7 +37,6 @@ const CALL_MS_MAX = 3 * MINUTE_MS;
 const ACCOUNTS_MS_MAX = 30 * MINUTE_MS;
 /** Longer than the templates' `start_timeout`, whose error is more precise. */
 const START_MS_MAX = 15 * MINUTE_MS;
-const SYNC_MS_MAX = 120 * MINUTE_MS;
 const RESYNC_MS_MAX = 48 * 60 * MINUTE_MS;
 
 /** The primary starts alone first, so an application that fails leaves the standby's files intact. */
@@ -102,7 +102,7 @@ const syncStep = (action: "download" | "apply"): ClusterStep =>
   clusterStep(
     SYNC_MS_MAX,
     async () => ACT,
-    (deps, position) => pollSync(deps, position, action),
+    (deps, position) => pollSync(deps, position, settingsOf(position.job), action),
   );
 
 const moduleStep = (limitMs: number, check: (context: StepContext) => Verdict): StepRule => ({
