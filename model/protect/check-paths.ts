@@ -3,6 +3,7 @@ import type { Inspection, Survey } from "../contract/protect/inspection.ts";
 import type { PlanRequest } from "../contract/protect/protect.ts";
 import { isInside, parseReplicatedDirectory } from "../module/directory.ts";
 import { bytesText } from "../shared/quantity-text.ts";
+import { type Choice, mountedFiles } from "./choose-template.ts";
 import {
   CONTAINER_LAYER,
   CONTAINER_VOLUME,
@@ -11,17 +12,18 @@ import {
   NODE_HOST_KEY,
 } from "./classify-path.ts";
 import { blocker, type Finding, listText, type NodePair, warning } from "./findings.ts";
-import type { Selection } from "./select-paths.ts";
 
 /** The limit of a list parameter. */
 const PATHS_MAX = 64;
 
 export function checkSelection(
-  { paths }: Selection,
-  { sightings }: Inspection,
+  choice: Choice,
+  inspection: Inspection,
   { add = [], exclude = [] }: PlanRequest,
   { primary }: NodePair,
 ): Finding[] {
+  const [{ paths }, { sightings }] = [choice, inspection];
+  const mounted = mountedFiles(choice, inspection);
   const findings: Finding[] = [];
   if (paths.length === 0) {
     const text = "no data or configuration of the application was found";
@@ -47,7 +49,15 @@ export function checkSelection(
         ),
       );
     }
-    if (type === "file" && sources.includes("written")) {
+    if (mounted.includes(path)) {
+      findings.push(
+        warning(
+          "mounted-file",
+          `the application writes ${path} in place, so the file is mounted while the application runs, and cannot be renamed or deleted`,
+          "if a program must do that, move the file to a directory of the application's own",
+        ),
+      );
+    } else if (type === "file" && sources.includes("written")) {
       findings.push(
         warning(
           "written-single-file",

@@ -37,6 +37,16 @@ export function readyCandidate(
 
 export const overlap = (a: string, b: string): boolean => isInside(a, b) || isInside(b, a);
 
+/** The single files to mount. A package manager must be able to replace its own. */
+export const mountedFiles = (
+  { paths, ready }: Choice,
+  { sightings, ownership }: Inspection,
+): string[] =>
+  paths
+    .filter(({ path, type }) => ready === null && type === "file" && ownership[path] === undefined)
+    .map(({ path }) => path)
+    .filter((path) => sightings.some((seen) => seen.path === path && seen.isInPlace));
+
 export function choosePaths(
   inspection: Inspection,
   request: PlanRequest,

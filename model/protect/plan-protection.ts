@@ -5,7 +5,7 @@ import type { PlanFinding, PlanRequest, ProtectionPlan } from "../contract/prote
 import { checkDocker, isEngineOnly } from "./check-docker.ts";
 import { checkDisks, checkSelection } from "./check-paths.ts";
 import { checkBootContainers, checkPackages, checkUnits } from "./check-software.ts";
-import { type Choice, GENERIC_TEMPLATE, overlap } from "./choose-template.ts";
+import { type Choice, GENERIC_TEMPLATE, mountedFiles, overlap } from "./choose-template.ts";
 import { blocker, type Finding, listText, type NodePair, warning } from "./findings.ts";
 import { mentions } from "./named-paths.ts";
 import { planAccounts } from "./plan-accounts.ts";
@@ -186,6 +186,7 @@ function genericValues(
     start_timeout: has(DATABASE_UNIT) ? "30m" : "",
     watch_containers: isEngineOnly(inspection) ? "off" : "",
     directories: choice.paths.map(({ path }) => path).join(),
+    mounted_files: mountedFiles(choice, inspection).join(),
     ports: checked.join(),
     service_ports: servicePorts.join() === checked.join() ? "" : servicePorts.join(),
     hostname: hostname ?? "",

@@ -56,6 +56,8 @@ export const Sighting = z.object({
   source: SightingSource,
   /** The process, unit, file, package or account that the evidence comes from. */
   by: Text,
+  /** A written file that the application keeps open or overwrites, instead of replacing it. */
+  isInPlace: z.optional(z.boolean()),
 });
 export type Sighting = z.infer<typeof Sighting>;
 

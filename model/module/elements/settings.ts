@@ -70,6 +70,10 @@ export const SETTINGS = {
     "The replicated paths that are [single files](directories.md#single-files), even if they exist on neither node.",
     () => "has no <replicated>, so it is not replicated",
   ),
+  MOUNTED_FILES: paths(
+    "The single files that the application [writes in place](directories.md#files-that-are-written-in-place), which are mounted while it runs.",
+    () => "has no <replicated>, so it is not replicated",
+  ),
   REBUILT_DIRECTORIES: paths(
     "The replicated paths that the module's scripts restore on a replacement machine.",
   ),

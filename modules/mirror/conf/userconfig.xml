@@ -5,6 +5,7 @@
   <parameter name="auxiliary" type="unit" list="yes" default="" description="those of the services whose failure is only reported"/>
   <parameter name="directories" type="directory" list="yes" description="directories and existing files to replicate"/>
   <parameter name="files" type="directory" list="yes" default="" description="files to replicate that may not exist yet"/>
+  <parameter name="mounted_files" type="directory" list="yes" default="" description="those of the files that the application writes in place; their writes wait for the other node"/>
   <parameter name="ports" type="port" list="yes" default="" description="TCP ports to check on 127.0.0.1"/>
   <parameter name="url" type="text" default="" description="health check URL, such as http://127.0.0.1/health"/>
   <parameter name="service_ports" type="port" list="yes" default="%ports%" description="TCP ports that clients connect to"/>
@@ -43,6 +44,7 @@
       <var if="known_parts" name="RECOVERY_TARGET" value="%recovery_target%"/>
       <var unless="watch_containers" name="WATCH_CONTAINERS" value="off"/>
       <var if="files" name="REPLICATED_FILES" value="%files%"/>
+      <var if="mounted_files" name="MOUNTED_FILES" value="%mounted_files%"/>
       <var name="SERVICE_PORTS" value="%service_ports%"/>
       <var name="PROBE_SWITCHOVER" value="%probe_switchover%"/>
       <var name="CHECK_COMMAND" value="%check_command%"/>

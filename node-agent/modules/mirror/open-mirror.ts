@@ -177,7 +177,7 @@ export function openMirror(
           (await hooks.beforeServing()) && ((await files?.beforeServing()) ?? true),
         afterServing: async () => {
           await hooks.afterServing?.();
-          await files?.flush();
+          await files?.afterServing();
         },
         parts,
         save: (record) => lifeCycle.write(record),
@@ -187,6 +187,7 @@ export function openMirror(
     moduleId,
     folder,
     paths,
+    mounted: settingOf(config, "MOUNTED_FILES"),
     problems: module.problems,
     copyState: () => copyStateOf(module),
     isHalfWritten: () => machine.isHalfWritten(folder),

@@ -23,6 +23,7 @@ export type FileVersion = {
 
 /** The file cannot be replicated on its own. The message continues a sentence about its path. */
 export class UnsuitableFile extends Error {}
+export class ChangingFile extends UnsuitableFile {}
 
 export const digestOf = (version: FileVersion | null): Digest => version?.digest ?? null;
 
@@ -84,6 +85,7 @@ async function createDirectory(
 export async function readVersion(
   directory: FileHandle | null,
   name: string,
+  bytesMax = FILE_BYTES_MAX,
 ): Promise<FileVersion | null> {
   if (directory === null) return null;
   const path = pathIn(directory, name);
@@ -91,7 +93,7 @@ export async function readVersion(
     const stats = await statOf(path);
     if (stats === null) return null;
     if (!stats.isFile()) throw new UnsuitableFile("is not a regular file");
-    if (stats.size > FILE_BYTES_MAX) throw new UnsuitableFile("is larger than 16 MiB");
+    if (stats.size > bytesMax) throw new UnsuitableFile(`is larger than ${bytesMax / 2 ** 20} MiB`);
     await using file = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK).catch(nullIfMissing);
     if (file === null) continue;
     const content = Buffer.alloc(Number(stats.size));
@@ -101,7 +103,7 @@ export async function readVersion(
     const hash = createHash("sha256").update(`${stats.uid} ${stats.gid} ${stats.mode}\n`);
     return { content, stats, digest: hash.update(content).digest("hex") };
   }
-  throw new UnsuitableFile("changes faster than it can be read");
+  throw new ChangingFile("changes faster than it can be read");
 }
 
 export async function flushFile(directory: FileHandle | null, name: string): Promise<void> {

@@ -49,6 +49,8 @@ export type ReplicatedFileOptions = {
   /** The node's current role; null while its store must not be used. */
   role(): FileRole | null;
   onSetAside(mayHoldLostWrites: boolean): void;
+  /** @default FILE_BYTES_MAX */
+  bytesMax?(): number;
   /** @default the store is on another device than its parent */
   readonly isMounted?: (store: FileHandle) => Promise<boolean>;
 };
@@ -95,14 +97,15 @@ export class ReplicatedFile {
     // A write beneath the mount would not be replicated.
     if (role === "primary" && !(await (this.#options.isMounted ?? isOtherDevice)(store)))
       throw new Error(`${this.#store} is not mounted`);
-    const stored = await readVersion(store, this.#name);
+    const bytesMax = this.#options.bytesMax?.();
+    const stored = await readVersion(store, this.#name, bytesMax);
     if (role === "seed" && !this.#maySeed(stored)) return false;
     // Without its disk, or below another one, the file looks deleted or edited. Neither is a change.
     const absentMount = this.#absentMount();
     const record = this.#record?.mountPoint === (await this.#mountPoint()) ? this.#record : null;
     this.isCurrent = isFileCurrent(record, digestOf(stored));
     await using directory = await openDirectory(dirname(this.path));
-    const local = await readVersion(directory, this.#name);
+    const local = await readVersion(directory, this.#name, bytesMax);
     if (absentMount !== null && local === null)
       throw new Error(`nothing is mounted at ${absentMount}`);
     // A resync may have begun to change the store.

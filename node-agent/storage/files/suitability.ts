@@ -22,6 +22,7 @@ import {
   statOf,
   UnsuitableFile,
 } from "./file-version.ts";
+import { findFileMount } from "./mounted-file.ts";
 
 const SQLITE_HEADER = "SQLite format 3\0";
 /** A program that saves a file closes it sooner. */
@@ -72,7 +73,7 @@ export async function checkSingleFiles(config: ModuleConfig): Promise<string | n
     return `a module can replicate ${TREES_MAX} paths: replace some files with their directory`;
   const declared = settingOf(config, "REPLICATED_FILES");
   for (const { dir: path, toCheck, notReplicated } of config.rfs?.replicated ?? []) {
-    if (findOwnMount(readMounts(), path) !== null) continue;
+    if (findOwnMount(readMounts(), path) !== null || findFileMount(path) !== undefined) continue;
     const target = await stat(path).catch(() => null);
     if (!declared.includes(path) && (target === null || target.isDirectory())) continue;
     if (isNodeFile(path)) return `${path} belongs to the node, and cannot be replicated`;
@@ -85,7 +86,7 @@ export async function checkSingleFiles(config: ModuleConfig): Promise<string | n
       const file = await readVersion(directory, basename(path));
       if (directory === null || file === null) continue;
       requireSuitable(directory, basename(path), file);
-      await requireNoWriter(path);
+      if (!settingOf(config, "MOUNTED_FILES").includes(path)) await requireNoWriter(path);
     } catch (error) {
       return describeFileError(path, error);
     }

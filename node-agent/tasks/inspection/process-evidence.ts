@@ -43,7 +43,7 @@ export async function inspectProcesses(
       if (isInImage && use !== "written") continue;
       if (use === "program") programs.add(path);
       else if (/\.so[.\d]*$/u.test(path)) libraries.add(path);
-      else await sightings.add(path, use, name);
+      else await sightings.add(path, use, name, true);
     }
     if (isContained) await addVolumes(id, name, sightings);
     else {

@@ -21,6 +21,16 @@ import { linksOn, mountOf } from "./host-paths.ts";
 /** More open files of one private directory add no evidence. */
 const OPEN_FILES_PER_DIRECTORY_MAX = 4;
 const LOOKUPS_MAX = 20_000;
+/** A file that is renamed into place gets its last write sooner after its creation. */
+const CREATION_MS_MAX = 1_000;
+
+async function isOverwritten(path: string): Promise<boolean> {
+  const stats = await stat(path).catch(() => null);
+  // The time is 0 on a file system that does not record it.
+  return (
+    stats !== null && stats.birthtimeMs > 0 && stats.mtimeMs - stats.birthtimeMs > CREATION_MS_MAX
+  );
+}
 
 export class Sightings {
   readonly list: Sighting[] = [];
@@ -37,7 +47,12 @@ export class Sightings {
   }
 
   /** Ignores a path that is not an existing directory or regular file. */
-  async add(text: string, source: SightingSource, by: string): Promise<Sighting | null> {
+  async add(
+    text: string,
+    source: SightingSource,
+    by: string,
+    isOpen = false,
+  ): Promise<Sighting | null> {
     if (!text.startsWith("/")) return null;
     const given = posix.resolve(text);
     const key = `${source} ${source === "added" ? text : given}`;
@@ -49,7 +64,11 @@ export class Sightings {
     this.#tried.add(key);
     const found = await this.#resolve(given);
     if (found === null) return null;
-    const sighting = { ...found, source, by };
+    const isInPlace =
+      source === "written" &&
+      found.type === "file" &&
+      (isOpen || (await isOverwritten(found.path)));
+    const sighting = { ...found, source, by, ...(isInPlace && { isInPlace }) };
     this.list.push(sighting);
     if (found.path === given || isRemoteFileSystem(found.fileSystem)) return sighting;
     this.linkedPaths.add(given);

@@ -7,6 +7,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
 import { forgetFilesExcept } from "../../../storage/files/file-records.ts";
+import { MountedFile, type Occasion, unmountFile } from "../../../storage/files/mounted-file.ts";
 import { ReplicatedFile } from "../../../storage/files/replicated-file.ts";
 import type { ReplicatedPaths } from "../../../storage/files/replicated-paths.ts";
 import { describeFileError, requireNoWriter } from "../../../storage/files/suitability.ts";
@@ -30,6 +31,8 @@ export type SingleFilesOptions = {
   readonly moduleId: string;
   readonly folder: string;
   readonly paths: ReplicatedPaths;
+  /** The module's setting `MOUNTED_FILES`. */
+  readonly mounted?: readonly string[];
   readonly problems: ProblemList;
   copyState(): CopyState;
   isHalfWritten(): boolean;
@@ -38,13 +41,20 @@ export type SingleFilesOptions = {
   emit(event: ModuleEvent): void;
 };
 
+function syncFile(file: ReplicatedFile | MountedFile, occasion: Occasion): Promise<boolean> {
+  if (file instanceof MountedFile) return file.sync(occasion);
+  // An agent that was killed may have left the mount of an earlier version.
+  if (occasion !== "poll") unmountFile(file.path);
+  return file.sync(occasion !== "poll");
+}
+
 /**
  * Decides when a module's single files are synchronized with their stores: on the primary before
  * the application starts, at each change and after it has stopped; on a standby, every second.
  */
 export class SingleFiles {
   readonly #options: SingleFilesOptions;
-  readonly #files = new Map<string, ReplicatedFile>();
+  readonly #files = new Map<string, ReplicatedFile | MountedFile>();
   readonly #watchers = new Map<string, FSWatcher>();
   /** Changed since the last check for processes that keep them open. */
   readonly #changed = new Set<string>();
@@ -77,21 +87,26 @@ export class SingleFiles {
   async beforeCheck(): Promise<void> {
     await this.#forgotten;
     this.#findFiles();
-    await this.#syncNow(true);
+    await this.#syncNow("flush", true);
   }
 
   /** Resolves with false, after a pause, if a file is still outdated. */
   async beforeServing(): Promise<boolean> {
     if (this.#files.size === 0) return true;
-    const isDone = await this.#syncNow();
+    const isDone = await this.#syncNow("start");
     if (isDone && [...this.#files.values()].every(({ isCurrent }) => isCurrent)) return true;
     await sleep(POLL_MS);
     return false;
   }
 
-  /** Call when the application has stopped, or before a backup. Never rejects. */
+  /** Call when the application has stopped. Never rejects. */
+  async afterServing(): Promise<void> {
+    await this.#syncNow("stop");
+  }
+
+  /** Call before a backup, and before `close`. Never rejects. */
   async flush(): Promise<void> {
-    await this.#syncNow();
+    await this.#syncNow("flush");
   }
 
   async close(): Promise<void> {
@@ -125,12 +140,14 @@ export class SingleFiles {
   }
 
   #addFiles(): void {
-    const { paths, folder } = this.#options;
+    const { paths, folder, mounted = [] } = this.#options;
     for (const path of paths.files.values()) {
       if (this.#files.has(path)) continue;
       const role = (): FileRole | null => this.#role();
       const onSetAside = (mayBeLost: boolean): void => this.#logSetAside(path, mayBeLost);
-      this.#files.set(path, new ReplicatedFile({ folder, path, role, onSetAside }));
+      const isStoreAtRest = (): boolean => this.#isAtRest();
+      const options = { folder, path, role, onSetAside, isStoreAtRest };
+      this.#files.set(path, new (mounted.includes(path) ? MountedFile : ReplicatedFile)(options));
       this.#poll ??= setInterval(() => this.#onPoll(), POLL_MS).unref();
     }
   }
@@ -140,7 +157,12 @@ export class SingleFiles {
     if (this.#isClosed || state === "busy") return null;
     if (state !== "closed") return state;
     if (this.#isSeeding) return "seed";
-    return this.#wasStandby && !this.#options.isHalfWritten() ? "standby" : null;
+    return this.#wasStandby && this.#isAtRest() ? "standby" : null;
+  }
+
+  #isAtRest(): boolean {
+    const { copyState, isHalfWritten } = this.#options;
+    return !this.#isClosed && copyState() === "closed" && !isHalfWritten();
   }
 
   #onPoll(): void {
@@ -157,29 +179,29 @@ export class SingleFiles {
     this.#debounce ??= setTimeout(async () => {
       while (this.#running !== null) await this.#running;
       this.#debounce = undefined;
-      await this.#sync(false, false);
+      await this.#sync("poll", false);
     }, delayMs).unref();
   }
 
   /** Resolves with false if it takes too long. */
-  async #syncNow(isSeeding = false): Promise<boolean> {
+  async #syncNow(occasion: Occasion, isSeeding = false): Promise<boolean> {
     if (this.#files.size === 0) return true;
-    const synced = this.#sync(true, isSeeding).then(() => true);
+    const synced = this.#sync(occasion, isSeeding).then(() => true);
     return await Promise.race([synced, sleep(WAIT_MS_MAX, false, { ref: false })]);
   }
 
   /** One file at a time, so that a mount that does not answer occupies only one thread. */
-  async #sync(isUrgent: boolean, isSeeding: boolean): Promise<void> {
+  async #sync(occasion: Occasion, isSeeding: boolean): Promise<void> {
     while (this.#running !== null) await this.#running;
     this.#isSeeding = isSeeding;
-    this.#running = this.#syncEach(isUrgent).finally(() => {
+    this.#running = this.#syncEach(occasion).finally(() => {
       this.#isSeeding = false;
       this.#running = null;
     });
     await this.#running;
   }
 
-  async #syncEach(isUrgent: boolean): Promise<void> {
+  async #syncEach(occasion: Occasion): Promise<void> {
     const state = this.#options.copyState();
     const role = this.#role();
     this.#updateWatchers();
@@ -187,7 +209,7 @@ export class SingleFiles {
     for (const file of this.#files.values()) {
       this.#current = { path: file.path, polls: 0 };
       try {
-        if (await file.sync(isUrgent)) this.#changed.add(file.path);
+        if (await syncFile(file, occasion)) this.#changed.add(file.path);
       } catch (error) {
         errors.push(describeFileError(file.path, error));
       }
