@@ -1,4 +1,5 @@
 import { type Command, Option } from "commander";
+import { SYNC_MODES } from "#model/replication/sync-modes.ts";
 import { durationOption } from "../shared/options.ts";
 import type { Session } from "../shared/session.ts";
 
@@ -15,6 +16,12 @@ export function addProtectCommand(program: Command, session: Session): void {
     .option("--add <path>", "also replicate this directory or file (repeatable)", collect)
     .option("--exclude <path>", "do not replicate this path (repeatable)", collect)
     .option("--generic", "use the generic template even if a ready module fits")
+    .addOption(
+      new Option(
+        "--sync <mode>",
+        "replication mode; disk is recommended (default: the template's)",
+      ).choices(SYNC_MODES),
+    )
     .option("--verbose", "show the evidence for each line of the plan")
     .option("--dry-run", "only show the plan")
     .option("-y, --yes", "skip the confirmation prompt")

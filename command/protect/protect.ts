@@ -6,7 +6,7 @@ import {
 } from "#model/contract/protect/protect.ts";
 import { inspectionApi, PLAN_MS_MAX } from "#model/contract/routes/inspection.ts";
 import { protectApi } from "#model/contract/routes/job.ts";
-import { planConsequences } from "#model/jobs/protect-text.ts";
+import { planConsequences, syncModeOf } from "#model/jobs/protect-text.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followJob } from "../shared/follow-job.ts";
 import type { Session } from "../shared/session.ts";
@@ -22,6 +22,7 @@ type Options = {
   readonly add?: readonly string[];
   readonly exclude?: readonly string[];
   readonly generic?: boolean;
+  readonly sync?: string;
   readonly verbose?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
@@ -59,7 +60,13 @@ export async function protect(
   const request = planRequest(units, options);
   const api = session.api();
   terminal.err(`Inspecting ${units.join(", ")}`);
-  const plan = await api.call(inspectionApi.plan, { body: request }, PLAN_MS_MAX);
+  let plan = await api.call(inspectionApi.plan, { body: request }, PLAN_MS_MAX);
+  if (request.sync !== undefined && plan.replication === undefined)
+    throw new CliError(
+      EXIT.conflict,
+      "--sync needs a control plane of release 0.5.0",
+      "upgrade it",
+    );
   const print = (job: ReceivedJob | null): void => {
     if (session.json) terminal.out(JSON.stringify({ plan, job }));
   };
@@ -72,17 +79,17 @@ export async function protect(
     throw new CliError(EXIT.refused, blockers.map(blockerText).join("\n"));
   }
   if (options.output !== undefined) return await writeVendorModule(session, plan, options.output);
-  const body = { plan, timeoutMs: options.timeout };
-  await api.call(protectApi.start, { body: { ...body, dryRun: true } });
+  const timeoutMs = options.timeout;
+  await api.call(protectApi.start, { body: { plan, timeoutMs, dryRun: true } });
   for (const line of planConsequences(plan)) terminal.err(wrap(line));
   if (options.dryRun) {
     terminal.err("Dry run: nothing has been changed.");
     return print(null);
   }
-  if (!options.yes) await confirm(session, plan);
+  if (!options.yes) plan = await confirm(session, plan);
   const job = await follow(
     session,
-    await api.call(protectApi.start, { body }, PLAN_MS_MAX),
+    await api.call(protectApi.start, { body: { plan, timeoutMs } }, PLAN_MS_MAX),
     options,
   );
   print(job);
@@ -108,9 +115,9 @@ function planRequest(units: readonly string[], options: Options): PlanRequest {
     const example = "for example: mirrorfarm protect rabbitmq-server --vip 10.0.0.50";
     throw new CliError(EXIT.usage, "name the application's systemd units", example);
   }
-  const { vip, name, node: dataFrom, add, exclude, generic } = options;
+  const { vip, name, node: dataFrom, add, exclude, generic, sync } = options;
   const nodes = options.nodes?.split(",");
-  const request = { units, vip, name, dataFrom, nodes, add, exclude, generic };
+  const request = { units, vip, name, dataFrom, nodes, add, exclude, generic, sync };
   const parsed = PlanRequest.safeParse(request, { reportInput: true });
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
@@ -119,14 +126,19 @@ function planRequest(units: readonly string[], options: Options): PlanRequest {
   throw new CliError(EXIT.usage, plain(`invalid ${subject} "${issue?.input}": ${issue?.message}`));
 }
 
-async function confirm({ terminal }: Session, { name }: ProtectionPlan): Promise<void> {
+/** Returns the plan with the mode that the operator has chosen. */
+async function confirm({ terminal }: Session, plan: ProtectionPlan): Promise<ProtectionPlan> {
   if (!terminal.isInteractive) {
     const text = "confirmation required, but the terminal is not interactive";
     throw new CliError(EXIT.usage, text, "add --yes");
   }
-  const answer = await terminal.ask(`Protect ${name}? [y/N] `);
-  if (!/^y(es)?$/iu.test(answer.trim()))
+  const agrees = async (question: string): Promise<boolean> =>
+    /^y(es)?$/iu.test((await terminal.ask(`${question} [y/N] `)).trim());
+  const isOpen = plan.values["sync"] === undefined && syncModeOf(plan) === "write";
+  const usesDisk = isOpen && (await agrees("Use the recommended mode disk instead of write?"));
+  if (!(await agrees(`Protect ${plan.name}?`)))
     throw new CliError(EXIT.failed, "not confirmed: no changes made");
+  return usesDisk ? { ...plan, values: { ...plan.values, sync: "disk" } } : plan;
 }
 
 async function follow(session: Session, job: ReceivedJob, { wait }: Options): Promise<ReceivedJob> {

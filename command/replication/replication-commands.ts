@@ -1,7 +1,9 @@
-import type { Command } from "commander";
+import { Argument, type Command } from "commander";
 import type { LastComparison, RunningComparison } from "#model/contract/status/comparison.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { SYNC_MODE_TEXTS, SYNC_MODES, type SyncMode } from "#model/replication/sync-modes.ts";
 import { type ActionOptions, act, maintenanceTime } from "../module/action-commands.ts";
+import type { ChangeOptions } from "../module/apply-change.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followOperation } from "../shared/follow-operation.ts";
 import { durationOption } from "../shared/options.ts";
@@ -39,9 +41,24 @@ export function addReplicationCommands(program: Command, session: Session): void
     .option("--no-wait", "return without waiting for completion")
     .option("--timeout <time>", "maximum time to wait", durationOption, 86_400_000)
     .action((moduleId: string, options: VerifyOptions) => verify(session, moduleId, options));
+  addMode(replication, session);
   addRepairCommand(replication, session);
   addHold(replication, session);
   addAsideCommands(replication, session);
+}
+
+function addMode(replication: Command, session: Session): void {
+  const modes = SYNC_MODES.map((mode) => `  ${mode.padEnd(5)}  ${SYNC_MODE_TEXTS[mode]}`);
+  replication
+    .command("mode <module>")
+    .description("choose which calls wait for the secondary; restarts the application")
+    .addArgument(new Argument("<mode>", "replication mode").choices(SYNC_MODES))
+    .option("--no-restart", "leave the new version pending until the next module restart")
+    .option("--timeout <time>", "maximum time to wait", durationOption, 120_000)
+    .addHelpText("after", `\nModes:\n${modes.join("\n")}`)
+    .action(async (moduleId: string, mode: SyncMode, options: ChangeOptions) =>
+      (await import("./change-mode.ts")).changeMode(session, moduleId, mode, options),
+    );
 }
 
 function addHold(replication: Command, session: Session): void {

@@ -1,5 +1,6 @@
 /** The form that requests a protection plan. Pure. */
 import type { PlanRequest } from "#model/contract/protect/protect.ts";
+import type { SyncMode } from "#model/replication/sync-modes.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 
 export interface ProtectForm {
@@ -9,6 +10,7 @@ export interface ProtectForm {
   readonly units: readonly string[];
   readonly vip: string;
   readonly name: string;
+  readonly sync: SyncMode;
   /** One path per line. */
   readonly add: string;
   readonly exclude: string;
@@ -20,6 +22,7 @@ export const EMPTY_FORM: ProtectForm = {
   units: [],
   vip: "",
   name: "",
+  sync: "disk",
   add: "",
   exclude: "",
 };
@@ -37,13 +40,22 @@ export const planRequestOf = ({ node, standby, ...form }: ProtectForm): PlanRequ
   name: form.name.trim() || undefined,
   dataFrom: node ?? undefined,
   nodes: node === null || standby === null ? undefined : [node, standby],
+  sync: form.sync,
   add: linesOf(form.add),
   exclude: linesOf(form.exclude),
 });
 
 export function commandLineOf(clusterId: string, form: ProtectForm): string {
-  const { units, vip, name, dataFrom, nodes, add, exclude } = planRequestOf(form);
-  const options = Object.entries({ vip, name, node: dataFrom, nodes: nodes?.join(), add, exclude });
+  const { units, vip, name, dataFrom, nodes, sync, add, exclude } = planRequestOf(form);
+  const options = Object.entries({
+    vip,
+    name,
+    node: dataFrom,
+    nodes: nodes?.join(),
+    sync,
+    add,
+    exclude,
+  });
   const words = options.flatMap(([option, values = []]) =>
     [values].flat().flatMap((value) => [`--${option}`, value]),
   );

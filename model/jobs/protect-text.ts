@@ -1,5 +1,6 @@
 /** How the CLI and the console present a protection plan. */
 import type { PlannedAccount, ProtectionPlan } from "../contract/protect/protect.ts";
+import { SYNC_MODE_TEXTS, SYNC_MODES } from "../replication/sync-modes.ts";
 import { bytesText } from "../shared/quantity-text.ts";
 
 export type PlanLine = {
@@ -36,6 +37,21 @@ function identityLines({ hostname, sourceAddress }: ProtectionPlan): PlanLine[] 
     { ...hostname, subject: "host name", detail: hostname.value ?? "each node's own" },
     { ...sourceAddress, subject: "source address", detail: source },
   ];
+}
+
+/** Undefined if the control plane does not offer the modes. */
+export const syncModeOf = ({ values, replication }: ProtectionPlan): string | undefined =>
+  values["sync"] ?? replication?.defaultSync;
+
+function replicationLines(plan: ProtectionPlan): PlanLine[] {
+  if (plan.replication === undefined) return [];
+  const { roundTripMs } = plan.replication;
+  const detail = roundTripMs === null ? "not measured yet" : `${roundTripMs.toFixed(1)} ms`;
+  const modes = SYNC_MODES.map((mode) => ({
+    subject: `${mode}${mode === syncModeOf(plan) ? " (selected)" : ""}`,
+    detail: `${mode === "disk" ? "recommended: " : ""}${SYNC_MODE_TEXTS[mode]}`,
+  }));
+  return [{ subject: "round trip", detail }, ...modes].map((line) => ({ ...line, evidence: [] }));
 }
 
 const PATH_ACTIONS = { directory: "create", empty: "create", tree: "copy" };
@@ -76,6 +92,7 @@ export function planSections(plan: ProtectionPlan): PlanSection[] {
       detail: reason,
       evidence,
     })),
+    "Replication mode": replicationLines(plan),
     Ports: plan.ports.map(({ protocol, port, reach, isChecked, evidence }) => ({
       subject: `${protocol.toUpperCase()} ${port}`,
       detail: joined(REACH[reach], isChecked && "checked"),

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { unwrap } from "../testing/unwrap.ts";
 import { CONFIGURATION_PATH } from "./module-files.ts";
 import { textOf, VALUES_PATH, withText } from "./module-parameters.ts";
-import { withPaths } from "./module-paths.ts";
+import { withPaths, withSyncMode } from "./module-paths.ts";
 
 const module = (user: string, parameter = "") =>
   withText(
@@ -37,4 +37,17 @@ test.each([
 
 test("ignoring a path does not enable a module's scripts", () => {
   expect(withPaths(module(""), "app", "ignore", ["/x"])).toMatchObject({ ok: false });
+});
+
+test.each([
+  ["<rfs>", '<rfs sync="disk">', []],
+  ["<rfs async='none' sync = 'fsync'>", `<rfs async='none' sync="disk">`, []],
+  ['<rfs sync="%mode%">', '<rfs sync="%mode%">', [["mode", "disk"]]],
+])("%s gets another mode", (before, after, values) => {
+  const source = (tag: string) =>
+    withText([], CONFIGURATION_PATH, `<safe><service mode="mirror">${tag}</rfs></service></safe>`);
+  expect(unwrap(withSyncMode(source(before), "disk"))).toEqual({
+    files: source(after),
+    values: new Map(values as [string, string][]),
+  });
 });

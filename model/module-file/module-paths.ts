@@ -1,10 +1,11 @@
-/** Adds replicated or ignored paths to a module's source. */
+/** Changes what a module's source replicates, and how. */
 import { type Parameter, splitList } from "../module/parameters/declarations.ts";
 import { resolveValues, type Values } from "../module/parameters/values.ts";
 import { ProblemCollector } from "../module/problem.ts";
 import { escapeXml } from "../module/write/xml-writer.ts";
 import { normalizeText, parseXml, type XmlElement } from "../module/xml.ts";
 import { IGNORE_VARIABLE } from "../protect/watch-settings.ts";
+import type { SyncMode } from "../replication/sync-modes.ts";
 import { err, ok, type Result } from "../shared/result.ts";
 import { CONFIGURATION_PATH, type ModuleFiles } from "./module-files.ts";
 import { parametersOf, textOf, valuesOf, withText } from "./module-parameters.ts";
@@ -33,13 +34,43 @@ export function withPaths(
     const list = new Set([...(resolved.value.get(name) ?? []), ...paths]);
     return ok({ files: source, values: new Map([[name, [...list].join()]]) });
   }
+  return withXml(source, action === "add" ? "replicated" : "user", (xml, elements) =>
+    (action === "add" ? withReplicated : withIgnored)(xml, elements, paths),
+  );
+}
+
+/** Sets the parameter that `<rfs sync>` names, or else the attribute itself. */
+export function withSyncMode(source: ModuleFiles, mode: SyncMode): Result<ChangedSource, string> {
+  const name = /<rfs\s[^>]*\bsync=["']%(\w+)%["']/u.exec(textOf(source, CONFIGURATION_PATH))?.[1];
+  if (name !== undefined) return ok({ files: source, values: new Map([[name, mode]]) });
+  return withXml(source, "rfs", (xml, elements) => {
+    const rfs = elements.find((element) => element.name === "rfs");
+    if (rfs === undefined) return null;
+    const old = rfs.attributes.get("sync");
+    if (old === undefined && mode === "write") return xml;
+    const [before, after] = [
+      xml.slice(0, old?.nameOffset ?? rfs.offset),
+      xml.slice(old?.nameOffset ?? rfs.offset),
+    ];
+    return old === undefined
+      ? before + after.replace("<rfs", `<rfs sync="${mode}"`)
+      : before + after.replace(/^sync\s*=\s*(["']).*?\1/su, `sync="${mode}"`);
+  });
+}
+
+/** `edit` returns null if the element `needed` is missing. */
+function withXml(
+  source: ModuleFiles,
+  needed: string,
+  edit: (xml: string, elements: readonly XmlElement[]) => string | null,
+): Result<ChangedSource, string> {
   const xml = normalizeText(textOf(source, CONFIGURATION_PATH));
-  const elements = parseXml(xml, new ProblemCollector(CONFIGURATION_PATH, xml)).flatMap(flatten);
-  const edited = (action === "add" ? withReplicated : withIgnored)(xml, elements, paths);
-  if (edited === null)
-    return err(
-      `${CONFIGURATION_PATH} has no <${action === "add" ? "replicated" : "user"}>: add one`,
-    );
+  const edited = edit(
+    xml,
+    parseXml(xml, new ProblemCollector(CONFIGURATION_PATH, xml)).flatMap(flatten),
+  );
+  if (edited === null) return err(`${CONFIGURATION_PATH} has no <${needed}>: add one`);
+  if (edited === xml) return ok({ files: source, values: new Map() });
   const files = withText(source, CONFIGURATION_PATH, edited);
   // Without its mark, `module create` does not replace the edited module with the template.
   return ok({ files: files.filter(({ path }) => path !== TEMPLATE_PATH), values: new Map() });

@@ -7,6 +7,7 @@
  * `elements/`, `semantics/` checks rules that span elements, and `build-config.ts` builds these
  * types.
  */
+import type { SyncMode } from "../replication/sync-modes.ts";
 import type { FailoverConfig } from "./failover/rule.ts";
 
 export type ModuleConfig = MirrorConfig | FarmConfig | LightConfig;
@@ -150,9 +151,6 @@ type LoadBalancingRule = {
   readonly proto: "udp" | "tcp" | "arp";
   readonly filter: "on_addr" | "on_port" | "on_ipid";
 };
-
-/** The operations that wait for the peer: every change, all but writes, or only fsync. */
-type SyncMode = "write" | "fsync" | "disk";
 
 /** `<rfs>`: the replicated directories and how they are copied. */
 export type RfsConfig = {

@@ -162,6 +162,9 @@ export const PROBLEMS = {
   "ownersDiffer: secondary": failover(
     `run ${STOP} and do the same for that node's other mirrors, then \`mirrorfarm node set-ids {account} {ids}\` on {nodeId}, then ${START}`,
   ),
+  avoidableWaits: none(
+    "if the application survives a power cut, run `mirrorfarm replication mode {moduleId} disk`, which restarts it",
+  ),
   ownerCheckFailed: none(""),
 
   // State outside the replicated paths

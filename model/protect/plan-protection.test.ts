@@ -332,3 +332,20 @@ test.each([
   ]);
   expect(codesOf(plan.blockers)).toEqual(codes);
 });
+
+test.each([
+  [true, "/var/lib/misc/app.leases", "mounted-file"],
+  [false, undefined, "written-single-file"],
+])("a written single file is mounted if it is written in place: %s", (isInPlace, mounted, code) => {
+  const { values, warnings } = planOf("openldap", {
+    change: ({ inspection }) =>
+      inspection.sightings.push({ ...seen("/var/lib/misc/app.leases", "written"), isInPlace }),
+  });
+  expect(values["mounted_files"]).toBe(mounted);
+  expect(codesOf(warnings)).toContain(code);
+});
+
+test("the mode is the template's unless the request names one", () => {
+  expect(planOf("openldap").values).not.toHaveProperty("sync");
+  expect(planOf("openldap", { sync: "disk" }).values).toMatchObject({ sync: "disk" });
+});

@@ -156,6 +156,7 @@ export function planProtection(given: PlanInput): ProtectionPlan {
     values: {
       ...(request.vip === undefined ? {} : { vip: request.vip }),
       ...values,
+      ...(request.sync && { sync: request.sync }),
       ...(provision && { standby_sync: "on" }),
       ...(ignored.length === 0 ? {} : { ignore: ignored.join() }),
     },

@@ -34,7 +34,7 @@ export type WindowError = {
 };
 
 /** `waitedSinceMs`: when it was submitted; null when it did not have to wait. */
-export type Release<Tag> = (tag: Tag, waitedSinceMs: BootMs | null) => void;
+export type Release<Tag> = (tag: Tag, waitedSinceMs: BootMs | null, need: Need) => void;
 
 type Entry<Tag> = {
   readonly sequence: number;
@@ -121,7 +121,8 @@ export class SenderWindow<Tag> {
     } else if (waitingTag !== null) {
       this.#stranded.push(entry);
     }
-    if (waitingTag === null && operation.tag !== null) this.#release(operation.tag, null);
+    if (waitingTag === null && operation.tag !== null)
+      this.#release(operation.tag, null, operation.need);
     return sequence;
   }
 
@@ -233,7 +234,7 @@ export class SenderWindow<Tag> {
     const { tag } = entry;
     if (tag === null) return;
     entry.tag = null;
-    this.#release(tag, entry.submittedAtMs);
+    this.#release(tag, entry.submittedAtMs, entry.need);
   }
 
   #compact(): void {

@@ -41,6 +41,7 @@ export const SHOP_PLAN: ProtectionPlan = {
     },
   ],
   packages: [{ name: "shop", version: "1.0", standbyVersion: "1.0" }],
+  replication: { defaultSync: "write", roundTripMs: 0.94 },
   hostname: { value: "node1", evidence: [] },
   sourceAddress: { isVirtual: false, evidence: [] },
   blockers: [],

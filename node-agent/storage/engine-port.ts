@@ -151,6 +151,8 @@ export type EngineMetrics = {
   readonly bytesUnacknowledged: number;
   /** Time from submission to reply, for operations that waited for the peer. */
   readonly latencies: LatencyCounts;
+  /** The time during which a change, not a flush, waited for the peer. Since 0.5.0. */
+  readonly changeWaitMs?: number;
   /** Primary: changes made without the peer, and bytes they wrote; its copy may lack them. */
   readonly changesAlone: number;
   readonly bytesAlone: number;

@@ -12,6 +12,7 @@ import Textarea from "@cloudscape-design/components/textarea";
 import type { ReactNode } from "react";
 import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
+import { isSyncMode, SYNC_MODE_TEXTS, SYNC_MODES } from "#model/replication/sync-modes.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import type { Request } from "../../shell/use-request.ts";
@@ -28,6 +29,12 @@ interface ServicesFormProps {
 }
 
 const choices = (nodes: readonly string[]) => nodes.map((id) => ({ value: id, label: id }));
+
+const MODES = SYNC_MODES.toReversed().map((mode) => ({
+  value: mode,
+  label: mode === "disk" ? "disk (recommended)" : mode,
+  description: SYNC_MODE_TEXTS[mode],
+}));
 
 export function ServicesForm(props: ServicesFormProps): ReactNode {
   const { nodes, form, request, runningJob, onChange, onSubmit } = props;
@@ -69,7 +76,7 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
               />
             </FormField>
             {form.node !== null && (
-              <FormField label="Standby" description="Install the application there first.">
+              <FormField label="Standby" description="It gets the application, and may be empty.">
                 <RadioGroup
                   value={form.standby}
                   items={choices(nodes.filter((id) => id !== form.node))}
@@ -100,6 +107,15 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
             </FormField>
             <FormField label="Excluded paths" description="Optional, one path per line.">
               <Textarea rows={2} {...text("exclude")} />
+            </FormField>
+            <FormField label="Replication mode">
+              <RadioGroup
+                value={form.sync}
+                items={MODES}
+                onChange={({ detail: { value } }) =>
+                  isSyncMode(value) && onChange({ ...form, sync: value })
+                }
+              />
             </FormField>
           </ColumnLayout>
         </Container>

@@ -13,6 +13,7 @@ import { choosePaths, type ReadyTemplate, readyCandidate } from "#model/protect/
 import type { NodePair } from "#model/protect/findings.ts";
 import { moduleNameOf, planProtection } from "#model/protect/plan-protection.ts";
 import { primaryQuestion, standbyQuestion } from "#model/protect/survey-questions.ts";
+import { isSyncMode } from "#model/replication/sync-modes.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { routedAddressOf } from "#model/states/address-gap.ts";
 import { cloudArpRefusal } from "../configuration/cloud-arp-refusal.ts";
@@ -81,6 +82,7 @@ export async function computePlan(
     modules,
     isCloudAddress,
   });
+  plan.replication = await replicationOf(target, plan);
   const planned = { moduleId: name, address: request.vip, nodes: [nodes.primary, nodes.standby] };
   const refusal = await cloudArpRefusal(cp, cluster.settings, planned);
   if (refusal !== null) {
@@ -96,6 +98,20 @@ export async function computePlan(
     });
   }
   return ok(plan);
+}
+
+async function replicationOf(
+  { cp, cluster }: InspectionTarget,
+  { template, primary, standby }: ProtectionPlan,
+): Promise<ProtectionPlan["replication"]> {
+  const found = templates.find(template);
+  const parameters = found.ok ? parametersOf(templates.files(found.value)) : [];
+  const mode = parameters.find(({ name }) => name === "sync")?.default;
+  const { links = [] } = (await cp.reports.read(cluster.settings.id, primary))?.value.report ?? {};
+  return {
+    defaultSync: isSyncMode(mode) ? mode : "write",
+    roundTripMs: links.find(({ peer, up }) => up && peer === standby)?.roundTripMs ?? null,
+  };
 }
 
 function pairOf(

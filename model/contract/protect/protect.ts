@@ -1,6 +1,7 @@
 /** A node's services, and the plan for turning running systemd units into a mirror module. */
 
 import * as z from "zod/mini";
+import { SYNC_MODES } from "../../replication/sync-modes.ts";
 import { allowing } from "../../shared/validation.ts";
 import { Address, Count, ModuleName, NodeName, Sentence, Word } from "../common.ts";
 import { AbsolutePath, listOf, Port, UnitName } from "./protect-terms.ts";
@@ -42,6 +43,8 @@ export const PlanRequest = z.object({
   exclude: z.optional(listOf(AbsolutePath, 64)),
   /** Uses the generic template even if a ready one fits. */
   generic: z.optional(z.boolean()),
+  /** By default the template's. */
+  sync: z.optional(z.enum(SYNC_MODES)),
 });
 export type PlanRequest = z.infer<typeof PlanRequest>;
 
@@ -160,6 +163,10 @@ export const ProtectionPlan = z.object({
   packages: z.array(PlannedPackage),
   /** Absent unless both nodes run release 0.5.0 or later. */
   provision: z.optional(Provision),
+  /** Since 0.5.0. `values` overrides the template's mode. The round trip is null if none was measured. */
+  replication: z.optional(
+    z.object({ defaultSync: z.enum(SYNC_MODES), roundTripMs: z.nullable(z.number()) }),
+  ),
   /** The host name that the units see on either node. Null: each node's own. */
   hostname: z.object({ value: z.nullable(z.string()), evidence: Evidence }),
   sourceAddress: z.object({ isVirtual: z.boolean(), evidence: Evidence }),

@@ -68,9 +68,9 @@ load_redis() {
 load_apache() { systemctl is-active --quiet "$SERVICES" && . "$SAFEUSERBIN/parts/$template.sh" || exit 0; }
 load_nginx() { load_apache; }
 
-# in_part TEMPLATE UNIT HOOK. The path watch finds data outside the mirror, and the application chooses its durability.
+# in_part TEMPLATE UNIT HOOK. The path watch finds data outside the mirror.
 in_part() (
-  template=$1 SERVICES=$2 units=$2 recovery_folder=$recovery_folder/$2 DATA='' SYNC=write
+  template=$1 SERVICES=$2 units=$2 recovery_folder=$recovery_folder/$2 DATA=''
   for name in require_replicated read_values prepare before_start is_ready check_configuration print_recovery_seconds; do eval "$name() { :; }"; done
   "load_$template"
   [ "$3" = is_ready ] || read_values

@@ -10,6 +10,7 @@
   <parameter name="url" type="text" default="" description="health check URL, such as http://127.0.0.1/health"/>
   <parameter name="service_ports" type="port" list="yes" default="%ports%" description="TCP ports that clients connect to"/>
   <parameter name="check_command" type="text" default="" description="shell command that validates the application's configuration"/>
+  <parameter name="sync" type="name" choices="write,fsync,disk" default="write" description="replication mode; disk is fastest, and keeps all that one VM keeps through a power cut"/>
   <parameter name="start_timeout" type="duration" default="10m" description="time allowed for a start, including crash recovery"/>
   <parameter name="parallel_start" type="switch" default="off" description="start the units as a boot does: one waits for another only with After="/>
   <parameter name="known_parts" type="switch" default="off" description="check PostgreSQL, MariaDB, Redis, nginx and Apache among the units as their own templates do"/>
@@ -32,7 +33,7 @@
         <virtual_addr if="source_address" addr="%vip%" where="one_side"/>
       </real_interface></interface></interface_list>
     </vip>
-    <rfs>
+    <rfs sync="%sync%">
       <replicated each="directories" dir="%directories%"/>
       <replicated each="files" dir="%files%"/>
     </rfs>
@@ -41,6 +42,7 @@
       <var if="auxiliary" name="AUXILIARY_SERVICES" value="%auxiliary%"/>
       <var if="parallel_start" name="PARALLEL_START" value="on"/>
       <var if="known_parts" name="KNOWN_PARTS" value="on"/>
+      <var if="known_parts" name="SYNC" value="%sync%"/>
       <var if="known_parts" name="RECOVERY_TARGET" value="%recovery_target%"/>
       <var unless="watch_containers" name="WATCH_CONTAINERS" value="off"/>
       <var if="files" name="REPLICATED_FILES" value="%files%"/>

@@ -10,6 +10,7 @@
   <parameter name="options" type="text" default="" description="more options for podman run"/>
   <parameter name="command" type="text" default="" description="replaces the image's command"/>
   <parameter name="service_ports" type="port" list="yes" default="%ports%" description="TCP ports that clients connect to"/>
+  <parameter name="sync" type="name" choices="write,fsync,disk" default="write" description="replication mode; disk is fastest, and keeps all that one VM keeps through a power cut"/>
   <parameter name="start_timeout" type="duration" default="10m" description="time allowed for a start, including crash recovery"/>
   <parameter name="probe_switchover" type="switch" default="off" description="switch over when the service is unreachable for 30 s; a new module gets on"/>
   <parameter name="watch" type="name" choices="alert,warn,off" default="warn" description="report state outside the mirror, and configuration that differs; a new module gets alert"/>
@@ -22,7 +23,7 @@
         <virtual_addr addr="%vip%" where="one_side_alias"/>
       </real_interface></interface></interface_list>
     </vip>
-    <rfs>
+    <rfs sync="%sync%">
       <replicated dir="%data%"/>
     </rfs>
     <user starttimeout="%start_timeout%" startfailure="stopstart">

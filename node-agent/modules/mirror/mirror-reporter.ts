@@ -2,7 +2,8 @@ import { join } from "node:path";
 import { FINDINGS_MAX, type ModuleReport } from "#model/contract/agent/report.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { WITNESS } from "#model/quorum/durable-state.ts";
-import type { UnixMs } from "#model/shared/ids.ts";
+import { NO_WAITS, watchWaits } from "#model/replication/avoidable-waits.ts";
+import type { BootMs, UnixMs } from "#model/shared/ids.ts";
 import type { AsideStore } from "../../storage/aside/aside-store.ts";
 import type { CopyComparisons } from "./data/copy-comparisons.ts";
 import type { HostedOptions, OpenMirror } from "./open-mirror.ts";
@@ -31,6 +32,7 @@ export class MirrorReporter {
   readonly #options: ReporterOptions;
   readonly #traffic = new TrafficMeter();
   readonly #preflight: PreflightCache;
+  #waits = NO_WAITS;
   #state = "";
   #stateSinceMs: UnixMs;
 
@@ -68,6 +70,7 @@ export class MirrorReporter {
     const metrics = await module.data.engine?.metrics();
     this.#checkMounts(metrics != null && module.data.isOpen);
     const isPrimary = module.durable.primary === nodeId;
+    this.#checkWaits(isPrimary ? metrics?.changeWaitMs : undefined, nowMs);
     module.replicationProblems.checkStall(nowMs, isPrimary);
     const isAttached =
       replication.attachedSinceMs !== null && module.data.isOpen && module.target.state !== "ALONE";
@@ -102,6 +105,19 @@ export class MirrorReporter {
       leaseVoters: [isGrantedByPeer ? peer : "witness"],
     });
     return { ...report, peer, timers: timerWatch.profile, takeoverMs: timerWatch.takeoverMs };
+  }
+
+  #checkWaits(waitedMs: number | undefined, atMs: BootMs): void {
+    const { config, module, installed } = this.#options;
+    const isMeasured = waitedMs !== undefined && config.rfs?.sync !== "disk";
+    this.#waits = watchWaits(this.#waits, isMeasured ? { atMs, waitedMs } : null);
+    const { finding } = this.#waits;
+    if (finding === null) {
+      module.problems.clear("avoidableWaits");
+      return;
+    }
+    const text = `the application spent ${Math.round(finding.share * 100)} % of a recent minute waiting for changes that it had not flushed`;
+    module.problems.set(newProblem("avoidableWaits", text, { moduleId: installed.moduleId }));
   }
 
   #checkMounts(isMounted: boolean): void {

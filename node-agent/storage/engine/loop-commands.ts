@@ -391,6 +391,7 @@ export class LoopCommands {
       bytesSubmitted: sender.bytesSubmitted,
       bytesUnacknowledged: sender.window.unacknowledgedBytes,
       latencies: sender.latencies.counts,
+      changeWaitMs: sender.changeWaitMs,
       changesAlone: sender.alone.changes,
       bytesAlone: sender.alone.bytes,
       operationsApplied: secondary.operationsApplied,

@@ -33,6 +33,8 @@ export const PART_BYTES = 256 * 1024;
 export const LINGER_MS = 10;
 /** The size that the window charges per operation, besides its data. An upper bound for most. */
 const SMALL_OPERATION_BYTES = 256;
+/** A longer wait is a stall, which every mode has. */
+const ROUND_TRIP_MS_MAX = 200;
 const NO_CHANGES = { changes: 0, bytes: 0 };
 
 export interface RecordSink {
@@ -91,11 +93,15 @@ export class Sender implements OperationSink {
   bytesSubmitted = 0;
   /** Time from submission to release, for operations that waited for the peer. */
   readonly latencies = new LatencyHistogram();
+  /** The time during which at least one change, as opposed to a flush, waited for the peer. */
+  changeWaitMs = 0;
+  #changeWaitEndMs = 0;
   #changesWithoutPeer = NO_CHANGES;
 
   constructor({ syncMode = "write", limits }: SenderOptions = {}) {
-    this.window = new SenderWindow((done, sinceMs) => {
+    this.window = new SenderWindow((done, sinceMs, need) => {
       if (sinceMs !== null) this.latencies.add(this.nowMs - sinceMs);
+      if (sinceMs !== null && need === "applied") this.#countChangeWait(sinceMs);
       done();
     }, limits);
     this.#syncMode = syncMode;
@@ -179,6 +185,12 @@ export class Sender implements OperationSink {
     // Without a stream, the window would not limit how far the required peer falls behind.
     if (this.#syncMode === "disk" && kind !== "touch" && this.window.isAttached) return "nothing";
     return this.#syncMode === "fsync" && kind === "write" ? "nothing" : "applied";
+  }
+
+  #countChangeWait(sinceMs: BootMs): void {
+    const waitMs = this.nowMs - Math.max(sinceMs, this.#changeWaitEndMs);
+    this.changeWaitMs += Math.min(waitMs, ROUND_TRIP_MS_MAX);
+    this.#changeWaitEndMs = this.nowMs;
   }
 
   #countChangeWithoutPeer(operation: Operation): void {
