@@ -2,10 +2,10 @@
 import { cpSync, existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { bashCompletion, zshCompletion } from "../command/help/completion-scripts.ts";
 import manifest from "../package.json" with { type: "json" };
 import { normalizeModes, writeFile } from "./agent/files.ts";
 import { bundlePrograms } from "./bundle.ts";
-import { bashCompletion, zshCompletion } from "./completion.ts";
 import { buildConsole } from "./console.ts";
 import { addDocs } from "./docs.ts";
 import { thirdPartyLicenses } from "./licenses.ts";

@@ -1,5 +1,5 @@
 /** Static completion scripts: pressing Tab starts no Node process. */
-import type { CommandHelp } from "../command/programs.ts";
+import type { CommandHelp } from "../programs.ts";
 
 /** For bash and zsh: sets `subcommands` and `flags` from the words typed so far. */
 function lookup(commands: readonly CommandHelp[], typedWords: string): string {
