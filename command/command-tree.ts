@@ -8,6 +8,8 @@ import { addBackupCommands } from "./backup/backup-commands.ts";
 import { addAddressCommands } from "./cluster/address-commands.ts";
 import { addClusterCommands } from "./cluster/cluster-commands.ts";
 import { addRecoverCommand } from "./cluster/recover-command.ts";
+import { addCompletionCommand } from "./help/completion-command.ts";
+import { layOutHelp } from "./help/layout.ts";
 import { addJobCommands } from "./job/job-commands.ts";
 import { addExecCommand } from "./local/module-exec.ts";
 import { addActionCommands } from "./module/action-commands.ts";
@@ -28,22 +30,17 @@ import { type RunPorts, Session } from "./shared/session.ts";
 import type { Terminal } from "./shared/terminal.ts";
 import { addDiagnosticCommands } from "./status/diagnostic-commands.ts";
 import { addDoctorCommand } from "./status/doctor-command.ts";
+import { addListCommand } from "./status/list-commands.ts";
 import { addStatusCommands } from "./status/status-commands.ts";
 
 const DEFAULT_STATE = host.stateDirectory;
 
 const EXAMPLES = `
 Examples:
-  mirrorfarm status -w
-  mirrorfarm doctor                    (check failover readiness)
   mirrorfarm cluster create prod node1=10.0.0.11 node2=10.0.0.12
   mirrorfarm protect rabbitmq-server --vip 10.0.0.50
-  mirrorfarm module install shop.safe --start --data-from node1
+  mirrorfarm status -w
   mirrorfarm module switch shop
-  mirrorfarm module maintenance on shop --for 2h --reason "new memory"
-  mirrorfarm replication verify shop   (compare the replicas online)
-  mirrorfarm module wait shop --health Protected --timeout 5m
-  mirrorfarm login https://farm.example && mirrorfarm audit
   mirrorfarm --local status            (on a node, if the control plane is unreachable)
 
 Environment: MIRRORFARM_URL, MIRRORFARM_SECRET, MIRRORFARM_CLUSTER, HTTPS_PROXY, NO_PROXY, NO_COLOR.
@@ -76,6 +73,7 @@ export function buildProgram(ports: RunPorts): { program: Command; session: Sess
   const module = program
     .command("module")
     .description("install and operate modules (applications)");
+  addListCommand(module, session, "modules");
   addAuthoringCommands(module, session);
   addFileCommands(module, session);
   addActionCommands(module, session);
@@ -95,6 +93,8 @@ export function buildProgram(ports: RunPorts): { program: Command; session: Sess
   addUserAndKeyCommands(program, session);
   addProviderCommands(program, session);
   addLoginCommands(program, session);
+  addCompletionCommand(program, session);
+  layOutHelp(program);
   describeDefaults(program);
   shareGlobalOptions(program);
   return { program, session };

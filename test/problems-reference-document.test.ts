@@ -1,7 +1,9 @@
-/** Checks the commands in the table of problems, and generates docs/reference/problems.md from it. */
+/** Checks the commands in the table of problems and in the help's examples, and generates docs/reference/problems.md from it. */
 import { expect, test } from "vitest";
+import { redactor } from "#model/diagnostics/redact.ts";
 import { PROBLEMS } from "#model/problems/table.ts";
 import { buildProgram } from "../command/command-tree.ts";
+import { EXAMPLES } from "../command/help/layout.ts";
 import { processTerminal } from "../command/shared/terminal.ts";
 
 const ROWS = Object.entries(PROBLEMS).map(([key, row]) => ({
@@ -15,7 +17,11 @@ const COMMANDS = new Set(ROWS.flatMap(({ remedy }) => remedy.match(/mirrorfarm [
 /** For the arguments that the parser validates. */
 const SAMPLES: Record<string, string> = { UID: "105", GID: "111", DRIVER: "aws-secondary-ip" };
 
-test.each([...COMMANDS])("the CLI parses %s", async (command) => {
+const EXAMPLE_COMMANDS = Object.entries(EXAMPLES).flatMap(([path, lines]) =>
+  lines.map((rest) => `mirrorfarm ${path} ${rest.replace(/".*"/, "text").replace(/ >.*/, "")}`),
+);
+
+test.each([...COMMANDS, ...EXAMPLE_COMMANDS])("the CLI parses %s", async (command) => {
   const { program } = buildProgram({
     terminal: processTerminal(new AbortController().signal),
     environment: {},
@@ -25,6 +31,10 @@ test.each([...COMMANDS])("the CLI parses %s", async (command) => {
   program.hook("preAction", () => Promise.reject(parsed));
   const [, ...args] = command.split(" ").map((word) => SAMPLES[word] ?? word);
   await expect(program.parseAsync(args, { from: "user" })).rejects.toBe(parsed);
+});
+
+test("redaction leaves every remedy whole", () => {
+  for (const { remedy } of ROWS) expect(redactor()(remedy)).toBe(remedy);
 });
 
 test("a purge names its node and set, because another set may be the only copy of its files", () => {

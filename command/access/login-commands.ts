@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import * as z from "zod/mini";
 import { grantsText } from "#model/contract/access/grants.ts";
-import type { AuditEntry, AuditPage } from "#model/contract/access/users.ts";
+import type { AuditEntry, AuditPage, Me } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
 import { isNestedTooDeeply, JSON_DEPTH_MAX } from "#model/shared/json-depth.ts";
@@ -30,6 +30,10 @@ export function addLoginCommands(program: Command, session: Session): void {
       session.terminal.out(wasLoggedIn ? "logged out" : "not logged in");
     });
   program
+    .command("whoami")
+    .description("show the name and the roles of the credentials in use")
+    .action(async () => printIdentity(session, await session.api().call(sessionApi.me)));
+  program
     .command("audit")
     .description("show the audit log, oldest first")
     .option("--limit <count>", "maximum number of entries", "50")
@@ -56,6 +60,10 @@ async function fetchCa(url: URL, fingerprint: string): Promise<string | undefine
   throw new CliError(kind === "unreachable" ? EXIT.unreachable : EXIT.notAllowed, message);
 }
 
+function printIdentity({ terminal, json }: Session, { name, grants }: Me): void {
+  terminal.out(json ? JSON.stringify({ name, grants }) : `${plain(name)}: ${grantsText(grants)}`);
+}
+
 async function login(session: Session, text: string, fingerprint?: string): Promise<void> {
   const { terminal, environment } = session;
   const url = URL.parse(text);
@@ -71,11 +79,7 @@ async function login(session: Session, text: string, fingerprint?: string): Prom
   const context = { url: url.origin, secret: secret.trim(), ca, cluster: session.cluster };
   const me = await new Api(context, terminal.signal).call(sessionApi.me);
   const path = saveContext(environment, context);
-  terminal.out(
-    session.json
-      ? JSON.stringify({ name: me.name, grants: me.grants })
-      : `${plain(me.name)}: ${grantsText(me.grants)}`,
-  );
+  printIdentity(session, me);
   terminal.err(`credentials saved to ${path}`);
 }
 

@@ -9,6 +9,7 @@ import { CliError, EXIT } from "../shared/exit.ts";
 import { collectAddress, durationOption } from "../shared/options.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
+import { addListCommand } from "../status/list-commands.ts";
 import { joinLine } from "./join-line.ts";
 import { addKeyCommands, addMachineCommands } from "./machine-commands.ts";
 
@@ -45,6 +46,7 @@ export function addNodeCommands(program: Command, session: Session): void {
     });
   addJoinCommand(program, session);
   const node = program.command("node").description("manage cluster nodes");
+  addListCommand(node, session, "nodes");
   addMachineCommands(node, session);
   addNodeCheckCommand(node, session);
   addSetIdsCommand(node, session);

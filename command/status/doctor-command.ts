@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import { alertApi } from "#model/contract/routes/alert.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { localAgent } from "../local/local-agent.ts";
 import { CliError, EXIT, PREFLIGHT_EXIT } from "../shared/exit.ts";
@@ -7,28 +8,34 @@ import type { Session } from "../shared/session.ts";
 import { plain, toned } from "../shared/terminal.ts";
 import { localPreflight } from "./local-findings.ts";
 
-/** `doctor` prints one line per failover readiness check, then a summary. */
+/** In a pipe, `doctor` prints one line per failover readiness check, then a summary. */
 export function addDoctorCommand(program: Command, session: Session): void {
   program
     .command("doctor")
     .argument("[module]", "module to check (default: all)")
     .description("check failover readiness (read-only)")
     .option("-q, --quiet", "hide passed checks")
-    .action(async (moduleId: string | undefined, options: { quiet?: boolean }) => {
-      const results = await (session.local ? checkLocally : checkCluster)(session, moduleId);
-      if (results.length === 0)
-        throw new CliError(
-          EXIT.notFound,
-          "no module is installed: run mirrorfarm module install FILE.safe",
-        );
-      const isQuiet = options.quiet ?? false;
-      session.terminal.out(
-        session.json
-          ? JSON.stringify(moduleId === undefined ? results : results[0])
-          : results.map((result) => renderPreflight(result, isQuiet)).join("\n\n"),
-      );
-      session.setStatus(Math.max(...results.map(({ outcome }) => PREFLIGHT_EXIT[outcome])));
-    });
+    .option("--verbose", "on a terminal, also show the passed checks")
+    .action(
+      async (moduleId: string | undefined, options: { quiet?: boolean; verbose?: boolean }) => {
+        const results = await (session.local ? checkLocally : checkCluster)(session, moduleId);
+        if (results.length === 0)
+          throw new CliError(
+            EXIT.notFound,
+            "no module is installed: run mirrorfarm module install FILE.safe",
+          );
+        const isQuiet = options.quiet ?? false;
+        const { terminal } = session;
+        if (session.json)
+          terminal.out(JSON.stringify(moduleId === undefined ? results : results[0]));
+        else if (terminal.isScreen && options.verbose !== true)
+          terminal.out(
+            [...results.map(renderVerdict), ...(await omissions(session, results))].join("\n\n"),
+          );
+        else terminal.out(results.map((result) => renderPreflight(result, isQuiet)).join("\n\n"));
+        session.setStatus(Math.max(...results.map(({ outcome }) => PREFLIGHT_EXIT[outcome])));
+      },
+    );
 }
 
 async function checkCluster(session: Session, moduleId?: string): Promise<Preflight[]> {
@@ -60,6 +67,27 @@ const OUTCOME_STYLES = {
 function renderPreflight({ findings, text }: Preflight, isQuiet: boolean): string {
   const shown = findings.filter(({ outcome }) => !isQuiet || outcome !== "green");
   return [...shown.map(lineOf), plain(text)].join("\n");
+}
+
+/** A check that passes with a remedy is advice. */
+function renderVerdict({ outcome, findings, text }: Preflight): string {
+  const shown = findings.filter((one) => one.outcome !== "green" || one.remedy !== undefined);
+  return [toned(OUTCOME_STYLES[outcome].tone, plain(text)), ...shown.map(lineOf)].join("\n");
+}
+
+/** Neither prevents a failover, so they do not affect the exit code. */
+async function omissions(session: Session, results: readonly Preflight[]): Promise<string[]> {
+  if (session.local) return [];
+  const api = session.api();
+  const lines = (await api.snapshot()).modules
+    .filter(({ id }) => results.some(({ moduleId }) => moduleId === id))
+    .filter(({ configuration, backup }) => configuration.mode === "mirror" && backup === undefined)
+    .map(({ id }) => `${id} has no backups -> mirrorfarm backup enable ${id} --to URL`);
+  // Only some roles may list the channels.
+  const listed = await api.call(alertApi.listChannels).catch(() => null);
+  if (listed?.channels.length === 0)
+    lines.push("no channel receives this cluster's alerts -> see mirrorfarm channel --help");
+  return lines.length === 0 ? [] : [lines.map((line) => toned("warning", line)).join("\n")];
 }
 
 function lineOf({ subject, outcome, text, remedy }: PreflightFinding): string {

@@ -91,7 +91,40 @@ function trafficLines({ id, nodes }: ModuleView): string[] {
   });
 }
 
-export function renderStatus(snapshot: ClusterSnapshot): string {
+const isHealthy = ({ modules, nodes }: ClusterSnapshot): boolean =>
+  modules.every(
+    (one) =>
+      one.health === "Protected" && one.maintenance === null && problemsOf(one.nodes).length === 0,
+  ) &&
+  nodes.every(
+    ({ silent, warnings, problems = [] }) => !silent && warnings.length + problems.length === 0,
+  );
+
+/** What a healthy module may still need. */
+function attentionLines(module: ModuleView, nowMs: number): string[] {
+  const { backup, nodes } = module;
+  const isBackedUp =
+    backup !== undefined &&
+    BACKUP_STYLES[backup.state].tone === "success" &&
+    backup.check?.warning === undefined;
+  return [
+    ...(isBackedUp ? [] : backupLines(module, nowMs)),
+    ...(nodes.some(({ version }) => version?.pending) ? [versionLine(module)] : []),
+  ];
+}
+
+function endpointLines({ cluster, modules }: ClusterSnapshot): string[] {
+  const endpoints = (cluster.settings.endpoints ?? [])
+    .filter(({ module }) => modules.some(({ id }) => id === module))
+    .map(
+      (one) =>
+        `${one.module}: ${plain(endpointText(one))} (${one.isPublic ? "public" : "private"})`,
+    );
+  return endpoints.length === 0 ? [] : ["", "ENDPOINTS", ...endpoints];
+}
+
+/** With `isBrief`, a healthy cluster gets only the table of its modules. */
+export function renderStatus(snapshot: ClusterSnapshot, isBrief = false): string {
   const { modules, nodes, serverTimeMs: nowMs, clusterId } = snapshot;
   const silent = nodes.filter((node) => node.silent).map(({ id }) => id);
   const online = `${nodes.length - silent.length} of ${nodes.length} nodes reporting`;
@@ -110,18 +143,20 @@ export function renderStatus(snapshot: ClusterSnapshot): string {
   }
   const rows = modules.map((module) => moduleRow(module, nowMs));
   lines.push("", table(["MODULE", "HEALTH", "SINCE", "ADDRESS", "REASON"], rows));
+  if (isBrief && isHealthy(snapshot)) {
+    const attention = modules.flatMap((module) => attentionLines(module, nowMs));
+    return [
+      ...lines,
+      ...endpointLines(snapshot),
+      ...(attention.length > 0 ? ["", ...attention] : []),
+    ].join("\n");
+  }
   const onNodes = modules.flatMap((module) => {
     const shares = trafficShares(module.nodes);
     return module.nodes.map((node) => nodeRow(module.id, node, nowMs, shares.get(node.nodeId)));
   });
   lines.push("", table(NODE_HEADER, onNodes));
-  const endpoints = (snapshot.cluster.settings.endpoints ?? [])
-    .filter(({ module }) => modules.some(({ id }) => id === module))
-    .map(
-      (one) =>
-        `${one.module}: ${plain(endpointText(one))} (${one.isPublic ? "public" : "private"})`,
-    );
-  if (endpoints.length > 0) lines.push("", "ENDPOINTS", ...endpoints);
+  lines.push(...endpointLines(snapshot));
   const probes = modules.flatMap((module) =>
     probeResults(module.nodes).flatMap((probe) => {
       const { target, switchover } = probe;

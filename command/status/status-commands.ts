@@ -5,11 +5,11 @@ import type { QueryInput } from "#model/contract/routes/request.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
 import type { EventRecord } from "#model/contract/status/events.ts";
 import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
+import { didYouMean } from "#model/module/problem.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { problemsIn } from "#model/states/problems.ts";
 import { localHealth } from "#model/states/reported-health.ts";
 import { localAgent } from "../local/local-agent.ts";
-import type { Api } from "../shared/api.ts";
 import { CliError, EXIT, HEALTH_EXIT } from "../shared/exit.ts";
 import { pause } from "../shared/pause.ts";
 import type { Session } from "../shared/session.ts";
@@ -26,21 +26,27 @@ const FOLLOW_MS = 1_000;
 /** ECMA-48: home and clear; `?2026` draws the frame in one go where the terminal can. */
 const [BEGIN, END] = ["\u001b[?2026h\u001b[H\u001b[2J", "\u001b[?2026l"];
 
+type StatusOptions = { all?: boolean; verbose?: boolean; watch?: boolean; exitCode?: boolean };
+
 export function addStatusCommands(program: Command, session: Session): void {
   program
     .command("status")
     .alias("state")
+    .argument("[module]", "show only this module and its nodes")
     .description("show module health and node states")
     .option("--all", "show one line per cluster, worst health first")
+    .option("--verbose", "on a terminal, also show the details of a healthy cluster")
     .option("-w, --watch", "keep running and show every change")
     .option(
       "--exit-code",
       "exit 0 if all modules are protected, 10 if any is unprotected, 20 if any is down, failing over or unknown",
     )
-    .action(async (options: { all?: boolean; watch?: boolean; exitCode?: boolean }) => {
+    .action(async (moduleId: string | undefined, options: StatusOptions) => {
+      if (moduleId !== undefined && (options.all === true || session.local))
+        throw new CliError(EXIT.usage, "--all and --local take no module");
       if (options.all === true) await fleetStatus(session, options);
       else if (session.local) await localStatus(session, options);
-      else await clusterStatus(session, options);
+      else await clusterStatus(session, moduleId, options);
     });
   program
     .command("events")
@@ -102,16 +108,38 @@ function localExit(node: NodeReport): number {
   return healthExit(node.modules.map((module) => ({ health: localHealth(node, module) })));
 }
 
+function narrowed(snapshot: ClusterSnapshot, moduleId: string | undefined): ClusterSnapshot {
+  if (moduleId === undefined) return snapshot;
+  const module = snapshot.modules.find(({ id }) => id === moduleId);
+  if (module === undefined) {
+    const hint = didYouMean(
+      moduleId,
+      snapshot.modules.map(({ id }) => id),
+    );
+    throw new CliError(
+      EXIT.notFound,
+      plain(`module ${moduleId} not found in cluster ${snapshot.clusterId}${hint}`),
+    );
+  }
+  const nodes = snapshot.nodes.filter(({ id }) => module.configuration.nodes.includes(id));
+  return { ...snapshot, modules: [module], nodes };
+}
+
 async function clusterStatus(
   session: Session,
-  options: { watch?: boolean; exitCode?: boolean },
+  moduleId: string | undefined,
+  options: StatusOptions,
 ): Promise<void> {
   const { terminal } = session;
   const api = session.api();
-  const snapshot = await api.snapshot();
-  if (options.watch === true) await watch(session, api, snapshot);
-  terminal.out(session.json ? JSON.stringify(snapshot) : renderStatus(snapshot));
-  const restores = await unfinishedRestores(api, snapshot);
+  const read = async (): Promise<ClusterSnapshot> => narrowed(await api.snapshot(), moduleId);
+  const snapshot = await read();
+  if (options.watch === true) await watch(session, read, snapshot);
+  const isBrief = terminal.isScreen && options.verbose !== true && moduleId === undefined;
+  terminal.out(session.json ? JSON.stringify(snapshot) : renderStatus(snapshot, isBrief));
+  const restores = (await unfinishedRestores(api, snapshot)).filter(
+    ({ subject }) => moduleId === undefined || subject === moduleId,
+  );
   for (const job of session.json ? [] : restores) terminal.out(`\n${restoreLine(job)}`);
   const isStoppedByRestore = snapshot.modules.some(
     ({ id, health }) => health === "Stopped" && restores.some(({ subject }) => subject === id),
@@ -121,7 +149,11 @@ async function clusterStatus(
 }
 
 /** Until Ctrl-C. On a screen the whole status is redrawn; in a pipe each change is one line. */
-async function watch(session: Session, api: Api, first: ClusterSnapshot): Promise<never> {
+async function watch(
+  session: Session,
+  read: () => Promise<ClusterSnapshot>,
+  first: ClusterSnapshot,
+): Promise<never> {
   const { terminal } = session;
   let shown = "";
   for (let snapshot = first; ; ) {
@@ -133,7 +165,7 @@ async function watch(session: Session, api: Api, first: ClusterSnapshot): Promis
     shown = text;
     await pause(WATCH_MS, terminal.signal);
     try {
-      snapshot = await api.snapshot();
+      snapshot = await read();
     } catch (cause) {
       // Keep watching during a control plane outage, and mark the output as stale.
       if (!(cause instanceof CliError) || !cause.isTransient) throw cause;

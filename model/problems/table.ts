@@ -175,7 +175,7 @@ export const PROBLEMS = {
   ),
   configurationDiffers: none(`${REPLICATE}; ${IGNORE}`),
   passwordDiffers: none(
-    "on the node with the right password: `getent shadow {users} | cut -d: -f1,2`; pass that output to `chpasswd -e` on the other node; or, if the application checks no system passwords: `mirrorfarm module path ignore {moduleId} /etc/shadow`",
+    "on the node that has the right password, run `getent shadow {users} | cut -d: -f1,2`; pass that output to `chpasswd -e` on the other node; or, if the application checks no system passwords, run `mirrorfarm module path ignore {moduleId} /etc/shadow`",
   ),
   standbyDiffers: none("apply the differences: `mirrorfarm module sync {moduleId}`"),
   standbyNotCompared: none(

@@ -1,4 +1,5 @@
 /** `protect` builds an empty standby, which then follows the application and rehearses it. The tests build on each other. */
+import { stripVTControlCharacters } from "node:util";
 import { describe, expect, test } from "vitest";
 import { EXTRA, extraUnless } from "#model/testing/length.ts";
 import { installOnPrimary, serveRepository, WITHOUT_SOURCES } from "../../site/apt-repository.ts";
@@ -65,6 +66,22 @@ test("protect installs the application on the empty node without starting it, an
   expect(site.journal("node2")).not.toMatch(/systemd\[1\]: Start\w+ (nginx|shop)/);
   expect(await leftovers()).toBe("");
   await eventually(doctor).toContain("A failover of shop would work right now.");
+});
+
+test("on a terminal, status and doctor show only the verdict and what needs attention", async () => {
+  const shown = async (command: string) =>
+    stripVTControlCharacters(
+      await site.on("control", `script -qec 'mirrorfarm ${command}' /dev/null`),
+    );
+  const status = await shown("status");
+  expect(status).toMatch(/^shop +Protected.*^shop: no backups/ms);
+  expect(status).not.toContain("EPOCH");
+  expect(await shown("status --verbose")).toContain("EPOCH");
+  const verdict = await shown("doctor");
+  expect(verdict).toMatch(/^A failover of shop would work.*has no backups.*no channel/s);
+  expect(verdict.split("\n").length).toBeLessThan(
+    (await shown("doctor --verbose")).split("\n").length / 2,
+  );
 });
 
 test("a command in the copy sees today's data, and changes and reaches nothing", async () => {
