@@ -12,10 +12,9 @@ import { O_PATH } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { MS_BIND, mount } from "../../platform/linux/mount.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
-import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
-import { findOwnMount, MOUNT_TYPE } from "../fuse/mount-table.ts";
-import { resolveDirectory } from "../fuse/resolve-directory.ts";
-import { unmountOwn } from "../fuse/unmount.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
+import { findOwnMount } from "../fuse/mount-table.ts";
+import { findFileMount, unmountFile } from "./file-mount.ts";
 import { readFileRecord } from "./file-records.ts";
 import {
   ChangingFile,
@@ -37,19 +36,6 @@ export type MountedFileOptions = ReplicatedFileOptions & {
   /** Nothing is mounted over the store, and its content is complete. */
   isStoreAtRest(): boolean;
 };
-
-export function findFileMount(path: string, table = readMounts()): Mount | undefined {
-  const resolved = join(resolveDirectory(dirname(path), table), basename(path));
-  return table.findLast(
-    (one) => one.type === MOUNT_TYPE && one.path === resolved && one.root !== "/",
-  );
-}
-
-export function unmountFile(path: string): void {
-  const found = findFileMount(path);
-  const failure = found === undefined ? null : unmountOwn(found, "detach");
-  if (failure !== null) throw new Error(`cannot unmount it: ${failure}`);
-}
 
 export class MountedFile {
   readonly path: string;

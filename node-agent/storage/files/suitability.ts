@@ -14,6 +14,7 @@ import { processIds } from "../../platform/proc/process-table.ts";
 import { resolveSafely } from "../../platform/safe-path.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { TREES_MAX } from "../stream/operation-codec.ts";
+import { findFileMount } from "./file-mount.ts";
 import {
   type FileVersion,
   openDirectory,
@@ -22,7 +23,6 @@ import {
   statOf,
   UnsuitableFile,
 } from "./file-version.ts";
-import { findFileMount } from "./mounted-file.ts";
 
 const SQLITE_HEADER = "SQLite format 3\0";
 /** A program that saves a file closes it sooner. */
