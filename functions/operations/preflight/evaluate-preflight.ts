@@ -191,10 +191,13 @@ function certificateFinding(
   nowMs: number,
 ): PreflightFinding {
   const subject = `certificate of ${id}`;
-  const joinAgain = `run mirrorfarm token create ${id}, then mirrorfarm join on that node`;
-  if (certificateEndsAtMs === null) return red(subject, `${id} has not joined yet`, joinAgain);
+  const join = `run mirrorfarm token create ${id}, then mirrorfarm join on that node`;
+  if (certificateEndsAtMs === null) return red(subject, `${id} has not joined yet`, join);
   const text = `valid until ${utcText(certificateEndsAtMs)}`;
-  if (certificateEndsAtMs <= nowMs) return red(subject, `expired: was ${text}`, joinAgain);
+  if (certificateEndsAtMs <= nowMs) {
+    const renew = `check the clock of ${id} and its connection to the control plane; it then renews the certificate by itself`;
+    return red(subject, `expired: was ${text}`, renew);
+  }
   if (certificateEndsAtMs - nowMs >= CERTIFICATE_MS_MIN) return green(subject, text);
   return red(subject, `${text}; renewal is overdue`, `check the agent log on ${id}`);
 }
