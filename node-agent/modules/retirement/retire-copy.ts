@@ -14,6 +14,7 @@ import { type InstalledModule, ModuleStore } from "../../cluster/configuration/m
 import { loadIdentity } from "../../cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { host } from "../../platform/host.ts";
+import { copyBack } from "../../storage/files/copy-back.ts";
 import {
   bootContainers,
   clearDockerPolicies,
@@ -161,6 +162,8 @@ export async function retireAllCopies(stateDirectory: string): Promise<readonly 
   const installed = (await store.list()).flatMap((module) => (module.ok ? module.value : []));
   const modules = [...installed, ...new RetiredUnits().claims("serving")];
   const notices: string[] = [];
+  for (const { moduleId, config } of installed)
+    notices.push(...(await copyBack(store.folder(moduleId), config)));
   for (const id of new Set(modules.map(({ moduleId }) => moduleId)))
     notices.push(...(await retireCopy(store, nodeId, id, {})));
   return notices;

@@ -1,19 +1,45 @@
-/** Finds and removes the bind mount of a single file. */
+/** Finds and removes the bind mounts of a single file. */
 import { basename, dirname, join } from "node:path";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
-import { MOUNT_TYPE } from "../fuse/mount-table.ts";
+import { findOwnMount, MOUNT_TYPE } from "../fuse/mount-table.ts";
 import { resolveDirectory } from "../fuse/resolve-directory.ts";
 import { unmountOwn } from "../fuse/unmount.ts";
 
-export function findFileMount(path: string, table = readMounts()): Mount | undefined {
+export type FileMounts = {
+  /** Of the mounted store, wherever a renamed parent has taken them. */
+  readonly live: readonly Mount[];
+  /** At the file's path, and of a store that is no longer mounted. */
+  readonly dead: readonly Mount[];
+  /** The file's path leads to the store's file. */
+  readonly isInPlace: boolean;
+};
+
+const fileMountsAt = (path: string, table: readonly Mount[]): Mount[] => {
   const resolved = join(resolveDirectory(dirname(path), table), basename(path));
-  return table.findLast(
-    (one) => one.type === MOUNT_TYPE && one.path === resolved && one.root !== "/",
+  return table.filter(
+    (one) => one.type === MOUNT_TYPE && one.root !== "/" && one.path === resolved,
   );
+};
+
+export const isFileMounted = (path: string): boolean => fileMountsAt(path, readMounts()).length > 0;
+
+/** A path alone never selects a live mount, because a link may lead to another module's file. */
+export function findFileMounts(path: string, store: string): FileMounts {
+  const table = readMounts();
+  const device = findOwnMount(table, store)?.device;
+  const atPath = fileMountsAt(path, table);
+  return {
+    live: table.filter((one) => one.device === device && one.root !== "/"),
+    dead: atPath.filter(
+      (one) => !table.some((other) => other.device === one.device && other.root === "/"),
+    ),
+    isInPlace: atPath.some((one) => one.device === device && one.root === `/${basename(path)}`),
+  };
 }
 
-export function unmountFile(path: string): void {
-  const found = findFileMount(path);
-  const failure = found === undefined ? null : unmountOwn(found, "detach");
-  if (failure !== null) throw new Error(`cannot unmount it: ${failure}`);
+export function unmountAll({ live, dead }: FileMounts): void {
+  for (const mount of [...live, ...dead].toReversed()) {
+    const failure = unmountOwn(mount, "detach");
+    if (failure !== null) throw new Error(`cannot unmount it: ${failure}`);
+  }
 }

@@ -10,7 +10,7 @@ import { fileOfStore, storeOf } from "../../platform/file-stores.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { forgetDirectory } from "../directories/records.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
-import { nullIfMissing, readVersion } from "./file-version.ts";
+import { ANY_SIZE, nullIfMissing, readVersion } from "./file-version.ts";
 import { setAside } from "./set-aside.ts";
 
 const Digest = z.nullable(z.string());
@@ -70,7 +70,7 @@ export async function forgetFilesExcept(folder: string, kept: readonly string[])
 async function deleteStore(folder: string, record: StoredFileRecord): Promise<void> {
   const store = storeOf(folder, record.path);
   await using directory = await open(store).catch(nullIfMissing);
-  const stored = await readVersion(directory, basename(record.path));
+  const stored = await readVersion(directory, basename(record.path), ANY_SIZE);
   if (stored !== null && !isOwnVersion(record, stored.digest))
     await setAside(folder, record.path, stored, false);
   rmSync(store, { recursive: true, force: true });

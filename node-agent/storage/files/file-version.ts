@@ -1,4 +1,4 @@
-/** Reads and atomically replaces a small file. Asynchronous, because the agent also uses it on mounts. */
+/** Reads and atomically replaces a file. Asynchronous, because the agent also uses it on mounts. */
 import { createHash } from "node:crypto";
 import { type BigIntStats, constants } from "node:fs";
 import { type FileHandle, lstat, mkdir, open, readdir, rename, rm } from "node:fs/promises";
@@ -12,18 +12,31 @@ import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
 const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants;
 const DIRECTORY_ITSELF = O_RDONLY | O_DIRECTORY | O_NOFOLLOW;
 const READ_ATTEMPTS = 5;
+const PIECE_BYTES = 1024 * 1024;
 const LABEL = "security.selinux";
 const LABEL_BYTES_MAX = 256;
 
+export const ANY_SIZE = Number.POSITIVE_INFINITY;
+
 export type FileVersion = {
+  /** Only the beginning if `source` is set. */
   readonly content: Buffer;
+  /** The path of a file above `FILE_BYTES_MAX`, valid while its directory is open. */
+  readonly source?: string;
   readonly stats: BigIntStats;
   readonly digest: string;
 };
 
 /** The file cannot be replicated on its own. The message continues a sentence about its path. */
-export class UnsuitableFile extends Error {}
-export class ChangingFile extends UnsuitableFile {}
+export class UnsuitableFile extends Error {
+  /** Only the effort of copying it is the obstacle. */
+  readonly isTooCostly: boolean;
+
+  constructor(message: string, { isTooCostly = false } = {}) {
+    super(message);
+    this.isTooCostly = isTooCostly;
+  }
+}
 
 export const digestOf = (version: FileVersion | null): Digest => version?.digest ?? null;
 
@@ -93,17 +106,36 @@ export async function readVersion(
     const stats = await statOf(path);
     if (stats === null) return null;
     if (!stats.isFile()) throw new UnsuitableFile("is not a regular file");
-    if (stats.size > bytesMax) throw new UnsuitableFile(`is larger than ${bytesMax / 2 ** 20} MiB`);
+    if (stats.size > bytesMax)
+      throw new UnsuitableFile(`is larger than ${bytesMax / 2 ** 20} MiB`, { isTooCostly: true });
     await using file = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK).catch(nullIfMissing);
     if (file === null) continue;
-    const content = Buffer.alloc(Number(stats.size));
+    const content = Buffer.alloc(Math.min(Number(stats.size), FILE_BYTES_MAX));
     const { bytesRead } = await file.read(content, 0, content.length, 0);
+    const hash = createHash("sha256")
+      .update(`${stats.uid} ${stats.gid} ${stats.mode}\n`)
+      .update(content);
+    for await (const piece of restOf(file, stats)) hash.update(piece);
     const after = await file.stat({ bigint: true });
     if (bytesRead < content.length || signatureOf(after) !== signatureOf(stats)) continue;
-    const hash = createHash("sha256").update(`${stats.uid} ${stats.gid} ${stats.mode}\n`);
-    return { content, stats, digest: hash.update(content).digest("hex") };
+    return {
+      content,
+      stats,
+      digest: hash.digest("hex"),
+      ...(stats.size > FILE_BYTES_MAX && { source: path }),
+    };
   }
-  throw new ChangingFile("changes faster than it can be read");
+  throw new UnsuitableFile("changes faster than it can be read", { isTooCostly: true });
+}
+
+/** The bytes after the first `FILE_BYTES_MAX`. */
+function restOf(
+  file: FileHandle,
+  { size }: BigIntStats,
+): AsyncIterable<Buffer> | readonly Buffer[] {
+  if (size <= FILE_BYTES_MAX) return [];
+  const range = { start: FILE_BYTES_MAX, end: Number(size) - 1 };
+  return file.createReadStream({ ...range, highWaterMark: PIECE_BYTES, autoClose: false });
 }
 
 export async function flushFile(directory: FileHandle | null, name: string): Promise<void> {
@@ -142,11 +174,18 @@ export async function writeVersion(
 
 async function create(
   path: string,
-  { content, stats }: FileVersion,
+  { content, stats, source }: FileVersion,
   labelFrom: string | null,
 ): Promise<void> {
   await using file = await open(path, "wx", 0o600);
   await file.writeFile(content);
+  if (source !== undefined) {
+    await using from = await open(source, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+    const isSame = async (): Promise<boolean> =>
+      signatureOf(await from.stat({ bigint: true })) === signatureOf(stats);
+    if (await isSame()) for await (const piece of restOf(from, stats)) await file.writeFile(piece);
+    if (!(await isSame())) throw new Error("it has changed during the copy");
+  }
   if (labelFrom !== null) copyLabel(labelFrom, pathThrough(file.fd));
   await file.chown(Number(stats.uid), Number(stats.gid));
   await file.chmod(Number(stats.mode) & 0o7777);

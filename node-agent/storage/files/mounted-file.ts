@@ -14,20 +14,19 @@ import { MS_BIND, mount } from "../../platform/linux/mount.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
-import { findFileMount, unmountFile } from "./file-mount.ts";
+import { findFileMounts, unmountAll } from "./file-mount.ts";
 import { readFileRecord } from "./file-records.ts";
 import {
-  ChangingFile,
-  digestOf,
+  ANY_SIZE,
   nullIfMissing,
   openDirectory,
   pathIn,
   readVersion,
+  UnsuitableFile,
 } from "./file-version.ts";
 import { ReplicatedFile, type ReplicatedFileOptions } from "./replicated-file.ts";
 
-/** A file that has outgrown the limit under its mount must still be copied back. */
-const COPY_BACK_BYTES_MAX = 64 * FILE_BYTES_MAX;
+const REMOUNT = "stop and start the module, or switch over";
 
 /** `start` precedes the application's start, and `stop` follows its stop. `poll` alone is not urgent. */
 export type Occasion = "poll" | "flush" | "start" | "stop";
@@ -45,6 +44,7 @@ export class MountedFile {
   #isMounted = false;
   /** The store has writes that the file beneath the mount lacks. Null until that is known. */
   #isBehind: boolean | null = null;
+  /** Why the running application has no mount. */
   #mountError: unknown = null;
 
   constructor(options: MountedFileOptions) {
@@ -54,7 +54,7 @@ export class MountedFile {
     this.#copy = new ReplicatedFile({
       ...options,
       role: () => this.#role(),
-      bytesMax: () => (this.#isFollowing ? FILE_BYTES_MAX : COPY_BACK_BYTES_MAX),
+      bytesMax: () => (this.#isFollowing ? FILE_BYTES_MAX : ANY_SIZE),
     });
   }
 
@@ -64,20 +64,20 @@ export class MountedFile {
 
   /** Like `ReplicatedFile.sync`. A file that does not exist at the start is only copied. */
   async sync(occasion: Occasion): Promise<boolean> {
+    if (occasion === "start" || occasion === "stop" || this.#isFollowing) this.#mountError = null;
     if (this.#keepsMount(occasion)) return false;
-    if (occasion === "start" || occasion === "stop") this.#mountError = null;
+    if (occasion === "start" && this.#options.role() === "primary") return await this.#start();
     if (this.#options.isStoreAtRest()) this.#isBehind ??= await this.#hasMissedWrites();
     const role = this.#role();
     const hasPublished = await this.#copy.sync(occasion !== "poll").catch((error: unknown) => {
-      // The standby's next start takes the file from the store.
-      if (error instanceof ChangingFile && this.#isFollowing) return false;
+      // A standby skips a large or busy file, because a start takes it from the store.
+      if (error instanceof UnsuitableFile && error.isTooCostly && this.#isFollowing) return null;
       throw error;
     });
-    if (role !== null && role !== "seed" && this.#copy.isCurrent) this.#isBehind = false;
-    if (occasion === "start" && role === "primary" && this.#copy.isCurrent)
-      this.#mountError = await this.#mount().catch((error: unknown) => error);
+    if (hasPublished === null) this.#isBehind = true;
+    else if (role !== null && role !== "seed" && this.#copy.isCurrent) this.#isBehind = false;
     if (this.#mountError !== null) throw this.#mountError;
-    return hasPublished && !this.#isMounted;
+    return hasPublished === true;
   }
 
   get #isFollowing(): boolean {
@@ -92,43 +92,64 @@ export class MountedFile {
 
   /** Removes a mount that has outlived the application or its store. */
   #keepsMount(occasion: Occasion): boolean {
-    const table = readMounts();
-    const found = findFileMount(this.path, table);
-    this.#isMounted = false;
-    if (found === undefined) return false;
-    this.#isBehind = true;
-    const isLive = found.device === findOwnMount(table, this.#store)?.device;
-    if (!isLive || occasion === "stop" || occasion === "start" || this.#isFollowing) {
-      unmountFile(this.path);
+    const mounts = findFileMounts(this.path, this.#store);
+    const isServing = occasion !== "start" && occasion !== "stop" && !this.#isFollowing;
+    const wasMounted = this.#isMounted;
+    this.#isMounted = isServing && mounts.live.length > 0;
+    if (mounts.live.length + mounts.dead.length > 0) this.#isBehind = true;
+    if (this.#isMounted && !mounts.isInPlace)
+      throw new Error(`the mounted file was moved or replaced: ${REMOUNT}`);
+    if (this.#isMounted) return true;
+    if (wasMounted && isServing && this.#options.role() === "primary")
+      this.#mountError = new Error(`it was unmounted, so its flushes no longer wait: ${REMOUNT}`);
+    unmountAll(mounts);
+    return false;
+  }
+
+  /** If the store is newer, the start depends neither on the time nor on the room for a copy. */
+  async #start(): Promise<boolean> {
+    const { role } = readFileRecord(this.#options.folder, this.path) ?? {};
+    if (role === "standby" && (await this.#mount())) return false;
+    const hasPublished = await this.#copy.sync(true).catch(async (error: unknown) => {
+      if (this.#copy.isCurrent || !(await this.#mount())) throw error;
       return false;
-    }
-    this.#isMounted = true;
-    if (found.root !== `/${basename(this.path)}`)
-      throw new Error(`it was replaced in ${this.#store}: restart the module`);
-    return true;
+    });
+    if (!this.#isMounted && this.#copy.isCurrent) await this.#mount();
+    return hasPublished && !this.#isMounted;
   }
 
   async #hasMissedWrites(): Promise<boolean> {
     const record = readFileRecord(this.#options.folder, this.path);
-    if (record?.role !== "primary") return false;
+    if (record === null || record.role === "seed") return false;
     await using store = await open(this.#store).catch(nullIfMissing);
-    const stored = await readVersion(store, basename(this.path), COPY_BACK_BYTES_MAX);
-    return stored !== null && !isOwnVersion(record, digestOf(stored));
+    const stored = await readVersion(store, basename(this.path), ANY_SIZE);
+    return stored !== null && !isOwnVersion(record, stored.digest);
   }
 
-  /** By descriptor, because the owner of a parent directory can redirect the path. */
-  async #mount(): Promise<null> {
-    const [name, flags] = [basename(this.path), O_PATH | constants.O_NOFOLLOW];
-    await using directory = await openDirectory(dirname(this.path));
-    if (directory === null) return null;
-    await using source = await open(join(this.#store, name), flags).catch(nullIfMissing);
-    await using target = await open(pathIn(directory, name), flags).catch(nullIfMissing);
-    if (source === null || target === null) return null;
-    if (!(await target.stat()).isFile()) throw new Error("it is no longer a regular file");
-    const [from, to, none] = [pathThrough(source.fd), pathThrough(target.fd), cString("")];
-    const result = mount(cString(from), cString(to), none, MS_BIND, none);
-    if (result < 0) throw new Error(`cannot mount it: ${errnoName(result)}`);
-    this.#isMounted = true;
-    return null;
+  /** False if either file is missing, or after an error, which the next `sync` reports. */
+  async #mount(): Promise<boolean> {
+    this.#mountError = null;
+    this.#isMounted = await bindFile(this.#store, this.path).catch((error: unknown) => {
+      this.#mountError = error;
+      return false;
+    });
+    if (this.#isMounted) this.#isBehind = true;
+    return this.#isMounted;
   }
+}
+
+/** By descriptor, because the owner of a parent directory can redirect the path. */
+async function bindFile(store: string, path: string): Promise<boolean> {
+  const [name, flags] = [basename(path), O_PATH | constants.O_NOFOLLOW];
+  if (findOwnMount(readMounts(), store) === null) throw new Error(`${store} is not mounted`);
+  await using directory = await openDirectory(dirname(path));
+  if (directory === null) return false;
+  await using source = await open(join(store, name), flags).catch(nullIfMissing);
+  await using target = await open(pathIn(directory, name), flags).catch(nullIfMissing);
+  if (source === null || target === null) return false;
+  if (!(await target.stat()).isFile()) throw new Error("it is no longer a regular file");
+  const [from, to, none] = [pathThrough(source.fd), pathThrough(target.fd), cString("")];
+  const result = mount(cString(from), cString(to), none, MS_BIND, none);
+  if (result < 0) throw new Error(`cannot mount it: ${errnoName(result)}`);
+  return true;
 }

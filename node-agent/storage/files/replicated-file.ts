@@ -21,6 +21,7 @@ import {
   writeFileRecord,
 } from "./file-records.ts";
 import {
+  ANY_SIZE,
   digestOf,
   type FileVersion,
   flushFile,
@@ -49,7 +50,7 @@ export type ReplicatedFileOptions = {
   /** The node's current role; null while its store must not be used. */
   role(): FileRole | null;
   onSetAside(mayHoldLostWrites: boolean): void;
-  /** @default FILE_BYTES_MAX */
+  /** For the stored version. Without this, both versions have the limit `FILE_BYTES_MAX`. */
   bytesMax?(): number;
   /** @default the store is on another device than its parent */
   readonly isMounted?: (store: FileHandle) => Promise<boolean>;
@@ -105,7 +106,11 @@ export class ReplicatedFile {
     const record = this.#record?.mountPoint === (await this.#mountPoint()) ? this.#record : null;
     this.isCurrent = isFileCurrent(record, digestOf(stored));
     await using directory = await openDirectory(dirname(this.path));
-    const local = await readVersion(directory, this.#name, bytesMax);
+    const local = await readVersion(
+      directory,
+      this.#name,
+      bytesMax === undefined ? undefined : ANY_SIZE,
+    );
     if (absentMount !== null && local === null)
       throw new Error(`nothing is mounted at ${absentMount}`);
     // A resync may have begun to change the store.

@@ -14,7 +14,7 @@ import { processIds } from "../../platform/proc/process-table.ts";
 import { resolveSafely } from "../../platform/safe-path.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { TREES_MAX } from "../stream/operation-codec.ts";
-import { findFileMount } from "./file-mount.ts";
+import { isFileMounted } from "./file-mount.ts";
 import {
   type FileVersion,
   openDirectory,
@@ -73,7 +73,7 @@ export async function checkSingleFiles(config: ModuleConfig): Promise<string | n
     return `a module can replicate ${TREES_MAX} paths: replace some files with their directory`;
   const declared = settingOf(config, "REPLICATED_FILES");
   for (const { dir: path, toCheck, notReplicated } of config.rfs?.replicated ?? []) {
-    if (findOwnMount(readMounts(), path) !== null || findFileMount(path) !== undefined) continue;
+    if (findOwnMount(readMounts(), path) !== null || isFileMounted(path)) continue;
     const target = await stat(path).catch(() => null);
     if (!declared.includes(path) && (target === null || target.isDirectory())) continue;
     if (isNodeFile(path)) return `${path} belongs to the node, and cannot be replicated`;
@@ -83,10 +83,15 @@ export async function checkSingleFiles(config: ModuleConfig): Promise<string | n
       if ((await statOf(path))?.isSymbolicLink() === true)
         return `${path} is a symlink: replicate ${await resolveSafely(path)} instead`;
       await using directory = await openDirectory(dirname(path));
-      const file = await readVersion(directory, basename(path));
+      const isMounted = settingOf(config, "MOUNTED_FILES").includes(path);
+      // A mounted file may be large, and the running application may be writing to it.
+      const file = await readVersion(directory, basename(path)).catch((error: unknown) => {
+        if (isMounted && error instanceof UnsuitableFile && error.isTooCostly) return null;
+        throw error;
+      });
       if (directory === null || file === null) continue;
       requireSuitable(directory, basename(path), file);
-      if (!settingOf(config, "MOUNTED_FILES").includes(path)) await requireNoWriter(path);
+      if (!isMounted) await requireNoWriter(path);
     } catch (error) {
       return describeFileError(path, error);
     }

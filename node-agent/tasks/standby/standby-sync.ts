@@ -29,6 +29,7 @@ export type SyncNode = {
   readonly records: StandbyRecords;
   /** The directories of all mirrors of this node. */
   replicated(): readonly string[];
+  /** On this node or on others. */
   isInstalled(moduleId: string): boolean;
   isServing(moduleId: string): boolean;
 };

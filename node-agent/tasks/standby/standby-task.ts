@@ -84,6 +84,7 @@ export class StandbyTask implements NodeTask {
   #changing: Promise<unknown> = Promise.resolve();
   #releaseDueMs = 0;
   #configured: NodeConfiguration["modules"] | null = null;
+  #elsewhere: readonly string[] = [];
   /** The modules that this node has tried to build by itself, or is asking about. */
   readonly #built = new Set<string>();
 
@@ -94,7 +95,7 @@ export class StandbyTask implements NodeTask {
         .map(({ path }) => path);
     this.#node = {
       ...{ stateDirectory, replicated, records: new StandbyRecords(stateDirectory) },
-      isInstalled: (moduleId) => host().modules.has(moduleId),
+      isInstalled: (moduleId) => host().modules.has(moduleId) || this.#elsewhere.includes(moduleId),
       isServing: (moduleId) =>
         isServing(host().modules.get(moduleId)?.observed.service.view.state ?? "STOP"),
     };
@@ -102,7 +103,8 @@ export class StandbyTask implements NodeTask {
     this.#host = host;
   }
 
-  configure({ modules }: NodeConfiguration): void {
+  configure({ modules, elsewhere = [] }: NodeConfiguration): void {
+    this.#elsewhere = elsewhere;
     this.#configured = modules;
   }
 

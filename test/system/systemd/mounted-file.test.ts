@@ -102,20 +102,37 @@ test(
   },
 );
 
+test("status reports a lost mount, and a switchover restores it", EXTRA, async () => {
+  await site.on("node3", `umount --lazy ${FILE}`);
+  await eventually(() => site.cli("status")).toContain("it was unmounted");
+  await site.cli("module switch tickets");
+  await awaitProtected();
+  expect([await nextTicket(), await mountsOn("node2")]).toEqual([1, "1"]);
+});
+
 test(
-  "a file that outgrows the limit still fails over, and is whole after the removal",
+  "a large file fails over, and is whole after a crash and the package's removal",
   EXTRA,
   async () => {
-    await site.on("node3", `truncate -s 20M ${FILE}`);
-    await eventually(() => site.cli("status")).toContain("is larger than 16 MiB");
+    const tail = (node: string) => site.on(node, `stat -c '%s %U %a' ${FILE}; tail -c 3 ${FILE}`);
+    await site.on("node2", `truncate -s 20M ${FILE}; printf end >>${FILE}`);
     expect(await nextTicket()).toBe(1);
-    await site.powerOff("node3");
+    await site.powerOff("node2");
     expect(await nextTicket()).toBe(1);
-    await site.cli("module uninstall tickets --yes --confirm tickets");
-    await eventually(() => mountsOn("node2")).toBe("0");
-    await eventually(() => numberOn("node2")).toBe(last);
-    expect(await site.on("node2", `stat -c '%s %U %a' ${FILE}`)).toBe(
-      `${20 * 2 ** 20} tickets 600`,
+    await site.on(
+      "node3",
+      "systemctl kill -s KILL mirrorfarm; systemctl stop mirrorfarm; dpkg -r mirrorfarm",
     );
+    const whole = `${20 * 2 ** 20 + 3} tickets 600\nend`;
+    expect([await mountsOn("node3"), await numberOn("node3"), await tail("node3")]).toEqual([
+      "0",
+      last,
+      whole,
+    ]);
+    // The other node has lost its power before the last ticket.
+    await site.boot("node2");
+    await site.cli("module uninstall tickets --yes --confirm tickets");
+    await eventually(() => site.on("node2", "find /var/lib/mirrorfarm/files -type f")).toBe("");
+    expect([await numberOn("node2"), await tail("node2")]).toEqual([last - 1, whole]);
   },
 );

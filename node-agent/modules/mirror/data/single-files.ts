@@ -4,9 +4,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { FileRole } from "#model/directories/single-file.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { storeOf } from "../../../platform/file-stores.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
-import { unmountFile } from "../../../storage/files/file-mount.ts";
+import { findFileMounts, unmountAll } from "../../../storage/files/file-mount.ts";
 import { forgetFilesExcept } from "../../../storage/files/file-records.ts";
 import { MountedFile, type Occasion } from "../../../storage/files/mounted-file.ts";
 import { ReplicatedFile } from "../../../storage/files/replicated-file.ts";
@@ -20,6 +21,8 @@ const DEBOUNCE_MS = 20;
 const OVERDUE_POLLS = 3;
 /** A fenced mount or a hung disk must not block a stop. */
 const WAIT_MS_MAX = 10_000;
+/** Copying a large mounted file back from a store that is no longer mounted. */
+const COPY_BACK_MS_MAX = 600_000;
 const WRITER_CHECK_MS = 60_000;
 const NOT_REPLICATED = "fileNotReplicated";
 const OVERDUE = "fileOverdue";
@@ -42,10 +45,14 @@ export type SingleFilesOptions = {
   emit(event: ModuleEvent): void;
 };
 
-function syncFile(file: ReplicatedFile | MountedFile, occasion: Occasion): Promise<boolean> {
+function syncFile(
+  folder: string,
+  file: ReplicatedFile | MountedFile,
+  occasion: Occasion,
+): Promise<boolean> {
   if (file instanceof MountedFile) return file.sync(occasion);
   // An agent that was killed may have left the mount of an earlier version.
-  if (occasion !== "poll") unmountFile(file.path);
+  if (occasion !== "poll") unmountAll(findFileMounts(file.path, storeOf(folder, file.path)));
   return file.sync(occasion !== "poll");
 }
 
@@ -108,6 +115,12 @@ export class SingleFiles {
   /** Call before a backup, and before `close`. Never rejects. */
   async flush(): Promise<void> {
     await this.#syncNow("flush");
+  }
+
+  /** Call instead of `flush` before an uninstall, which deletes the stores. Never rejects. */
+  async flushFinally(): Promise<void> {
+    const isLong = this.#isAtRest() && (this.#options.mounted ?? []).length > 0;
+    await this.#syncNow("flush", false, isLong ? COPY_BACK_MS_MAX : WAIT_MS_MAX);
   }
 
   async close(): Promise<void> {
@@ -185,10 +198,10 @@ export class SingleFiles {
   }
 
   /** Resolves with false if it takes too long. */
-  async #syncNow(occasion: Occasion, isSeeding = false): Promise<boolean> {
+  async #syncNow(occasion: Occasion, isSeeding = false, limitMs = WAIT_MS_MAX): Promise<boolean> {
     if (this.#files.size === 0) return true;
     const synced = this.#sync(occasion, isSeeding).then(() => true);
-    return await Promise.race([synced, sleep(WAIT_MS_MAX, false, { ref: false })]);
+    return await Promise.race([synced, sleep(limitMs, false, { ref: false })]);
   }
 
   /** One file at a time, so that a mount that does not answer occupies only one thread. */
@@ -210,7 +223,7 @@ export class SingleFiles {
     for (const file of this.#files.values()) {
       this.#current = { path: file.path, polls: 0 };
       try {
-        if (await syncFile(file, occasion)) this.#changed.add(file.path);
+        if (await syncFile(this.#options.folder, file, occasion)) this.#changed.add(file.path);
       } catch (error) {
         errors.push(describeFileError(file.path, error));
       }
