@@ -67,7 +67,7 @@ function provisionLines({ provision }: ProtectionPlan): PlanLine[] {
       .map(({ name, version }) => line(name, `install ${version}`)),
     ...(others.length > 0 ? [line("libraries and tools", `install ${others.join(", ")}`)] : []),
     ...paths.map(({ path, kind, isReplaced }) =>
-      line(path, isReplaced ? "replace" : PATH_ACTIONS[kind]),
+      line(path, isReplaced ? "replace if it differs" : PATH_ACTIONS[kind]),
     ),
     ...images.map((image) => line(image, "copy the image")),
   ];

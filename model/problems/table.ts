@@ -178,6 +178,9 @@ export const PROBLEMS = {
     "on the node that has the right password, run `getent shadow {users} | cut -d: -f1,2`; pass that output to `chpasswd -e` on the other node; or, if the application checks no system passwords, run `mirrorfarm module path ignore {moduleId} /etc/shadow`",
   ),
   standbyDiffers: none("apply the differences: `mirrorfarm module sync {moduleId}`"),
+  "standbyDiffers: newer": none(
+    "if this node has the latest release, run `mirrorfarm module switch {moduleId}` and then `mirrorfarm module sync {moduleId}`; to discard this node's version instead, run only the sync",
+  ),
   standbyNotCompared: none(
     "correct the cause, then run `mirrorfarm module sync {moduleId}`",
     "failsDoctor",

@@ -63,6 +63,8 @@ export function compareManifest(manifest: Manifest, local: LocalState): Differen
   ];
 }
 
+/** After a failover, the former primary may have a release that never reached the other node. */
+const NEWER = "is newer on this node";
 const SET_IDS = 0o6000;
 const OTHERS_WRITE = 0o022;
 
@@ -82,7 +84,10 @@ function compareEntry(wanted: Entry, hasEntries: boolean, local: LocalState): st
   if (found.type !== type) return `is not a ${type}`;
   if (type === "link")
     return found.content === content ? null : `leads to ${found.content} instead of ${content}`;
-  return found.content === content ? compareAttributes(wanted, found, local.accounts) : "differs";
+  if (found.content === content) return compareAttributes(wanted, found, local.accounts);
+  return (found.changedAtMs ?? 0) > (wanted.changedAtMs ?? Number.POSITIVE_INFINITY)
+    ? NEWER
+    : "differs";
 }
 
 function compareAttributes(
@@ -180,7 +185,12 @@ export function differenceProblem(
   const differences = all.filter((one) => !isOptional(one));
   if (differences.length === 0) return null;
   const text = `this node differs from ${peerId}: ${listText(differenceTexts(differences))}`;
-  const problem = newProblem("standbyDiffers", text.slice(0, 500), { moduleId });
+  const isNewer = differences.some((one) => one.text.endsWith(NEWER));
+  const problem = newProblem(
+    isNewer ? "standbyDiffers: newer" : "standbyDiffers",
+    text.slice(0, 500),
+    { moduleId },
+  );
   const isOlder = differences.every(
     (one) => one.kind === "package" && one.package.installed !== undefined,
   );

@@ -19,6 +19,8 @@ export const Entry = z.object({
   group: z.string(),
   /** A file's SHA-256, or a link's target. */
   content: z.string(),
+  /** A file's ctime, which only tells which of two versions came later. */
+  changedAtMs: z.optional(z.number()),
   /** The value of `security.capability`, in Base64. */
   capability: z.optional(z.string()),
 });

@@ -87,7 +87,9 @@ export async function startSync(
   if (peerId === primary)
     return err(failure("refused", `${primary} serves ${moduleId}, and is the source of a sync`));
   if (!cluster.settings.nodes.some(({ id }) => id === peerId))
-    return err(failure("notFound", `${cluster.settings.id} has no node ${peerId}`));
+    return err(
+      failure("notFound", `${cluster.settings.id} has no node ${peerId}`, "see mirrorfarm node ls"),
+    );
   const config = await storedConfig(cp, validateModule, module.sha256);
   const scope = config?.ok ? scopeOf(config.value) : null;
   if (scope === null || scope.units.length === 0)

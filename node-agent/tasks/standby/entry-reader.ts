@@ -21,7 +21,7 @@ export const CAPABILITY = cString("security.capability");
 const ENTRIES_MAX = 100_000;
 const PERMISSIONS = 0o7777;
 
-type Content = Pick<Entry, "content" | "capability">;
+type Content = Pick<Entry, "content" | "capability" | "changedAtMs">;
 /** File contents by path, which outlast a reader. */
 export type DigestCache = Map<string, Content & { readonly stamp: string }>;
 
@@ -128,6 +128,7 @@ export class EntryReader {
     const length = getxattr(cString(pathThrough(file.fd)), CAPABILITY, value, value.length);
     const found = {
       content: hash.digest("hex"),
+      changedAtMs: Math.floor(ctimeMs),
       ...(length > 0 && { capability: value.toString("base64", 0, length) }),
     };
     if (this.#cache.size > 2 * ENTRIES_MAX) this.#cache.clear();

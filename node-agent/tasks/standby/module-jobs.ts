@@ -68,9 +68,17 @@ export class ModuleJobs {
     return { machine: hash("sha256", readOrEmpty("/etc/machine-id")).slice(0, 16), jobs };
   }
 
-  /** Returns the differences that the operator must resolve. */
-  async copy(peerId: string, { machine, jobs }: PeerJobs): Promise<string[]> {
-    const { peerMachine = machine, commonJobs = [] } = this.#records.read(this.#moduleId);
+  /** Returns the differences that the operator must resolve. `keep` saves a copy that was edited on this node. */
+  async copy(
+    peerId: string,
+    { machine, jobs }: PeerJobs,
+    keep: (edited: cron.Crontab) => Promise<void>,
+  ): Promise<string[]> {
+    const {
+      peerMachine = machine,
+      commonJobs = [],
+      copyDigests,
+    } = this.#records.read(this.#moduleId);
     // Otherwise a replaced machine would take its jobs with it.
     if (peerMachine !== machine) await this.#adoptCopies();
     const before = peerMachine === machine ? commonJobs : [];
@@ -84,7 +92,9 @@ export class ModuleJobs {
       commonJobs: common,
       claimsJobs: true,
     });
-    const kept: string[] = [];
+    for (const copy of await this.#copies())
+      if (copyDigests?.includes(hash("sha256", copy.text)) === false) await keep(copy);
+    const [kept, digests]: [string[], string[]] = [[], []];
     for (const { path, text } of missing) {
       const isScript = SCRIPT_FOLDERS.includes(dirname(path));
       const folder = isScript ? dirname(path) : SYSTEM_CRONTABS;
@@ -92,10 +102,12 @@ export class ModuleJobs {
       const notice = `# Mirrorfarm copies this from ${JSON.stringify(path)} on ${peerId}. Edit it there.\n`;
       const content = isScript ? text.replace("\n", () => `\n${notice}`) : notice + text;
       kept.push(copy);
+      digests.push(hash("sha256", content));
       if (existsSync(folder) && content !== (await readText(copy)))
         replaceFile(copy, content, { mode: isScript ? 0o700 : 0o600, flush: true });
     }
     for (const { path } of await this.#copies()) if (!kept.includes(path)) await rm(path);
+    await this.#records.update(this.#moduleId, { copyDigests: digests });
     return stalePaths.map(
       (path) => `${path} has a job that was changed or removed on ${peerId}: remove it here too`,
     );

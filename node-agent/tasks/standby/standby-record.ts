@@ -15,6 +15,8 @@ const StandbyRecord = z.object({
   claimsJobs: z.optional(z.boolean()),
   /** The cron jobs that both nodes have had in their own crontabs. */
   commonJobs: z.optional(z.array(z.string())),
+  /** Of the crontabs that were last copied from the peer. */
+  copyDigests: z.optional(z.array(z.string())),
   /** The machine from which the copied cron jobs come. */
   peerMachine: z.optional(z.string()),
 });

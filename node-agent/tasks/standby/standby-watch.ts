@@ -10,6 +10,7 @@ import { PeerUnavailable } from "../../cluster/peer/peer-calls.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { ModuleJobs } from "./module-jobs.ts";
 import { PeerReader } from "./peer-reader.ts";
+import { ReplacedFiles } from "./replaced-files.ts";
 import { StandbySync, type SyncNode } from "./standby-sync.ts";
 
 const CHECK_MS = 15_000;
@@ -70,7 +71,17 @@ export class StandbyWatch {
       this.#jobErrors.own = await this.jobs
         .claim(this.scope)
         .catch((error) => [describeError(error)]);
-      this.#jobErrors.copied = await this.jobs.copy(peerId, await this.#sync.peer.jobs());
+      this.#jobErrors.copied = await this.jobs.copy(
+        peerId,
+        await this.#sync.peer.jobs(),
+        async ({ path, text }) => {
+          const replaced = new ReplacedFiles(this.#node.stateDirectory, moduleId);
+          await replaced.write(path, text);
+          this.#log(
+            `undid an edit of ${path}, whose original is on ${peerId}; the edit is in ${replaced.folder}`,
+          );
+        },
+      );
       if (module.service.view.state === "SECOND") {
         const manifest = await this.#sync.peer.manifest(false);
         await this.#node.records.update(moduleId, {

@@ -202,6 +202,21 @@ test("a sync removes a file that it has installed, and no other", EXTRA, async (
   await site.on("node2", `test ! -e ${ours}; test -e ${theirs}`);
 });
 
+test("the remedy keeps a release that only the former primary has", EXTRA, async () => {
+  await site.on("node1", "echo '# fixed' >>/usr/local/bin/shop-migrate");
+  await site.cli("module switch shop");
+  await followRemedy(site, /differs from node2: .* is newer/);
+  expect(await site.onNodes("tail -1 /usr/local/bin/shop-migrate")).toEqual(["# fixed", "# fixed"]);
+});
+
+test("an edit of a copied cron job is kept when it is undone", EXTRA, async () => {
+  await site.on("node2", "echo '# edited' | tee -a /etc/cron.d/mirrorfarm-shop-*");
+  await eventually(() => site.cli("events")).toContain("undid an edit of /etc/cron.d/");
+  expect(await site.on("node2", "cat /var/lib/mirrorfarm/replaced/*/etc/cron.d/*")).toContain(
+    "# edited",
+  );
+});
+
 test("a power cut ends a rehearsal, and the new release serves with its cron jobs", async () => {
   await site.on(
     "node1",
