@@ -5,6 +5,8 @@ import { storeOf } from "../../platform/file-stores.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { incompleteMarker } from "../change-log/incomplete-marker.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
+import { unmountOwn } from "../fuse/unmount.ts";
+import { findFileMounts, unmountAll } from "./file-mount.ts";
 import { MountedFile } from "./mounted-file.ts";
 
 /** Updates a module's mounted files from their stores once no agent runs. Returns a notice for each failure. */
@@ -13,7 +15,11 @@ export async function copyBack(folder: string, config: ModuleConfig): Promise<st
   for (const path of settingOf(config, "MOUNTED_FILES")) {
     const store = storeOf(folder, path);
     try {
-      if (findOwnMount(readMounts(), store) !== null) throw new Error("its store is still mounted");
+      // A killed agent has left its mounts.
+      unmountAll(findFileMounts(path, store));
+      const left = findOwnMount(readMounts(), store);
+      const failure = left === null ? null : unmountOwn(left, "abort");
+      if (failure !== null) throw new Error(`its store cannot be unmounted: ${failure}`);
       const isStoreAtRest = (): boolean => !incompleteMarker(folder).isSet();
       const onSetAside = (): void =>
         void notices.push(`the previous ${path} is in ${folder}/aside`);
