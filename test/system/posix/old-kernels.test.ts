@@ -11,7 +11,8 @@ import { whyNotRun } from "./served-directory.ts";
 import { runSuite } from "./suite.ts";
 
 const skipReason = whyNotRun();
-const KERNEL_MS_MAX = 120_000;
+/** The stage runs at a low priority, beside others. */
+const KERNEL_MS_MAX = 600_000;
 
 type Kernel = {
   readonly name: string;

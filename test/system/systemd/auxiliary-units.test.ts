@@ -27,8 +27,8 @@ describe("auxiliary units", () => {
     await site.on("node1", "systemctl start notes viewer notes-tick.timer");
     await site.on("node1", "echo kept >/var/lib/notes/index.html");
     await eventually(() => site.cli("status")).toContain("2 of 2 nodes reporting");
-    const plan = await site.cli("protect notes --vip 10.77.0.50 --yes");
-    expect(plan).toMatch(/viewer.service +running \(requires notes.service/);
+    const plan = await site.cli("protect notes --vip 10.77.0.50 --yes --verbose");
+    expect(plan).toMatch(/viewer.service +running\s+- requires notes.service/);
     await site.cli("module switch notes");
     await eventually(() => site.on("client", "curl -fsS -m 2 10.77.0.50:8080")).toBe("kept");
     expect(await site.on("node1", "systemctl is-active viewer || true")).toBe("inactive");
