@@ -402,7 +402,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     // The peer must learn of the maintenance, even if the stop is quick and a heartbeat is lost.
     if (keepsRole) await this.until(() => this.#isClosed, 3 * this.module.timers.heartbeatMs);
     await awaitGracefulStop(this, this.installed.config);
-    await this.#mirror.files?.[cause === "uninstalled" ? "flushFinally" : "flush"]();
+    await this.#mirror.files?.flush();
     await this.close();
     if (cause !== "uninstalled") return;
     await this.module.service.uninstall();

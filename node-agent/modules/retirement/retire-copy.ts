@@ -14,7 +14,7 @@ import { type InstalledModule, ModuleStore } from "../../cluster/configuration/m
 import { loadIdentity } from "../../cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { host } from "../../platform/host.ts";
-import { copyBack } from "../../storage/files/copy-back.ts";
+import { copyBack, unmountStores } from "../../storage/files/copy-back.ts";
 import {
   bootContainers,
   clearDockerPolicies,
@@ -162,8 +162,11 @@ export async function retireAllCopies(stateDirectory: string): Promise<readonly 
   const installed = (await store.list()).flatMap((module) => (module.ok ? module.value : []));
   const modules = [...installed, ...new RetiredUnits().claims("serving")];
   const notices: string[] = [];
-  for (const { moduleId, config } of installed)
-    notices.push(...(await copyBack(store.folder(moduleId), config)));
+  for (const { moduleId, config } of installed) {
+    const [folder, mounted] = [store.folder(moduleId), settingOf(config, "MOUNTED_FILES")];
+    unmountStores(folder, mounted);
+    notices.push(...(await copyBack(folder, mounted)));
+  }
   for (const id of new Set(modules.map(({ moduleId }) => moduleId)))
     notices.push(...(await retireCopy(store, nodeId, id, {})));
   return notices;

@@ -1,34 +1,36 @@
-import type { ModuleConfig } from "#model/module/config.ts";
-import { settingOf } from "#model/module/variables.ts";
+/** Updates mounted files from their stores when their module ends on this node. */
 import { describeError } from "#model/shared/describe-error.ts";
 import { storeOf } from "../../platform/file-stores.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { incompleteMarker } from "../change-log/incomplete-marker.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { unmountOwn } from "../fuse/unmount.ts";
-import { findFileMounts, unmountAll } from "./file-mount.ts";
 import { MountedFile } from "./mounted-file.ts";
 
-/** Updates a module's mounted files from their stores once no agent runs. Returns a notice for each failure. */
-export async function copyBack(folder: string, config: ModuleConfig): Promise<string[]> {
+/** Call it when no agent runs: one that was killed has left its mounts. */
+export function unmountStores(folder: string, paths: readonly string[]): void {
+  for (const path of paths) {
+    const left = findOwnMount(readMounts(), storeOf(folder, path));
+    if (left !== null) unmountOwn(left, "abort");
+  }
+}
+
+/** Returns the notices for the operator. `folder` is the module's. */
+export async function copyBack(folder: string, paths: readonly string[]): Promise<string[]> {
   const notices: string[] = [];
-  for (const path of settingOf(config, "MOUNTED_FILES")) {
+  for (const path of paths) {
     const store = storeOf(folder, path);
     try {
-      // A killed agent has left its mounts.
-      unmountAll(findFileMounts(path, store));
-      const left = findOwnMount(readMounts(), store);
-      const failure = left === null ? null : unmountOwn(left, "abort");
-      if (failure !== null) throw new Error(`its store cannot be unmounted: ${failure}`);
-      const isStoreAtRest = (): boolean => !incompleteMarker(folder).isSet();
-      const onSetAside = (): void =>
-        void notices.push(`the previous ${path} is in ${folder}/aside`);
-      await new MountedFile({ folder, path, role: () => null, onSetAside, isStoreAtRest }).sync(
-        "stop",
-      );
+      if (findOwnMount(readMounts(), store) !== null) throw new Error("its store is still mounted");
+      const file = new MountedFile({
+        ...{ folder, path, role: () => null },
+        onSetAside: () => notices.push(`the previous ${path} is in ${folder}/aside`),
+        isStoreAtRest: () => !incompleteMarker(folder).isSet(),
+      });
+      await file.sync("stop");
     } catch (error) {
       notices.push(
-        `${path} may be outdated: ${describeError(error)}; its last content is in ${store}`,
+        `${path} may be outdated: ${describeError(error)}; its last content is in ${store}, or set aside`,
       );
     }
   }

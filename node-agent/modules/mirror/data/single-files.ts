@@ -7,6 +7,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { storeOf } from "../../../platform/file-stores.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
+import { copyBack } from "../../../storage/files/copy-back.ts";
 import { findFileMounts, unmountAll } from "../../../storage/files/file-mount.ts";
 import { forgetFilesExcept } from "../../../storage/files/file-records.ts";
 import { MountedFile, type Occasion } from "../../../storage/files/mounted-file.ts";
@@ -21,8 +22,6 @@ const DEBOUNCE_MS = 20;
 const OVERDUE_POLLS = 3;
 /** A fenced mount or a hung disk must not block a stop. */
 const WAIT_MS_MAX = 10_000;
-/** Copying a large mounted file back from a store that is no longer mounted. */
-const COPY_BACK_MS_MAX = 600_000;
 const WRITER_CHECK_MS = 60_000;
 const NOT_REPLICATED = "fileNotReplicated";
 const OVERDUE = "fileOverdue";
@@ -117,12 +116,6 @@ export class SingleFiles {
     await this.#syncNow("flush");
   }
 
-  /** Call instead of `flush` before an uninstall, which deletes the stores. Never rejects. */
-  async flushFinally(): Promise<void> {
-    const isLong = this.#isAtRest() && (this.#options.mounted ?? []).length > 0;
-    await this.#syncNow("flush", false, isLong ? COPY_BACK_MS_MAX : WAIT_MS_MAX);
-  }
-
   async close(): Promise<void> {
     this.#isClosed = true;
     clearInterval(this.#poll);
@@ -134,6 +127,10 @@ export class SingleFiles {
 
   /** Call after `close`. */
   async uninstall(): Promise<void> {
+    const { folder, mounted = [], emit } = this.#options;
+    if (mounted.length > 0) await this.#running;
+    for (const text of await copyBack(folder, mounted))
+      emit({ kind: "decided", severity: "E", text });
     await this.#forgetExcept([]);
   }
 
@@ -198,10 +195,10 @@ export class SingleFiles {
   }
 
   /** Resolves with false if it takes too long. */
-  async #syncNow(occasion: Occasion, isSeeding = false, limitMs = WAIT_MS_MAX): Promise<boolean> {
+  async #syncNow(occasion: Occasion, isSeeding = false): Promise<boolean> {
     if (this.#files.size === 0) return true;
     const synced = this.#sync(occasion, isSeeding).then(() => true);
-    return await Promise.race([synced, sleep(limitMs, false, { ref: false })]);
+    return await Promise.race([synced, sleep(WAIT_MS_MAX, false, { ref: false })]);
   }
 
   /** One file at a time, so that a mount that does not answer occupies only one thread. */
