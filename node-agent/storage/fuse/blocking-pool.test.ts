@@ -9,7 +9,8 @@ import { BlockingPool } from "./blocking-pool.ts";
 import { JOBS_MAX, READS_MAX } from "./blocking-ring.ts";
 import type { ReplyPipe } from "./reply-pipe.ts";
 
-const WAIT_MS_MAX = 10_000;
+/** A thread starts slowly under emulation. */
+const WAIT_MS_MAX = 50_000;
 
 /** Polls until the pool is idle, as the data thread does. */
 function finish(pool: BlockingPool): void {
