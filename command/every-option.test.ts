@@ -553,6 +553,25 @@ for (const [line, status, ...expected] of CASES) {
   });
 }
 
+test.each([
+  ["y", true],
+  ["", false],
+])(
+  "answering %j to protect's question about the mode disk selects it: %s",
+  async (first, isDisk) => {
+    transcript = "";
+    const answers = [first, "y"];
+    const { terminal, ...rest } = ports(false);
+    const interactive = {
+      ...terminal,
+      isInteractive: true,
+      ask: async () => answers.shift() ?? "",
+    };
+    expect(await run(["protect", "shop", "--no-wait"], { ...rest, terminal: interactive })).toBe(0);
+    expect(transcript.includes('"sync":"disk"')).toBe(isDisk);
+  },
+);
+
 /** The options in a command's tree that no case uses; `lines` are the cases that reach the command. */
 function untested(command: Command, lines: readonly (readonly string[])[]): string[] {
   const own = command.options

@@ -13,7 +13,7 @@ const BLOCK_RESYNC =
   "nft 'table inet test { chain input { type filter hook input priority 0; tcp dport 7410 drop; }; }'";
 
 const site = useSite();
-const guide = new Guide(site, "protect", { "--node node1\n": "--node node1 --yes\n" });
+const guide = new Guide(site, "protect", { "--sync disk\n": "--sync disk --yes\n" });
 
 const get = (address: string) => site.on("client", `curl -fsS --max-time 2 ${address}:8080`);
 const write = (node: string, text: string) => site.on(node, `echo ${text} >${NOTE}`);
