@@ -332,9 +332,9 @@ remove_stale_bridges() {
   claimed_units | grep -qx docker.service && ! systemctl is-active --quiet docker.service || return 0
   for bridge in $(ls /sys/class/net | grep -Ex 'br-[0-9a-f]{12}'); do
     ip link delete "$bridge" || continue
-    for table in nat filter; do
-      iptables -w -t "$table" -S | sed -n "/ $bridge /s/^-A /-D /p" | xargs -r -L 1 iptables -w -t "$table" || true
-    done
+    # Only this rule of Docker's affects other bridges. The remaining ones may be the operator's.
+    iptables -w -t nat -S POSTROUTING | sed -n "/^-A POSTROUTING -s [^ ]* ! -o $bridge -j MASQUERADE\$/s/^-A /-D /p" |
+      xargs -r -L 1 iptables -w -t nat || true
   done
 }
 

@@ -1,8 +1,9 @@
 /** Finds the reasons why Docker's store cannot be replicated. */
-import type { Inspection } from "../contract/protect/inspection.ts";
-import { blocker, type Finding, listText } from "./findings.ts";
+import type { Inspection, Survey } from "../contract/protect/inspection.ts";
+import { blocker, type Finding, listText, type NodePair, warning } from "./findings.ts";
 
 const OVERLAY_DRIVERS = ["overlay2", "overlayfs"];
+const DOCKER = "docker.service";
 const USE_PODMAN = "run the containers with Podman, or";
 
 /** Earlier kernels refuse an overlay whose upper directory is on a FUSE mount. */
@@ -13,10 +14,34 @@ const hasFuseOverlays = (kernel: string): boolean =>
 export const isEngineOnly = ({ docker }: Inspection): boolean =>
   docker !== undefined && !docker.hasClientUnit;
 
-export function checkDocker(inspection: Inspection): Finding[] {
-  if (inspection.docker === undefined) return [];
-  const { driver, kernel, isSwarm, unrestarted } = inspection.docker;
+export function checkDocker(inspection: Inspection, standby: Survey, nodes: NodePair): Finding[] {
+  if (inspection.docker === undefined) {
+    if (!inspection.units.some(({ unit }) => unit === DOCKER)) return [];
+    const text = `Docker's store and volumes on ${nodes.primary} cannot be inspected`;
+    return [
+      blocker(
+        "docker-unknown",
+        text,
+        "start docker.service there; the node also needs release 0.5.0",
+      ),
+    ];
+  }
+  const { driver, kernel, isSwarm, hasLiveRestore, unrestarted } = inspection.docker;
   const findings: Finding[] = [];
+  if (standby.units.some(({ unit, isRunning }) => unit === DOCKER && isRunning)) {
+    const text = `Docker also runs on ${nodes.standby}: its containers there stop for good, and its images and volumes are set aside`;
+    findings.push(warning("docker-on-standby", text, `check docker ps on ${nodes.standby} first`));
+  }
+  if (hasLiveRestore) {
+    const text = "with live-restore, the containers would keep running when Docker stops";
+    findings.push(
+      blocker(
+        "docker-live-restore",
+        text,
+        "set live-restore to false in /etc/docker/daemon.json, and run systemctl reload docker",
+      ),
+    );
+  }
   if (!OVERLAY_DRIVERS.includes(driver) && driver !== "vfs") {
     const text = `Docker's storage driver ${driver} needs its own file system`;
     findings.push(blocker("docker-driver", text, `${USE_PODMAN} change the driver to overlay2`));

@@ -15,6 +15,8 @@ import { blocker, type Finding, listText, type NodePair, warning } from "./findi
 
 /** The limit of a list parameter. */
 const PATHS_MAX = 64;
+/** Docker's own mounts lie deeper, and end when it stops. */
+const DISK_IN_STORE = /^(?:\/volumes)?\/[^/]+$/u;
 
 export function checkSelection(
   choice: Choice,
@@ -161,7 +163,7 @@ export function checkDisks(
 ): Finding[] {
   const findings: Finding[] = [];
   for (const role of ["primary", "standby"] as const) {
-    for (const { path, writers, mounts } of surveys[role].paths) {
+    for (const { path, writers, mounts: inside } of surveys[role].paths) {
       const node = nodes[role];
       if (writers.length > 0) {
         findings.push(
@@ -172,13 +174,17 @@ export function checkDisks(
           ),
         );
       }
-      // Docker unmounts its containers' files when it stops.
-      if (mounts.length > 0 && !stores.includes(path)) {
+      const mounts = inside.filter(
+        (mount) => !stores.includes(path) || DISK_IN_STORE.test(mount.slice(path.length)),
+      );
+      if (mounts.length > 0) {
         findings.push(
           blocker(
             "mount-inside",
             `${listText(mounts)} is mounted inside ${path} on ${node}`,
-            `exclude ${path}, and add the paths inside it one by one`,
+            stores.includes(path)
+              ? `mount that disk at ${path} instead`
+              : `exclude ${path}, and add the paths inside it one by one`,
           ),
         );
       }

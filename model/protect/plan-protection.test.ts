@@ -313,6 +313,7 @@ test.each([
   [{ kernel: "4.18.0-553.el8" }, ["docker-kernel"]],
   [{ driver: "btrfs" }, ["docker-driver"]],
   [{ isSwarm: true }, ["docker-swarm"]],
+  [{ hasLiveRestore: true }, ["docker-live-restore"]],
   [{ unrestarted: ["wiki"] }, ["no-restart-policy"]],
   [{ unrestarted: ["wiki"], hasClientUnit: true }, []],
 ])("Docker with %j replicates its store, or is refused: %j", (facts, codes) => {
@@ -348,4 +349,11 @@ test.each([
 test("the mode is the template's unless the request names one", () => {
   expect(planOf("openldap").values).not.toHaveProperty("sync");
   expect(planOf("openldap", { sync: "disk" }).values).toMatchObject({ sync: "disk" });
+});
+
+test("a stopped Docker is refused, because its store is unknown", () => {
+  const { blockers } = planOf("mosquitto", {
+    change: ({ inspection }) => setAll(inspection.units, { unit: "docker.service" }),
+  });
+  expect(codesOf(blockers)).toContain("docker-unknown");
 });

@@ -96,7 +96,7 @@ export function planProtection(given: PlanInput): ProtectionPlan {
     ...checkBootContainers(surveys, nodes),
     ...checkSelection(choice, inspection, request, nodes),
     ...checkDisks(surveys, nodes, inspection.docker?.stores),
-    ...checkDocker(inspection),
+    ...checkDocker(inspection, surveys.standby, nodes),
     ...ports.findings.filter(({ code }) => code !== "loopback-only" || !choice.setsListenAddress),
     ...checkStandbyPorts(inspection, surveys.standby, nodes.standby),
     ...accounts.findings,

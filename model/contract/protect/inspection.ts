@@ -119,6 +119,7 @@ export const DockerFacts = z.object({
   driver: Word,
   kernel: Text,
   isSwarm: z.boolean(),
+  hasLiveRestore: z.optional(z.boolean()),
   /** The running containers whose restart policy does not start them with the daemon. */
   unrestarted: items(Text),
   /** A unit of the application starts containers itself. */

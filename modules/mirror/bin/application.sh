@@ -1,18 +1,20 @@
 #!/bin/sh
 # Hooks for units.sh. With $KNOWN_PARTS, a unit that has a ready template gets that template's hooks from bin/parts.
 
+list_instances() {
+  for file in /etc/postgresql/[0-9]*/*/start.conf; do
+    ! grep -qs '^auto' "$file" || print_line "$file" | sed -n 's|^/etc/postgresql/\([0-9]*\)/\([-_.[:alnum:]]*\)/.*|postgresql postgresql@\1-\2|p'
+  done
+}
+
 # Prints a line "TEMPLATE UNIT" for each such unit of the module.
 list_parts() {
   [ "${KNOWN_PARTS-}" = on ] || return 0
   { print_line "$units" && claimed_units; } | sed 's/\.service$//' | while read -r name; do
     case $name in
-      'postgresql@*')
-        for file in /etc/postgresql/[0-9]*/*/start.conf; do
-          ! grep -qs '^auto' "$file" || print_line "$file" | sed -n 's|^/etc/postgresql/\([0-9]*\)/\([-_.[:alnum:]]*\)/.*|postgresql postgresql@\1-\2|p'
-        done
-        ;;
+      'postgresql@*') list_instances ;;
       postgresql@[0-9]*-*) print_line "postgresql $name" ;;
-      postgresql | postgresql-[0-9][0-9]) [ -d /etc/postgresql ] || print_line "postgresql $name" ;;
+      postgresql | postgresql-[0-9][0-9]) if [ -d /etc/postgresql ]; then list_instances; else print_line "postgresql $name"; fi ;;
       mariadb | redis | nginx) print_line "$name $name" ;;
       redis-server | valkey | valkey-server) print_line "redis $name" ;;
       apache2 | httpd) print_line "apache $name" ;;
@@ -38,6 +40,7 @@ load_postgresql() {
     DATA=$(setting data_directory 2> /dev/null) PORT=$(setting port 2> /dev/null) || true
     VERSION=$(print_version | grep -oE '[0-9]+' | head -n 1)
   }
+  check_durability() { [ "$(setting fsync 2> /dev/null)" != off ] || refuse_mode fsync=off; }
   before_start() {
     # The process id is the other node's.
     [ -z "$DATA" ] || systemctl is-active --quiet "$SERVICES" || as_postgres rm -f -- "$DATA/postmaster.pid"
@@ -55,6 +58,7 @@ load_postgresql() {
 load_mariadb() {
   . "$SAFEUSERBIN/parts/mariadb.sh"
   read_values() { DATA=$(setting datadir /var/lib/mysql); }
+  check_durability() { [ "$(setting innodb_flush_log_at_trx_commit 1)" != 2 ] || refuse_mode innodb_flush_log_at_trx_commit=2; }
 }
 
 load_redis() {
@@ -71,7 +75,7 @@ load_nginx() { load_apache; }
 # in_part TEMPLATE UNIT HOOK. The path watch finds data outside the mirror.
 in_part() (
   template=$1 SERVICES=$2 units=$2 recovery_folder=$recovery_folder/$2 DATA=''
-  for name in require_replicated read_values prepare before_start is_ready check_configuration print_recovery_seconds; do eval "$name() { :; }"; done
+  for name in require_replicated read_values prepare before_start is_ready check_durability check_configuration print_recovery_seconds; do eval "$name() { :; }"; done
   "load_$template"
   [ "$3" = is_ready ] || read_values
   "$3"
@@ -83,6 +87,16 @@ in_parts() { list_parts | while read -r template unit; do in_part "$template" "$
 try_in_parts() {
   list_parts | while read -r template unit; do
     in_part "$template" "$unit" "$1" < /dev/null || print_line "cannot apply recovery_target to $unit" >&2
+  done
+}
+
+refuse_mode() { fail "$SERVICES has $1, so the mode $SYNC would lose commits in a failover: change that setting, or use the mode write"; }
+
+# Only a running part has a configuration that is known to be complete.
+check_node() {
+  [ "${SYNC:-write}" != write ] || return 0
+  list_parts | while read -r template unit; do
+    if systemctl is-active --quiet "$unit"; then in_part "$template" "$unit" check_durability < /dev/null; fi
   done
 }
 

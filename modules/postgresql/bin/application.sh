@@ -94,7 +94,7 @@ check_settings() {
   log=$(setting data_directory 2>&1) || fail "$(print_line "$log" | sed -E '/skipping missing configuration file/d; s/^.*(LOG|FATAL): +//; q')"
   require_replicated "$(setting data_directory)" "use it as the parameter data"
   [ "$(setting port)" = "$PORT" ] || fail "PostgreSQL does not use port $PORT: use --set port=$(setting port)"
-  [ "$SYNC" = write ] || [ "$(setting fsync)" = on ] ||
+  [ "$SYNC" = write ] || [ "$(setting fsync 2> /dev/null)" = on ] ||
     fail "fsync=off would lose commits in a failover: set it to on, or use --set sync=write"
 }
 

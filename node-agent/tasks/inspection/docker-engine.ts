@@ -20,6 +20,7 @@ export const DOCKER_TOOLS: readonly string[] = [
 const Info = z.object({
   DockerRootDir: z.string(),
   Driver: z.string(),
+  LiveRestoreEnabled: z.optional(z.boolean()),
   Swarm: z.object({ LocalNodeState: z.string() }),
 });
 const Container = z.object({
@@ -63,6 +64,7 @@ export async function inspectDocker(sightings: Sightings): Promise<DockerFacts> 
     driver: info.Driver,
     kernel: release(),
     isSwarm: info.Swarm.LocalNodeState !== "inactive",
+    hasLiveRestore: info.LiveRestoreEnabled === true,
     unrestarted: unrestarted.slice(0, SURVEY_ITEMS_MAX),
   };
 }

@@ -22,15 +22,14 @@ import { LocalAccounts } from "./local-accounts.ts";
 import type { PeerReader } from "./peer-reader.ts";
 import { ReplacedFiles } from "./replaced-files.ts";
 import type { StandbyRecords } from "./standby-record.ts";
-import { alignNewUnits, holdNewUnits, listUnits } from "./unit-states.ts";
+import { alignNewUnits, holdNewUnits, listUnits, type Placement } from "./unit-states.ts";
 
 export type SyncNode = {
   readonly stateDirectory: string;
   readonly records: StandbyRecords;
   /** The directories of all mirrors of this node. */
   replicated(): readonly string[];
-  /** On this node or on others. */
-  isInstalled(moduleId: string): boolean;
+  placementOf(moduleId: string): Placement;
   isServing(moduleId: string): boolean;
 };
 
@@ -123,8 +122,8 @@ export class StandbySync {
     const packages = await downloadPackages(packagesOf(first), ports);
     await this.#installAccounts(first);
     this.#requireStandby();
-    const isInstalled = this.#node.isInstalled(this.#moduleId);
-    const release = await holdNewUnits(manifest, unitsBefore, this.#moduleId, isInstalled);
+    const placement = this.#node.placementOf(this.#moduleId);
+    const release = await holdNewUnits(manifest, unitsBefore, this.#moduleId, placement);
     try {
       onProgress(`Installing ${packages.length} packages.`);
       await installPackages(packages, ports);

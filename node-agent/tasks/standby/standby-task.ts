@@ -95,7 +95,10 @@ export class StandbyTask implements NodeTask {
         .map(({ path }) => path);
     this.#node = {
       ...{ stateDirectory, replicated, records: new StandbyRecords(stateDirectory) },
-      isInstalled: (moduleId) => host().modules.has(moduleId) || this.#elsewhere.includes(moduleId),
+      placementOf: (moduleId) => {
+        if (host().modules.has(moduleId)) return "here";
+        return this.#elsewhere.includes(moduleId) ? "elsewhere" : "nowhere";
+      },
       isServing: (moduleId) =>
         isServing(host().modules.get(moduleId)?.observed.service.view.state ?? "STOP"),
     };

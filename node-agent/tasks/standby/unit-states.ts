@@ -2,6 +2,7 @@
 import { mkdir, rm, rmdir } from "node:fs/promises";
 import type { Manifest } from "#model/standby/manifest.ts";
 import { permitPath } from "../../modules/processes/unit-list.ts";
+import { RetiredUnits } from "../../modules/retirement/retired-units.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
 import { linesOf } from "../inspection/tools.ts";
@@ -18,20 +19,29 @@ export const listUnits = async (which: keyof typeof LISTS): Promise<string[]> =>
     (line) => line.trim().split(" ")[0] ?? "",
   );
 
+/** Where the module is installed. */
+export type Placement = "here" | "elsewhere" | "nowhere";
+
 /**
  * Keeps the application's new units from starting, even through a package's `systemctl enable --now`.
- * An installed module's scripts adopt these conditions. Otherwise the returned function removes them.
+ * The module's scripts adopt or lift the conditions. Without a module, the returned function removes them.
  */
 export async function holdNewUnits(
   { enabledUnits }: Manifest,
   before: readonly string[],
   moduleId: string,
-  isInstalled: boolean,
+  placement: Placement,
 ): Promise<() => Promise<void>> {
-  const name = `mirrorfarm-${moduleId}.conf`;
-  const folders = enabledUnits
-    .filter(({ unit, isOwn }) => isOwn && !before.includes(unit))
-    .map(({ unit }) => `${isInstalled ? "/etc" : "/run"}/systemd/system/${unit}.d`);
+  const [name, isInstalled] = [`mirrorfarm-${moduleId}.conf`, placement === "here"];
+  const units = enabledUnits.flatMap(({ unit, isOwn }) =>
+    isOwn && !before.includes(unit) ? unit : [],
+  );
+  if (placement === "elsewhere") {
+    const notice = `${moduleId} runs on other nodes. This node has its software, but not its data.`;
+    if (units.length > 0) new RetiredUnits().retire(moduleId, units, [], notice);
+    return async () => undefined;
+  }
+  const folders = units.map((unit) => `${isInstalled ? "/etc" : "/run"}/systemd/system/${unit}.d`);
   for (const folder of folders) {
     await mkdir(folder, { recursive: true, mode: 0o755 });
     const condition = `[Unit]\nConditionPathExists=${permitPath(moduleId)}\n`;

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
+import { postgresVersion } from "../../site/databases.ts";
 import { followRemedy } from "../../site/remedy.ts";
 import { useSite } from "../../site/use-site.ts";
 
@@ -25,5 +26,35 @@ test(
     const { nodes } = await app.view();
     expect(nodes.map(({ report }) => report?.replication?.sync)).toEqual(["disk", "disk"]);
     expect(await site.cli("replication mode app disk")).toBe("app already uses the mode disk");
+  },
+);
+
+test(
+  "a stack whose database does not flush is refused the mode disk, before it stops",
+  EXTRA,
+  async () => {
+    const unit = `postgresql@${postgresVersion()}-main`;
+    await site.onNodes("rm -rf /var/lib/postgresql/*; chown postgres: /var/lib/postgresql");
+    await site.addUnit("node1", "shop", "StateDirectory=shop", "ExecStart=sleep infinity");
+    await site.on(
+      "node1",
+      `LC_ALL=C.UTF-8 pg_createcluster ${postgresVersion()} main -o fsync=off -- --no-sync
+    systemctl daemon-reload; systemctl start postgresql ${unit} shop`,
+    );
+    const started = () => site.on("node1", `systemctl show -P InvocationID ${unit}`);
+    const expectRefusal = async (command: string) => {
+      const before = await started();
+      const { code, stdout, stderr } = await site.tryCli(command);
+      expect([code === 0, stdout + stderr]).toEqual([
+        false,
+        expect.stringContaining("has fsync=off"),
+      ]);
+      expect(await started()).toBe(before);
+    };
+    const protect = "protect shop postgresql --node node1 --yes";
+    await expectRefusal(`${protect} --sync disk`);
+    await site.cli(protect);
+    await expectRefusal("replication mode shop disk");
+    await site.waitForHealth("shop", "Protected");
   },
 );

@@ -61,6 +61,7 @@ test("a move installs the application on an empty node", EXTRA, async () => {
   expect(await nextTicket()).toBe(1);
   expect(await site.cli("rehearse tickets")).toContain("on node3");
   expect(await mountsOn("node1")).toBe("0");
+  await site.on("node3", "test ! -e /etc/mirrorfarm/tickets.retired");
 });
 
 test(
