@@ -24,7 +24,7 @@ describe("auxiliary units", () => {
 
   test("a service that requires the application moves with it, despite a failing job", async () => {
     await site.onNodes(UNITS);
-    await site.on("node1", "systemctl start notes viewer notes-tick.timer");
+    await site.on("node1", "systemctl start notes; systemctl start viewer notes-tick.timer");
     await site.on("node1", "echo kept >/var/lib/notes/index.html");
     await eventually(() => site.cli("status")).toContain("2 of 2 nodes reporting");
     const plan = await site.cli("protect notes --vip 10.77.0.50 --yes --verbose");
