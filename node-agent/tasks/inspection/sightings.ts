@@ -23,6 +23,8 @@ const OPEN_FILES_PER_DIRECTORY_MAX = 4;
 const LOOKUPS_MAX = 20_000;
 /** A file that is renamed into place gets its last write sooner after its creation. */
 const CREATION_MS_MAX = 1_000;
+/** Operators keep no configuration there, so a change is the application's even if it was not observed. */
+const DATA_FILE = /^\/var\/(?:lib|spool|db|local)\//u;
 
 async function isOverwritten(path: string): Promise<boolean> {
   const stats = await stat(path).catch(() => null);
@@ -64,10 +66,11 @@ export class Sightings {
     this.#tried.add(key);
     const found = await this.#resolve(given);
     if (found === null) return null;
+    const isWritten = source === "written";
     const isInPlace =
-      source === "written" &&
       found.type === "file" &&
-      (isOpen || (await isOverwritten(found.path)));
+      (isWritten || DATA_FILE.test(found.path)) &&
+      ((isWritten && isOpen) || (await isOverwritten(found.path)));
     const sighting = { ...found, source, by, ...(isInPlace && { isInPlace }) };
     this.list.push(sighting);
     if (found.path === given || isRemoteFileSystem(found.fileSystem)) return sighting;

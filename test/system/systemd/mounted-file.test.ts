@@ -5,14 +5,17 @@ import { appendOnlyTarget } from "../../site/backups.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 const FILE = "/var/lib/tickets.dat";
+/** Open only during a request, of which there is none during the inspection. */
+const VISITS = "/var/lib/visits.dat";
 const PROGRAM = `#!/usr/bin/python3
-import http.server, os
+import http.server, os, sys
 file = os.open("${FILE}", os.O_RDWR)
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         ticket = b"%8d" % (int(os.pread(file, 8, 0)) + 1)
         os.pwrite(file, ticket, 0)
         os.fsync(file)
+        with open(sys.argv[1], "a") as visits: visits.write("x")
         self.send_response(200)
         self.end_headers()
         self.wfile.write(ticket)
@@ -39,10 +42,16 @@ const awaitProtected = () => site.cli("module wait tickets --health Protected --
 
 test("protect mounts a file that the application keeps open", EXTRA, async () => {
   site.write("node1", "/usr/local/bin/tickets", PROGRAM);
-  await site.addUnit("node1", "tickets", "User=tickets", "ExecStart=/usr/local/bin/tickets");
+  await site.addUnit(
+    "node1",
+    "tickets",
+    "User=tickets",
+    `ExecStart=/usr/local/bin/tickets ${VISITS}`,
+  );
   await site.on(
     "node1",
     `useradd --system --uid 701 tickets; chmod +x /usr/local/bin/tickets
+    install -o tickets /dev/null ${VISITS}; sleep 2
     echo 0 | install -o tickets -m 600 /dev/stdin ${FILE}; systemctl enable --now tickets
     curl -fsS --retry 20 --retry-connrefused --retry-delay 1 localhost:8080`,
   );
@@ -50,6 +59,7 @@ test("protect mounts a file that the application keeps open", EXTRA, async () =>
   expect(output).toMatch(/in place.*In a rehearsal on node2, tickets started/s);
   expect(await nextTicket()).toBe(2);
   expect([await mountsOn("node1"), await mountsOn("node2")]).toEqual(["1", "0"]);
+  await site.on("node1", `findmnt ${VISITS}`);
   await eventually(() => numberOn("node2")).toBe(last);
 });
 
