@@ -69,6 +69,11 @@ export const CLUSTER_FINDINGS: readonly Accepted[] = [
     why: "A replacement's instance ID is not known in advance; a tag condition limits it to this node.",
   },
   {
+    at: /\/node\d+\/Role\/DefaultPolicy\/Resource$/,
+    findings: /-IAM5\[Resource::arn:.*:key\/\*\]$/,
+    why: "The account's default EBS key can change. Only EC2 may use it, and the role may only attach its own volume.",
+  },
+  {
     at: /\/AddressRights\/Resource$/,
     findings: /-IAM5\[Resource::(\*|arn:.*)\]$/,
     why: "Reads have no resource-level permissions. Writes name resources by ID; only the account is a wildcard.",

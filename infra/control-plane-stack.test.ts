@@ -95,6 +95,13 @@ test("cdk-nag reports only accepted findings, and no acceptance is unused", () =
   expect(unused.filter((finding) => !finding.includes("CFR4"))).toEqual([]);
 });
 
+test("the CA key outlives the stack, but not the rollback of its creation", () => {
+  template.hasResource("AWS::KMS::Key", {
+    DeletionPolicy: "RetainExceptOnCreate",
+    UpdateReplacePolicy: "Retain",
+  });
+});
+
 test("the table has the store's keys, a TTL, backups and deletion protection", () => {
   template.hasResource("AWS::DynamoDB::GlobalTable", {
     DeletionPolicy: "Retain",

@@ -14,7 +14,7 @@ import { NEW_ACCOUNT_CONCURRENCY } from "../functions/hosts/lambda/environment.t
 import { provideConstructs, runCdk } from "./deploy/cdk.ts";
 import { checkAccount } from "./deploy/checks.ts";
 import { logIn } from "./deploy/first-login.ts";
-import { checkProject } from "./deploy/project-checks.ts";
+import { checkProject, clearFailedProject } from "./deploy/project-checks.ts";
 
 /** In a checkout, and in the npm package. */
 const INSTALLATIONS = [
@@ -117,6 +117,10 @@ async function deploy(action: string, cdkArgs: readonly string[], options: Optio
       await runCdk("bootstrap", [target, ...(profile === undefined ? [] : ["--profile", profile])]);
     }
   }
+  if (isCluster && action === "deploy")
+    return runCdk(action, [...app, ...cdkArgs], () =>
+      clearFailedProject(PROJECT_FILE, account.region, profile),
+    );
   // A pipeline needs no key, and its log must not show the first admin's link.
   if (isCluster || !options.login || process.env["CI"]) return runCdk(action, [...app, ...cdkArgs]);
   const outputsOption = cdkOption(cdkArgs, "--outputs-file", "-O");

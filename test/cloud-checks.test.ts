@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { DescribeAutoScalingGroupsCommand } from "@aws-sdk/client-auto-scaling";
 import { serve } from "@hono/node-server";
 import { Hono } from "hono";
-import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { inspect as aws } from "../command/cloud/checks/aws.ts";
 import { inspect as azure } from "../command/cloud/checks/azure.ts";
 import { Findings } from "../command/cloud/checks/findings.ts";
@@ -18,6 +18,11 @@ import { chooseSettings, defaultSettings } from "../command/cloud/settings.ts";
 import type { Session } from "../command/shared/session.ts";
 import type { Terminal } from "../command/shared/terminal.ts";
 import {
+  account,
+  EBS_KEY,
+  EMPTY_ACCOUNT,
+} from "../demo/cloud-emulator/testing/provider/account.ts";
+import {
   awsQuota,
   awsXml,
   azureCatalog,
@@ -25,6 +30,7 @@ import {
   googleCatalog,
 } from "../demo/cloud-emulator/testing/provider/catalog.ts";
 import {
+  ACCOUNT,
   type Actions,
   PROJECT,
   REGION,
@@ -63,6 +69,7 @@ const AWS: Actions = {
       { volumeId: "root", createTime: "2026-02-01T00:01:00Z" },
     ],
   }),
+  GetCallerIdentity: () => ({ GetCallerIdentityResult: { Account: ACCOUNT } }),
   DescribeAutoScalingGroups: () => ({ DescribeAutoScalingGroupsResult: {} }),
   DeleteVolume: ({ VolumeId }) => ({ count: deleted.push(VolumeId) }),
   DeleteStack: ({ StackName }) => ({ count: deleted.push(StackName) }),
@@ -71,7 +78,8 @@ const AWS: Actions = {
 beforeAll(async () => {
   const app = new Hono()
     .post("/", async (c) => {
-      if (c.req.header("x-amz-target")) return c.json(awsQuota(await c.req.json()));
+      const target = c.req.header("x-amz-target")?.split(".")[1];
+      if (target) return c.json(await (EBS_KEY[target] ?? awsQuota)(await c.req.json()));
       const { Action = "", ...input } = Object.fromEntries(new URLSearchParams(await c.req.text()));
       return c.body(awsXml({ Response: AWS[Action]?.(input) }, "item"));
     })
@@ -82,6 +90,8 @@ beforeAll(async () => {
     .get("*", (c) => {
       if (c.req.header("authorization") !== "Bearer token")
         return c.json({ error: { message: "expired" } }, 401);
+      if (c.req.path.endsWith("/virtualMachines"))
+        return c.json({ value: [{ name: "shop-node1", properties: { storageProfile: {} } }] });
       const found = azureCatalog(c.req.path, c.req.query("$filter")) ?? googleCatalog(c.req.path);
       return found ? c.json(found) : c.json({}, 404);
     });
@@ -114,6 +124,8 @@ beforeAll(async () => {
   return () => void server.close();
 });
 
+afterEach(() => void Object.assign(account, EMPTY_ACCOUNT));
+
 const choicesOf = (cloud: keyof typeof DEFAULTS, options: CloudOptions = {}) =>
   choose(
     "shop",
@@ -123,13 +135,19 @@ const choicesOf = (cloud: keyof typeof DEFAULTS, options: CloudOptions = {}) =>
     undefined,
   );
 
-async function check(cloud: keyof typeof DEFAULTS, options: CloudOptions, variables = {}) {
+async function check(
+  cloud: keyof typeof DEFAULTS,
+  options: CloudOptions,
+  variables = {},
+  keepsVms = false,
+) {
   const choices = choicesOf(cloud, options);
   const settings = chooseSettings(choices, true, defaultSettings(choices), options);
   const findings = new Findings();
   const subject = {
     choices,
     settings,
+    keepsVms,
     controlPlane: "farm.example",
     environment: { ...environment, ...variables },
   };
@@ -160,6 +178,15 @@ test.each([
     { network: "10.132.0.0/20", placement: { networkName: "default", hasNat: false } },
   ],
   ["gcp", { subnets: "default", region: "us-east1" }, { placement: { hasNat: true } }],
+  ...["host-project/shared", "projects/host-project/regions/europe-west1/subnetworks/shared"].map(
+    (subnets) =>
+      [
+        "gcp",
+        { subnets },
+        { placement: { networkName: "shared", networkProject: "host-project" } },
+      ] as const,
+  ),
+  ["gcp", { subnets: `${PROJECT}/default` }, { placement: { networkProject: undefined } }],
 ] as const)("%s with %j passes, and places the nodes", async (cloud, options, expected) => {
   expect(await check(cloud, options)).toMatchObject({ ...expected, problems: [], warnings: [] });
 });
@@ -187,6 +214,8 @@ test.each([
   ["aws", `subnet-00000000,${B}`, "has no subnet-00000000"],
   ["azure", "network/main/other", "does not exist"],
   ["gcp", "other", "has no subnetwork other"],
+  ["gcp", "host-project/default", "has no subnetwork host-project/default"],
+  ["gcp", "projects/host-project/regions/us-east1/subnetworks/shared", "in europe-west1"],
 ] as const)("%s rejects --subnets %s", (cloud, subnets, text) =>
   expect(check(cloud, { subnets })).rejects.toThrow(text),
 );
@@ -200,6 +229,37 @@ test("a NAT gateway in another zone, or a check that cannot be made, is a warnin
     problems: [],
     warnings: [expect.stringContaining("HTTP 401: expired")],
   });
+});
+
+test.each([
+  [true, ["10.60.0.0/16", "10.61.0.0/16"]],
+  [false, ["10.60.0.0/16"]],
+])("the endpoint admits the ranges that a VPC has now (second range: %s)", async (has, ranges) => {
+  account.hasSecondRange = has;
+  const options = { subnets: `${A},${B}` };
+  const choices = { ...choicesOf("aws", options), ...(await check("aws", options)) };
+  const settings = defaultSettings(choices);
+  expect(settings.clients).toEqual(ranges);
+  expect(chooseSettings(choices, true, settings, { clients: "none" }).clients).toEqual(ranges);
+});
+
+test.each([
+  ["noAccess", [expect.stringMatching(/`aws kms create-grant .*AWSServiceRoleForAutoScaling/)]],
+  ["disabled", [expect.stringContaining("is Disabled")]],
+  ["byPolicy", []],
+  ["byGrant", []],
+] as const)("a default EBS key (%s) must be usable for new instances", async (key, reports) => {
+  account.ebsKey = key;
+  expect(await check("aws", {})).toMatchObject({ problems: reports, warnings: [] });
+  expect(await check("aws", {}, {}, true)).toMatchObject({ problems: [], warnings: reports });
+});
+
+test.each([
+  ["Standard_D2s_v6", true, [expect.stringContaining("only NVMe disks, but shop-node1 uses SCSI")]],
+  ["Standard_D2s_v6", false, []],
+  ["Standard_D4s_v5", true, []],
+])("%s must support the disk controller of VMs that stay (%s)", async (vmSize, keeps, problems) => {
+  expect(await check("azure", { vmSize }, {}, keeps)).toMatchObject({ problems, warnings: [] });
 });
 
 test("only a rolled-back creation is discarded, with the root disks that it created", async () => {

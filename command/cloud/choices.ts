@@ -1,3 +1,4 @@
+import { basename } from "node:path/posix";
 import ipaddr from "ipaddr.js";
 import * as z from "zod/mini";
 import { areEqual } from "#model/shared/equal.ts";
@@ -23,9 +24,13 @@ const Placement = z.object({
   /** On AWS: the attributes of an existing VPC, and the route tables of all its subnets. */
   vpc: z.optional(z.record(z.string(), z.union([z.string(), z.array(z.string())]))),
   routeTables: z.optional(z.array(z.string())),
+  /** On AWS: the VPC's ranges other than `network`. */
+  otherRanges: z.optional(z.array(z.string())),
   /** On Google Cloud: the existing network, and whether Cloud NAT serves the subnetwork. */
   networkName: z.optional(z.string()),
   hasNat: z.optional(z.boolean()),
+  /** The host project of a Shared VPC. */
+  networkProject: z.optional(z.string()),
 });
 export type Placement = z.infer<typeof Placement>;
 
@@ -134,19 +139,24 @@ function azureSubnet(text: string, subscription: string | undefined): string {
   return `/subscriptions/${subscription}/resourceGroups/${group}/providers/Microsoft.Network/virtualNetworks/${network}/subnets/${subnet}`;
 }
 
+/** Returns NAME, or HOST-PROJECT/NAME for a Shared VPC. */
+function googleSubnet(text: string, project: string | undefined, region: string): string {
+  const [, owner, found, name] =
+    /^(?:https:.*\/)?projects\/([^/]+)\/regions\/([^/]+)\/subnetworks\/([^/]+)$/.exec(text) ?? [];
+  const short = checked("--subnets", found === region ? `${owner}/${name}` : text, [
+    /^([a-z][a-z0-9-]*\/)?[a-z][a-z0-9-]*$/,
+    `one subnetwork in ${region}, as NAME or, in a Shared VPC, HOST-PROJECT/NAME`,
+  ]);
+  return short.startsWith(`${project}/`) ? basename(short) : short;
+}
+
 function subnetsOf(
   text: string | undefined,
-  { cloud, account }: Pick<Choices, "cloud" | "account">,
+  { cloud, account, region }: Pick<Choices, "cloud" | "account" | "region">,
 ): string[] | undefined {
   if (text === undefined) return undefined;
   if (cloud === "azure") return [azureSubnet(text, account)];
-  if (cloud === "gcp")
-    return [
-      checked("--subnets", text, [
-        /^[a-z][a-z0-9-]*$/,
-        "the name of one subnetwork of this project",
-      ]),
-    ];
+  if (cloud === "gcp") return [googleSubnet(text, account, region)];
   const ids = text.split(",").map((id) => id.trim());
   if (ids.length >= 2 && ids.every((id) => /^subnet-[0-9a-f]{8,17}$/.test(id))) return ids;
   throw invalid(
@@ -201,16 +211,18 @@ export function choose(
   const defaultRegion =
     cloud === "aws" ? environment["AWS_REGION"] || controlPlaneRegion : undefined;
   const account = accountOf(options, environment);
+  const name = checked("cluster name", cluster, NAME);
+  const region = checked("--region", options.region ?? defaultRegion, REGIONS[cloud]);
   const choices: Choices = {
-    cluster: checked("cluster name", cluster, NAME),
+    cluster: name,
     cloud,
     modules: [...modules],
     template: modules.length === 1 ? modules[0]?.template : undefined,
     installSha256,
-    region: checked("--region", options.region ?? defaultRegion, REGIONS[cloud]),
+    region,
     account,
     network,
-    subnets: subnetsOf(options.subnets, { cloud, account }),
+    subnets: subnetsOf(options.subnets, { cloud, account, region }),
     routedAddress: options.routedAddress,
     backup: options.backup,
   };

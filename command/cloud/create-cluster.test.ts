@@ -127,6 +127,34 @@ test.each([
   expect(JSON.parse(read("p/settings.json")).publicClients.length > 0).toBe(isPublic);
 });
 
+test.each([
+  [
+    "gcp --region us-east1 --account shop-project",
+    "projects/debian-cloud/global/images/family/debian-13",
+  ],
+  [
+    "azure --region westeurope --account 11111111-2222-4333-8444-555555555555 --ssh-key ~/key",
+    "Debian:debian-13:13-gen2:latest",
+  ],
+  ["aws --region eu-west-1", "debian-13"],
+])("--image debian-13 on %s selects %s", async (cloud, image) => {
+  writeFileSync(join(home, "key"), "ssh-ed25519 AAAA");
+  await cli(
+    `cluster create shop --cloud ${cloud} --template nginx --image debian-13 --write-only ~/p`,
+    0,
+  );
+  expect(JSON.parse(read("p/settings.json")).image).toBe(image);
+});
+
+test("an update refuses an image with another version of the database", async () => {
+  await cli(`${CREATE} --image debian-12 --directory ~/p --yes --timeout 0s`, 6);
+  const settings = read("p/settings.json");
+  expect(await cli("cluster update shop --directory ~/p --image debian-13 --yes", 4)).toContain(
+    "Debian 13 has postgresql 17, but the data was written by 15 on Debian 12",
+  );
+  expect(read("p/settings.json")).toBe(settings);
+});
+
 test("--backup adds the bucket and restic", async () => {
   await cli(`${CREATE} --backup --write-only ~/p`, 0);
   expect(read("p/main.tf")).toMatch(/backup += true/);
@@ -411,6 +439,29 @@ test("a restored project can issue certificates, and names the passwords that it
   expect(read("copy/ca.key")).toBe(read("p/ca.key"));
   expect(statSync(join(home, "copy/ca.key")).mode & 0o077).toBe(0);
 });
+
+test("a damaged copy is replaced by the next command, but stops a destroyed cluster's project", async () => {
+  const line = `${CREATE} --directory ~/p --yes --timeout 0s`;
+  const damage = () => server.admin("PUT", "/v1/clusters/shop/project", { content: "AAAA" });
+  await cli(line, 6);
+  await damage();
+  expect(await cli(line, 6)).toContain("copy of the project is damaged");
+  await cli("cluster restore-project shop --directory ~/copy", 0);
+  await damage();
+  writeFileSync(join(home, "p/progress.json"), '\uFEFF{"isUnregistered":true}');
+  const destroy = "cluster destroy shop --directory ~/p -y --confirm shop --delete-data";
+  expect(await cli(destroy, 8)).toContain("is damaged");
+});
+
+test.each(["utf8", "utf16le"] as const)(
+  "an install.sh in %s with a byte order mark is converted before it is applied",
+  async (encoding) => {
+    await cli(`${CREATE} --write-only ~/p`, 0);
+    writeFileSync(join(home, "p/install.sh"), "\uFEFFecho größer\n", encoding);
+    await cli(`${CREATE} --directory ~/p`, 1, "n");
+    expect(read("p/install.sh")).toBe("echo größer\n");
+  },
+);
 
 test("a create that is refused for other nodes keeps the cluster's project copy", async () => {
   await cli(`${CREATE} --write-only ~/other`, 0);

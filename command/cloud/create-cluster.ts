@@ -36,6 +36,7 @@ import { type Application, readApplication, sha256 } from "./own-modules.ts";
 import {
   ADMIN_PASSWORD_FILE,
   CA_FILE,
+  normalizeInstallScript,
   PASSWORD_FILE,
   readChoices,
   readSettings,
@@ -259,6 +260,7 @@ async function prepareProject(
     return { choices, isNew };
   }
   updateControlPlane(directory, controlPlane);
+  normalizeInstallScript(directory);
   if (!isNew) await requireSameProject(new Project(session, directory, saved));
   const changed = difference(directory, saved, options, application);
   const isOpen =

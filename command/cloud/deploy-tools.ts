@@ -15,6 +15,8 @@ import {
   stackNameOf,
   withoutProtection,
 } from "./first-attempt.ts";
+import { resourcesIn } from "./operate/terraform-plan.ts";
+import { deleteFailedVms, saveVmConsoles } from "./operate/terraform-vms.ts";
 import { ProjectDirectory } from "./project-directory.ts";
 
 const MIRRORFARM = join(import.meta.dirname, "../main.ts");
@@ -29,6 +31,8 @@ export type Tool = {
   isDeployed(): Promise<boolean>;
   /** After the first `apply`: false if it may have adopted an existing resource. */
   hasCreatedAll(): Promise<boolean>;
+  /** Writes the VMs' console output into the project. A failure is only a warning. */
+  saveConsoles(): Promise<void>;
   /** After a failed `apply`: deletes everything if that apply created it, and returns whether it did. */
   discard(): Promise<boolean>;
 };
@@ -93,6 +97,9 @@ function cdk(choices: Choices, directory: string, session: Session): Tool {
     // `isDeployed` checks only the default name, so a renamed stack may have existed before.
     hasCreatedAll: async () =>
       new ProjectDirectory(directory, choices.cluster).stackName === stackNameOf(choices),
+    saveConsoles: async () =>
+      (await import("./first-stack.ts")).saveStackConsoles(session, choices, directory),
+    // `mirrorfarm deploy` has saved the console output of a rollback.
     discard: async () => (await import("./first-stack.ts")).discardStack(session, choices),
   };
 }
@@ -109,7 +116,8 @@ export function findTerraform(env: Environment): string {
   );
 }
 
-function terraform({ cloud }: Choices, directory: string, { environment }: Session): Tool {
+function terraform(choices: Choices, directory: string, session: Session): Tool {
+  const { environment } = session;
   const file = findTerraform(environment);
   // The progress on standard output is not piped: if this command is killed, SIGPIPE would end the apply.
   let applyErrors = "";
@@ -128,20 +136,25 @@ function terraform({ cloud }: Choices, directory: string, { environment }: Sessi
       directory,
       { ...environment, TF_IN_AUTOMATION: "1" },
     );
-  const module = join(directory, "modules", cloud);
+  const module = join(directory, "modules", choices.cloud);
   let initialization: Promise<string> | undefined;
   const initialize = (): Promise<string> => (initialization ??= run("init", "-input=false"));
   // The saved plan describes the state before the apply.
   const hasCreatedAll = async (): Promise<boolean> =>
     onlyCreates(await run("show", "-json", PLAN_FILE));
+  const project = { session, directory, choices };
+  const readState = async () => resourcesIn(JSON.parse(await run("show", "-json")));
+  const saveConsoles = (): Promise<void> => saveVmConsoles(project, readState);
   return {
     hasCreatedAll,
+    saveConsoles,
     async isDeployed() {
       await initialize();
       return /"mode": *"managed"/.test(await run("show", "-json"));
     },
     async discard() {
       if (!hasReachedResources(applyErrors) || !(await hasCreatedAll())) return false;
+      await saveConsoles();
       await withoutProtection(module, () => run("destroy", "-input=false", "-auto-approve"));
       return true;
     },
@@ -151,7 +164,10 @@ function terraform({ cloud }: Choices, directory: string, { environment }: Sessi
       await run("plan", "-input=false", `-out=${PLAN_FILE}`);
     },
     async apply() {
-      await run("apply", "-input=false", PLAN_FILE);
+      await run("apply", "-input=false", PLAN_FILE).catch(async (error: unknown) => {
+        await deleteFailedVms(project, readState);
+        throw error;
+      });
       return run("output", "-json");
     },
   };

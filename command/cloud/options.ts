@@ -94,7 +94,10 @@ export const withSettingOptions = (command: Command): Command =>
   command
     .option("--vm-size <name>", "the cloud's name of the VM size")
     .option("--disk-size <GB>", "size of each node's data disk")
-    .option("--image <name>", "Ubuntu image for new VMs: an AMI ID, Azure URN or Google image")
+    .option(
+      "--image <name>",
+      "image for new VMs: debian-12, debian-13, an AMI ID, Azure URN or Google image",
+    )
     .option("--nodes <count>", "number of VMs of a farm")
     .option(
       "--clients <ranges>",
@@ -130,7 +133,7 @@ export const withCloudOptions = (command: Command): Command =>
       .addOption(
         new Option(
           "--subnets <names>",
-          "use an existing network: two or more subnet IDs on AWS, GROUP/NETWORK/SUBNET on Azure, a subnetwork on Google Cloud",
+          "use an existing network: two or more subnet IDs on AWS, GROUP/NETWORK/SUBNET on Azure, [HOST-PROJECT/]SUBNETWORK on Google Cloud",
         ).conflicts("network"),
       )
       .option(

@@ -78,7 +78,7 @@ async function readOwnModule(file: string, given: Values, unused: Set<string>): 
   const { config } = loaded.value;
   const refusal = whyNotOn("linux", loaded.value);
   if (refusal !== null)
-    throw new CliError(EXIT.usage, `${file}: ${refusal}, but the VMs run Ubuntu`);
+    throw new CliError(EXIT.usage, `${file}: ${refusal}, but the VMs run Linux`);
   if (config.mode === "light") throw invalid("--module", file, "a mirror or a farm");
   const directories = (config.mode === "mirror" ? (config.rfs?.replicated ?? []) : [])
     .map(({ dir }) => dir.replace(/(.)\/+$/, "$1"))

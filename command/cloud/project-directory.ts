@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod/mini";
+import { decodeText } from "#model/module-file/decode-text.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { replaceFile } from "../../node-agent/cluster/operator-files.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
@@ -34,7 +35,7 @@ export class ProjectDirectory {
 
   #json(name: string): unknown {
     const file = join(this.directory, name);
-    return existsSync(file) ? parseJson(readFileSync(file, "utf8")) : {};
+    return existsSync(file) ? parseJson(decodeText(readFileSync(file)) ?? "") : {};
   }
 
   get caFingerprint(): string {

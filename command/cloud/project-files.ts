@@ -31,6 +31,7 @@ const SECRETS = [PASSWORD_FILE, ADMIN_PASSWORD_FILE, CA_KEY_FILE];
 const EDITED = ["app.cjs", "main.tf", "install.sh"];
 export const CHOICES_FILE = "mirrorfarm.json";
 export const LOCK_FILE = "mirrorfarm.lock";
+export const CONSOLE_FILES = "console-*.log";
 const SETTINGS_FILE = "settings.json";
 const CONTROL_PLANE_FILE = "control-plane.json";
 const TERRAFORM = "../../infra/terraform";
@@ -43,6 +44,7 @@ const IGNORED = [
   ".terraform",
   "*.tfstate*",
   "*.tfplan",
+  CONSOLE_FILES,
   LOCK_FILE,
 ];
 
@@ -99,7 +101,7 @@ function mainFile(choices: Choices): string {
     otherModules,
     hasMirror: hasMirror(choices),
     zones: placement.zones ?? defaultZones[cloud],
-    subnet: subnets?.[0],
+    subnet: cloud === "gcp" ? subnets?.[0]?.split("/").at(-1) : subnets?.[0],
     needsNat: placement.hasNat !== true,
     backup: choices.backup === true,
   };
@@ -125,8 +127,7 @@ const cdkFiles = (choices: Choices): Files => ({
   }),
 });
 
-function terraformFiles(choices: Choices): Files {
-  const { cloud } = choices;
+function moduleFiles(cloud: Choices["cloud"]): Record<string, string> {
   const paths = readdirSync(join(import.meta.dirname, TERRAFORM, cloud))
     .filter((name) => /\.(tf|tftpl|sh)$/.test(name) && name !== "provider.tf")
     .map((name) => `${cloud}/${name}`);
@@ -134,14 +135,34 @@ function terraformFiles(choices: Choices): Files {
     `modules/${path}`,
     source(`${TERRAFORM}/${path}`),
   ]);
-  return { "main.tf": mainFile(choices), ...Object.fromEntries(copies) };
+  return Object.fromEntries(copies);
 }
+
+const terraformFiles = (choices: Choices): Files => ({
+  "main.tf": mainFile(choices),
+  ...moduleFiles(choices.cloud),
+});
 
 /** The text of a project's file; null if it is missing. */
 export function readProjectFile(directory: string, name: string): string | null {
   const file = join(directory, name);
   return existsSync(file) ? decodeText(readFileSync(file)) : null;
 }
+
+/** Converts an install.sh that an editor has saved with a byte order mark, or as UTF-16, to plain UTF-8. */
+export function normalizeInstallScript(directory: string): void {
+  const file = join(directory, "install.sh");
+  if (!existsSync(file)) return;
+  const bytes = readFileSync(file);
+  const text = decodeText(bytes);
+  if (text !== null && !bytes.equals(Buffer.from(text))) replaceFile(file, text, { flush: true });
+}
+
+/** The main file and the module of a new Terraform project, by path. The main file is its template. */
+export const shippedTerraform = (cloud: Choices["cloud"]): Record<string, string> => ({
+  "main.tf": source(`projects/${cloud}.txt`),
+  ...moduleFiles(cloud),
+});
 
 /** Keeps existing credentials, because retained data disks may still use them. */
 async function applicationFiles(

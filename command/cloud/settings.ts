@@ -2,13 +2,14 @@
 import * as z from "zod/mini";
 import { NODES_MAX } from "#model/contract/common.ts";
 import { type Choices, checked, type Format, invalid, isPrivate, isRange } from "./choices.ts";
+import { resolveImage } from "./images.ts";
 import type { SettingOptions } from "./options.ts";
 
 export const Settings = z.object({
   vmSize: z.string(),
   /** The data disk; the root disk of a farm on AWS, which has no other. */
   diskGb: z.int(),
-  /** Null: the latest Ubuntu 24.04. */
+  /** The result of `resolveImage`. Null: the latest Ubuntu 24.04. */
   image: z.nullable(z.string()),
   nodes: z.int(),
   /** The ranges of the private endpoint, starting with the cluster's own network. */
@@ -30,20 +31,20 @@ const SIZES: PerCloud<Format> = {
   azure: [/^Standard_[A-Z][\w-]+$/, "a size such as Standard_D2s_v5"],
   gcp: [/^[a-z][a-z0-9]*(-[a-z0-9]+)+$/, "a machine type such as n2-standard-2"],
 };
-const IMAGES: PerCloud<Format> = {
-  aws: [/^ami-[0-9a-f]{8,17}$/, "the ID of an Ubuntu AMI, such as ami-0123456789abcdef0"],
-  azure: [/^[\w.-]+(:[\w.-]+){3}$/, "a URN such as Canonical:ubuntu-24_04-lts:server:latest"],
-  gcp: [/^[a-z][\w./-]+$/, "an image such as ubuntu-os-cloud/ubuntu-2404-lts-amd64"],
-};
 /** Every cloud offers these sizes. */
 const DISK_GB = { min: 10, max: 16_384 };
 
-export const defaultSettings = ({ cloud, network }: Choices): Settings => ({
-  vmSize: DEFAULT_SIZES[cloud],
+const ownRanges = ({ network, placement }: Choices): string[] => [
+  network,
+  ...(placement?.otherRanges ?? []),
+];
+
+export const defaultSettings = (choices: Choices): Settings => ({
+  vmSize: DEFAULT_SIZES[choices.cloud],
   diskGb: 32,
   image: null,
   nodes: 2,
-  clients: [network],
+  clients: ownRanges(choices),
   publicClients: [],
 });
 
@@ -58,25 +59,26 @@ function nodeCount(text: string, isMirrorOnly: boolean): number {
   return wholeNumber("--nodes", text, 2, NODES_MAX, "a number");
 }
 
-function clientSettings(network: string, list: string): Partial<Settings> {
+function clientSettings(own: readonly string[], list: string): Partial<Settings> {
   const given = list === "none" ? [] : list.split(",").map((range) => range.trim());
   const wrong = given.find((range) => !isRange(range));
   if (wrong !== undefined)
     throw invalid("--clients", wrong, "IPv4 ranges such as 10.1.0.0/16 or 203.0.113.7/32");
-  const ranges = [...new Set([network, ...given])];
+  const ranges = [...new Set([...own, ...given])];
   return {
-    clients: ranges.filter((range) => range === network || isPrivate(range)),
-    publicClients: ranges.filter((range) => range !== network && !isPrivate(range)),
+    clients: ranges.filter((range) => own.includes(range) || isPrivate(range)),
+    publicClients: ranges.filter((range) => !own.includes(range) && !isPrivate(range)),
   };
 }
 
 /** Validates the options and applies them to `current`. `--clients` replaces the whole list. */
 export function chooseSettings(
-  { cloud, network }: Choices,
+  choices: Choices,
   isMirrorOnly: boolean,
   current: Settings,
   { vmSize, diskSize, image, nodes, clients }: SettingOptions,
 ): Settings {
+  const { cloud } = choices;
   const gigabytes = diskSize?.replace(/ ?G(i?B)?$/i, "");
   return {
     ...current,
@@ -84,8 +86,8 @@ export function chooseSettings(
     ...(gigabytes !== undefined && {
       diskGb: wholeNumber("--disk-size", gigabytes, DISK_GB.min, DISK_GB.max, "a size in GB"),
     }),
-    ...(image !== undefined && { image: checked("--image", image, IMAGES[cloud]) }),
+    ...(image !== undefined && { image: resolveImage(cloud, image) }),
     ...(nodes !== undefined && { nodes: nodeCount(nodes, isMirrorOnly) }),
-    ...(clients !== undefined && clientSettings(network, clients)),
+    ...(clients !== undefined && clientSettings(ownRanges(choices), clients)),
   };
 }

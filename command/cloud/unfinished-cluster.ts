@@ -49,7 +49,7 @@ async function isWanted(
   if (yes === true) return status !== EXIT.stillRunning || timeout >= DEFAULT_TIMEOUT_MS;
   terminal.err(plain(message));
   const answer = await terminal.ask(
-    "No module has started. Delete this attempt's VMs and disks? Keep them to read their logs. (y/n) ",
+    "No module has started. Delete this attempt's VMs and disks? Keep them to log in and investigate. (y/n) ",
   );
   return /^y(es)?$/i.test(answer.trim());
 }
@@ -69,6 +69,7 @@ export async function removeUnfinished(
   try {
     if (await mayHaveStarted(project, await readSnapshot(), reached)) return false;
     if (!(await tool.hasCreatedAll())) return false;
+    await tool.saveConsoles();
     if (!(await isWanted(project, error, options))) return false;
     const provider = await providerOf(project);
     const registration = await provider.registration();

@@ -12,12 +12,24 @@ const PROBE_PORT = 9010;
 const PROBE_INTERVAL = Duration.seconds(5);
 /** Must be shorter than the interval, which the default of 6 s is not. */
 const PROBE_TIMEOUT = Duration.seconds(3);
+/**
+ * A draining farm node fails its probe while it still serves, and AWS would end its connections at
+ * once. The limit also ends those of a dead node, which would otherwise hang.
+ */
+const FARM_ATTRIBUTES = {
+  "target_health_state.unhealthy.connection_termination.enabled": "false",
+  "target_health_state.unhealthy.draining_interval_seconds": "60",
+};
 
 export interface ClusterBalancerProps {
   readonly vpc: IVpc;
   readonly subnets: readonly ISubnet[];
   readonly clients: readonly IPeer[];
-  readonly modules: readonly { readonly name: string; readonly ports: readonly number[] }[];
+  readonly modules: readonly {
+    readonly name: string;
+    readonly mode: "mirror" | "farm";
+    readonly ports: readonly number[];
+  }[];
   readonly nodes: readonly NodeOnAws[];
   /** The nodes' security group, which gets rules that admit the balancer. */
   readonly nodeSecurityGroup: SecurityGroup;
@@ -57,13 +69,18 @@ export class ClusterBalancer extends Construct {
     });
     this.dnsName = balancer.loadBalancerDnsName;
     this.securityGroup = balancerGroup;
-    const groupOf = (module: string, port: number) => {
+    const groupOf = (module: string, isFarm: boolean, port: number) => {
       const listener = balancer.addListener(`Port${port}`, { port, protocol: Protocol.TCP });
       const group = listener.addTargets(`Nodes${port}`, this.#targets(port, module, props));
+      for (const [key, value] of Object.entries(isFarm ? FARM_ATTRIBUTES : {}))
+        group.setAttribute(key, value);
       return { arn: group.targetGroupArn, fullName: group.targetGroupFullName };
     };
     this.groups = Object.fromEntries(
-      modules.map(({ name, ports }) => [name, ports.map((port) => groupOf(name, port))]),
+      modules.map(({ name, mode, ports }) => [
+        name,
+        ports.map((port) => groupOf(name, mode === "farm", port)),
+      ]),
     );
   }
 

@@ -26,11 +26,11 @@ export interface NodeOptions {
   readonly installScript?: string;
   /** How long stack creation waits for each node's first boot. @default 20 minutes */
   readonly bootTimeout?: Duration;
-  /** Allows Session Manager. The image must include the SSM agent, as Ubuntu's does. @default false */
+  /** Allows Session Manager. A `machineImage` must include the SSM agent. @default false */
   readonly ssm?: boolean;
   /** For SSH, together with `sshFrom`. */
   readonly keyPair?: IKeyPair;
-  /** The image's root device; Debian's is /dev/xvda. @default /dev/sda1 */
+  /** The root device of `machineImage`; Debian's is /dev/xvda. @default /dev/sda1, or that of `distribution` */
   readonly rootDeviceName?: string;
   /** Node roles are named PREFIX-NODE, which must be unique in the account. @default the cluster's name */
   readonly roleNamePrefix?: string;
@@ -43,6 +43,8 @@ export interface ClusterNodeProps extends NodeOptions {
   readonly securityGroup: ISecurityGroup;
   readonly instanceType: InstanceType;
   readonly machineImage: IMachineImage;
+  /** Installs the SSM agent, if the image lacks it. */
+  readonly ssmScript?: string | undefined;
   readonly diskGb: number;
   /** Retains a terminated instance's root disk, which may hold replicated or set-aside files. */
   readonly keepsDisk: boolean;
@@ -116,6 +118,16 @@ export class ClusterNode extends Construct implements NodeOnAws {
         conditions: { StringEquals: { "aws:ResourceTag/mirrorfarm:node": this.roleName } },
       }),
     );
+    // With a customer-managed default key, EC2 attaches the volume with the caller's access to that key.
+    this.role.addToPolicy(
+      new PolicyStatement({
+        actions: ["CreateGrant", "Decrypt", "DescribeKey", "GenerateDataKeyWithoutPlaintext"].map(
+          (action) => `kms:${action}`,
+        ),
+        resources: [Stack.of(this).formatArn({ service: "kms", account: "*", resource: "key/*" })],
+        conditions: { StringEquals: { "kms:ViaService": `ec2.${Aws.REGION}.amazonaws.com` } },
+      }),
+    );
     return volume;
   }
 
@@ -142,14 +154,16 @@ export class ClusterNode extends Construct implements NodeOnAws {
   }
 
   #createTemplate(props: ClusterNodeProps, groupLogicalId: string): LaunchTemplate {
-    const { dataDisk, installScript, keyPair } = props;
+    const { dataDisk, installScript, keyPair, ssm, ssmScript } = props;
     const script = firstBootScript({
       resource: groupLogicalId,
       disk:
         dataDisk === undefined || this.dataVolume === null
           ? null
           : { volumeId: this.dataVolume.volumeId, mountPath: dataDisk.mountPath },
-      scripts: [installScript, props.userData(this).render()].filter((text) => text !== undefined),
+      scripts: [ssm ? ssmScript : undefined, installScript, props.userData(this).render()].filter(
+        (text) => text !== undefined,
+      ),
     });
     const template = new LaunchTemplate(this, "Template", {
       instanceType: props.instanceType,

@@ -136,7 +136,17 @@ test("the arm64, SSM and SSH options reach the template", () => {
   expect(JSON.stringify(template)).toContain(agent("arm64").url);
 });
 
+test("Debian gets its official image, its root device and the SSM agent", () => {
+  const template = Template.fromStack(build(() => ({ distribution: "debian-13", ssm: true })));
+  template.hasParameter("*", { Default: "/aws/service/debian/release/13/latest/amd64" });
+  template.allResourcesProperties("AWS::EC2::LaunchTemplate", {
+    LaunchTemplateData: { BlockDeviceMappings: [{ DeviceName: "/dev/xvda" }] },
+  });
+  expect(JSON.stringify(template)).toContain("debian_amd64/amazon-ssm-agent.deb");
+});
+
 test.each<[RegExp, Options]>([
+  [/invalid distribution "debian-9"/, Object({ distribution: "debian-9" })],
   [/no agent package for arm64/, { instanceType: new InstanceType("m7g.large") }],
   [/t3.large is x64/, { architecture: "arm64", instanceType: new InstanceType("t3.large") }],
   [/invalid cluster "Prod 1"/, { cluster: "Prod 1" }],
@@ -200,6 +210,18 @@ test("public clients that are added later get their own balancer and target grou
   expect(new Set(values("TargetGroup", (one) => `${one.Port} ${one.HealthCheckPath}`))).toEqual(
     new Set(["443 /var/modules/shop/ready.txt", "80 /var/modules/web/ready.txt"]),
   );
+});
+
+test("only a farm's connections outlast a failed probe", () => {
+  const groups = Object.values(
+    resourcesOf(
+      build(() => ({ otherModules: [WEB] })),
+      "TargetGroup",
+    ),
+  );
+  const attribute = /connection_termination.enabled","Value":"false"/;
+  const kept = groups.filter((group) => attribute.test(JSON.stringify(group)));
+  expect(kept).toMatchObject([{ Properties: { Port: 80 } }]);
 });
 
 test("beside a routed mirror, only the farm is behind the load balancer", () => {

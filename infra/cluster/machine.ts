@@ -1,5 +1,5 @@
 /** Chooses an instance type, image and agent package of one CPU architecture. */
-import { Token } from "aws-cdk-lib";
+import { Aws, Token } from "aws-cdk-lib";
 import {
   type IMachineImage,
   InstanceArchitecture,
@@ -10,12 +10,16 @@ import {
 import { ARCHITECTURES, type Architecture } from "../../packaging/agent/architecture.ts";
 import type { ControlPlaneFacts } from "./user-data.ts";
 
+const DISTRIBUTIONS = ["ubuntu-24.04", "debian-12", "debian-13"] as const;
+
 export interface MachineOptions {
   /** @default that of `instanceType`, or x64 */
   readonly architecture?: Architecture;
   /** @default t3.small, or t4g.small for arm64 */
   readonly instanceType?: InstanceType;
-  /** Needs cloud-init, systemd and curl 7.76 or later. @default Ubuntu 24.04 */
+  /** Selects the distribution's latest official image. @default ubuntu-24.04 */
+  readonly distribution?: (typeof DISTRIBUTIONS)[number];
+  /** Replaces `distribution`. Needs cloud-init, systemd and curl 7.76 or later. */
   readonly machineImage?: IMachineImage;
 }
 
@@ -23,11 +27,14 @@ export interface Machine {
   readonly instanceType: InstanceType;
   readonly machineImage: IMachineImage;
   readonly agent: ControlPlaneFacts["agent"];
+  /** Set if the image differs from Ubuntu's in these. */
+  readonly rootDeviceName?: string;
+  readonly ssmScript?: string;
 }
 
 const DEFAULTS = {
-  x64: { type: "t3.small", ubuntu: "amd64" },
-  arm64: { type: "t4g.small", ubuntu: "arm64" },
+  x64: { type: "t3.small", cpu: "amd64" },
+  arm64: { type: "t4g.small", cpu: "arm64" },
 } as const;
 
 export function chooseMachine(options: MachineOptions, controlPlane: ControlPlaneFacts): Machine {
@@ -41,14 +48,43 @@ export function chooseMachine(options: MachineOptions, controlPlane: ControlPlan
       `instanceType ${options.instanceType} is ${implied}, but architecture is ${architecture}: change one of them`,
     );
   }
-  const { type, ubuntu } = DEFAULTS[architecture];
-  const parameter = `/aws/service/canonical/ubuntu/server/24.04/stable/current/${ubuntu}/hvm/ebs-gp3/ami-id`;
+  const { type, cpu } = DEFAULTS[architecture];
   return {
     instanceType: options.instanceType ?? new InstanceType(type),
-    machineImage:
-      options.machineImage ??
-      MachineImage.fromSsmParameter(parameter, { os: OperatingSystemType.LINUX }),
+    ...chooseImage(options, cpu),
     agent: agentFor(architecture, controlPlane),
+  };
+}
+
+/** A node works without Session Manager, so a failure does not end the first boot. */
+const installSsmAgent = (cpu: string): string =>
+  `cd "$(mktemp -d)"
+curl -fsS -m 120 --retry 2 -o ssm.deb https://s3.${Aws.REGION}.${Aws.URL_SUFFIX}/amazon-ssm-${Aws.REGION}/latest/debian_${cpu}/amazon-ssm-agent.deb &&
+apt-get -o DPkg::Lock::Timeout=300 install -y ./ssm.deb || echo 'mirrorfarm: cannot install the SSM agent'`;
+
+function chooseImage(
+  { machineImage, distribution }: MachineOptions,
+  cpu: string,
+): Omit<Machine, "instanceType" | "agent"> {
+  if (machineImage !== undefined) {
+    if (distribution === undefined) return { machineImage };
+    throw new Error("both distribution and machineImage are set: remove one of them");
+  }
+  if (distribution !== undefined && !DISTRIBUTIONS.includes(distribution))
+    throw new Error(`invalid distribution "${distribution}": use ${DISTRIBUTIONS.join(", ")}`);
+  const latest = (path: string): IMachineImage =>
+    MachineImage.fromSsmParameter(`/aws/service/${path}`, { os: OperatingSystemType.LINUX });
+  const debian = /^debian-(\d+)$/.exec(distribution ?? "")?.[1];
+  if (debian === undefined)
+    return {
+      machineImage: latest(
+        `canonical/ubuntu/server/24.04/stable/current/${cpu}/hvm/ebs-gp3/ami-id`,
+      ),
+    };
+  return {
+    machineImage: latest(`debian/release/${debian}/latest/${cpu}`),
+    rootDeviceName: "/dev/xvda",
+    ssmScript: installSsmAgent(cpu),
   };
 }
 

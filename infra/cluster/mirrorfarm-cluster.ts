@@ -195,9 +195,13 @@ export class MirrorfarmCluster extends Construct {
   #createNode(name: string, subnet: ISubnet, props: MirrorfarmClusterProps): ClusterNode {
     const { cluster, address, controlPlane, diskGb = 20 } = props;
     const hasMirror = modulesOf(props).some(({ mode }) => mode === "mirror");
-    const { agent, instanceType, machineImage } = chooseMachine(props, controlPlane);
+    const { agent, instanceType, machineImage, ...imageDefaults } = chooseMachine(
+      props,
+      controlPlane,
+    );
     const disk = props.dataDisk ?? (hasMirror ? {} : false);
     return new ClusterNode(this, name, {
+      ...imageDefaults,
       ...props,
       name,
       subnet,
@@ -346,7 +350,7 @@ function validateValues({ cluster, module, address, dataDisk }: MirrorfarmCluste
   }
 }
 
-/** Inbound: the other nodes. Outbound: the control plane, AWS and package repositories. */
+/** Inbound: the other nodes. Outbound: the control plane, AWS, package repositories and DNS. */
 function createSecurityGroup(scope: Construct, props: MirrorfarmClusterProps): SecurityGroup {
   const { vpc, sshFrom, controlPlane } = props;
   const group = new SecurityGroup(scope, "Nodes", {
@@ -364,6 +368,8 @@ function createSecurityGroup(scope: Construct, props: MirrorfarmClusterProps): S
   const agentPort = Number(/:(\d+)\/?$/.exec(controlPlane.url)?.[1] ?? 443);
   for (const port of new Set([443, 80, agentPort]))
     group.addEgressRule(Peer.anyIpv4(), Port.tcp(port));
+  // Security groups exempt only Amazon's resolver, and a VPC can get its own servers at any time.
+  for (const port of [Port.DNS_UDP, Port.DNS_TCP]) group.addEgressRule(Peer.anyIpv4(), port);
   if (sshFrom !== undefined) group.addIngressRule(sshFrom, Port.SSH);
   return group;
 }

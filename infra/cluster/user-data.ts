@@ -49,5 +49,5 @@ export function joinAtFirstStart(
     assert(value !== undefined, `first-start.sh uses the unknown variable ${key}`);
     return value;
   });
-  return UserData.custom(text.replace(/^# .*\n/gm, ""));
+  return UserData.custom(text.replace(/^# .*\n|^ +/gm, ""));
 }

@@ -6,7 +6,7 @@ import type { Deployment } from "../deployment.ts";
 
 /**
  * The CA's private key, which never leaves KMS. It outlives the stack, because nodes cannot join or
- * renew their certificates without it.
+ * renew their certificates without it. Only the rollback of its creation deletes it.
  */
 export class AuthorityKey extends Construct {
   readonly key: IKey;
@@ -21,7 +21,7 @@ export class AuthorityKey extends Construct {
       keySpec: KeySpec.ECC_NIST_P256,
       keyUsage: KeyUsage.SIGN_VERIFY,
       description: "Mirrorfarm: signs the certificates of nodes",
-      removalPolicy: RemovalPolicy.RETAIN,
+      removalPolicy: RemovalPolicy.RETAIN_ON_UPDATE_OR_DELETE,
     });
   }
 

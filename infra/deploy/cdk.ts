@@ -49,8 +49,12 @@ export function provideConstructs(library: string, scratch: string): void {
   prepend("NODE_PATH", scratch);
 }
 
-/** Exits with the CDK's status if it fails. */
-export async function runCdk(action: string, args: readonly string[]): Promise<void> {
+/** If the CDK fails, calls `onFailure` and exits with the CDK's status. */
+export async function runCdk(
+  action: string,
+  args: readonly string[],
+  onFailure?: () => Promise<void>,
+): Promise<void> {
   process.env["CDK_DISABLE_CLI_TELEMETRY"] ??= "true";
   // The CDK CLI strips the outer quotes from an --app command that starts with a quoted path.
   prepend("PATH", dirname(process.execPath));
@@ -61,5 +65,7 @@ export async function runCdk(action: string, args: readonly string[]): Promise<v
     "--no-version-reporting",
     ...args,
   ]);
-  if (process.exitCode !== 0) process.exit();
+  if (process.exitCode === 0) return;
+  await onFailure?.();
+  process.exit();
 }

@@ -27,6 +27,13 @@ for attempt in $(seq 60); do
   sleep 5
 done
 echo "$sum  agent.$format" | sha256sum --check --quiet
+# Debian's images have neither nftables nor package lists.
+for attempt in $(seq 30); do
+  if PATH=$PATH:/usr/sbin command -v nft > /dev/null || ! command -v apt-get > /dev/null; then break; fi
+  apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y nftables && break
+  [ "$attempt" -lt 30 ] || exit 1
+  sleep 10
+done
 mkdir -p /opt/mirrorfarm /etc/mirrorfarm
 cat > /etc/mirrorfarm/join.conf <<'END'
 CLUSTER=${cluster}

@@ -9,6 +9,8 @@ import { hashFile } from "../../packaging/agent/files.ts";
 
 const CURRENT = `agent-${process.arch}-02.tar.gz`;
 const FAKES = `sleep() { exit 9; }
+apt-get() { echo "apt-get \${*: -1}"; }
+command() { [ "$2" != "$MISSING" ]; }
 curl() {
   local output=-
   while [ $# -gt 1 ]; do [ "$1" != -o ] || output=$2; shift; done
@@ -17,9 +19,20 @@ curl() {
 `;
 
 test.each([
-  ["a pinned package that is gone is replaced by the current one", "gone.tar.gz", "installed\n"],
-  ["a pinned package with another checksum is refused", CURRENT, "agent.tar.gz: FAILED\n"],
-])("%s", (_, pinned, expected) => {
+  [
+    "a pinned package that is gone is replaced by the current one",
+    "gone.tar.gz",
+    "",
+    "installed\n",
+  ],
+  [
+    "an image without nftables gets it first",
+    "gone.tar.gz",
+    "nft",
+    "apt-get update\napt-get nftables\ninstalled\n",
+  ],
+  ["a pinned package with another checksum is refused", CURRENT, "", "agent.tar.gz: FAILED\n"],
+])("%s", (_, pinned, missing, expected) => {
   const root = mkdtempSync(join(tmpdir(), "first-start-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   writeFileSync(join(root, "install"), "echo installed", { mode: 0o755 });
@@ -30,7 +43,7 @@ test.each([
   const script = readFileSync(join(import.meta.dirname, "first-start.sh"), "utf8")
     .replaceAll(/ \/(etc|opt)\b/g, ` ${root}/$1`)
     .replaceAll(/\$\{(\w+)\}/g, (_, name) => values[name] ?? "");
-  const env = { PATH: process.env["PATH"], TMPDIR: root };
+  const env = { PATH: process.env["PATH"], TMPDIR: root, MISSING: missing };
   expect(spawnSync("bash", ["-c", FAKES + script], { env, encoding: "utf8" }).stdout).toBe(
     expected,
   );

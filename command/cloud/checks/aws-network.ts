@@ -54,7 +54,7 @@ function checkEgress(
         range !== "0.0.0.0/0" && contains(range, controlPlane),
     );
     findings[isNear ? "warnings" : "problems"].push(
-      `${id} ${cause}, so the nodes cannot reach ${isNear ? "" : "the control plane or "}Ubuntu's package mirrors: use a private subnet with a NAT gateway`,
+      `${id} ${cause}, so the nodes cannot reach ${isNear ? "" : "the control plane or "}the package mirrors: use a private subnet with a NAT gateway`,
     );
     return;
   }
@@ -112,12 +112,13 @@ export function placeInVpc(
     findings.problems.push(
       `a routed address can be in ${ROUTE_TABLES_MAX} route tables, but ${vpc.id} has ${routeTables.length}: list only the clients' in app.cjs`,
     );
-  const [network = ""] = vpc.ranges;
+  const [network = "", ...otherRanges] = vpc.ranges;
   return {
     network,
     placement: {
       zones,
       routeTables,
+      otherRanges,
       vpc: {
         vpcId: vpc.id,
         vpcCidrBlock: network,

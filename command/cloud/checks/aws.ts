@@ -14,6 +14,7 @@ import {
 import { GetServiceQuotaCommand, ServiceQuotasClient } from "@aws-sdk/client-service-quotas";
 import { legacyEndpoint, requestHandler } from "../aws-sdk.ts";
 import type { Placement } from "../choices.ts";
+import { checkEbsKey } from "./aws-key.ts";
 import { placeInVpc, type VpcFacts } from "./aws-network.ts";
 import {
   cannotReadSubnets,
@@ -42,9 +43,10 @@ async function readVpc(ec2: EC2Client, { choices }: Subject): Promise<VpcFacts> 
       ec2.send(new DescribeRouteTablesCommand({ Filters })),
       ec2.send(new DescribeNatGatewaysCommand({ Filter: Filters })),
     ]);
-  const ranges = [vpc, ...(vpc?.CidrBlockAssociationSet ?? [])].flatMap(
-    (one) => one?.CidrBlock ?? [],
+  const associated = (vpc?.CidrBlockAssociationSet ?? []).filter(
+    ({ CidrBlockState }) => CidrBlockState?.State === "associated",
   );
+  const ranges = [...new Set([vpc, ...associated].flatMap((one) => one?.CidrBlock ?? []))];
   return { id, ranges, subnets: Subnets, routeTables: RouteTables, natGateways: NatGateways };
 }
 
@@ -145,6 +147,9 @@ export async function inspect(subject: Subject, findings: Findings): Promise<Ins
   const zones = await findings.attempt("the Region, zones and quotas", () =>
     checkZones(ec2, subject, existing?.placement.zones, findings),
   );
-  if (zones !== null) await checkQuotas(ec2, subject, findings);
+  if (zones !== null) {
+    await checkQuotas(ec2, subject, findings);
+    await findings.attempt("the default EBS key", () => checkEbsKey(ec2, subject, findings));
+  }
   return existing ?? { placement: { ...zones } };
 }

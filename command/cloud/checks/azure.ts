@@ -1,10 +1,12 @@
 import * as z from "zod/mini";
 import type { Placement } from "../choices.ts";
+import { stackNameOf } from "../first-attempt.ts";
 import {
   contains,
   type Findings,
   type Inspection,
   invalidSubnets,
+  type Login,
   type Subject,
 } from "./findings.ts";
 import { fetchJson, type Get, restInspector, tokenFrom, withToken } from "./rest.ts";
@@ -39,6 +41,16 @@ const Usages = z.object({
     }),
   ),
 });
+const Vms = z.object({
+  value: z.array(
+    z.object({
+      name: z.string(),
+      properties: z.object({
+        storageProfile: z.object({ diskControllerType: z.optional(z.string()) }),
+      }),
+    }),
+  ),
+});
 const VirtualNetwork = z.object({
   location: z.string(),
   properties: z.object({ addressSpace: z.object({ addressPrefixes: z.array(z.string()) }) }),
@@ -58,7 +70,7 @@ const RouteTable = z.object({
 });
 
 /** Uses the variables of Terraform's provider. */
-async function connect({ choices, environment: env }: Subject): Promise<Get> {
+export async function connect({ choices, environment: env }: Login): Promise<Get> {
   const host = env["ARM_METADATA_HOSTNAME"];
   if (!host && (env["ARM_ENVIRONMENT"] || "public") !== "public")
     throw new Error("set ARM_METADATA_HOSTNAME for this ARM_ENVIRONMENT");
@@ -85,6 +97,29 @@ async function connect({ choices, environment: env }: Subject): Promise<Get> {
   return withToken(resourceManager, token?.access_token ?? "");
 }
 
+/** A resize keeps a VM's disk controller, and Azure refuses it only after the VM has stopped. */
+async function checkControllers(
+  get: Get,
+  { choices, settings }: Subject,
+  supported: string,
+  findings: Findings,
+): Promise<void> {
+  const group = stackNameOf(choices);
+  const vms = await get(
+    `/subscriptions/${choices.account}/resourceGroups/${group}/providers/Microsoft.Compute/virtualMachines?api-version=2024-07-01`,
+    Vms,
+  );
+  if (vms === null) throw new Error(`resource group ${group} not found`);
+  for (const { name, properties } of vms.value) {
+    const { diskControllerType: used = "SCSI" } = properties.storageProfile;
+    const isSupported = supported.toLowerCase().includes(used.toLowerCase());
+    if (isSupported || !name.startsWith(`${choices.cluster}-node`)) continue;
+    findings.problems.push(
+      `${settings.vmSize} supports only ${supported} disks, but ${name} uses ${used}: choose another --vm-size, or add --replace all`,
+    );
+  }
+}
+
 async function checkRegion(get: Get, subject: Subject, findings: Findings): Promise<Placement> {
   const { region, account } = subject.choices;
   const { vmSize, nodes } = subject.settings;
@@ -104,6 +139,10 @@ async function checkRegion(get: Get, subject: Subject, findings: Findings): Prom
   if (capability("PremiumIO") === "False" || capability("CpuArchitectureType") === "Arm64")
     findings.problems.push(
       `${vmSize} is not an x64 size with Premium storage: choose another --vm-size`,
+    );
+  if (subject.keepsVms && capabilities.length > 0)
+    await findings.attempt("the disk controllers", () =>
+      checkControllers(get, subject, capability("DiskControllerTypes") ?? "SCSI", findings),
     );
   await findings.attempt("the quotas", async () => {
     const usages = await get(
@@ -153,7 +192,7 @@ async function checkRoutes(
     );
   } else if (route !== undefined && route.nextHopType !== "Internet") {
     findings.warnings.push(
-      `the subnet routes ${route.addressPrefix} through a ${route.nextHopType}, which must survive a zone failure and admit ${controlPlane} and Ubuntu's package mirrors`,
+      `the subnet routes ${route.addressPrefix} through a ${route.nextHopType}, which must survive a zone failure and admit ${controlPlane} and the package mirrors`,
     );
   }
 }

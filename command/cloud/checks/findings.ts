@@ -14,7 +14,12 @@ export type Subject = {
   readonly environment: Environment;
   /** The quotas' usage then includes the cluster itself. */
   readonly isDeployed?: boolean;
+  /** An update that does not replace all VMs. */
+  readonly keepsVms?: boolean;
 };
+
+/** Selects an account and its credentials. */
+export type Login = Pick<Subject, "choices" | "environment">;
 
 /** `network` is the range of an existing network. */
 export type Inspection = { readonly placement: Placement; readonly network?: string };

@@ -6,6 +6,7 @@ import {
   type Findings,
   type Inspection,
   invalidSubnets,
+  type Login,
   type Subject,
 } from "./findings.ts";
 import { type Get, restInspector, tokenFrom, withToken } from "./rest.ts";
@@ -28,7 +29,7 @@ const listOf = <T>(item: z.ZodMiniType<T>) =>
 const Routers = listOf(z.object({ network: z.string(), nats: z.optional(z.array(Nat)) }));
 const Routes = listOf(z.object({ network: z.string(), destRange: z.string() }));
 
-async function connect({ choices, environment }: Subject): Promise<Get> {
+export async function connect({ choices, environment }: Login): Promise<Get> {
   const base =
     environment["GOOGLE_COMPUTE_CUSTOM_ENDPOINT"] ?? "https://compute.googleapis.com/compute/v1/";
   const token =
@@ -71,10 +72,15 @@ async function checkRegion(get: Get, subject: Subject, findings: Findings): Prom
   return findings.chooseZones(subject, offered, [`${region}-b`, `${region}-c`]);
 }
 
-async function readNetwork(get: Get, subject: Subject, findings: Findings): Promise<Inspection> {
-  const { region, subnets: [name] = [] } = subject.choices;
+async function readNetwork(own: Get, subject: Subject, findings: Findings): Promise<Inspection> {
+  const { choices } = subject;
+  const { region, subnets: [path = ""] = [] } = choices;
+  const [name, networkProject] = path.split("/").reverse();
+  const get = networkProject
+    ? await connect({ ...subject, choices: { ...choices, account: networkProject } })
+    : own;
   const subnet = await get(`/regions/${region}/subnetworks/${name}`, Subnetwork);
-  if (subnet === null) throw invalidSubnets(`${region} has no subnetwork ${name}`);
+  if (subnet === null) throw invalidSubnets(`${region} has no subnetwork ${path}`);
   const routers = await get(`/regions/${region}/routers`, Routers);
   const nat = (routers?.items ?? [])
     .flatMap(({ network, nats = [] }) => (network === subnet.network ? nats : []))
@@ -84,7 +90,7 @@ async function readNetwork(get: Get, subject: Subject, findings: Findings): Prom
         (sources.startsWith("ALL_SUBNETWORKS") ||
           subnetworks.some((one) => basename(one.name) === name)),
     );
-  if (nat?.name.startsWith("mirrorfarm-")) {
+  if (nat !== undefined && /^(mirrorfarm|mf)-/.test(nat.name)) {
     findings.warnings.push(
       `the nodes will use the Cloud NAT ${nat.name} of another cluster, and lose the control plane if that cluster is destroyed`,
     );
@@ -107,7 +113,7 @@ async function readNetwork(get: Get, subject: Subject, findings: Findings): Prom
   });
   return {
     network: subnet.ipCidrRange,
-    placement: { networkName: basename(subnet.network), hasNat: nat !== undefined },
+    placement: { networkName: basename(subnet.network), hasNat: nat !== undefined, networkProject },
   };
 }
 

@@ -1,4 +1,4 @@
-/** Read-only requests to Azure and Google Cloud. Their SDKs would triple the size of the CLI. */
+/** Requests to Azure and Google Cloud. Their SDKs would triple the size of the CLI. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import * as z from "zod/mini";
@@ -7,7 +7,7 @@ import type { Environment } from "../../shared/context.ts";
 import type { Placement } from "../choices.ts";
 import { cannotReadSubnets, type Findings, type Inspection, type Subject } from "./findings.ts";
 
-const REQUEST_MS_MAX = 60_000;
+export const REQUEST_MS_MAX = 60_000;
 const Failure = z.object({ error: z.object({ message: z.string() }) });
 
 /** Null for HTTP 404. */
@@ -24,12 +24,13 @@ export async function fetchJson<T>(
   throw new Error(`HTTP ${response.status}: ${reason.slice(0, 300)}`);
 }
 
-export type Get = <T>(path: string, schema: z.ZodMiniType<T>) => Promise<T | null>;
+export type Get = <T>(path: string, schema: z.ZodMiniType<T>, method?: string) => Promise<T | null>;
 
 export const withToken =
   (base: string, token: string): Get =>
-  (path, schema) =>
+  (path, schema, method = "GET") =>
     fetchJson(`${base.replace(/\/$/, "")}${path}`, schema, {
+      method,
       headers: { authorization: `Bearer ${token}` },
     });
 

@@ -1,15 +1,20 @@
 /** The instance of one node, in an Auto Scaling group of its own. */
 import {
+  DescribeAutoScalingInstancesCommand,
   ResumeProcessesCommand,
+  SetInstanceHealthCommand,
   SuspendProcessesCommand,
   TerminateInstanceInAutoScalingGroupCommand,
 } from "@aws-sdk/client-auto-scaling";
 import {
   DescribeInstancesCommand,
+  GetConsoleOutputCommand,
   ModifyInstanceAttributeCommand,
+  paginateDescribeInstances,
   StartInstancesCommand,
   StopInstancesCommand,
 } from "@aws-sdk/client-ec2";
+import type { Consoles } from "../console-output.ts";
 import type { AwsClients } from "./aws-clients.ts";
 
 const WAIT_MS_MAX = 20 * 60_000;
@@ -63,6 +68,16 @@ export class NodeGroup {
     await this.#aws.autoScaling.send(new ResumeProcessesCommand(fields));
   }
 
+  /** An unhealthy instance never recovers by itself, and is terminated once the group resumes. */
+  async #resetHealth(InstanceId: string): Promise<void> {
+    const { autoScaling } = this.#aws;
+    const { AutoScalingInstances: [member] = [] } = await autoScaling.send(
+      new DescribeAutoScalingInstancesCommand({ InstanceIds: [InstanceId] }),
+    );
+    if (member?.HealthStatus?.toLowerCase() === "unhealthy")
+      await autoScaling.send(new SetInstanceHealthCommand({ InstanceId, HealthStatus: "Healthy" }));
+  }
+
   async stop(): Promise<Instance> {
     const fields = { AutoScalingGroupName: this.#name, ScalingProcesses: PROCESSES };
     await this.#aws.autoScaling.send(new SuspendProcessesCommand(fields));
@@ -77,6 +92,7 @@ export class NodeGroup {
     if (state === "stopped")
       await this.#aws.ec2.send(new StartInstancesCommand({ InstanceIds: [id] }));
     await this.#until("start", (instance) => instance.state === "running");
+    await this.#resetHealth(id);
     await this.#resume();
   }
 
@@ -104,4 +120,26 @@ export class NodeGroup {
     await this.#resume();
     await this.#until("be replaced", ({ id, state }) => id !== old?.id && state === "running");
   }
+}
+
+/** Of each node's latest instance. EC2 keeps the output for at least an hour after a termination. */
+export async function consolesOfStack({ ec2 }: AwsClients, stackId: string): Promise<Consoles> {
+  const Filters = [{ Name: "tag:aws:cloudformation:stack-id", Values: [stackId] }];
+  const instances = [];
+  for await (const { Reservations = [] } of paginateDescribeInstances({ client: ec2 }, { Filters }))
+    instances.push(...Reservations.flatMap(({ Instances = [] }) => Instances));
+  const read = async (InstanceId: string | undefined, Latest: boolean): Promise<string> => {
+    const { Output = "" } = await ec2.send(new GetConsoleOutputCommand({ InstanceId, Latest }));
+    return Buffer.from(Output, "base64").toString();
+  };
+  return new Map(
+    instances
+      .toSorted((a, b) => Number(a.LaunchTime) - Number(b.LaunchTime))
+      .flatMap(({ InstanceId: id, Tags }) => {
+        const node = /node\d+$/.exec(Tags?.find(({ Key }) => Key === "Name")?.Value ?? "")?.[0];
+        // Only Nitro instances offer their latest output.
+        const readAny = async () => (await read(id, true).catch(() => "")) || read(id, false);
+        return node === undefined ? [] : [[node, readAny]];
+      }),
+  );
 }

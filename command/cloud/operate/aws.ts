@@ -17,12 +17,13 @@ import {
 import type { Registration } from "#model/contract/cluster/provisioning.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import { unlessAbsent } from "../aws-sdk.ts";
+import { saveConsoles } from "../console-output.ts";
 import { runCdk } from "../deploy-tools.ts";
 import { NEVER_COMPLETE } from "../first-attempt.ts";
 import type { Progress } from "../project-directory.ts";
 import { AwsClients } from "./aws-clients.ts";
-import { NodeGroup } from "./aws-instances.ts";
-import { deleteBucket, deleteVolume, volumesNamed } from "./aws-leftovers.ts";
+import { consolesOfStack, NodeGroup } from "./aws-instances.ts";
+import { deleteBucket, deleteVolume, deleteVolumesSince, volumesNamed } from "./aws-leftovers.ts";
 import {
   BUCKET,
   GROUP,
@@ -47,6 +48,8 @@ export class AwsProvider implements Provider {
   readonly #stackName: string;
   #changeSet: { readonly StackName: string; readonly ChangeSetName: string } | null = null;
   #hasChanges = false;
+  /** The nodes that the change set adds. */
+  #added: readonly string[] = [];
   #wanted: Template = { Resources: {} };
 
   constructor(project: Project) {
@@ -149,6 +152,9 @@ export class AwsProvider implements Provider {
     // Without changes, the CDK leaves no change set, or one that cannot be executed.
     if (items === null) this.#changeSet = null;
     this.#hasChanges = changes.length > 0;
+    this.#added = changes.flatMap(({ action, type, id }) =>
+      action === "Add" && type === GROUP ? (nodeOf(id) ?? []) : [],
+    );
     const instanceTypes = new Map<string, string>();
     for (const [node, group] of await this.#groups()) {
       const instance = await group.instance();
@@ -194,7 +200,22 @@ export class AwsProvider implements Provider {
     );
     const stack = await this.#stack();
     if (stack?.StackStatus === "UPDATE_COMPLETE") return;
+    if (stack?.StackStatus === "UPDATE_ROLLBACK_COMPLETE") await this.#clearAddedNodes(stack);
     throw this.#stackFailure("update");
+  }
+
+  /** The rollback has terminated their instances. Beside a mirror, it leaves their root disks. */
+  async #clearAddedNodes({ StackId = "", LastUpdatedTime }: Stack): Promise<void> {
+    const { session, directory } = this.#project;
+    if (this.#added.length === 0) return;
+    await saveConsoles(session.terminal, directory, async () => {
+      const all = await consolesOfStack(this.#aws, StackId);
+      return new Map([...all].filter(([node]) => this.#added.includes(node)));
+    });
+    for (const node of this.#added) {
+      const nameTag = `${this.#stackName}/*/${node}/*`;
+      await deleteVolumesSince(this.#aws, nameTag, Number(LastUpdatedTime));
+    }
   }
 
   #stackFailure(action: string): CliError {

@@ -3,8 +3,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Choices } from "../choices.ts";
-import type { SettingOptions } from "../options.ts";
-import { readSettings } from "../project-files.ts";
+import { databaseChange } from "../images.ts";
+import type { SettingOptions, UpdateOptions } from "../options.ts";
+import { readProjectFile, readSettings } from "../project-files.ts";
 import { chooseSettings, defaultSettings, type Settings } from "../settings.ts";
 import type { Project } from "./project.ts";
 
@@ -52,11 +53,31 @@ export function editMainFile(
 
 const mainFileOf = ({ cloud }: Choices): string => (cloud === "aws" ? "app.cjs" : "main.tf");
 
-export function editFor(
+function requireUsableImage(
   { directory, choices }: Project,
-  isMirrorOnly: boolean,
-  options: SettingOptions,
-): Edit {
+  from: string | null,
+  to: string | null,
+  { checks }: UpdateOptions,
+): void {
+  const isNamed = choices.cloud === "aws" && to?.startsWith("debian-");
+  if (isNamed && !readProjectFile(directory, "app.cjs")?.includes("distribution")) {
+    throw new CliError(
+      EXIT.conflict,
+      `the app.cjs of ${directory} accepts only an AMI ID`,
+      "replace its machineImage line with `distribution: settings.image ?? undefined,` and repeat this command",
+    );
+  }
+  const change = checks === false ? null : databaseChange(choices, from, to);
+  if (change === null) return;
+  throw new CliError(
+    EXIT.refused,
+    change,
+    "keep the distribution; if install.sh installs the same version on both, add --no-checks",
+  );
+}
+
+export function editFor(project: Project, isMirrorOnly: boolean, options: UpdateOptions): Edit {
+  const { directory, choices } = project;
   const current = readSettings(directory);
   const settings = chooseSettings(
     choices,
@@ -64,6 +85,8 @@ export function editFor(
     current ?? defaultSettings(choices),
     options,
   );
+  if (current !== null && settings.image !== current.image)
+    requireUsableImage(project, current.image, settings.image, options);
   const file = current === null ? mainFileOf(choices) : "settings.json";
   const before = readFileSync(join(directory, file), "utf8");
   const after =

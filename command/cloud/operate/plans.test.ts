@@ -54,6 +54,16 @@ describe("a Terraform plan", () => {
     expect(() => terraform.summarize([resize("node1"), entry])).toThrow(error);
   });
 
+  test("that undoes a new node may delete only the data disk that the failed plan created", () => {
+    const undo = (failed: string) => () =>
+      terraform.requireOnlyDeleted(
+        [disk("delete", 32, null)],
+        terraform.createdAddresses([disk(failed, 32, 32)]),
+      );
+    expect(undo("create")).not.toThrow();
+    expect(undo("no-op")).toThrow("would delete the data disk");
+  });
+
   test("that removes a node names its data disk", () => {
     const vm = change("azurerm_linux_virtual_machine.node[node1]", "delete", {}, null);
     expect(terraform.summarize([vm, disk("delete", 32, null)])).toMatchObject({

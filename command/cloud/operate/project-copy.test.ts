@@ -51,3 +51,14 @@ test("a project from an admin of all clusters names its author, and needs no con
   const all = expect.stringContaining("by person:machine-key, an admin of all clusters");
   expect(await restore(customer)).toMatchObject({ status: 0, all });
 });
+
+test.each([
+  ["truncated", content.slice(0, 20)],
+  ["not JSON", gzipSync("{").toString("base64")],
+  ["without files", gzipSync("[1]").toString("base64")],
+])("a copy that is %s is reported as damaged, and restores nothing", async (_, damaged) => {
+  await server.admin("PUT", PATH, { content: damaged });
+  const all = expect.stringMatching(/is damaged.*cluster update/s);
+  expect(await restore(customer)).toMatchObject({ status: 1, all });
+  expect(existsSync(join(server.folder, "copy"))).toBe(false);
+});

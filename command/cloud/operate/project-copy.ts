@@ -17,6 +17,7 @@ import {
   ADMIN_PASSWORD_FILE,
   CA_KEY_FILE,
   CHOICES_FILE,
+  CONSOLE_FILES,
   LOCK_FILE,
   PASSWORD_FILE,
   readChoices,
@@ -48,7 +49,14 @@ export function packProject(directory: string): string {
     .split(/\r?\n/)
     .map((line) => line.trim().replace(/^\/|\/$/g, ""))
     .filter((line) => /^[^#!]/.test(line))
-    .concat(NEVER_COPIED, "*.tfstate*", "*.tfplan", ".terraform.tfstate*", LOCK_FILE);
+    .concat(
+      NEVER_COPIED,
+      "*.tfstate*",
+      "*.tfplan",
+      ".terraform.tfstate*",
+      LOCK_FILE,
+      CONSOLE_FILES,
+    );
   const isIgnored = (...names: string[]): boolean =>
     ignored.some((pattern) => names.some((name) => matchesGlob(name, pattern)));
   const walk = (folder: string): [string, string][] =>
@@ -62,13 +70,27 @@ export function packProject(directory: string): string {
   return gzipSync(JSON.stringify(Object.fromEntries(walk("")))).toString("base64");
 }
 
-export function filesIn(content: string): Record<string, string> {
-  const json = gunzipSync(Buffer.from(content, "base64"), { maxOutputLength: BYTES_MAX });
-  return Files.parse(JSON.parse(json.toString()));
+export const DAMAGED_COPY = "the control plane's copy of the project is damaged";
+
+/** Null if the copy is damaged. */
+export function filesIn(content: string): Record<string, string> | null {
+  try {
+    const json = gunzipSync(Buffer.from(content, "base64"), { maxOutputLength: BYTES_MAX });
+    return Files.parse(JSON.parse(json.toString()));
+  } catch {
+    return null;
+  }
 }
 
 export function unpackProject(content: string, directory: string): void {
-  for (const [path, text] of Object.entries(filesIn(content))) {
+  const files = filesIn(content);
+  if (files === null)
+    throw new CliError(
+      EXIT.failed,
+      DAMAGED_COPY,
+      "take the project from version control or a backup, and store it again with mirrorfarm cluster update",
+    );
+  for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     const mode = ALWAYS_COPIED.includes(path) ? 0o600 : 0o644;
     writeFileSync(join(directory, path), text, { encoding: "latin1", flag: "wx", mode });
@@ -119,7 +141,12 @@ export async function restoreProject(
     const { yes = false, confirm = null } = options;
     await confirmDanger(session.terminal, name, REVIEW_WARNING, { yes, confirm });
   }
-  unpackProject(content, directory);
+  try {
+    unpackProject(content, directory);
+  } catch (error) {
+    if (error instanceof CliError) throw error;
+    throw new CliError(EXIT.failed, `cannot restore ${directory}: ${describeError(error)}`);
+  }
   session.terminal.out(
     session.json ? JSON.stringify({ directory, changedBy }) : `restored ${directory}`,
   );

@@ -28,6 +28,11 @@ export interface Provider {
   discard(): Promise<void>;
   /** Applies the part of the plan that stops no VM of a remaining node. */
   applyShared(): Promise<void>;
+  /**
+   * After `applyShared` has failed, deletes what it has created for these new nodes, which the
+   * project must no longer have. Absent if the cloud rolls back by itself.
+   */
+  removeAdded?(nodes: readonly string[]): Promise<void>;
   /** Brings one VM to the planned size, or replaces it. */
   changeVm(node: string, isReplaced: boolean): Promise<void>;
   finish(): Promise<void>;

@@ -148,6 +148,20 @@ export function requireOnly(changes: readonly ResourceChange[], allowed: readonl
   );
 }
 
+export const createdAddresses = (changes: readonly ResourceChange[]): string[] =>
+  changes.filter(only("create")).map(({ address }) => address);
+
+/** Throws if the plan deletes a data disk whose address is not `allowed`. */
+export function requireOnlyDeleted(
+  changes: readonly ResourceChange[],
+  allowed: readonly string[],
+): void {
+  const lost = changes.find(
+    (entry) => isDataDisk(entry) && deletes(entry) && !allowed.includes(entry.address),
+  );
+  if (lost !== undefined) throw unsafePlan(`would delete the data disk ${lost.address}`);
+}
+
 export const isKept = (resource: Resource, { data, backups }: Deletion): boolean =>
   (isDataDisk(resource) && !data) || (isBucket(resource) && !backups);
 

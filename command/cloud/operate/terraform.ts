@@ -15,6 +15,7 @@ import {
 } from "./terraform-overrides.ts";
 import {
   changesIn,
+  createdAddresses,
   destroyTargets,
   isBootDisk,
   isBucket,
@@ -25,12 +26,15 @@ import {
   type ResourceChange,
   requireKept,
   requireOnly,
+  requireOnlyDeleted,
   requireSameDisks,
   resourcesIn,
   type StoredResource,
   summarize,
   vmSizeOf,
 } from "./terraform-plan.ts";
+import { removePolicyOverrides, writePolicyOverrides } from "./terraform-policies.ts";
+import { deleteFailedVms, saveVmConsoles } from "./terraform-vms.ts";
 
 const PLAN_FILE = "mirrorfarm.tfplan";
 /** The tool of a killed command keeps running, and holds the lock until it has finished. */
@@ -59,6 +63,8 @@ export class TerraformProvider implements Provider {
   async #run(args: readonly string[], isCaptured = false): Promise<string> {
     if (!this.#isInitialized) {
       this.#isInitialized = true;
+      // Those of a killed command may name a resource that the user has removed since.
+      removePolicyOverrides(this.#project);
       await this.#run(["init", "-input=false"], true);
     }
     const { directory, session } = this.#project;
@@ -79,12 +85,18 @@ export class TerraformProvider implements Provider {
     isShown = false,
   ): Promise<ResourceChange[]> {
     setOverrides(this.#project, overrides);
+    writePolicyOverrides(this.#project);
     await this.#run(["plan", ...OPTIONS, `-out=${PLAN_FILE}`, ...options], !isShown);
     return changesIn(JSON.parse(await this.#run(["show", "-json", PLAN_FILE], true)));
   }
 
   async #apply(): Promise<void> {
-    await this.#run(["apply", ...OPTIONS, "-compact-warnings", PLAN_FILE]);
+    try {
+      await this.#run(["apply", ...OPTIONS, "-compact-warnings", PLAN_FILE]);
+    } catch (error) {
+      await deleteFailedVms(this.#project, () => this.#state());
+      throw error;
+    }
   }
 
   async registration(): Promise<Registration | null> {
@@ -110,6 +122,7 @@ export class TerraformProvider implements Provider {
 
   async discard(): Promise<void> {
     setOverrides(this.#project, null);
+    removePolicyOverrides(this.#project);
     rmSync(join(this.#project.directory, PLAN_FILE), { force: true });
   }
 
@@ -118,6 +131,16 @@ export class TerraformProvider implements Provider {
     if (isEmpty(this.#planned)) return;
     await this.#detachRemoved();
     await this.#apply();
+  }
+
+  async removeAdded(nodes: readonly string[]): Promise<void> {
+    const created = createdAddresses(this.#planned);
+    await saveVmConsoles(this.#project, () => this.#state(), nodes);
+    this.#planned = await this.#plan({ ...this.#overrides, sizes: this.#sizes });
+    requireOnly(this.#planned, nodes);
+    requireOnlyDeleted(this.#planned, created);
+    this.#removed = nodes;
+    await this.applyShared();
   }
 
   /** Terraform would delete a node's group before it has updated the backend service that uses it. */

@@ -5,19 +5,23 @@ import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { updateApi } from "#model/contract/routes/job.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
 import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
+import { describeError } from "#model/shared/describe-error.ts";
 import { confirmPlan } from "../../shared/confirm.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import { showJob } from "../../shared/follow-job.ts";
 import type { Session } from "../../shared/session.ts";
+import { plain } from "../../shared/terminal.ts";
 import { checkAccount } from "../checks/check-account.ts";
 import { estimateText } from "../estimate.ts";
 import { retireNodes } from "../farm-nodes.ts";
 import type { UpdateOptions } from "../options.ts";
 import {
   CA_KEY_FILE,
+  normalizeInstallScript,
   readProjectFile,
   readSettings,
   updateControlPlane,
+  writeSettings,
 } from "../project-files.ts";
 import { admitNodes, refreshEndpoints, registerNodes } from "../register-cluster.ts";
 import { type Edit, editFor } from "./edit-settings.ts";
@@ -77,6 +81,7 @@ async function planUpdate(update: Update, requested: readonly string[]): Promise
   const outdated = await outdatedAgent(update);
   if (outdated === null)
     updateControlPlane(project.directory, await api.call(cloudApi.provisioning));
+  normalizeInstallScript(project.directory);
   const changes = await provider.plan();
   requireOptionsUsed(update, changes);
   const remaining = idsOf(snapshot).filter((id) => !changes.remove.includes(id));
@@ -147,6 +152,7 @@ async function checkNewSizes({ project, options, edit }: Update): Promise<void> 
     environment: session.environment,
     controlPlane: new URL(url).hostname,
     isDeployed: true,
+    keepsVms: options.replace !== "all" && !edit.hasNewImage,
   };
   await checkAccount(session, subject, checks !== false);
   session.terminal.err(estimateText(choices, edit.settings));
@@ -199,12 +205,38 @@ async function changeVm(update: Update, { replace }: UpdateRequest, node: string
   return isReplaced ? "Replaced." : "Restarted.";
 }
 
+/** Removes the nodes that a failed update has begun to add, so that they are not billed. */
+async function undoNewNodes(
+  { project, provider, snapshot, options, edit }: Update,
+  changes: Changes,
+) {
+  const { terminal } = project.session;
+  const added = changes.create.filter((id) => !idsOf(snapshot).includes(id));
+  if (!provider.removeAdded || !options.nodes || added.length === 0 || terminal.signal.aborted)
+    return;
+  try {
+    writeSettings(project.directory, {
+      ...edit.settings,
+      nodes: edit.settings.nodes - added.length,
+    });
+    await provider.removeAdded(added);
+    terminal.err(`removed what was created for ${added.join(" and ")}`);
+  } catch (error) {
+    terminal.err(
+      `warning: resources of ${added.join(" and ")} may remain, and are billed: ${plain(describeError(error))}`,
+    );
+  }
+}
+
 async function applyPlan(parent: Session, update: Update, { changes, request }: Plan) {
   const { project, provider, snapshot, options } = update;
   const { session } = project;
   project.saveProgress({ replace: { nodes: request.replace, option: options.replace } });
   await retireNodes(session, changes.remove);
-  await provider.applyShared();
+  await provider.applyShared().catch(async (error: unknown) => {
+    await undoNewNodes(update, changes);
+    throw error;
+  });
   const recreated = idsOf(snapshot).filter((id) => changes.create.includes(id));
   await admitNewVms(project, provider, recreated);
   const job = await rollVms(session, request, (node) => changeVm(update, request, node));

@@ -15,6 +15,7 @@ resource "azurerm_storage_account" "backup" {
 
   lifecycle {
     prevent_destroy = true
+    ignore_changes  = [tags, shared_access_key_enabled, public_network_access_enabled]
   }
 }
 

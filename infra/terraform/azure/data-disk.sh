@@ -2,9 +2,17 @@
 # Mounts the disk at LUN 0 on /data. Formats it only if it is blank.
 set -euo pipefail
 
+# Debian 12 has no udev rule for Azure's NVMe disks. LUN 0 is namespace 2 of this controller.
+nvme_disk() {
+  local block
+  for block in /sys/block/nvme*; do
+    if grep -qs 'MSFT NVMe Accelerator' "$block/device/model" && grep -qsx 2 "$block/nsid"; then echo "/dev/${block##*/}"; fi
+  done
+}
+
 # Terraform attaches the disk after the VM has booted.
 for _ in $(seq 900); do
-  for disk in /dev/disk/azure/scsi1/lun0 /dev/disk/azure/data/by-lun/0; do
+  for disk in /dev/disk/azure/scsi1/lun0 /dev/disk/azure/data/by-lun/0 $(nvme_disk); do
     [ -e "$disk" ] && break 2
   done
   sleep 2

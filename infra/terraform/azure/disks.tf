@@ -10,6 +10,7 @@ resource "azurerm_managed_disk" "data" {
 
   lifecycle {
     prevent_destroy = true
+    ignore_changes  = [tags, network_access_policy, public_network_access_enabled, disk_access_id, disk_encryption_set_id]
   }
 }
 

@@ -7,6 +7,10 @@ resource "azurerm_user_assigned_identity" "control_plane" {
   name                = "mirrorfarm-${var.cluster}"
   resource_group_name = var.resource_group
   location            = var.location
+
+  lifecycle {
+    ignore_changes = [tags]
+  }
 }
 
 resource "azurerm_federated_identity_credential" "control_plane" {

@@ -1,4 +1,6 @@
 # The nodes of one cluster behind an internal Standard Load Balancer. See docs/guides/azure.md.
+# The ignore_changes lists include what Azure Policy commonly sets, such as tags. To manage such an
+# attribute here, remove it from its list.
 terraform {
   required_version = ">= 1.5"
   required_providers {
@@ -18,6 +20,13 @@ locals {
   # cloud-init creates a group of this name, so it must not be one of the image's groups.
   admin = "azureuser"
 
+  # Azure refuses a rule whose prefixes overlap, so each range within a larger one is left out.
+  prefix_lengths = { for range in distinct(var.clients) : range => try(tonumber(split("/", range)[1]), 32) }
+  clients = [for range, bits in local.prefix_lengths : range if !anytrue([
+    for other, other_bits in local.prefix_lengths :
+    other_bits < bits && try(cidrhost("${split("/", range)[0]}/${other_bits}", 0) == cidrhost(other, 0), false)
+  ])]
+
   local_endpoints = { for name, zone in local.nodes : name => length(var.other_modules) == 0 ? "" : templatefile("${path.module}/../local-endpoints.sh", {
     endpoints = [for one in local.modules : { name = one.name, ports = one.ports, host = azurerm_lb.service.private_ip_address }]
     addresses = [for node in [name, "node1", "node2"] : azurerm_network_interface.node[node].private_ip_address]
@@ -28,12 +37,20 @@ resource "azurerm_application_security_group" "nodes" {
   name                = "mirrorfarm-${var.cluster}"
   resource_group_name = var.resource_group
   location            = var.location
+
+  lifecycle {
+    ignore_changes = [tags]
+  }
 }
 
 resource "azurerm_network_security_group" "nodes" {
   name                = "mirrorfarm-${var.cluster}"
   resource_group_name = var.resource_group
   location            = var.location
+
+  lifecycle {
+    ignore_changes = [tags]
+  }
 }
 
 # Between the agents: docs/internals/architecture.md, "Ports". Each also probes the others' service.
@@ -65,7 +82,7 @@ resource "azurerm_network_security_rule" "clients" {
   protocol                    = "Tcp"
   source_port_range           = "*"
   destination_port_ranges     = local.ports
-  source_address_prefixes     = var.clients
+  source_address_prefixes     = local.clients
   destination_address_prefix  = "*"
 }
 
@@ -101,7 +118,7 @@ resource "azurerm_network_interface" "node" {
 
   lifecycle {
     # Otherwise an apply removes the address that a driver has put here.
-    ignore_changes = [ip_configuration]
+    ignore_changes = [ip_configuration, tags]
   }
 }
 
@@ -155,7 +172,7 @@ resource "azurerm_linux_virtual_machine" "node" {
   custom_data = base64encode(join("\n", ["#cloud-config", yamlencode({
     write_files = [for name, content in {
       data-disk   = var.data_disk_gb > 0 ? file("${path.module}/data-disk.sh") : ""
-      application = replace(var.install_script, "\r\n", "\n")
+      application = replace(trimprefix(var.install_script, "\uFEFF"), "\r\n", "\n")
       agent = format("%s%s", local.local_endpoints[each.key], templatefile("${path.module}/../first-start.sh", {
         agent_url      = var.control_plane.agent.url
         agent_sha256   = var.control_plane.agent.sha256
@@ -173,8 +190,11 @@ resource "azurerm_linux_virtual_machine" "node" {
   })]))
 
   lifecycle {
-    # A change to any of these would replace all nodes at once. Use -replace, one node at a time.
-    ignore_changes = [custom_data, admin_username, admin_ssh_key, source_image_reference]
+    # A change to the first four would replace all nodes at once. Use -replace, one node at a time.
+    ignore_changes = [custom_data, admin_username, admin_ssh_key, source_image_reference,
+      tags, identity, boot_diagnostics, gallery_application, encryption_at_host_enabled, os_disk[0].disk_encryption_set_id,
+      patch_mode, patch_assessment_mode, bypass_platform_safety_checks_on_user_schedule_enabled, reboot_setting,
+    ]
   }
 
   # The first boot downloads packages.
@@ -202,7 +222,7 @@ resource "azurerm_lb" "service" {
 
   lifecycle {
     # New zones would replace the frontend and change the service address.
-    ignore_changes = [frontend_ip_configuration[0].zones]
+    ignore_changes = [frontend_ip_configuration[0].zones, tags]
   }
 }
 

@@ -12,6 +12,10 @@ resource "azurerm_public_ip" "outbound" {
   allocation_method   = "Static"
   sku                 = "Standard"
   zones               = ["1", "2", "3"]
+
+  lifecycle {
+    ignore_changes = [tags, ip_tags, ddos_protection_mode, ddos_protection_plan_id]
+  }
 }
 
 resource "azurerm_lb" "outbound" {
@@ -24,6 +28,10 @@ resource "azurerm_lb" "outbound" {
   frontend_ip_configuration {
     name                 = "outbound"
     public_ip_address_id = azurerm_public_ip.outbound[0].id
+  }
+
+  lifecycle {
+    ignore_changes = [tags]
   }
 }
 

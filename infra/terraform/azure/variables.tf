@@ -102,7 +102,7 @@ variable "vm_size" {
 }
 
 variable "image" {
-  description = "The URN of an Ubuntu image, used for new VMs only."
+  description = "The URN of a Debian or Ubuntu image, such as Debian:debian-12:12-gen2:latest, used for new VMs only."
   type        = string
   default     = "Canonical:ubuntu-24_04-lts:server:latest"
   nullable    = false
@@ -121,7 +121,7 @@ variable "install_script" {
 }
 
 variable "backup" {
-  description = "Adds a storage account for backups, which needs an Owner. install_script must install restic and rclone."
+  description = "Adds a storage account for backups, which needs an Owner. install_script must install restic and rclone. Existing VMs first need `az vm identity assign`."
   type        = bool
   default     = false
 }

@@ -13,7 +13,7 @@ resource "google_storage_bucket" "backup" {
 
   lifecycle {
     prevent_destroy = true
-    ignore_changes  = [name]
+    ignore_changes  = [name, logging, encryption]
   }
 }
 

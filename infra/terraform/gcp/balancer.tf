@@ -101,7 +101,7 @@ resource "google_compute_address" "service" {
   name         = each.value.id
   region       = var.region
   address_type = each.value.is_public ? "EXTERNAL" : "INTERNAL"
-  subnetwork   = each.value.is_public ? null : var.subnetwork
+  subnetwork   = each.value.is_public ? null : local.subnetwork
 }
 
 # A forwarding rule lists at most five ports. The firewall still admits only the modules'.
@@ -115,9 +115,11 @@ resource "google_compute_forwarding_rule" "service" {
   ip_address            = google_compute_address.service[each.key].address
   ports                 = length(each.value.ports) > 5 ? null : [for port in each.value.ports : tostring(port)]
   all_ports             = length(each.value.ports) > 5 ? true : null
-  network               = each.value.is_public ? null : var.network
-  subnetwork            = each.value.is_public ? null : var.subnetwork
+  network               = each.value.is_public ? null : local.network
+  subnetwork            = each.value.is_public ? null : local.subnetwork
   backend_service       = google_compute_region_backend_service.service[each.key].id
+  # Otherwise only clients in this region reach a private endpoint. The firewall limits the ranges.
+  allow_global_access = each.value.is_public ? null : true
 }
 
 moved {

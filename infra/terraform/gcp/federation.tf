@@ -12,6 +12,7 @@ locals {
 }
 
 resource "google_project_iam_custom_role" "addresses" {
+  count       = var.address_role ? 1 : 0
   project     = var.project
   role_id     = "mirrorfarm_${replace(var.cluster, "-", "_")}_${local.generation}"
   title       = "Mirrorfarm: addresses of ${var.cluster}"
@@ -23,8 +24,9 @@ resource "google_project_iam_custom_role" "addresses" {
 }
 
 resource "google_project_iam_member" "addresses" {
+  count   = var.address_role ? 1 : 0
   project = var.project
-  role    = google_project_iam_custom_role.addresses.id
+  role    = google_project_iam_custom_role.addresses[0].id
   member  = "serviceAccount:${google_service_account.control_plane.email}"
 }
 
@@ -70,4 +72,14 @@ moved {
 moved {
   from = google_iam_workload_identity_pool_provider.aws
   to   = google_iam_workload_identity_pool_provider.aws[0]
+}
+
+moved {
+  from = google_project_iam_custom_role.addresses
+  to   = google_project_iam_custom_role.addresses[0]
+}
+
+moved {
+  from = google_project_iam_member.addresses
+  to   = google_project_iam_member.addresses[0]
 }

@@ -1,4 +1,6 @@
 # The nodes of one cluster: docs/guides/gcp.md. Never applied to a live project.
+# The ignore_changes lists include what a company's policies commonly set, such as logging. To manage
+# such an attribute here, remove it from its list.
 terraform {
   required_version = ">= 1.5"
   required_providers {
@@ -14,10 +16,17 @@ locals {
   tag   = "mirrorfarm-${var.cluster}"
   # Service account IDs have at most 30 characters, and pool IDs must not start with "gcp-".
   iam_prefix = length(var.cluster) <= 16 && !startswith("${var.cluster}-", "gcp-") ? var.cluster : "mf-${substr(sha256(var.cluster), 0, 13)}"
+
+  # In a Shared VPC, all projects share the network's tags, and the names of its rules and routers.
+  is_shared       = var.network_project != null
+  network_project = coalesce(var.network_project, var.project)
+  network_tag     = local.is_shared ? "mf-${var.cluster}-${substr(sha256(var.project), 0, 6)}" : local.tag
+  network         = local.is_shared ? "projects/${local.network_project}/global/networks/${var.network}" : var.network
+  subnetwork      = local.is_shared ? "projects/${local.network_project}/regions/${var.region}/subnetworks/${var.subnetwork}" : var.subnetwork
 }
 
 resource "google_project_service" "api" {
-  for_each           = toset(["cloudresourcemanager", "iam", "iamcredentials", "sts"])
+  for_each           = toset(concat(["cloudresourcemanager", "iam"], var.address_role ? ["iamcredentials", "sts"] : []))
   project            = var.project
   service            = "${each.key}.googleapis.com"
   disable_on_destroy = false
@@ -39,7 +48,7 @@ resource "google_compute_address" "node" {
   name         = "${var.cluster}-${each.key}"
   region       = var.region
   address_type = "INTERNAL"
-  subnetwork   = var.subnetwork
+  subnetwork   = local.subnetwork
 }
 
 resource "google_compute_disk" "boot" {
@@ -77,7 +86,7 @@ resource "google_compute_instance" "node" {
   zone           = each.value
   machine_type   = var.machine_type
   can_ip_forward = var.can_ip_forward
-  tags           = [local.tag]
+  tags           = [local.network_tag]
   description    = local.membership_mark
 
   boot_disk {
@@ -91,8 +100,8 @@ resource "google_compute_instance" "node" {
   }
 
   network_interface {
-    subnetwork         = var.subnetwork
-    subnetwork_project = var.project
+    subnetwork         = local.subnetwork
+    subnetwork_project = local.network_project
     network_ip         = google_compute_address.node[each.key].address
   }
 
@@ -111,10 +120,9 @@ resource "google_compute_instance" "node" {
     enable_vtpm        = true
   }
 
-  # Unlike metadata_startup_script, this is updated without replacing the VM.
   metadata = {
     startup-script = templatefile("${path.module}/startup.sh.tftpl", {
-      install_application = base64encode(replace(var.install_script, "\r\n", "\n"))
+      install_application = base64encode(replace(trimprefix(var.install_script, "\uFEFF"), "\r\n", "\n"))
       install_agent = base64encode(format("%s%s", local.local_endpoints[each.key], templatefile("${path.module}/../first-start.sh", {
         agent_url      = var.control_plane.agent.url
         agent_sha256   = var.control_plane.agent.sha256
@@ -129,8 +137,11 @@ resource "google_compute_instance" "node" {
   }
 
   lifecycle {
-    # Address drivers and `gcloud compute ssh` change all but the description, which balancer.tf reads.
-    ignore_changes = [description, network_interface[0].alias_ip_range, network_interface[0].access_config, metadata["ssh-keys"]]
+    # balancer.tf reads the description, and address drivers change the interface. Policies and
+    # `gcloud compute ssh` add metadata, so a new startup script reaches only new VMs.
+    ignore_changes = [description, network_interface[0].alias_ip_range, network_interface[0].access_config,
+      metadata, tags, resource_policies, deletion_protection,
+    ]
   }
 
   depends_on = [google_compute_router_nat.egress]

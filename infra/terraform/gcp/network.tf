@@ -1,10 +1,10 @@
 # Between the agents: docs/internals/architecture.md, "Ports". Each also probes the others' service.
 resource "google_compute_firewall" "peers" {
-  project     = var.project
-  name        = "${local.tag}-peers"
+  project     = local.network_project
+  name        = "${local.network_tag}-peers"
   network     = var.network
-  source_tags = [local.tag]
-  target_tags = [local.tag]
+  source_tags = [local.network_tag]
+  target_tags = [local.network_tag]
 
   allow {
     protocol = "tcp"
@@ -14,62 +14,78 @@ resource "google_compute_firewall" "peers" {
     protocol = "udp"
     ports    = ["7402", "7403"]
   }
+
+  lifecycle {
+    ignore_changes = [log_config]
+  }
 }
 
 resource "google_compute_firewall" "clients" {
-  project       = var.project
-  name          = "${local.tag}-clients"
+  project       = local.network_project
+  name          = "${local.network_tag}-clients"
   network       = var.network
   source_ranges = concat(var.clients, var.public_clients)
-  target_tags   = [local.tag]
+  target_tags   = [local.network_tag]
 
   allow {
     protocol = "tcp"
     ports    = local.ports
   }
+
+  lifecycle {
+    ignore_changes = [log_config]
+  }
 }
 
 # Google probes external and internal passthrough balancers from different ranges.
 resource "google_compute_firewall" "probe" {
-  project       = var.project
-  name          = "${local.tag}-probe"
+  project       = local.network_project
+  name          = "${local.network_tag}-probe"
   network       = var.network
   source_ranges = distinct(flatten([for one in local.balancers : one.is_public ? ["35.191.0.0/16", "209.85.152.0/22", "209.85.204.0/22"] : ["35.191.0.0/16", "130.211.0.0/22"]]))
-  target_tags   = [local.tag]
+  target_tags   = [local.network_tag]
 
   allow {
     protocol = "tcp"
     ports    = ["9010"]
   }
+
+  lifecycle {
+    ignore_changes = [log_config]
+  }
 }
 
 # For `gcloud compute ssh --tunnel-through-iap`, which IAM authorizes.
 resource "google_compute_firewall" "ssh" {
-  project       = var.project
-  name          = "${local.tag}-ssh"
+  project       = local.network_project
+  name          = "${local.network_tag}-ssh"
   network       = var.network
   source_ranges = ["35.235.240.0/20"]
-  target_tags   = [local.tag]
+  target_tags   = [local.network_tag]
 
   allow {
     protocol = "tcp"
     ports    = ["22"]
+  }
+
+  lifecycle {
+    ignore_changes = [log_config]
   }
 }
 
 # Nodes have no external address, but must reach the control plane. Cloud NAT survives a zone failure.
 resource "google_compute_router" "egress" {
   count   = var.create_nat ? 1 : 0
-  project = var.project
-  name    = local.tag
+  project = local.network_project
+  name    = local.network_tag
   region  = var.region
   network = var.network
 }
 
 resource "google_compute_router_nat" "egress" {
   count                              = var.create_nat ? 1 : 0
-  project                            = var.project
-  name                               = local.tag
+  project                            = local.network_project
+  name                               = local.network_tag
   region                             = var.region
   router                             = google_compute_router.egress[0].name
   nat_ip_allocate_option             = "AUTO_ONLY"
@@ -78,7 +94,11 @@ resource "google_compute_router_nat" "egress" {
   min_ports_per_vm = 1024
 
   subnetwork {
-    name                    = var.subnetwork
+    name                    = local.subnetwork
     source_ip_ranges_to_nat = ["ALL_IP_RANGES"]
+  }
+
+  lifecycle {
+    ignore_changes = [log_config]
   }
 }

@@ -17,6 +17,12 @@ variable "network" {
 
 variable "subnetwork" { type = string }
 
+variable "network_project" {
+  description = "The host project, if the network is a Shared VPC. It gets the firewall rules and Cloud NAT."
+  type        = string
+  default     = null
+}
+
 variable "cluster" {
   description = "The cluster's name in the control plane."
   type        = string
@@ -79,6 +85,12 @@ variable "aws_account" {
   description = "The AWS account that the control plane runs in; null if it is self-hosted."
   type        = string
   default     = null
+}
+
+variable "address_role" {
+  description = "Grants the cluster's identity the role that an address driver needs, which takes the rights to create and grant roles."
+  type        = bool
+  default     = true
 }
 
 variable "address_permissions" {

@@ -19,8 +19,9 @@ async function growDataDisk(): Promise<GrownDisk> {
   const mount = dataDisk();
   if (mount === undefined) return { bytes: null };
   const device = `/sys/dev/block/${mount.device}`;
-  // A SCSI disk, as on Azure, shows its new size only after a rescan.
-  if (existsSync(`${device}/device/rescan`)) await writeFile(`${device}/device/rescan`, "1");
+  // A SCSI disk shows its new size only after a rescan, and so does NVMe if the cloud sends no event.
+  for (const file of ["rescan", "rescan_controller"].map((name) => `${device}/device/${name}`))
+    if (existsSync(file)) await writeFile(file, "1");
   const bytes = Number(await readFile(`${device}/size`, "utf8")) * SECTOR_BYTES;
   const { error, stderr } = await (mount.type === "xfs"
     ? runProgram("xfs_growfs", [DATA_DISK_PATH], LIMITS)

@@ -23,6 +23,8 @@ export class Cloud {
   readonly site: Site;
   /** Set by `up`. */
   workstation!: Workstation;
+  /** Performs the actions on nodes that are no machines of the site. */
+  readonly otherNodes = new Map<string, (action: VmAction) => Promise<void>>();
   readonly #vms = new Map<string, Vm>();
   /** Each node's latest boot or stop. The next action on that node waits for it. */
   readonly #pendingActions = new Map<string, Promise<void>>();
@@ -64,6 +66,8 @@ export class Cloud {
     if (action.kind === "ready") return;
     const node = action.kind === "boot" ? action.vm.node : action.node;
     const done = Promise.allSettled([this.#pendingActions.get(node)]).then(async () => {
+      const perform = this.otherNodes.get(node);
+      if (perform !== undefined) return perform(action);
       if (action.kind === "resize") return this.#growDataDisk(node, action.dataDiskGb);
       if (action.kind === "power") {
         if (action.to === "off") return this.site.machine(node).shutDown();

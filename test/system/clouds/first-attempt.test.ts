@@ -9,7 +9,7 @@ import { bareWorkstation } from "./bare-workstation.ts";
 
 const DEB = `packages/mirrorfarm_${manifest.version}_amd64.deb`;
 
-// The emulated CloudFormation never rolls back: test/cloud-checks.test.ts covers that cleanup.
+// company-account.test.ts covers a rollback on AWS.
 test.each([
   ["aws", "eu-west-1", null, "subnet-0a1b2c31,subnet-0a1b2c32"],
   ["azure", "westeurope", "Standard_F2s_v2", "network/main/databases"],

@@ -59,12 +59,14 @@ async function providePackages(site: Site, { node, script }: Vm): Promise<void> 
   await must("bash", ["-O", "nullglob", "-ec", DOWNLOAD, ...args], { limitMs: 120_000 });
 }
 
-/** Points the script at the emulator's metadata service and APIs. systemd ignores /dev in a container's fstab. */
-const redirected = (script: string, metadataUrl: string): string =>
-  script
+/** Points the script at the emulator's metadata service and APIs. */
+export function redirected(script: string, metadataUrl: string): string {
+  const result = script
     .replace(/^metadata_url=.*/m, `metadata_url=${metadataUrl}`)
-    .replace(/^(ec2|cloudformation)_url=.*/gm, `$1_url=${API_URL}/`)
-    .replace(/^disk=\/dev\/.*/m, `disk=${DISK}`);
+    .replace(/^(ec2|cloudformation)_url=.*/gm, `$1_url=${API_URL}/`);
+  if (result.includes("169.254.")) throw new Error("the script's metadata URL was not redirected");
+  return result;
+}
 
 export type FirstBoot = {
   readonly vm: Vm;
@@ -75,7 +77,15 @@ export type FirstBoot = {
 };
 
 /** Explicit, because `--platform auto` would read the host's firmware and query the link-local address. */
-const platformOf = ({ vm, metadataUrl }: FirstBoot): string => `${vm.cloud}=${metadataUrl}`;
+export const platformOf = ({ vm, metadataUrl }: FirstBoot): string => `${vm.cloud}=${metadataUrl}`;
+
+/** A drop-in for mirrorfarm-join.service. */
+export function joinOverride(boot: FirstBoot): string {
+  const start = /^ExecStart=.*/m
+    .exec(readFileSync(JOIN_UNIT, "utf8"))?.[0]
+    .replace(/--attest \S+/, `--attest ${platformOf(boot)}`);
+  return `[Service]\nExecStart=\n${start}\n`;
+}
 
 async function prepareImage(site: Site, boot: FirstBoot): Promise<void> {
   const { vm, previous, publicCa } = boot;
@@ -100,21 +110,14 @@ async function prepareImage(site: Site, boot: FirstBoot): Promise<void> {
     cat /etc/public-ca.crt >> /etc/ssl/certs/ca-certificates.crt
     printf '%s\\n' "OPTIONS=--platform ${platformOf(boot)} --machine $(cat /etc/machine-id)" NODE_EXTRA_CA_CERTS=/etc/public-ca.crt > /etc/mirrorfarm/agent.conf`,
   );
-  const start = /^ExecStart=.*/m
-    .exec(readFileSync(JOIN_UNIT, "utf8"))?.[0]
-    .replace(/--attest \S+/, `--attest ${platformOf(boot)}`);
-  site.write(
-    node,
-    "/etc/systemd/system/mirrorfarm-join.service.d/lab.conf",
-    `[Service]\nExecStart=\n${start}\n`,
-  );
+  site.write(node, "/etc/systemd/system/mirrorfarm-join.service.d/lab.conf", joinOverride(boot));
   await providePackages(site, vm);
 }
 
 export async function firstBoot(site: Site, boot: FirstBoot): Promise<void> {
   const { vm, previous, metadataUrl } = boot;
-  const script = redirected(vm.script, metadataUrl);
-  if (script.includes("169.254.")) throw new Error("the script's metadata URL was not redirected");
+  // systemd ignores /dev in a container's fstab.
+  const script = redirected(vm.script, metadataUrl).replace(/^disk=\/dev\/.*/m, `disk=${DISK}`);
   await (vm.rootDisk === previous?.rootDisk ? site.boot(vm.node) : prepareImage(site, boot));
   site.write(vm.node, "/srv/user-data", script);
   await site.on(

@@ -132,7 +132,7 @@ describe.skipIf(LACKING !== "")(`Terraform for Google Cloud${LACKING}`, () => {
       other_modules: [{ name: "web", mode: "farm", ports: [8080] }],
       public_clients: ["203.0.113.7/32"],
     });
-    expect(resource("custom_role.addresses")).toMatchObject({
+    expect(resource("custom_role.addresses[0]")).toMatchObject({
       permissions: gcpLoadBalancerRole().includedPermissions,
     });
     expect(resource('member.backup["node2-objectAdmin"]')?.["bucket"]).toMatch(

@@ -19,12 +19,18 @@ const APPLICATIONS = ["postgresql", "mariadb-server", "redis-server", "busybox-s
 /** The cloud kernel has NVMe and ext4 built in; tiny-initramfs only satisfies its dependency. */
 const GUEST = ["linux-image-cloud-amd64", "tiny-initramfs", "udev", "kmod", "apparmor", "socat"];
 const TEST_TOOLS = ["e2fsprogs", "attr", "acl", "fuse3", "libcap2-bin", "git"];
+const CLOUD_IMAGE = ["cloud-init", "ca-certificates", "e2fsprogs", "passwd"];
 const CONTENTS = {
   minimal: [...NODE, "passwd"],
   full: [...NODE, ...APPLICATIONS, ...GUEST, ...TEST_TOOLS],
+  // Like Debian's cloud images, it lacks nftables.
+  cloud: [...NODE.filter((name) => name !== "nftables"), ...GUEST, ...CLOUD_IMAGE],
 } as const;
+/** Leaves the packages that a first boot installs in /srv/packages. */
+const DOWNLOAD = `mkdir -p "$1/srv/packages/partial"
+  APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install -yq --download-only -oDir::Cache::Archives="$1/srv/packages" nftables`;
 
-/** `$0` is the root, `$1` the suite and `$2` the packages. */
+/** `$0` is the root, `$1` the suite, `$2` the packages and `$3` a further hook. */
 const BUILD = `[ ! -d "$0" ] || exit 0
   mirror() { apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Label: Debian' | head -n 1; }
   [ -n "$(mirror)" ] || apt-get update -q
@@ -34,7 +40,7 @@ const BUILD = `[ ! -d "$0" ] || exit 0
   INITRD=No unshare --mount mmdebstrap --variant=apt --include="$2" --dpkgopt=force-unsafe-io \\
     --dpkgopt='path-exclude=/usr/share/locale/*' --aptopt='Acquire::Check-Valid-Until "false"' \\
     --customize-hook='rm -rf "$1"/var/lib/postgresql/* "$1"/etc/postgresql/*' \\
-    "$1" "$0.new" "deb $(mirror) $1 main"
+    --customize-hook="$3" "$1" "$0.new" "deb $(mirror) $1 main"
   mv "$0.new" "$0"`;
 
 export const whyNoDebianRoot = (): string | null =>
@@ -51,7 +57,8 @@ export async function debianRoot(
   const digest = createHash("sha256").update(packages).digest("hex").slice(0, 8);
   const root = join(CACHE, `debian-${release}-${content}-${digest}`);
   mkdirSync(CACHE, { recursive: true });
-  await must("flock", [`${root}.lock`, "sh", "-ec", BUILD, root, SUITES[release], packages], {
+  const args = [root, SUITES[release], packages, content === "cloud" ? DOWNLOAD : "true"];
+  await must("flock", [`${root}.lock`, "sh", "-ec", BUILD, ...args], {
     limitMs: BUILD_MS_MAX,
   });
   return root;

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Creates a guest's disk with the package installed; runs as process 1 of new namespaces.
+# Creates a guest's disk with the package installed, unless DEB is empty; runs as process 1 of new namespaces.
 #   guest-disk.sh FOLDER ROOT NAME ADDRESS DEB SETUP-SCRIPT
 set -eu
 [ $$ -eq 1 ] || { echo "guest-disk.sh must be started by Guest" >&2; exit 2; }
@@ -11,7 +11,7 @@ cd /mnt
 mount -t proc proc proc
 cp -r "$folder/tests" opt/tests
 ln -s /opt/mirrorfarm/node_modules opt/tests/node_modules
-cp "$deb" tmp/mirrorfarm.deb
+[ -z "$deb" ] || cp "$deb" tmp/mirrorfarm.deb
 
 rm -f etc/hostname etc/hosts etc/machine-id etc/resolv.conf
 echo "$name" > etc/hostname
@@ -52,8 +52,8 @@ END
 env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C.UTF-8 chroot . sh -ec "
   systemctl -q enable systemd-networkd shell journal-export
   systemctl -q mask timers.target getty.target mariadb redis-server e2scrub_reap
-  dpkg -i /tmp/mirrorfarm.deb
-  rm /tmp/mirrorfarm.deb
+  [ -z '$deb' ] || dpkg -i /tmp/mirrorfarm.deb
+  rm -f /tmp/mirrorfarm.deb
   $setup"
 cd /
 umount --recursive /mnt

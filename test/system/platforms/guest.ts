@@ -23,6 +23,8 @@ function kernelArguments(): string {
     `tsc_early_khz=${Math.round(Number(megahertz) * 1000)} tsc=reliable no_timer_check`,
     // With Debian's BPF security module, Linux 6.1 lets any user set security.* attributes, on ext4 too.
     "lsm=landlock,lockdown,yama,loadpin,safesetid,integrity,apparmor,selinux,smack,tomoyo",
+    // A cloud's NVMe disk has one path, unlike the one that cloud-image.sh attaches.
+    "nvme_core.multipath=N",
     "systemd.show_status=0 systemd.default_timeout_start_sec=900",
   ].join(" ");
 }
@@ -51,8 +53,8 @@ export class Guest {
   }
 
   /** Installs the package and runs `setup` in a chroot, which is much faster than emulation. */
-  async create(setup: string): Promise<void> {
-    const deb = await debianPackage(this.#lab.folder);
+  async create(setup: string, { withPackage = true } = {}): Promise<void> {
+    const deb = withPackage ? await debianPackage(this.#lab.folder) : "";
     const script = join(import.meta.dirname, "guest-disk.sh");
     const args = [this.#folder, this.#root, GUEST, GUEST_ADDRESS, deb, setup];
     await must("unshare", ["--mount", "--net", "--pid", "--kill-child", "sh", script, ...args], {

@@ -1,9 +1,20 @@
 /** EC2 instances, each in an Auto Scaling group of its own, and their volumes. */
+import { account, consoleOf } from "./account.ts";
 import { boot, setDataDisk, setPower, terminate, vms } from "./compute.ts";
 import { type Actions, type Json, newId, nodeIn } from "./layout.ts";
 import { physicalId, resourcesOf } from "./template.ts";
 
-type Instance = { id: string; type: string; state: string; readonly rootVolume: string };
+type Instance = {
+  id: string;
+  type: string;
+  state: string;
+  /** The group's verdict, which never recovers by itself. */
+  isUnhealthy?: boolean;
+  readonly rootVolume: string;
+  readonly launchTime: string;
+  readonly console: string;
+};
+type Volume = { readonly name: string; readonly size: number; readonly createTime?: string };
 type Group = {
   readonly name: string;
   /** The stack's latest template. */
@@ -13,7 +24,9 @@ type Group = {
 };
 
 /** By ID. Volumes can outlive their stack. */
-export const volumes = new Map<string, { readonly name: string; readonly size: number }>();
+export const volumes = new Map<string, Volume>();
+/** By ID. A terminated instance and its console output remain visible for an hour. */
+const launched = new Map<string, Instance>();
 /** By node. */
 const groups = new Map<string, Group>();
 
@@ -23,6 +36,20 @@ const launchDataOf = ({ template }: Group, node: string): Json =>
   ofNode(template, "EC2::LaunchTemplate", node).LaunchTemplateData;
 const nameIn = (tags: Json[]): string => tags.find(({ Key }) => Key === "Name").Value;
 
+/** What the first boot of a node would print as its error, or null if it succeeds. */
+export function bootError(template: Json, node: string): string | null {
+  const resolvesNames = resourcesOf(template, "EC2::SecurityGroup")
+    .flatMap(({ SecurityGroupEgress = [] }) => SecurityGroupEgress)
+    .some(({ IpProtocol, FromPort }) => IpProtocol === "udp" && FromPort === 53);
+  if (account.hasOwnDns && !resolvesNames) return "curl: (6) Could not resolve host\n";
+  const mayUseKey = JSON.stringify(ofNode(template, "IAM::Policy", node)).includes(
+    "kms:CreateGrant",
+  );
+  if (account.ebsKey !== "aws" && ofNode(template, "EC2::Volume", node) && !mayUseKey)
+    return "CustomerKeyHasBeenRevoked\n";
+  return node === account.failingNode ? consoleOf(node) : null;
+}
+
 function launch(node: string, group: Group): void {
   const { template } = group;
   const { UserData, InstanceType, TagSpecifications, BlockDeviceMappings } = launchDataOf(
@@ -31,8 +58,18 @@ function launch(node: string, group: Group): void {
   );
   const rootVolume = `vol-${newId()}`;
   const { Tags } = TagSpecifications.find(({ ResourceType }: Json) => ResourceType === "volume");
-  volumes.set(rootVolume, { name: nameIn(Tags), size: BlockDeviceMappings[0].Ebs.VolumeSize });
-  group.instance = { id: `i-${newId()}-${node}`, type: InstanceType, state: "running", rootVolume };
+  const launchTime = new Date().toISOString();
+  const size = BlockDeviceMappings[0].Ebs.VolumeSize;
+  volumes.set(rootVolume, { name: nameIn(Tags), size, createTime: launchTime });
+  group.instance = {
+    id: `i-${newId()}-${node}`,
+    type: InstanceType,
+    state: "running",
+    rootVolume,
+    launchTime,
+    console: bootError(template, node) ?? consoleOf(node),
+  };
+  launched.set(group.instance.id, group.instance);
   boot({
     cloud: "aws",
     node,
@@ -92,25 +129,42 @@ function find(instanceId: string): { node: string; group: Group; instance: Insta
   return { node, group, instance: group.instance };
 }
 
+/** The emulator has one cluster, so all instances carry the tag of its stack. */
+const instancesOfStack = (): object[] =>
+  [...launched.values()].map(({ id, launchTime }) => ({
+    instancesSet: [
+      { instanceId: id, launchTime, tagSet: [{ key: "Name", value: `cluster-${nodeIn(id)}` }] },
+    ],
+  }));
+
 export const EC2: Actions = {
+  GetConsoleOutput: ({ InstanceId }) => ({ output: btoa(launched.get(InstanceId)?.console ?? "") }),
   DescribeInstances: (input) => ({
-    reservationSet: [...groups].flatMap(([node, { name, instance }]) => {
-      if (instance === null || !matchesFilter(input, name, Object(vms.get(node)).role)) return [];
-      const described = {
-        instanceId: instance.id,
-        instanceType: instance.type,
-        instanceState: { name: instance.state },
-        rootDeviceName: "/dev/sda1",
-        blockDeviceMapping: [{ deviceName: "/dev/sda1", ebs: { volumeId: instance.rootVolume } }],
-      };
-      return { instancesSet: [described] };
-    }),
+    reservationSet:
+      input["Filter.1.Name"] === "tag:aws:cloudformation:stack-id"
+        ? instancesOfStack()
+        : [...groups].flatMap(([node, { name, instance }]) => {
+            if (instance === null || !matchesFilter(input, name, Object(vms.get(node)).role))
+              return [];
+            const described = {
+              instanceId: instance.id,
+              instanceType: instance.type,
+              instanceState: { name: instance.state },
+              rootDeviceName: "/dev/sda1",
+              blockDeviceMapping: [
+                { deviceName: "/dev/sda1", ebs: { volumeId: instance.rootVolume } },
+              ],
+            };
+            return { instancesSet: [described] };
+          }),
   }),
   /** A group replaces an instance that is stopped gracefully, unless its health checks are suspended. */
   async StopInstances(input) {
     const { node, group, instance } = find(input["InstanceId.1"]);
     await setPower(node, input.Force ? "cut" : "off");
     instance.state = "stopped";
+    // The worst case: a check that was under way has seen the stop.
+    instance.isUnhealthy = group.isSuspended;
     if (!group.isSuspended && !input.Force) await replaceInstance(node);
     return {};
   },
@@ -130,9 +184,9 @@ export const EC2: Actions = {
   DescribeVolumes: (input) => ({
     volumeSet: [...volumes]
       .filter(([, { name }]) => matchesFilter(input, name))
-      .map(([volumeId, { name, size }]) => ({
+      .map(([volumeId, { name, ...details }]) => ({
         volumeId,
-        size,
+        ...details,
         tagSet: [{ key: "Name", value: name }],
       })),
   }),
@@ -144,16 +198,26 @@ export const EC2: Actions = {
 
 const suspend =
   (isSuspended: boolean) =>
-  ({ AutoScalingGroupName }: Json) => {
+  async ({ AutoScalingGroupName }: Json) => {
     const group = groups.get(nodeIn(AutoScalingGroupName));
     if (group?.name !== AutoScalingGroupName || !group) throw new Error("group not found");
     group.isSuspended = isSuspended;
+    if (!isSuspended && group.instance?.isUnhealthy)
+      await replaceInstance(nodeIn(AutoScalingGroupName));
     return {};
   };
 
 export const AUTO_SCALING: Actions = {
   SuspendProcesses: suspend(true),
   ResumeProcesses: suspend(false),
+  DescribeAutoScalingInstances(input) {
+    const { isUnhealthy } = find(input["InstanceIds.member.1"]).instance;
+    return { AutoScalingInstances: [{ HealthStatus: isUnhealthy ? "UNHEALTHY" : "HEALTHY" }] };
+  },
+  SetInstanceHealth({ InstanceId, HealthStatus }) {
+    find(InstanceId).instance.isUnhealthy = HealthStatus !== "Healthy";
+    return {};
+  },
   async TerminateInstanceInAutoScalingGroup({ InstanceId }) {
     await replaceInstance(find(InstanceId).node);
     return {};

@@ -1,6 +1,7 @@
 /** Emulates the AWS calls that the CDK CLI, the product and the live test make. It checks no permissions. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { Hono } from "hono";
+import { EBS_KEY } from "./account.ts";
 import { AUTO_SCALING, EC2 } from "./auto-scaling.ts";
 import { isHealthy } from "./balancer.ts";
 import { awsQuota, EC2_CATALOG, awsXml as xml } from "./catalog.ts";
@@ -59,7 +60,7 @@ export const aws = new Hono({ strict: false })
     }
     if (c.req.header("x-amz-target")?.endsWith(".GetServiceQuota"))
       return c.json(awsQuota(await c.req.json()));
-    const storage = STORAGE[c.req.header("x-amz-target")?.split(".")[1] ?? ""];
+    const storage = { ...STORAGE, ...EBS_KEY }[c.req.header("x-amz-target")?.split(".")[1] ?? ""];
     if (storage !== undefined) return c.json(await storage(await c.req.json()));
     const { Action = "", ...input } = Object.fromEntries(new URLSearchParams(await c.req.text()));
     const result = await ACTIONS[Action]?.({ ...input, region });

@@ -2,8 +2,10 @@
 import { randomUUID } from "node:crypto";
 import { basename, dirname } from "node:path";
 import { Hono } from "hono";
+import ipaddr from "ipaddr.js";
+import { account, consoleOf } from "./account.ts";
 import { balance } from "./balancer.ts";
-import { azureCatalog, isSoldOut } from "./catalog.ts";
+import { azureCatalog, isNvmeOnly, isSoldOut } from "./catalog.ts";
 import { boot, setDataDisk, setPower, stopped, terminate, vms } from "./compute.ts";
 import {
   AZURE_HOST,
@@ -66,6 +68,34 @@ function cloudInit(config: string): string {
   return [...files, /"runcmd":\s+- "(.*?)"/s.exec(config)?.[1]?.replace(/\s+/g, " ")].join("\n");
 }
 
+const controllerOf = ({ hardwareProfile }: Json): string =>
+  isNvmeOnly(hardwareProfile.vmSize) ? "NVMe" : "SCSI";
+
+const refusal = (code: string, message: string): Response =>
+  Response.json({ error: { code, message } }, { status: 400 });
+
+function hasOverlap({ sourceAddressPrefixes = [] }: Json): boolean {
+  const ranges = (sourceAddressPrefixes as string[]).map((text) => ipaddr.parseCIDR(text));
+  return ranges.some((one) => ranges.some((other) => one !== other && one[0].match(other)));
+}
+
+/** An allocation fails only after the request was accepted. The VM and its OS disk remain. */
+function failAllocation(vm: Json): Response {
+  const { id } = vm.properties.storageProfile.osDisk.managedDisk;
+  store(id, { ...provisioned(id, {}), managedBy: vm.id });
+  vm.properties.provisioningState = "Failed";
+  const headers = { ...OPERATION_HEADERS, "azure-asyncoperation": `${ORIGIN}/operations/sold-out` };
+  const properties = { ...vm.properties, provisioningState: "Creating" };
+  return Response.json({ ...vm, properties }, { status: 201, headers });
+}
+
+const isInUse = (id: string): boolean =>
+  descendantsOf("").some(
+    ({ properties: { networkProfile, storageProfile } }) =>
+      storageProfile?.osDisk.managedDisk.id === id ||
+      networkProfile?.networkInterfaces.some((nic: Json) => nic.id === id),
+  );
+
 /** The first boot waits for the data disk, so the machine starts once that is attached. */
 function completeVm({ id, name, properties }: Json): void {
   const { storageProfile, osProfile } = properties;
@@ -74,6 +104,7 @@ function completeVm({ id, name, properties }: Json): void {
   storageProfile.osDisk.name = `${name}-os`;
   storageProfile.osDisk.managedDisk.id = `${id.replace("virtualMachines", "disks")}-os`;
   storageProfile.dataDisks ??= [];
+  storageProfile.diskControllerType ??= controllerOf(properties);
   const [disk] = storageProfile.dataDisks;
   if (disk === undefined || vms.has(nodeIn(name))) return;
   find(disk.managedDisk.id).managedBy = id;
@@ -81,6 +112,7 @@ function completeVm({ id, name, properties }: Json): void {
     cloud: "azure",
     node: nodeIn(name),
     script: cloudInit(atob(osProfile.customData)),
+    customData: atob(osProfile.customData),
     rootDisk: properties.vmId,
     dataDisk: find(disk.managedDisk.id).properties.uniqueId,
     dataDiskGb: find(disk.managedDisk.id).properties.diskSizeGB,
@@ -108,7 +140,7 @@ function completeBalancer({ properties }: Json): void {
         healthyAfter: probe.probeThreshold,
         unhealthyAfter: probe.probeThreshold,
       },
-      endsSessions: false,
+      endsSessionsAfterS: null,
       failsOpen: false,
       dropsHairpin: Boolean(frontend.subnet),
       idle: { timeoutS: 60 * (rule.idleTimeoutInMinutes ?? 4), resets: rule.enableTcpReset },
@@ -169,11 +201,16 @@ export const azure = new Hono()
     });
   })
   .get("/operations/1", (c) => c.json({ status: "Succeeded" }))
+  .get("/operations/sold-out", (c) =>
+    c.json({ status: "Failed", error: { code: "ZonalAllocationFailed", message: "no capacity" } }),
+  )
+  .get("/consoles/:node", (c) => c.text(consoleOf(c.req.param("node"))))
   .get("/subscriptions/:id", (c) => c.json({ tenantId: SUBSCRIPTION }))
   .get("*", (c) => {
     const id = canonical(c.req.path);
     if (/\/(resources|providers)$/.test(id))
       return c.json({ value: id.endsWith("/resources") ? descendantsOf(dirname(id)) : [] });
+    if (id.endsWith("/virtualMachines")) return c.json({ value: descendantsOf(id) });
     if (id.endsWith("/instanceView")) {
       const state = stopped.has(nodeIn(id)) ? "deallocated" : "running";
       return c.json({ statuses: [{ code: `PowerState/${state}` }] });
@@ -186,10 +223,13 @@ export const azure = new Hono()
   .put("*", async (c) => {
     const id = canonical(c.req.path);
     const resource = provisioned(id, await c.req.json());
-    if (isSoldOut(resource.properties.hardwareProfile?.vmSize))
-      return c.json({ error: { code: "ZonalAllocationFailed", message: "no capacity" } }, 400);
+    if (hasOverlap(resource.properties))
+      return refusal("OverlappingSubnetsNotPermittedInSecurityRule", id);
     store(id, resource);
     FILL_IN_PROPERTIES[basename(dirname(id))]?.(resource);
+    const size = resource.properties.hardwareProfile?.vmSize;
+    if (size && (isSoldOut(size) || nodeIn(id) === account.soldOutNode))
+      return failAllocation(resource);
     return c.json(
       resource,
       id.includes("/Microsoft.Authorization/") ? 201 : 200,
@@ -198,6 +238,8 @@ export const azure = new Hono()
   })
   .post("*", async (c) => {
     const action = basename(c.req.path);
+    if (action === "retrieveBootDiagnosticsData")
+      return c.json({ serialConsoleLogBlobUri: `${ORIGIN}/consoles/${nodeIn(c.req.path)}` });
     if (!["start", "powerOff", "deallocate"].includes(action)) return c.notFound();
     await setPower(nodeIn(c.req.path), action === "start" ? "on" : "off");
     return c.json({}, 202, OPERATION_HEADERS);
@@ -205,12 +247,16 @@ export const azure = new Hono()
   .patch("*", async (c) => {
     const resource = find(canonical(c.req.path));
     const { properties = {} } = await c.req.json();
+    const { diskControllerType } = resource.properties.storageProfile ?? {};
+    if (properties.hardwareProfile && controllerOf(properties) !== diskControllerType)
+      return refusal("InvalidParameter", "The VM size cannot boot with the disk controller type.");
     Object.assign(resource.properties, properties);
     if (properties.diskSizeGB) await setDataDisk(nodeIn(resource.name), properties.diskSizeGB);
     return c.json(resource, 200, OPERATION_HEADERS);
   })
   .delete("*", async (c) => {
     const id = canonical(c.req.path);
+    if (isInUse(id)) return refusal("InUse", `${id} is in use by a VM`);
     for (const resource of [...descendantsOf(id), { id }]) store(resource.id, null);
     if (id.includes("/virtualMachines/")) await terminate(nodeIn(id));
     return c.json({}, /Microsoft\.(Network|Compute)/.test(id) ? 202 : 200, OPERATION_HEADERS);

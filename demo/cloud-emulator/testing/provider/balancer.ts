@@ -71,8 +71,12 @@ class Balancer {
   }
 
   #endSessions(): void {
-    if (!this.settings.endsSessions || this.healthy.size === 0) return;
-    for (const session of this.#sessions) if (!this.healthy.has(session.node)) this.#drop(session);
+    const { endsSessionsAfterS } = this.settings;
+    if (endsSessionsAfterS === null || this.healthy.size === 0) return;
+    const isLost = (session: Session): boolean =>
+      this.#sessions.has(session) && !this.healthy.has(session.node);
+    for (const session of [...this.#sessions].filter(isLost))
+      setTimeout(() => isLost(session) && this.#drop(session), endsSessionsAfterS * 1000);
   }
 
   /** The client learns of a dropped session only with its next packet. */

@@ -1,4 +1,5 @@
 /** What the emulated accounts offer: zones, VM sizes, quotas, and one existing network each. It has no side effects. */
+import { account, defaultEbsKey } from "./account.ts";
 import { type Actions, type Json, PROJECT, REGION, SUBSCRIPTION } from "./layout.ts";
 
 const CPU_QUOTA = 16;
@@ -8,6 +9,8 @@ const isOffered = (size: string): boolean => !/absent/i.test(size);
 
 /** The checks accept these sizes, but no VM can be created. */
 export const isSoldOut = (size = ""): boolean => /highcpu|F2s/.test(size);
+
+export const isNvmeOnly = (size = ""): boolean => size.endsWith("_v6");
 
 const VPC = "vpc-0a1b2c3d";
 const AWS_ZONES = ["a", "b", "c"].map((letter) => REGION + letter);
@@ -36,7 +39,14 @@ export const EC2_CATALOG: Actions = {
   DescribeInstanceTypes: (input) => ({
     instanceTypeSet: [{ vCpuInfo: { defaultVCpus: cpusOf(input["InstanceType.1"]) } }],
   }),
-  DescribeVpcs: () => ({ vpcSet: [{ vpcId: VPC, cidrBlock: "10.60.0.0/16" }] }),
+  DescribeVpcs() {
+    const cidrBlockAssociationSet = Object.entries({
+      "10.60.0.0/16": "associated",
+      "10.61.0.0/16": account.hasSecondRange ? "associated" : "disassociated",
+    }).map(([cidrBlock, state]) => ({ cidrBlock, cidrBlockState: { state } }));
+    return { vpcSet: [{ vpcId: VPC, cidrBlock: "10.60.0.0/16", cidrBlockAssociationSet }] };
+  },
+  GetEbsDefaultKmsKeyId: () => ({ kmsKeyId: defaultEbsKey() }),
   DescribeAddresses: () => ({
     addressesSet: [{ publicIp: "192.0.2.1" }, { publicIp: "192.0.2.2" }],
   }),
@@ -86,24 +96,26 @@ export function awsXml(value: unknown, item = "member"): string {
     .join("");
 }
 
-const NETWORK = `https://www.googleapis.com/compute/v1/projects/${PROJECT}/global/networks/default`;
+/** The host project of a Shared VPC. Only it has the subnetwork `shared`. */
+export const HOST_PROJECT = "host-project";
 
 /** Undefined if the path is not in the catalog, and null if it names something that does not exist. */
 export function googleCatalog(path: string): object | null | undefined {
   const [, region, rest] = /\/regions\/([^/]+)(.*)$/.exec(path) ?? [];
+  const isHost = path.includes(`projects/${HOST_PROJECT}/`);
+  const [project, name] = isHost ? [HOST_PROJECT, "shared"] : [PROJECT, "default"];
+  const network = `https://www.googleapis.com/compute/v1/projects/${project}/global/networks/${name}`;
   const size = /\/machineTypes\/(.+)$/.exec(path)?.[1];
   if (size !== undefined) return isOffered(size) ? { name: size, guestCpus: cpusOf(size) } : null;
-  if (path.endsWith("/global/routes"))
-    return { items: [{ network: NETWORK, destRange: "0.0.0.0/0" }] };
-  if (rest === "/subnetworks/default")
-    return { name: "default", network: NETWORK, ipCidrRange: "10.132.0.0/20" };
+  if (path.endsWith("/global/routes")) return { items: [{ network, destRange: "0.0.0.0/0" }] };
+  if (rest === `/subnetworks/${name}`) return { name, network, ipCidrRange: "10.132.0.0/20" };
   if (rest === "/routers") {
     // Only this region has Cloud NAT already.
     const nats =
       region === "us-east1"
         ? [{ name: "nat", sourceSubnetworkIpRangesToNat: "ALL_SUBNETWORKS_ALL_IP_RANGES" }]
         : [];
-    return { items: [{ network: NETWORK, nats }] };
+    return { items: [{ network, nats }] };
   }
   if (rest !== "") return undefined;
   if (!["europe-west1", "us-east1"].includes(region ?? "")) return null;
@@ -133,10 +145,11 @@ export function azureCatalog(path: string, filter = ""): object | undefined {
       capabilities: [
         { name: "vCPUs", value: `${cpusOf(name)}` },
         { name: "PremiumIO", value: "True" },
+        ...(isNvmeOnly(name) ? [{ name: "DiskControllerTypes", value: "NVMe" }] : []),
       ],
     });
     return {
-      value: ["B2ls_v2", "D2s_v5", "D4s_v5", "F2s_v2", "D16s_v5"].map((size) =>
+      value: ["B2ls_v2", "D2s_v5", "D4s_v5", "D2s_v6", "F2s_v2", "D16s_v5"].map((size) =>
         sku(`Standard_${size}`),
       ),
     };

@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { setGroups } from "./auto-scaling.ts";
+import { bootError, setGroups, volumes } from "./auto-scaling.ts";
 import { balance } from "./balancer.ts";
 import { startControlPlane, stopControlPlane } from "./control-plane.ts";
-import { type Actions, addressOf, type Json, NODES, newId, REGION } from "./layout.ts";
+import { type Actions, addressOf, type Json, NODES, newId, nodeIn, REGION } from "./layout.ts";
 import { addBucket } from "./storage.ts";
 import { evaluate, physicalId, resourcesOf } from "./template.ts";
 
@@ -18,7 +18,8 @@ export const stackKey = (name: string, region: string): string =>
 /** Template bodies by `stackKey`. */
 export const stacks = new Map<string, string>();
 const changeSets = new Map<string, string>();
-const updated = new Set<string>();
+/** The result and the times of the stacks' operations, by `stackKey`. */
+const progress = new Map<string, object>();
 const generations = new Map<string, string>();
 
 const templateOf = (name: string, body: string): Json => ({
@@ -35,6 +36,29 @@ function requireImportedOutputs(body: string): void {
     if (outputs.some(({ OutputKey }) => OutputKey === value.OutputName)) return value;
     throw new Error(`Stack ${value.StackName} has no output ${value.OutputName}`);
   });
+}
+
+function sessionGraceOf({ TargetGroupAttributes = [] }: Json): number {
+  const attribute = (name: string): string | undefined =>
+    TargetGroupAttributes.find(({ Key }: Json) => Key === `target_health_state.unhealthy.${name}`)
+      ?.Value;
+  return attribute("connection_termination.enabled") === "false"
+    ? Number(attribute("draining_interval_seconds") ?? 0)
+    : 0;
+}
+
+/** Rolls back to `previous` if the first boot of a new node fails. Root disks follow their launch template. */
+async function rollsBack(template: Json, previous: Json): Promise<boolean> {
+  const added = (type: string): string[] =>
+    resourcesOf(template, type)
+      .map(({ id }) => id)
+      .filter((id) => previous?.Resources[id] === undefined);
+  const groups = added("AutoScaling::AutoScalingGroup");
+  if (groups.every((id) => bootError(template, nodeIn(id)) === null)) return false;
+  await setGroups(template);
+  await setGroups(previous);
+  for (const id of added("EC2::Volume")) volumes.delete(physicalId(id, template));
+  return true;
 }
 
 /** The functions of a second Region do not run. */
@@ -57,7 +81,7 @@ async function createResources(template: Json): Promise<void> {
         healthyAfter: group.HealthyThresholdCount,
         unhealthyAfter: group.UnhealthyThresholdCount,
       },
-      endsSessions: true,
+      endsSessionsAfterS: sessionGraceOf(group),
       failsOpen: true,
       idle: { timeoutS: 350, resets: false },
       nodes: () =>
@@ -106,9 +130,7 @@ export const CLOUDFORMATION: Actions = {
       {
         StackName,
         StackId: StackName,
-        StackStatus: updated.has(stackKey(StackName, region))
-          ? "UPDATE_COMPLETE"
-          : "CREATE_COMPLETE",
+        ...progress.get(stackKey(StackName, region)),
         Outputs: outputsOf(stackKey(StackName, region)),
       },
     ],
@@ -134,13 +156,18 @@ export const CLOUDFORMATION: Actions = {
     const key = stackKey(StackName, region);
     const body = changeSets.get(StackName) ?? "";
     changeSets.delete(StackName);
-    if (stacks.has(key)) updated.add(key);
-    else generations.set(key, newId());
+    const previous = stacks.get(key);
+    const time = { [previous ? "LastUpdatedTime" : "CreationTime"]: new Date().toISOString() };
+    let StackStatus = previous ? "UPDATE_COMPLETE" : "CREATE_COMPLETE";
+    if (!previous) generations.set(key, newId());
     if (StackName !== TOOLKIT) {
       requireImportedOutputs(body);
-      await createResources(templateOf(key, body));
+      if (await rollsBack(templateOf(key, body), previous ? templateOf(key, previous) : null))
+        StackStatus = previous ? "UPDATE_ROLLBACK_COMPLETE" : "ROLLBACK_COMPLETE";
+      else await createResources(templateOf(key, body));
     }
-    stacks.set(key, body);
+    progress.set(key, { ...progress.get(key), ...time, StackStatus });
+    if (StackStatus !== "UPDATE_ROLLBACK_COMPLETE") stacks.set(key, body);
     return {};
   },
   async DeleteStack({ StackName, region }) {
@@ -149,7 +176,7 @@ export const CLOUDFORMATION: Actions = {
     if (bodyOf(key).includes("AWS::EC2::LaunchTemplate")) await setGroups(null);
     if (isControlPlane(JSON.parse(bodyOf(key)))) await stopControlPlane();
     stacks.delete(key);
-    updated.delete(key);
+    progress.delete(key);
     return {};
   },
   DeleteChangeSet({ ChangeSetName, StackName = ChangeSetName }) {

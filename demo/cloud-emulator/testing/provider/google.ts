@@ -2,6 +2,7 @@
 import { basename, dirname } from "node:path";
 import { Hono } from "hono";
 import { HTTPException } from "hono/http-exception";
+import { account, consoleOf } from "./account.ts";
 import { balance, isHealthy } from "./balancer.ts";
 import { googleCatalog, isSoldOut } from "./catalog.ts";
 import { boot, setDataDisk, setPower, stopped, terminate } from "./compute.ts";
@@ -23,7 +24,7 @@ const enabledServices = new Set<string>();
 
 const pathOf = (link: string): string => link.slice(Math.max(0, link.indexOf("projects/")));
 
-function throwHttpError(code: 400 | 404 | 409, message: string): never {
+function throwHttpError(code: 400 | 403 | 404 | 409, message: string): never {
   throw new HTTPException(code, { res: Response.json({ error: { code, message } }) });
 }
 
@@ -86,7 +87,7 @@ function startBalancer({ backendService, ports, loadBalancingScheme }: Json): vo
         healthyAfter: check.healthyThreshold,
         unhealthyAfter: check.unhealthyThreshold,
       },
-      endsSessions: disableConnectionDrainOnFailover === true,
+      endsSessionsAfterS: disableConnectionDrainOnFailover === true ? 0 : null,
       failsOpen: !dropTrafficIfUnhealthy,
       // A passthrough balancer forgets a quiet session, but hashes its next packet to the same node.
       idle: null,
@@ -97,7 +98,16 @@ function startBalancer({ backendService, ports, loadBalancingScheme }: Json): vo
     });
 }
 
+/** With a Shared VPC, these belong to the host project. */
+function requireNetworkProject(collection: string, { network = "" }: Json): void {
+  const projectOf = (link: string): string | undefined => pathOf(link).split("/")[1];
+  if (/(firewalls|routers)$/.test(collection) && projectOf(network) !== projectOf(collection))
+    throwHttpError(400, `${network} is in another project`);
+}
+
 function insert(collection: string, body: Json): void {
+  requireNetworkProject(collection, body);
+  if (body.subnetwork) find(body.subnetwork);
   if (isSoldOut(body.machineType)) throwHttpError(400, "ZONE_RESOURCE_POOL_EXHAUSTED");
   const path = `${collection}/${body.name}`;
   const resource = add(path, {
@@ -196,6 +206,8 @@ function createIdentity(collection: string, body: Json, query: Json): object {
 
 function projectAction(path: string, body: Json, query: Json): object {
   const [target = "", verb] = path.split(":");
+  const changesRoles = path.endsWith("/roles") || path === `projects/${PROJECT}:setIamPolicy`;
+  if (account.deniesRoles && changesRoles) throwHttpError(403, `no permission for ${path}`);
   switch (verb) {
     case "getIamPolicy":
       return policies.get(target) ?? { etag: "AA==" };
@@ -222,6 +234,7 @@ function read(path: string): object {
     };
   if (path.endsWith(":listAttestationRules")) return {};
   if (path.endsWith("/operation")) return DONE;
+  if (path.endsWith("/serialPort")) return { contents: consoleOf(nodeIn(path)) };
   const listed = googleCatalog(path);
   if (listed !== undefined) return { selfLink: LINK + path, ...(listed ?? find(path)) };
   return BUILT_IN.test(path) ? { name: basename(path), selfLink: LINK + path } : find(path);

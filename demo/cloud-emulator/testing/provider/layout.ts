@@ -31,7 +31,13 @@ export type Vm = {
   readonly dataDiskGb: number;
 } & (
   | { readonly cloud: "aws"; readonly role: string }
-  | { readonly cloud: "azure"; readonly subscriptionId: string; readonly vmId: string }
+  | {
+      readonly cloud: "azure";
+      readonly subscriptionId: string;
+      readonly vmId: string;
+      /** The input of cloud-init, which `script` imitates. */
+      readonly customData: string;
+    }
   | {
       readonly cloud: "gcp";
       readonly project: string;
@@ -51,8 +57,8 @@ export type BalancerSettings = {
     readonly healthyAfter: number;
     readonly unhealthyAfter: number;
   };
-  /** Ends the sessions of an unhealthy node once another is healthy. Otherwise those of a dead node hang. */
-  readonly endsSessions: boolean;
+  /** Ends the sessions of an unhealthy node this long after another is healthy. If null, those of a dead node hang. */
+  readonly endsSessionsAfterS: number | null;
   /** Without a healthy node, new connections go to all nodes instead of none. */
   readonly failsOpen: boolean;
   /** Null if a quiet session survives. Unless the balancer `resets` it, the client finds out later. */

@@ -2,6 +2,7 @@
 import { createServer } from "node:https";
 import { serve } from "@hono/node-server";
 import { Hono } from "hono";
+import { account } from "./account.ts";
 import { replaceInstance, volumes } from "./auto-scaling.ts";
 import { aws } from "./aws.ts";
 import { azure, azureResources } from "./azure.ts";
@@ -10,6 +11,7 @@ import { stacks } from "./cloudformation.ts";
 import { issuers, requestVmAction, setPower } from "./compute.ts";
 import { google, googleResources } from "./google.ts";
 import { API_PORT, AZURE_PORT, HOST, NODES, nodeIn } from "./layout.ts";
+import { enforcePolicies } from "./policies.ts";
 import { TLS } from "./public-ca.ts";
 import { buckets, keys, tables } from "./storage.ts";
 
@@ -41,6 +43,11 @@ const app = new Hono({ strict: false })
       gcp: [...googleResources.values()].map(({ name }) => name),
     }),
   )
+  .post("/lab/account", async (c) => c.json(Object.assign(account, await c.req.json())))
+  .post("/lab/policies", (c) => {
+    enforcePolicies();
+    return c.body(null);
+  })
   .get("/lab/healthy", (c) => c.json(NODES.filter(isHealthy)))
   // The arguments of `az` or `gcloud`.
   .post("/lab/power", async (c) => {

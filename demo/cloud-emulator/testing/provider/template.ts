@@ -1,4 +1,5 @@
 /** Evaluates a CloudFormation template as if its resources existed on the site. */
+import { hash } from "node:crypto";
 import {
   ACCOUNT,
   addressOf,
@@ -25,6 +26,8 @@ export function physicalId(id: string, template: Json): string {
   const { Type = "", Properties } = template.Resources[id] ?? {};
   if (Type.endsWith("::TargetGroup")) return TARGET_GROUP;
   if (Type === "AWS::EC2::NetworkInterface") return `eni-0000000${nodeIn(id).slice(-1)}`;
+  // Without its hyphen, the ID is the serial number of the NVMe disk.
+  if (Type === "AWS::EC2::Volume") return `vol-${hash("sha1", id + template.generation).slice(0, 17)}`;
   if (Type === "AWS::S3::Bucket") return `${id}${template.generation}`.toLowerCase();
   return Properties?.RoleName ?? `${id}${template.generation}`;
 }

@@ -1,0 +1,32 @@
+import { expect, test } from "vitest";
+import { shippedTerraform } from "../project-files.ts";
+import { policyOverrides } from "./terraform-policies.ts";
+
+const vm = (...lines: string[]): string =>
+  `resource "cloud_vm" "node" {\n${lines.map((line) => `  ${line}\n`).join("")}}\n`;
+const ignoring = (list: string): string => `lifecycle {\n    ignore_changes = ${list}\n  }`;
+const SHIPPED = vm("metadata = {}", ignoring("[metadata,\n tags, disk[0].key,\n]"));
+const overriding = (list: string): string => vm(`lifecycle { ignore_changes = [${list}] }`);
+
+test.each([
+  ["has no list", vm("metadata = {}"), overriding("metadata, tags, disk[0].key")],
+  [
+    "has its own list and CRLF",
+    vm(ignoring('[size, metadata["ssh-keys"]]')).replaceAll("\n", "\r\n"),
+    overriding('size, metadata["ssh-keys"], metadata, tags, disk[0].key'),
+  ],
+  ["sets tags itself", vm("tags = {}"), overriding("metadata, disk[0].key")],
+  ["ignores all changes", vm(ignoring("all")), ""],
+  ["was renamed", vm().replace("node", "mine"), ""],
+])("the override for a resource that %s", (_, own, expected) => {
+  expect(policyOverrides(SHIPPED, own)).toBe(expected);
+});
+
+test.each(["azure", "gcp"] as const)("each list of the %s module can be read", (cloud) => {
+  const shipped = Object.values(shippedTerraform(cloud)).join("");
+  const count = (text: string) => text.match(/ignore_changes +=/g)?.length;
+  expect(count(policyOverrides(shipped, shipped.replaceAll("ignore_changes", "other")))).toBe(
+    count(shipped),
+  );
+  expect(policyOverrides(shipped, shipped)).toBe("");
+});
