@@ -27,7 +27,11 @@ export async function performOnGuest(cloud: Cloud, guest: Guest, action: VmActio
   if (action.kind === "power") return action.to === "on" ? guest.boot() : guest.kill();
   if (action.kind !== "boot") return;
   const { vm, metadataUrl } = action;
-  const boot = { ...action, previous: undefined, publicCa: cloud.workstation.read("public-ca.crt") };
+  const boot = {
+    ...action,
+    previous: undefined,
+    publicCa: cloud.workstation.read("public-ca.crt"),
+  };
   const variables = { cloud: vm.cloud, platform: platformOf(boot), ...diskOf(vm) };
   const files = {
     variables: Object.entries(variables)

@@ -27,7 +27,8 @@ export function physicalId(id: string, template: Json): string {
   if (Type.endsWith("::TargetGroup")) return TARGET_GROUP;
   if (Type === "AWS::EC2::NetworkInterface") return `eni-0000000${nodeIn(id).slice(-1)}`;
   // Without its hyphen, the ID is the serial number of the NVMe disk.
-  if (Type === "AWS::EC2::Volume") return `vol-${hash("sha1", id + template.generation).slice(0, 17)}`;
+  if (Type === "AWS::EC2::Volume")
+    return `vol-${hash("sha1", id + template.generation).slice(0, 17)}`;
   if (Type === "AWS::S3::Bucket") return `${id}${template.generation}`.toLowerCase();
   return Properties?.RoleName ?? `${id}${template.generation}`;
 }
