@@ -25,7 +25,7 @@ export function firstBootScript({ resource, disk, scripts }: FirstBoot): string 
     "metadata_url=http://169.254.169.254",
     `ec2_url=https://ec2.${Aws.REGION}.${Aws.URL_SUFFIX}/`,
     `cloudformation_url=https://cloudformation.${Aws.REGION}.${Aws.URL_SUFFIX}/`,
-    readFileSync(FUNCTIONS, "utf8").replace(/^ *#.*\n|^ +/gm, ""),
+    readFileSync(FUNCTIONS, "utf8").replace(/^ *(#.*)?\n|^ +/gm, ""),
     "trap 'signal_boot $?' EXIT",
     ...(disk === null
       ? []

@@ -78,12 +78,15 @@ test.each(NAMES)("%s: a machine's role allows only its first boot", (name) => {
     expect(role["Properties"]).not.toHaveProperty("ManagedPolicyArns");
   }
   const policies = Object.values(template(name).findResources("AWS::IAM::Policy"));
+  const useKey =
+    '["kms:CreateGrant","kms:Decrypt","kms:DescribeKey","kms:GenerateDataKeyWithoutPlaintext"]';
   for (const id of Object.keys(roles)) {
     const own = JSON.stringify(policies.filter((policy) => JSON.stringify(policy).includes(id)));
-    expect([...new Set(own.match(/(?<="Action":)[^,]+/g))]).toEqual([
+    expect([...new Set(own.match(/(?<="Action":)(\[.*?\]|[^,]+)/g))]).toEqual([
       '"cloudformation:SignalResource"',
-      ...(name === "farm-load-balancer" ? [] : ['"ec2:AttachVolume"']),
+      ...(name === "farm-load-balancer" ? [] : ['"ec2:AttachVolume"', useKey]),
     ]);
+    if (own.includes(useKey)) expect(own).toContain('{"StringEquals":{"kms:ViaService":');
   }
 });
 

@@ -28,10 +28,9 @@ for attempt in $(seq 60); do
 done
 echo "$sum  agent.$format" | sha256sum --check --quiet
 # Debian's images have neither nftables nor package lists.
-for attempt in $(seq 30); do
-  if PATH=$PATH:/usr/sbin command -v nft > /dev/null || ! command -v apt-get > /dev/null; then break; fi
-  apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y nftables && break
-  [ "$attempt" -lt 30 ] || exit 1
+for _ in {1..30}; do
+  ! hash nft && hash apt-get || break
+  apt-get update && apt-get -o DPkg::Lock::Timeout=300 install -y nftables && break
   sleep 10
 done
 mkdir -p /opt/mirrorfarm /etc/mirrorfarm

@@ -10,7 +10,7 @@ import { hashFile } from "../../packaging/agent/files.ts";
 const CURRENT = `agent-${process.arch}-02.tar.gz`;
 const FAKES = `sleep() { exit 9; }
 apt-get() { echo "apt-get \${*: -1}"; }
-command() { [ "$2" != "$MISSING" ]; }
+hash() { [ "$1" != "$MISSING" ]; }
 curl() {
   local output=-
   while [ $# -gt 1 ]; do [ "$1" != -o ] || output=$2; shift; done
