@@ -27,6 +27,12 @@ for attempt in $(seq 60); do
   sleep 5
 done
 echo "$sum  agent.$format" | sha256sum --check --quiet
+# Debian's images have neither nftables nor package lists.
+for _ in {1..30}; do
+  ! hash nft && hash apt-get || break
+  apt-get update && apt-get -o DPkg::Lock::Timeout=300 install -y nftables && break
+  sleep 10
+done
 mkdir -p /opt/mirrorfarm /etc/mirrorfarm
 cat > /etc/mirrorfarm/join.conf <<'END'
 CLUSTER=${cluster}
