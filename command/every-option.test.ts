@@ -392,6 +392,19 @@ const CASES: readonly Case[] = [
   ["rehearse shop --at 2026-01-01T00:00:00Z", 1, '{"at":{"atMs":1767225600000'],
   ["module sync shop --node node3 --dry-run", 1, '{"node":"node3","dryRun":true}'],
   ["protect shop --sync disk --dry-run", 0, '"sync":"disk"', /round trip +0.9 ms/],
+  // test/cloud-address.test.ts checks the effects of these options.
+  ["protect shop --ports 80", 2, "--ports needs --cloud-address"],
+  [
+    "protect shop --cloud-address --routed-address 10.0.0.50 --clients a --aws-issuer b --directory $FOLDER",
+    8,
+    "is not empty",
+  ],
+  ...[
+    "update shop --ports 80 --clients a --aws-issuer b --dry-run --yes",
+    `destroy shop ${CONFIRMED}`,
+  ].map(
+    (line): Case => [`address ${line} --directory $FOLDER/none`, 3, "has no cloud address of shop"],
+  ),
   ["protect shop --sync fast", 2, "write, fsync, disk"],
   ["protect shop", 2, "add --yes"],
   ["protect shop --add var", 2, 'invalid --add "var"'],

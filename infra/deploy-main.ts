@@ -22,6 +22,8 @@ const INSTALLATIONS = [
   { app: join(ROOT, "../cdk/app.js"), library: join(ROOT, "../cdk/index.js") },
 ];
 const PROJECT_FILE = "mirrorfarm.json";
+/** The project of `protect --cloud-address`, whose stack is named after its control plane. */
+const ADDRESSES_FILE = "addresses.json";
 const Region = z.string().check(z.regex(/^[a-z-]+-\d+$/));
 const Settings = z.object({
   name: z.optional(z.string()),
@@ -63,7 +65,8 @@ function selectApp({ config, project }: Options, tempDirectory: string): string[
     process.env["MIRRORFARM_DEPLOYMENT"] = resolve(config);
   }
   if (project === undefined) return ["--app", `node "${installation.app}"`];
-  if (![PROJECT_FILE, "cdk.json"].every((name) => existsSync(join(project, name)))) {
+  const has = (name: string): boolean => existsSync(join(project, name));
+  if (!has("cdk.json") || !(has(PROJECT_FILE) || has(ADDRESSES_FILE))) {
     fail(`--project ${project}: not a directory of mirrorfarm cluster create --cloud aws`, 2);
   }
   process.chdir(project);
@@ -89,8 +92,9 @@ async function deploy(action: string, cdkArgs: readonly string[], options: Optio
   process.once("exit", () => rmSync(tempDirectory, { recursive: true, force: true }));
   const app = selectApp(options, tempDirectory);
   const isCluster = options.project !== undefined;
+  const projectFile = existsSync(PROJECT_FILE) ? PROJECT_FILE : ADDRESSES_FILE;
   const settings = readSettings(
-    isCluster ? PROJECT_FILE : (process.env["MIRRORFARM_DEPLOYMENT"] ?? "deployment.json"),
+    isCluster ? projectFile : (process.env["MIRRORFARM_DEPLOYMENT"] ?? "deployment.json"),
   );
   const secondRegion = settings?.replicated?.replicas[0];
   if (secondRegion !== undefined) app.push(...selectBothStacks(action, cdkArgs, settings?.name));
@@ -99,7 +103,8 @@ async function deploy(action: string, cdkArgs: readonly string[], options: Optio
   const profile = cdkOption(cdkArgs, "--profile");
   const account = await AwsAccount.open(settings.region ?? cdkOption(cdkArgs, "--region"), profile);
   const concurrency = isCluster ? null : (settings.lambdaConcurrency ?? NEW_ACCOUNT_CONCURRENCY);
-  if (isCluster) await checkProject(PROJECT_FILE, action, options.checks ? account : null);
+  if (isCluster && projectFile === PROJECT_FILE)
+    await checkProject(PROJECT_FILE, action, options.checks ? account : null);
   if (options.checks && action === "deploy") {
     const regions = [account];
     if (secondRegion !== undefined) regions.push(await AwsAccount.open(secondRegion, profile));

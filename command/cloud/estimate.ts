@@ -11,9 +11,9 @@ const ROOT_DISK_GB = { aws: 32, azure: 30, gcp: 20 } as const;
 /** `usd` is null if the price is unknown. */
 export type CostItem = { readonly name: string; readonly usd: number | null };
 
-const hourly = (name: string, price: number): CostItem[] =>
+export const hourly = (name: string, price: number): CostItem[] =>
   price > 0 ? [{ name, usd: price * MONTH_HOURS }] : [];
-const withRules = (base: number, rules: number): number =>
+export const withRules = (base: number, rules: number): number =>
   base + Math.max(0, rules - INCLUDED_RULES) * HOURLY.extraRule;
 
 function networkItems(choices: Choices, { nodes, publicClients }: Settings): CostItem[] {
@@ -68,8 +68,10 @@ export function costItems(choices: Choices, settings: Settings): CostItem[] {
   ];
 }
 
-export function estimateText(choices: Choices, settings: Settings): string {
-  const items = costItems(choices, settings);
+export const estimateText = (choices: Choices, settings: Settings): string =>
+  priceText(choices.cloud, costItems(choices, settings));
+
+export function priceText(cloud: Choices["cloud"], items: readonly CostItem[]): string {
   const total = Math.round(items.reduce((sum, { usd }) => sum + (usd ?? 0), 0));
   const rows = items.map(({ name, usd }) => [
     name,
@@ -77,7 +79,7 @@ export function estimateText(choices: Choices, settings: Settings): string {
   ]);
   return [
     table(["RESOURCE", "USD A MONTH"], rows),
-    `Estimate: ${items.some(({ usd }) => usd === null) ? "more than" : "about"} ${total} USD a month, at list prices for ${PRICED_REGIONS[choices.cloud]} as of ${PRICES_DATE}.`,
+    `Estimate: ${items.some(({ usd }) => usd === null) ? "more than" : "about"} ${total} USD a month, at list prices for ${PRICED_REGIONS[cloud]} as of ${PRICES_DATE}.`,
     "Most other regions cost more. Traffic, backups and the control plane are not included.",
   ].join("\n");
 }

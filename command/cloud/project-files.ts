@@ -35,7 +35,7 @@ const SETTINGS_FILE = "settings.json";
 const CONTROL_PLANE_FILE = "control-plane.json";
 const TERRAFORM = "../../infra/terraform";
 /** A module may contain secret values. */
-const IGNORED = [
+export const IGNORED = [
   ...SECRETS,
   "*.safe",
   "node_modules",
@@ -49,7 +49,7 @@ const IGNORED = [
 type Files = Record<string, string | Uint8Array>;
 
 const source = (path: string): string => readFileSync(join(import.meta.dirname, path), "utf8");
-const toJson = (value: object): string => `${JSON.stringify(value, null, 2)}\n`;
+export const toJson = (value: object): string => `${JSON.stringify(value, null, 2)}\n`;
 const readJson = (file: string): unknown =>
   existsSync(file) ? parseJson(decodeText(readFileSync(file)) ?? "") : undefined;
 
@@ -113,8 +113,8 @@ function mainFile(choices: Choices): string {
   return text.replace(/\{\{(\w+)\}\}/g, (_, name: string) => JSON.stringify(values[name]));
 }
 
-const cdkFiles = (choices: Choices): Files => ({
-  "app.cjs": mainFile(choices),
+export const cdkFiles = (app: string): Files => ({
+  "app.cjs": app,
   "cdk.json": toJson({
     app: "node app.cjs",
     context: Object(parseJson(source("../../cdk.json"))).context,
@@ -178,7 +178,7 @@ export async function writeProject(
 ): Promise<void> {
   const files: Files = {
     ...(!existsSync(join(directory, ".gitignore")) && { ".gitignore": `${IGNORED.join("\n")}\n` }),
-    ...(choices.cloud === "aws" ? cdkFiles(choices) : terraformFiles(choices)),
+    ...(choices.cloud === "aws" ? cdkFiles(mainFile(choices)) : terraformFiles(choices)),
     ...(await applicationFiles(directory, choices, application)),
     ...(sshKey !== null && { "ssh-key.pub": sshKey }),
     [SETTINGS_FILE]: toJson(settings),

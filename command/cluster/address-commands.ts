@@ -5,6 +5,7 @@ import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { parseJsonFile } from "#model/module-file/decode-text.ts";
 import { readSafely } from "../../node-agent/cluster/operator-files.ts";
+import { addCloudAddressCommands } from "../cloud/address/commands.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -19,6 +20,7 @@ export function addAddressCommands(program: Command, session: Session): void {
   const address = program
     .command("address")
     .description("configure the driver that moves virtual IPs");
+  addCloudAddressCommands(address, session);
   address
     .command("use <driver>")
     .description(

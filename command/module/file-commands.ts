@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { ModuleName } from "#model/contract/common.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { whyNotOn } from "#model/module/systems.ts";
+import { noteRemainingAddress } from "../cloud/address/remaining-address.ts";
 import { confirmDanger } from "../shared/confirm.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
@@ -165,4 +166,5 @@ async function uninstall(
     ? removeModule(session, view)
     : session.api().call(moduleApi.remove, { m: moduleId }));
   terminal.out(session.json ? JSON.stringify({ removed: moduleId }) : `${moduleId} uninstalled`);
+  await noteRemainingAddress(session, moduleId);
 }

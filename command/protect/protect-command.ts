@@ -10,6 +10,21 @@ export function addProtectCommand(program: Command, session: Session): void {
     .command("protect [units...]")
     .description("turn running systemd units into a mirror: inspect, show the plan, and apply it")
     .option("--vip <address>", "virtual IP that moves with the application")
+    .addOption(
+      new Option(
+        "--cloud-address",
+        "on cloud VMs, create an internal load balancer with your cloud credentials",
+      ).conflicts(["vip", "output", "cancel"]),
+    )
+    .addOption(
+      new Option("--routed-address <ip>", "on AWS, route this address to the primary instead")
+        .implies({ cloudAddress: true })
+        .conflicts(["vip", "output", "cancel"]),
+    )
+    .option("--ports <list>", "TCP ports of the cloud address (default: the plan's)")
+    .option("--clients <ranges>", "private ranges that may use it (default: the nodes' network)")
+    .option("--aws-issuer <url>", "on Azure, let a control plane in AWS check the load balancer")
+    .option("--directory <path>", "the project of the cloud address (default: mirrorfarm-CLUSTER)")
     .option("--name <module>", "module name (default: derived from the first unit)")
     .option("--node <node>", "node that has the data (default: the only node that runs the units)")
     .option("--nodes <names>", "the two nodes, separated by a comma, if the cluster has more")

@@ -1,3 +1,4 @@
+import { type Endpoint, endpointText } from "#model/contract/cluster/configuration.ts";
 import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import {
   type PlanFinding,
@@ -7,6 +8,8 @@ import {
 import { inspectionApi, PLAN_MS_MAX } from "#model/contract/routes/inspection.ts";
 import { protectApi } from "#model/contract/routes/job.ts";
 import { planConsequences, syncModeOf } from "#model/jobs/protect-text.ts";
+import { type AddressOptions, parseAddressOptions } from "../cloud/address/options.ts";
+import { noteRemainingAddress } from "../cloud/address/remaining-address.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followJob } from "../shared/follow-job.ts";
 import type { Session } from "../shared/session.ts";
@@ -14,7 +17,8 @@ import { plain } from "../shared/terminal.ts";
 import { blockerText, renderPlan, wrap } from "./render-plan.ts";
 import { writeVendorModule } from "./vendor-module.ts";
 
-type Options = {
+type Options = AddressOptions & {
+  readonly cloudAddress?: boolean;
   readonly vip?: string;
   readonly name?: string;
   readonly node?: string;
@@ -58,6 +62,7 @@ export async function protect(
     return await cancel(session, options.cancel, options);
   }
   const request = planRequest(units, options);
+  const wanted = parseAddressOptions(options, options.cloudAddress === true);
   const api = session.api();
   terminal.err(`Inspecting ${units.join(", ")}`);
   let plan = await api.call(inspectionApi.plan, { body: request }, PLAN_MS_MAX);
@@ -67,8 +72,8 @@ export async function protect(
       "--sync needs a control plane of release 0.5.0",
       "upgrade it",
     );
-  const print = (job: ReceivedJob | null): void => {
-    if (session.json) terminal.out(JSON.stringify({ plan, job }));
+  const print = (job: ReceivedJob | null, endpoint?: Endpoint): void => {
+    if (session.json) terminal.out(JSON.stringify({ plan, job, endpoint }));
   };
   const blockers = blockersOf(plan, options);
   // The operator must see the plan that the prompt refers to, also with --json.
@@ -81,22 +86,29 @@ export async function protect(
   if (options.output !== undefined) return await writeVendorModule(session, plan, options.output);
   const timeoutMs = options.timeout;
   await api.call(protectApi.start, { body: { plan, timeoutMs, dryRun: true } });
+  const address = options.cloudAddress
+    ? await (await import("./cloud-address.ts")).proposeAddress(session, plan, wanted)
+    : null;
   for (const line of planConsequences(plan)) terminal.err(wrap(line));
   if (options.dryRun) {
     terminal.err("Dry run: nothing has been changed.");
     return print(null);
   }
-  if (!options.yes) plan = await confirm(session, plan);
-  const job = await follow(
-    session,
-    await api.call(protectApi.start, { body: { plan, timeoutMs } }, PLAN_MS_MAX),
-    options,
-  );
-  print(job);
-  if (job.state !== "done" && job.state !== "running") {
-    throw new CliError(EXIT.failed, plain(`${plan.name} is not protected. ${job.text}`));
-  }
-  if (!session.json) terminal.out(resultLine(job));
+  if (!options.yes) plan = await confirm(session, plan, address !== null);
+  if (wanted.routedAddress !== undefined)
+    plan = { ...plan, values: { ...plan.values, vip: wanted.routedAddress } };
+  const runJob = async (endpoint?: Endpoint): Promise<void> => {
+    const started = await api.call(protectApi.start, { body: { plan, timeoutMs } }, PLAN_MS_MAX);
+    const job = await follow(session, started, options);
+    const hasFailed = job.state !== "done" && job.state !== "running";
+    print(job, hasFailed ? undefined : endpoint);
+    if (hasFailed)
+      throw new CliError(EXIT.failed, plain(`${plan.name} is not protected. ${job.text}`));
+    if (session.json) return;
+    terminal.out(resultLine(job));
+    if (endpoint !== undefined) terminal.out(`Endpoint: ${plain(endpointText(endpoint))}`);
+  };
+  await (address === null ? runJob() : address.createFor(runJob));
 }
 
 function blockersOf({ blockers }: ProtectionPlan, { output }: Options): PlanFinding[] {
@@ -127,7 +139,11 @@ function planRequest(units: readonly string[], options: Options): PlanRequest {
 }
 
 /** Returns the plan with the mode that the operator has chosen. */
-async function confirm({ terminal }: Session, plan: ProtectionPlan): Promise<ProtectionPlan> {
+async function confirm(
+  { terminal }: Session,
+  plan: ProtectionPlan,
+  hasCloudAddress: boolean,
+): Promise<ProtectionPlan> {
   if (!terminal.isInteractive) {
     const text = "confirmation required, but the terminal is not interactive";
     throw new CliError(EXIT.usage, text, "add --yes");
@@ -136,7 +152,8 @@ async function confirm({ terminal }: Session, plan: ProtectionPlan): Promise<Pro
     /^y(es)?$/iu.test((await terminal.ask(`${question} [y/N] `)).trim());
   const isOpen = plan.values["sync"] === undefined && syncModeOf(plan) === "write";
   const usesDisk = isOpen && (await agrees("Use the recommended mode disk instead of write?"));
-  if (!(await agrees(`Protect ${plan.name}?`)))
+  const action = hasCloudAddress ? "Create the cloud address, and protect" : "Protect";
+  if (!(await agrees(`${action} ${plan.name}?`)))
     throw new CliError(EXIT.failed, "not confirmed: no changes made");
   return usesDisk ? { ...plan, values: { ...plan.values, sync: "disk" } } : plan;
 }
@@ -159,4 +176,5 @@ async function cancel(session: Session, id: string, options: Options): Promise<v
   if (job.state === "done" || steps.some(({ isUndo, state }) => isUndo && state === "failed"))
     session.setStatus(EXIT.failed);
   session.terminal.out(session.json ? JSON.stringify({ job }) : resultLine(job));
+  if (job.state !== "done") await noteRemainingAddress(session, job.subject);
 }

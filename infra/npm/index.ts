@@ -8,6 +8,7 @@ import { type Deployment, judgeDeployment } from "../deployment.ts";
 import { packagedAssets } from "./packaged-assets.ts";
 
 export type { ClusterAddress } from "../cluster/addresses.ts";
+export * from "../cluster/mirrorfarm-addresses.ts";
 export * from "../cluster/mirrorfarm-cluster.ts";
 export type { ControlPlaneFacts } from "../cluster/user-data.ts";
 

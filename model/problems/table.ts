@@ -224,7 +224,7 @@ export const PROBLEMS = {
   addressFailed: service("correct <vip> in the module, or the network interfaces of this node"),
   duplicateAddress: failover(""),
   arpInCloud: none(
-    "select a cloud driver with `mirrorfarm address use {driver} --settings FILE` (see docs/reference/address-drivers.md), or use a load balancer instead of a virtual IP",
+    "select a cloud driver with `mirrorfarm address use {driver} --settings FILE` (see docs/reference/address-drivers.md), or use a load balancer instead of a virtual IP, as `mirrorfarm protect --cloud-address` does",
     "failsDoctor",
   ),
 

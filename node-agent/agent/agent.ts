@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import { AGENT_CAPABILITIES } from "#model/contract/agent/capabilities.ts";
+import { machineOf } from "#model/contract/agent/cloud-machine.ts";
 import type { CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
 import { EVENTS_PER_REPORT_MAX, type NodeReport } from "#model/contract/agent/report.ts";
 import { newProblem } from "#model/problems/problem.ts";
@@ -231,7 +232,7 @@ export class Agent {
   /** The node's current state, with the events that the control plane has not confirmed. */
   async report(): Promise<NodeReport> {
     const { version, bootId, instanceId, events, client, nowUnixMs, announced } = this.#parts;
-    const { cloud = "", machineId = null } = announced ?? {};
+    const { cloud = "", machineId = null, location } = announced ?? {};
     const modules = await this.#hosted.reports();
     const clock = client.clockOffset;
     const configurationVersion = this.#applier.newestVersion;
@@ -245,7 +246,7 @@ export class Agent {
       ...(host.name === "linux" ? {} : { system: host.name }),
       hostName: hostname(),
       ...(cloud === "" ? {} : { cloud }),
-      ...(machineId === null ? {} : { machine: { cloud, id: machineId } }),
+      ...(machineId === null ? {} : { machine: machineOf(cloud, machineId, location) }),
       warnings: [...(this.#announcements?.warnings ?? [])],
       problems: reportedProblems([...this.problems.all, ...this.#reachability.problems]),
       ...(clock === null

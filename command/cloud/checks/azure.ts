@@ -1,6 +1,7 @@
 import * as z from "zod/mini";
 import type { Placement } from "../choices.ts";
 import {
+  type Account,
   contains,
   type Findings,
   type Inspection,
@@ -58,7 +59,7 @@ const RouteTable = z.object({
 });
 
 /** Uses the variables of Terraform's provider. */
-async function connect({ choices, environment: env }: Subject): Promise<Get> {
+export async function connect({ choices, environment: env }: Account): Promise<Get> {
   const host = env["ARM_METADATA_HOSTNAME"];
   if (!host && (env["ARM_ENVIRONMENT"] || "public") !== "public")
     throw new Error("set ARM_METADATA_HOSTNAME for this ARM_ENVIRONMENT");

@@ -91,6 +91,7 @@ function nodePart(source: ViewSource, id: string, addresses: Record<string, stri
     silent: current === null,
     problems: problems.filter(({ moduleId }) => moduleId === undefined),
     usage: current?.usage,
+    machine: report?.report.machine,
     clockOffsetMs: report?.offsetMs ?? null,
     links: report?.report.links ?? [],
     modules: report?.report.modules.map(({ moduleId }) => moduleId) ?? [],

@@ -28,6 +28,7 @@ import { ComparisonFacts } from "../status/comparison.ts";
 import { EventDraft } from "../status/events.ts";
 import { NodeProblems } from "../status/problems.ts";
 import { NodeUsage } from "../status/usage.ts";
+import { CloudMachine } from "./cloud-machine.ts";
 
 /** The highest weight that Google Cloud's load balancer accepts. */
 export const FARM_WEIGHT_MAX = 1000;
@@ -292,7 +293,7 @@ export const NodeReport = z.object({
   /** Orders the reports of an instance that sends them to two Regions. */
   sequence: z.optional(Count),
   /** The cloud instance; absent outside a cloud, or until its metadata has been read. */
-  machine: z.optional(z.object({ cloud: Word, id: Word })),
+  machine: z.optional(CloudMachine),
   /** Known from the firmware, also while the cloud's metadata service does not answer. */
   cloud: z.optional(Word),
   /** The node's wall clock when it sent this. */

@@ -82,6 +82,8 @@ export const Endpoint = z.object({
   host: z.string().check(z.maxLength(300)),
   ports: z.array(z.int()).check(z.maxLength(100)),
   isPublic: z.boolean(),
+  /** Since 0.5.0: `protect` has created it, and `address destroy` deletes it. */
+  isRemovable: z.optional(z.boolean()),
 });
 export type Endpoint = z.infer<typeof Endpoint>;
 const Endpoints = z.array(Endpoint).check(z.maxLength(32));
@@ -103,7 +105,7 @@ export const ClusterSettings = z.object({
   addressSettings: z.optional(AddressSettings),
   /** Absent: `withStart`. */
   addressMoves: z.optional(AddressMoves),
-  /** Set by `cluster register`. */
+  /** Set by `cluster register` and `protect --cloud-address`. */
   endpoints: z.optional(Endpoints),
 });
 export type ClusterSettings = z.infer<typeof ClusterSettings>;

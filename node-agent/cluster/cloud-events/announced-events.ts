@@ -7,6 +7,8 @@ export interface AnnouncedEvents {
   readonly cloud: Cloud;
   /** The machine's ID in the cloud's API; null before the first successful poll. */
   readonly machineId: string | null;
+  /** Where the cloud's API finds the machine; null until it has been read. */
+  readonly location?: string | null;
   /** The interval between polls that the cloud recommends. */
   readonly pauseMs: number;
   /**

@@ -21,6 +21,7 @@ export class AwsEvents implements AnnouncedEvents {
   readonly cloud = "aws";
   readonly pauseMs = PAUSE_MS;
   machineId: string | null = null;
+  location: string | null = null;
   readonly #metadata: Ec2Metadata;
 
   constructor(url: string) {
@@ -29,6 +30,7 @@ export class AwsEvents implements AnnouncedEvents {
 
   async poll(signal: AbortSignal): Promise<readonly AnnouncedEvent[]> {
     this.machineId ??= await this.#read("instance-id", signal);
+    this.location ??= await this.#read("placement/region", signal).catch(() => null);
     const spot = await this.#read("spot/instance-action", signal);
     const rebalance = await this.#read("events/recommendations/rebalance", signal);
     const scheduled = await this.#read("events/maintenance/scheduled", signal);

@@ -9,6 +9,7 @@ import type { AnnouncedEvents } from "./announced-events.ts";
 import { requestMetadata, unexpected } from "./metadata-service.ts";
 
 const NAME = "/metadata/instance/compute/name?api-version=2021-02-01&format=text";
+const RESOURCE_ID = "/metadata/instance/compute/resourceId?api-version=2021-02-01&format=text";
 const EVENTS = "/metadata/scheduledevents?api-version=2020-07-01";
 const HEADERS = { metadata: "true" };
 /** "We recommend that you poll the service once per second." */
@@ -45,6 +46,7 @@ export class AzureEvents implements AnnouncedEvents {
   readonly cloud = "azure";
   readonly pauseMs = PAUSE_MS;
   machineId: string | null = null;
+  location: string | null = null;
   readonly #url: string;
   /** "Documents with the same incarnation contain the same event information." */
   #cached: { readonly incarnation: number; readonly events: readonly AnnouncedEvent[] } | null =
@@ -56,6 +58,7 @@ export class AzureEvents implements AnnouncedEvents {
 
   async poll(signal: AbortSignal): Promise<readonly AnnouncedEvent[]> {
     this.machineId ??= await this.#read(NAME, signal);
+    this.location ??= await this.#read(RESOURCE_ID, signal).catch(() => null);
     const first = this.#cached === null ? { timeoutMs: FIRST_MS_MAX } : {};
     const document = Document.parse(JSON.parse(await this.#read(EVENTS, signal, first)));
     const incarnation = document.DocumentIncarnation;

@@ -43,6 +43,7 @@ export class GcpEvents implements AnnouncedEvents {
   readonly cloud = "gcp";
   readonly pauseMs = PAUSE_MS;
   machineId: string | null = null;
+  location: string | null = null;
   readonly #url: string;
   readonly #etags = new Map<string, string>();
 
@@ -52,6 +53,7 @@ export class GcpEvents implements AnnouncedEvents {
 
   async poll(signal: AbortSignal): Promise<readonly AnnouncedEvent[]> {
     this.machineId ??= await this.#read("id", signal);
+    this.location ??= await this.#read("zone", signal).catch(() => null);
     const [maintenance, preempted] = await Promise.all([
       this.#wait("maintenance-event", signal),
       this.#wait("preempted", signal),

@@ -10,6 +10,8 @@ import { useCloud } from "./use-cloud.ts";
 
 const CREATE = "Create a cluster";
 const DELETE = "Delete a cluster";
+/** existing-vms.test.ts runs these sections. */
+const EXISTING_VMS = ["Open the ports between the nodes", "Protect the application"];
 const WAIT = "mirrorfarm --cluster shop module wait db --health Protected";
 const DATA_DISKS = ["shop-node1-data", "shop-node2-data"];
 
@@ -71,7 +73,7 @@ describe("the guides", () => {
       await changes.follow(DELETE);
       await type("rm -r mirrorfarm-shop");
       expect(await cloud.workstation.resources(name)).toEqual(retainedResources);
-      expect([...guide.remaining]).toEqual([]);
+      expect([...guide.remaining]).toEqual(EXISTING_VMS);
     },
   );
 
@@ -109,7 +111,10 @@ describe("the guides", () => {
     for (const name of ["mirrorfarm", "mirrorfarm-cluster-shop", existingTable.name, existingKey])
       expect(remaining).not.toContain(name);
     // routed-address.test.ts runs that section.
-    expect([...aws.remaining, ...deploy.remaining]).toEqual(["Use a routed address"]);
+    expect([...aws.remaining, ...deploy.remaining]).toEqual([
+      "Use a routed address",
+      ...EXISTING_VMS,
+    ]);
   });
 });
 

@@ -25,7 +25,7 @@ const START_MS_MAX = 60_000;
 /** A command prefix that starts a PID namespace, so that killing the command also kills its children. */
 const IN_PID_NAMESPACE =
   "setpriv --pdeathsig=KILL unshare --pid --fork --kill-child --mount-proc".split(" ");
-const PROMPT = /(?:\(y\/n\)\??|Enter a value:|Type (\S+) to confirm:) *$/;
+const PROMPT = /(?:\(y\/n\)\??|\[y\/N\]|Enter a value:|Type (\S+) to confirm:) *$/;
 const GOOGLE_APIS = ["compute", "iam", "iam_beta", "service_usage", "resource_manager"];
 
 /** Dummy credentials and the emulator's endpoints. No tool queries a metadata service. */
@@ -95,7 +95,7 @@ export class Workstation {
         tool,
         `sh -c 'echo "$*" | grep -qwE "stop|start|deallocate" && curl -fsS -d "$*" ${API_URL}/lab/power' -`,
       );
-    const provider = this.#serve(`node ${PROVIDER}/provider-main.ts`);
+    const provider = this.serve(`node ${PROVIDER}/provider-main.ts`);
     const lines = createInterface(provider.stdout);
     lines.on("line", (line) => {
       const { id, ...action } = JSON.parse(line);
@@ -139,7 +139,8 @@ export class Workstation {
     return child;
   }
 
-  #serve(command: string): ChildProcessWithoutNullStreams {
+  /** Starts a program that must keep running. */
+  serve(command: string): ChildProcessWithoutNullStreams {
     return this.#spawn("sh", "-c", command).on("close", () =>
       this.#failure.reject(new Error(`exited: ${command}`)),
     );
@@ -148,7 +149,7 @@ export class Workstation {
   /** A self-hosted control plane, whose credentials the CLI finds by itself. */
   async startServer(deb: string): Promise<void> {
     const state = join(this.home, USER_SERVER_STATE);
-    this.#serve(
+    this.serve(
       `NODE_OPTIONS=--import=${PROVIDER}/redirect.ts mirrorfarm server --url ${HOST} --state ${state} --packages ${dirname(deb)} >&2`,
     );
     const isUp = (): boolean => existsSync(join(state, SERVER_CONTEXT_FILE));

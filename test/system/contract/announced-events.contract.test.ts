@@ -83,6 +83,9 @@ describe.each([
   test("lists an event only while it is announced", async () => {
     expect(await source.poll(signal)).toEqual([]);
     expect(source.machineId).toMatch(/^(i-1234567890abcdef0|node1|4520031799277581759)$/);
+    expect(source.location).toMatch(
+      /^eu-west-1$|\/virtualMachines\/node1$|\/zones\/europe-west1-b$/,
+    );
     emulator.end();
     expect(await source.poll(signal)).toMatchObject([{ impact: "end" }]);
     emulator.clear();

@@ -13,6 +13,7 @@ export class AwsMetadata implements MetadataApi {
   /** By path below `/latest/meta-data/`. An event has no item until it is announced. */
   readonly items = new Map<string, string>([
     ["instance-id", "i-1234567890abcdef0"],
+    ["placement/region", "eu-west-1"],
     ["events/maintenance/scheduled", "[]"],
   ]);
   readonly #tokens = new Set<string>();

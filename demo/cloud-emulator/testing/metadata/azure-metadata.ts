@@ -31,6 +31,7 @@ const StartRequests = z.object({ StartRequests: z.array(z.object({ EventId: z.st
 
 export class AzureMetadata implements MetadataApi {
   readonly name: string;
+  resourceId: string;
   /**
    * Signs the attested document for a nonce ("an optional 10-digit string"); null disables
    * attestation.
@@ -42,6 +43,7 @@ export class AzureMetadata implements MetadataApi {
 
   constructor(name: string) {
     this.name = name;
+    this.resourceId = `/subscriptions/${randomUUID()}/resourceGroups/shop/providers/Microsoft.Compute/virtualMachines/${name}`;
   }
 
   get events(): readonly AzureEvent[] {
@@ -79,6 +81,8 @@ export class AzureMetadata implements MetadataApi {
     // "Failure to include the header in the request results in a "Bad Request" response."
     if (headers["metadata"] !== "true" || !query.has("api-version")) return { status: 400 };
     if (path === "/metadata/instance/compute/name") return { status: 200, text: this.name };
+    if (path === "/metadata/instance/compute/resourceId")
+      return { status: 200, text: this.resourceId };
     if (path === "/metadata/attested/document" && this.attest !== null) {
       const signature = await this.attest(query.get("nonce") ?? "");
       return { status: 200, text: JSON.stringify({ encoding: "pkcs7", signature }) };

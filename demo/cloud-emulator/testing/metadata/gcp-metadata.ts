@@ -10,6 +10,7 @@ export class GcpMetadata implements MetadataApi {
   /** By key below `/computeMetadata/v1/instance/`. */
   readonly #values = new Map<string, string>([
     ["id", "4520031799277581759"],
+    ["zone", "projects/123/zones/europe-west1-b"],
     ["maintenance-event", "NONE"],
     ["preempted", "FALSE"],
   ]);

@@ -74,16 +74,17 @@ function metadataOf(vm: Vm): MetadataApi {
 const metadata = new Map<string, MetadataApi>();
 const metadataPort = (node: string): number => METADATA_PORT + NODES.indexOf(node);
 
+/** For a VM that is already running. Returns the URL of its metadata service. */
+export function serveMetadata(node: string, api: MetadataApi): string {
+  metadata.set(node, api);
+  return `http://${HOST}:${metadataPort(node)}`;
+}
+
 export function boot(vm: Vm): void {
   if (vms.has(vm.node) || !NODES.includes(vm.node))
     throw new Error("the emulator has room for one cluster of three VMs");
   vms.set(vm.node, vm);
-  metadata.set(vm.node, metadataOf(vm));
-  void requestVmAction({
-    kind: "boot",
-    vm,
-    metadataUrl: `http://${HOST}:${metadataPort(vm.node)}`,
-  });
+  void requestVmAction({ kind: "boot", vm, metadataUrl: serveMetadata(vm.node, metadataOf(vm)) });
 }
 
 export async function setPower(node: string, to: Power): Promise<void> {

@@ -8,6 +8,7 @@ import { azure, azureResources } from "./azure.ts";
 import { isHealthy } from "./balancer.ts";
 import { stacks } from "./cloudformation.ts";
 import { issuers, requestVmAction, setPower } from "./compute.ts";
+import { existingAccount, watchAzure } from "./existing-account.ts";
 import { google, googleResources } from "./google.ts";
 import { API_PORT, AZURE_PORT, HOST, NODES, nodeIn } from "./layout.ts";
 import { TLS } from "./public-ca.ts";
@@ -53,6 +54,7 @@ const app = new Hono({ strict: false })
     await replaceInstance(c.req.param("node"));
     return c.body(null);
   })
+  .route("/", existingAccount)
   .route("/google", google)
   .route("/", aws);
 
@@ -60,7 +62,8 @@ const app = new Hono({ strict: false })
 process.on("unhandledRejection", (reason) => console.error(reason));
 
 const listener = { hostname: HOST, overrideGlobalObjects: false };
-serve({ ...listener, fetch: azure.fetch, port: AZURE_PORT, createServer, serverOptions: TLS });
+const { fetch: fetchAzure } = new Hono().use(watchAzure).route("/", azure);
+serve({ ...listener, fetch: fetchAzure, port: AZURE_PORT, createServer, serverOptions: TLS });
 serve({ ...listener, fetch: app.fetch, port: API_PORT }, () => requestVmAction({ kind: "ready" }))
   // As OpenTofu's proxy, it refuses every host that is not emulated.
   .on("connect", (_, socket) =>

@@ -1,0 +1,84 @@
+/**
+ * The cloud addresses of a cluster whose VMs belong to the operator. One project holds those of all
+ * its modules, because a VM can be behind only one internal load balancer on Azure, and in only one
+ * load-balanced instance group on Google Cloud.
+ */
+import * as z from "zod/mini";
+import { AddressDriverKind, AddressSettings } from "#model/contract/cluster/configuration.ts";
+import { CLOUDS } from "../options.ts";
+
+const Strings = z.array(z.string());
+
+const CloudNode = z.object({
+  id: z.string(),
+  /** The VM's ID, resource ID or link. */
+  machine: z.string(),
+  /** The primary address of the primary interface. */
+  address: z.string(),
+  /** Null for an Azure VM without a zone. */
+  zone: z.nullable(z.string()),
+  subnet: z.string(),
+  network: z.string(),
+  interface: z.string(),
+  /** AWS: the source/destination check, as it was before any routed address. */
+  checksDestination: z.optional(z.boolean()),
+  /** Azure: the name of the primary IP configuration. */
+  ipConfiguration: z.optional(z.string()),
+  /** Azure: the VM relies on default outbound access, which the internal load balancer ends. */
+  needsOutbound: z.optional(z.boolean()),
+});
+export type CloudNode = z.infer<typeof CloudNode>;
+
+/** What the cloud's API reports about the nodes' VMs. */
+const Placement = z.object({
+  cloud: z.enum(CLOUDS),
+  account: z.string(),
+  region: z.string(),
+  nodes: z.array(CloudNode).check(z.minLength(1)),
+  /** The IPv4 ranges of the nodes' network. */
+  ranges: Strings,
+  /** AWS: the route tables of the VPC's subnets. */
+  routeTables: z.optional(Strings),
+  /** Azure: the groups that filter the nodes' traffic, with the priority of each added rule. */
+  securityGroups: z.optional(
+    z.array(z.object({ id: z.string(), priorities: z.record(z.string(), z.int()) })),
+  ),
+});
+export type Placement = z.infer<typeof Placement>;
+
+const AddressedModule = z.object({
+  name: z.string(),
+  ports: z.array(z.int()),
+  routedAddress: z.optional(z.string()),
+});
+export type AddressedModule = z.infer<typeof AddressedModule>;
+
+/** `addresses.json`, which the project's CDK app or Terraform configuration reads. */
+export const Addresses = z.extend(Placement, {
+  cluster: z.string(),
+  /** Of the stack or the resource group, and the prefix of the other resources. */
+  name: z.string(),
+  clients: Strings,
+  awsIssuer: z.optional(z.string()),
+  modules: z.array(AddressedModule),
+});
+export type Addresses = z.infer<typeof Addresses>;
+
+/** The project's output `addresses`, by module. */
+export const Outputs = z.record(
+  z.string(),
+  z.object({ host: z.string(), driver: AddressDriverKind, settings: z.nullish(AddressSettings) }),
+);
+export type Outputs = z.infer<typeof Outputs>;
+
+/** The resources of one project. */
+export interface AddressStack {
+  /** Throws if the tool or the account is the wrong one. It changes nothing in the cloud. */
+  prepare(): Promise<void>;
+  /** `earlier` are the states that may have left resources. */
+  apply(earlier: readonly Addresses[]): Promise<Outputs>;
+  destroy(earlier: readonly Addresses[]): Promise<void>;
+}
+
+export const routedAddressesOf = ({ modules }: Addresses): string[] =>
+  modules.flatMap(({ routedAddress }) => routedAddress ?? []);

@@ -1,0 +1,72 @@
+/** The cluster's settings for its cloud addresses. Other modules keep their drivers and endpoints. Pure. */
+import {
+  addressDriverOf,
+  BY_MODULE,
+  type ClusterRequest,
+  type ClusterSettings,
+  type Endpoint,
+} from "#model/contract/cluster/configuration.ts";
+import type { AddressedModule, Outputs } from "./addresses.ts";
+
+type Cluster = { readonly settings: ClusterSettings; readonly installed: readonly string[] };
+type Drivers = Readonly<Record<string, ReturnType<typeof addressDriverOf>>>;
+
+function driversOf({ settings, installed }: Cluster): Drivers {
+  const listed = Object.keys(Object(settings.addressSettings?.["modules"]));
+  return Object.fromEntries(
+    [...installed, ...listed].map((module) => [module, addressDriverOf(settings, module)]),
+  );
+}
+
+const byModule = (modules: Drivers): ClusterRequest => ({
+  addressDriver: BY_MODULE,
+  addressSettings: { modules },
+});
+
+export const endpointOf = ({ name, ports }: AddressedModule, outputs: Outputs): Endpoint => ({
+  module: name,
+  host: outputs[name]?.host ?? "",
+  ports,
+  isPublic: false,
+  isRemovable: true,
+});
+
+export function withAddresses(
+  cluster: Cluster,
+  modules: readonly AddressedModule[],
+  outputs: Outputs,
+): ClusterRequest {
+  const { addressDriver, endpoints = [] } = cluster.settings;
+  const own = Object.entries(outputs).map(
+    ([name, { driver, settings }]) => [name, { driver, ...(settings && { settings }) }] as const,
+  );
+  const isUnchanged = addressDriver === "none" && own.every(([, { driver }]) => driver === "none");
+  return {
+    ...(!isUnchanged && byModule({ ...driversOf(cluster), ...Object.fromEntries(own) })),
+    endpoints: [
+      ...endpoints.filter(({ module }) => !Object.hasOwn(outputs, module)),
+      ...modules.map((module) => endpointOf(module, outputs)),
+    ],
+  };
+}
+
+/** Null if the cluster has none of these addresses. */
+export function withoutAddresses(
+  cluster: Cluster,
+  modules: readonly string[],
+): ClusterRequest | null {
+  const { addressDriver, endpoints = [] } = cluster.settings;
+  // A module without such an endpoint has the driver that the operator has given it.
+  const removed = endpoints.filter((one) => one.isRemovable && modules.includes(one.module));
+  if (removed.length === 0) return null;
+  const kept = Object.entries(driversOf(cluster)).filter(
+    ([name]) => !removed.some(({ module }) => module === name),
+  );
+  const drivers = kept.every(([, { driver }]) => driver === "arp")
+    ? { addressDriver: "arp" }
+    : byModule(Object.fromEntries(kept));
+  return {
+    ...(addressDriver === BY_MODULE && drivers),
+    endpoints: endpoints.filter((one) => !removed.includes(one)),
+  };
+}

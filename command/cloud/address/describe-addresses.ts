@@ -1,0 +1,97 @@
+/** What the operator confirms: the address, its effects on existing resources, and the price. Pure. */
+import { basename } from "node:path/posix";
+import type { Provisioning } from "#model/contract/cluster/provisioning.ts";
+import { plain } from "../../shared/terminal.ts";
+import { type CostItem, hourly, priceText, withRules } from "../estimate.ts";
+import { HOURLY } from "../prices.ts";
+import { type AddressedModule, type Addresses, routedAddressesOf } from "./addresses.ts";
+import { CLOUD_NAMES } from "./locate-nodes.ts";
+
+const nodesWithoutOutbound = ({ nodes }: Addresses): string =>
+  nodes.flatMap(({ id, needsOutbound }) => (needsOutbound ? id : [])).join(", ");
+
+function costItems(addresses: Addresses): CostItem[] {
+  const { cloud, modules } = addresses;
+  if (cloud === "gcp")
+    return hourly("load balancing", withRules(HOURLY.gcpBalancer, modules.length));
+  if (cloud === "aws") {
+    const isRouted = routedAddressesOf(addresses).length === modules.length;
+    return hourly("load balancer", isRouted ? 0 : HOURLY.awsBalancer);
+  }
+  const rules = modules.flatMap(({ ports }) => ports).length;
+  return [
+    ...hourly("load balancer", withRules(HOURLY.azureBalancer, rules)),
+    ...hourly(
+      "public load balancer, for outbound traffic",
+      nodesWithoutOutbound(addresses) === "" ? 0 : HOURLY.azureBalancer + HOURLY.publicAddress,
+    ),
+  ];
+}
+
+function effects(addresses: Addresses, { routedAddress }: AddressedModule): string[] {
+  const { cloud, routeTables = [], securityGroups = [] } = addresses;
+  if (cloud === "gcp")
+    return ["Each VM joins an instance group, and its network gets firewall rules."];
+  if (cloud === "aws") {
+    return [
+      "Each VM's interface gets one more security group.",
+      routedAddress === undefined
+        ? "The application will see the load balancer's addresses instead of those of its clients."
+        : `Its source/destination check is turned off, and ${routeTables.length} route tables get a route.`,
+    ];
+  }
+  const outbound = nodesWithoutOutbound(addresses);
+  return [
+    "Each VM's interface joins the load balancer.",
+    ...securityGroups.map(
+      ({ id, priorities }) =>
+        `${basename(id)} gets rules with the priorities ${Object.values(priorities).join(", ")}.`,
+    ),
+    ...(outbound === ""
+      ? []
+      : [
+          `A public load balancer replaces the default outbound access of ${outbound}. It admits no connection.`,
+          "The public source address changes, which ends open connections to the internet.",
+        ]),
+  ];
+}
+
+export function describeAddress(
+  addresses: Addresses,
+  module: AddressedModule,
+  { account: controlPlaneAccount }: Provisioning,
+): string {
+  const { cloud, account, region, nodes, clients, modules, awsIssuer } = addresses;
+  const hasRole = controlPlaneAccount !== undefined && (cloud !== "azure" || awsIssuer);
+  const rows = [
+    ["network", `${basename(nodes[0]?.network ?? "")} in ${region}, account ${account}`],
+    ...nodes.map(({ id, machine, address, zone }) => [
+      id,
+      `${basename(machine)}, ${address}, ${zone === null ? "no zone" : `zone ${zone}`}`,
+    ]),
+    ["ports", `TCP ${module.ports.join(", ")}`],
+    ["clients", clients.join(", ")],
+    ["role", hasRole ? "for the control plane" : "none"],
+  ];
+  const width = Math.max(...rows.map(([subject = ""]) => subject.length));
+  const items = costItems(addresses);
+  const kind = module.routedAddress
+    ? `the routed address ${module.routedAddress}`
+    : "an internal load balancer";
+  const others = modules.filter(({ name }) => name !== module.name).map(({ name }) => name);
+  const isOneZone = new Set(nodes.map(({ zone }) => zone)).size === 1;
+  return [
+    ...[
+      `Address of ${module.name}: ${kind} on ${CLOUD_NAMES[cloud]}`,
+      ...rows.map(([subject = "", detail]) => `  ${subject.padEnd(width)}  ${detail}`),
+      "",
+      "No VM is stopped or replaced.",
+      ...effects(addresses, module),
+      ...(others.length === 0 ? [] : [`The clients and the price include ${others.join(", ")}.`]),
+      ...(isOneZone ? ["warning: one zone's failure can stop all nodes"] : []),
+      "",
+    ].map(plain),
+    items.length === 0 ? "A routed address is free of charge." : priceText(cloud, items),
+    "",
+  ].join("\n");
+}

@@ -1,0 +1,81 @@
+/** `address update` and `address destroy`. */
+import { endpointText } from "#model/contract/cluster/configuration.ts";
+import { confirmDanger, confirmPlan } from "../../shared/confirm.ts";
+import { CliError, EXIT } from "../../shared/exit.ts";
+import type { Session } from "../../shared/session.ts";
+import { plain } from "../../shared/terminal.ts";
+import { AddressProject } from "./address-project.ts";
+import { changeAddresses, changeOrRevert } from "./change-addresses.ts";
+import { type AddressOptions, parseAddressOptions } from "./options.ts";
+import { withoutModule } from "./plan-addresses.ts";
+import { proposeAddresses } from "./propose-addresses.ts";
+
+type Options = AddressOptions & {
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly confirm?: string;
+};
+
+const notFound = ({ directory }: AddressProject, module: string): CliError =>
+  new CliError(
+    EXIT.notFound,
+    `${directory} has no cloud address of ${plain(module)}`,
+    "check the name, or name the project of mirrorfarm protect --cloud-address with --directory",
+  );
+
+export async function updateAddress(
+  session: Session,
+  name: string,
+  options: Options,
+): Promise<void> {
+  const { terminal } = session;
+  const request = parseAddressOptions(options, true);
+  const project = await AddressProject.open(session, request);
+  const saved = project.applied?.modules.find((module) => module.name === name);
+  if (saved === undefined) throw notFound(project, name);
+  const module = { ...saved, ports: [...(request.ports ?? saved.ports)] };
+  const next = await proposeAddresses(project, module, request);
+  if (options.dryRun) return terminal.err("Dry run: nothing has been changed.");
+  if (!options.yes) await confirmPlan(terminal);
+  const command = `mirrorfarm --cluster ${project.cluster} address update ${name} --directory '${project.directory}'`;
+  const endpoints = await changeOrRevert(project, next, command);
+  for (const endpoint of endpoints.filter((one) => one.module === name)) {
+    terminal.out(
+      session.json ? JSON.stringify({ endpoint }) : `Endpoint: ${plain(endpointText(endpoint))}`,
+    );
+  }
+}
+
+export async function destroyAddress(
+  session: Session,
+  name: string,
+  options: Options,
+): Promise<void> {
+  const { yes = false, confirm = null } = options;
+  const project = await AddressProject.open(session, parseAddressOptions(options, true));
+  if (!project.hasModule(name)) throw notFound(project, name);
+  const requireUnused = async (): Promise<void> => {
+    if (!(await project.isInUse(name))) return;
+    throw new CliError(
+      EXIT.refused,
+      `${name} is installed or being protected, and its clients use the address`,
+      `first run mirrorfarm module uninstall ${name}, or cancel its job`,
+    );
+  };
+  await requireUnused();
+  const consequence = `This deletes the cloud address of ${name}, with its firewall rules. The VMs keep running.`;
+  await confirmDanger(session.terminal, name, [consequence], { yes, confirm });
+  await requireUnused();
+  const next = withoutModule(project.applied, name);
+  await changeAddresses(project, next);
+  const remaining = next?.modules.map((module) => module.name) ?? [];
+  const rest =
+    remaining.length === 0
+      ? "Nothing is billed for it any more."
+      : `The project keeps the resources of ${remaining.join(", ")}.`;
+  session.terminal.out(
+    session.json
+      ? JSON.stringify({ destroyed: name, remaining })
+      : `The cloud address of ${name} is deleted. ${rest}`,
+  );
+}

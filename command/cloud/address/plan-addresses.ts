@@ -1,0 +1,127 @@
+/** Adds a module to a project's addresses, or changes it. Pure. */
+import { createHash } from "node:crypto";
+import { isIPv4 } from "node:net";
+import type { Provisioning } from "#model/contract/cluster/provisioning.ts";
+import { CliError, EXIT } from "../../shared/exit.ts";
+import { contains } from "../checks/findings.ts";
+import { invalid, isPrivate, isRange } from "../choices.ts";
+import {
+  type AddressedModule,
+  type Addresses,
+  type Placement,
+  routedAddressesOf,
+} from "./addresses.ts";
+import { refused } from "./locate-nodes.ts";
+import type { AddressRequest } from "./options.ts";
+
+/** The limits of the drivers aws-route and aws-target-group. */
+const ROUTE_TABLES_MAX = 50;
+const PORTS_MAX = 20;
+
+/** Valid in all three clouds, and different for the clusters of two control planes. */
+export function resourceNameOf(cluster: string, { caFingerprint }: Provisioning): string {
+  const hash = createHash("sha256").update(`${caFingerprint} ${cluster}`).digest("hex");
+  return `mirrorfarm-${cluster.slice(0, 20).replaceAll(".", "-")}-${hash.slice(0, 8)}`;
+}
+
+/** Azure rejects a rule whose ranges overlap. */
+function withoutSubranges(ranges: readonly string[]): string[] {
+  const lengthOf = (range: string): number => Number(range.split("/")[1]);
+  return ranges.filter(
+    (inner) =>
+      !ranges.some(
+        (outer) => lengthOf(outer) < lengthOf(inner) && contains(outer, inner.split("/")[0] ?? ""),
+      ),
+  );
+}
+
+function clientsOf(given: readonly string[], { ranges }: Placement): string[] {
+  // The rules also open the ports at any public address of the VMs.
+  const wrong = given.find((one) => !isRange(one) || !(isPrivate(one) || ranges.includes(one)));
+  if (wrong === undefined) return withoutSubranges(given);
+  throw invalid("--clients", wrong, "private IPv4 ranges such as 10.1.0.0/16");
+}
+
+function requireRoutable(address: string, { cloud, ranges, routeTables = [] }: Placement): void {
+  if (cloud !== "aws") throw new CliError(EXIT.usage, "--routed-address applies only to AWS");
+  const isInside = ranges.some((range) => contains(range, address));
+  if (!isIPv4(address) || !isPrivate(`${address}/32`) || isInside)
+    throw invalid("--routed-address", address, `a private address outside ${ranges.join(", ")}`);
+  if (routeTables.length <= ROUTE_TABLES_MAX) return;
+  throw refused(
+    `a routed address can be in ${ROUTE_TABLES_MAX} route tables, but the VPC has ${routeTables.length}`,
+    "use --cloud-address without --routed-address",
+  );
+}
+
+function requireFree(
+  { name, ports, routedAddress }: AddressedModule,
+  others: readonly AddressedModule[],
+): void {
+  if (ports.length > PORTS_MAX)
+    throw refused(`${name} has ${ports.length} ports`, `choose at most ${PORTS_MAX} with --ports`);
+  const agents = ports.find((port) => port === 9010 || (port >= 7401 && port <= 7473));
+  if (agents !== undefined)
+    throw refused(`port ${agents} belongs to the agents`, "choose the ports with --ports");
+  for (const other of others) {
+    const port = ports.find((one) => other.ports.includes(one));
+    if (port !== undefined)
+      throw refused(`${other.name} already has port ${port}`, "choose other ports with --ports");
+    if (routedAddress !== undefined && routedAddress === other.routedAddress)
+      throw refused(`${other.name} already has ${routedAddress}`, "choose another address");
+  }
+}
+
+function requireIssuer(issuer: string, { cloud }: Placement, { account }: Provisioning): void {
+  if (cloud !== "azure" || account === undefined)
+    throw new CliError(
+      EXIT.usage,
+      "--aws-issuer applies only to Azure with a control plane in AWS",
+    );
+  if (!/^https:\/\/[\w.-]+$/.test(issuer))
+    throw invalid(
+      "--aws-issuer",
+      issuer,
+      "the URL of aws iam enable-outbound-web-identity-federation",
+    );
+}
+
+export type AddressFacts = Pick<Addresses, "cluster" | "name"> & {
+  readonly controlPlane: Provisioning;
+  readonly placement: Placement;
+  readonly applied: Addresses | null;
+  /** The states that may have left resources, including `applied`. */
+  readonly earlier: readonly Addresses[];
+};
+
+export function planAddresses(
+  { cluster, name, controlPlane, placement, applied, earlier }: AddressFacts,
+  module: AddressedModule,
+  { clients, awsIssuer }: Pick<AddressRequest, "clients" | "awsIssuer">,
+): Addresses {
+  const others = applied?.modules.filter((other) => other.name !== module.name) ?? [];
+  requireFree(module, others);
+  if (module.routedAddress !== undefined) requireRoutable(module.routedAddress, placement);
+  if (awsIssuer !== undefined) requireIssuer(awsIssuer, placement, controlPlane);
+  const wasChecked = earlier
+    .filter((state) => routedAddressesOf(state).length > 0)
+    .flatMap(({ nodes }) => nodes.filter((node) => node.checksDestination))
+    .map((node) => node.interface);
+  return {
+    cluster,
+    name,
+    ...placement,
+    nodes: placement.nodes.map((node) =>
+      wasChecked.includes(node.interface) ? { ...node, checksDestination: true } : node,
+    ),
+    clients: clients ? clientsOf(clients, placement) : (applied?.clients ?? placement.ranges),
+    awsIssuer: awsIssuer ?? applied?.awsIssuer,
+    modules: [...others, module].toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+  };
+}
+
+/** Null if no module remains. */
+export function withoutModule(addresses: Addresses | null, module: string): Addresses | null {
+  const modules = addresses?.modules.filter(({ name }) => name !== module) ?? [];
+  return addresses === null || modules.length === 0 ? null : { ...addresses, modules };
+}

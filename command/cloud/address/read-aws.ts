@@ -1,0 +1,83 @@
+/** Reads the instances of a cluster's nodes, and their VPC. */
+import {
+  DescribeNetworkInterfacesCommand,
+  DescribeRouteTablesCommand,
+  DescribeVpcsCommand,
+  type NetworkInterface,
+  type RouteTable,
+} from "@aws-sdk/client-ec2";
+import type { Session } from "../../shared/session.ts";
+import { AwsClients } from "../operate/aws-clients.ts";
+import type { CloudNode, Placement } from "./addresses.ts";
+import { type LocatedNode, refused, shared, vmNotFound } from "./locate-nodes.ts";
+
+/** A filter omits a deleted resource, whereas a list of IDs would fail the whole request. */
+export const filter = (name: string, values: readonly string[]) => ({
+  Filters: [{ Name: name, Values: [...values] }],
+});
+
+export async function routeTablesOf({ ec2 }: AwsClients, vpc: string): Promise<RouteTable[]> {
+  const found = await ec2.send(new DescribeRouteTablesCommand(filter("vpc-id", [vpc])));
+  // The table of a gateway has no clients.
+  return (found.RouteTables ?? []).filter(({ Associations = [] }) =>
+    Associations.some(({ SubnetId, Main }) => SubnetId !== undefined || Main),
+  );
+}
+
+function nodeOf(node: LocatedNode, interfaces: readonly NetworkInterface[]): CloudNode {
+  const primary = interfaces.find(
+    ({ Attachment }) => Attachment?.InstanceId === node.machineId && Attachment.DeviceIndex === 0,
+  );
+  if (primary === undefined) throw vmNotFound(node, "select its account with AWS_PROFILE");
+  return {
+    id: node.id,
+    machine: node.machineId,
+    address: primary.PrivateIpAddress ?? "",
+    zone: primary.AvailabilityZone ?? null,
+    subnet: primary.SubnetId ?? "",
+    network: primary.VpcId ?? "",
+    interface: primary.NetworkInterfaceId ?? "",
+    checksDestination: primary.SourceDestCheck !== false,
+  };
+}
+
+export async function readVms(
+  { terminal }: Session,
+  located: readonly LocatedNode[],
+  { routedAddress }: { readonly routedAddress?: string | undefined },
+): Promise<Placement> {
+  const region = shared("Region", located, ({ location }) => location);
+  const aws = new AwsClients(terminal, region);
+  const instances = located.map(({ machineId }) => machineId);
+  const { NetworkInterfaces: interfaces = [] } = await aws.ec2.send(
+    new DescribeNetworkInterfacesCommand(filter("attachment.instance-id", instances)),
+  );
+  const nodes = located.map((node) => nodeOf(node, interfaces));
+  const vpcId = shared("VPC", nodes, ({ network }) => network);
+  const [vpc] = (await aws.ec2.send(new DescribeVpcsCommand({ VpcIds: [vpcId] }))).Vpcs ?? [];
+  const ranges = (vpc?.CidrBlockAssociationSet ?? [])
+    .filter(({ CidrBlockState }) => CidrBlockState?.State === "associated")
+    .map(({ CidrBlock }) => CidrBlock);
+  const tables = await routeTablesOf(aws, vpcId);
+  const taken = tables.find(({ Routes = [] }) =>
+    Routes.some(
+      ({ DestinationCidrBlock, NetworkInterfaceId }) =>
+        DestinationCidrBlock === `${routedAddress}/32` &&
+        !nodes.some((node) => node.interface === NetworkInterfaceId),
+    ),
+  );
+  if (taken !== undefined) {
+    throw refused(
+      `${taken.RouteTableId} already has a route to ${routedAddress}`,
+      "choose another --routed-address",
+    );
+  }
+  return {
+    cloud: "aws",
+    account: interfaces[0]?.OwnerId ?? "",
+    region,
+    nodes,
+    ranges: [...new Set([vpc?.CidrBlock, ...ranges].flatMap((range) => range ?? []))],
+    routeTables: tables.flatMap(({ RouteTableId }) => RouteTableId ?? []),
+  };
+}

@@ -1,0 +1,162 @@
+/** Reads the VMs of a cluster's nodes, with their security groups and their way to the internet. */
+import { basename, dirname } from "node:path/posix";
+import * as z from "zod/mini";
+import type { Session } from "../../shared/session.ts";
+import { connect } from "../checks/azure.ts";
+import type { Get } from "../checks/rest.ts";
+import type { CloudNode, Placement } from "./addresses.ts";
+import { prioritiesIn, reliesOnDefaultOutbound } from "./azure-rules.ts";
+import { type LocatedNode, refused, shared, vmNotFound } from "./locate-nodes.ts";
+
+const resource = <Shape extends z.core.$ZodLooseShape>(shape: Shape) =>
+  z.object({ id: z.string(), properties: z.object(shape) });
+const listOf = <Shape extends z.core.$ZodLooseShape>(shape: Shape) =>
+  z._default(z.array(z.object({ name: z.string(), properties: z.object(shape) })), []);
+const Reference = z.object({ id: z.string() });
+const Primary = { primary: z.optional(z.boolean()) };
+
+const Vm = z.extend(
+  resource({
+    networkProfile: z.object({
+      networkInterfaces: z.array(z.extend(Reference, { properties: z.nullish(z.object(Primary)) })),
+    }),
+  }),
+  { location: z.string(), zones: z.nullish(z.array(z.string())) },
+);
+const Interface = resource({
+  networkSecurityGroup: z.nullish(Reference),
+  ipConfigurations: listOf({
+    ...Primary,
+    privateIPAddress: z.optional(z.string()),
+    subnet: Reference,
+    publicIPAddress: z.nullish(Reference),
+    loadBalancerBackendAddressPools: z.nullish(z.array(Reference)),
+  }),
+});
+const Subnet = z.object({
+  properties: z.object({
+    networkSecurityGroup: z.nullish(Reference),
+    natGateway: z.nullish(Reference),
+    routeTable: z.nullish(Reference),
+    defaultOutboundAccess: z.nullish(z.boolean()),
+  }),
+});
+const Network = z.object({
+  properties: z.object({ addressSpace: z.object({ addressPrefixes: z.array(z.string()) }) }),
+});
+const RouteTable = resource({
+  routes: listOf({ addressPrefix: z.string(), nextHopType: z.string() }),
+});
+const PoolRules = listOf({
+  backendAddressPool: z.nullish(Reference),
+  disableOutboundSnat: z.nullish(z.boolean()),
+});
+const Balancer = resource({
+  frontendIPConfigurations: listOf({ subnet: z.nullish(Reference) }),
+  loadBalancingRules: PoolRules,
+  outboundRules: PoolRules,
+});
+const SecurityGroup = resource({
+  securityRules: listOf({
+    priority: z.int(),
+    direction: z.string(),
+    access: z.string(),
+    sourceAddressPrefix: z.nullish(z.string()),
+    destinationPortRange: z.nullish(z.string()),
+  }),
+});
+
+const parentOf = (id: string): string => dirname(dirname(id));
+const primaryOf = <T extends { properties?: { primary?: boolean | undefined } | null | undefined }>(
+  items: readonly T[],
+): T | undefined => items.find(({ properties }) => properties?.primary) ?? items[0];
+
+async function read<T>(get: Get, id: string, schema: z.ZodMiniType<T>): Promise<T> {
+  const found = await get(`${id}?api-version=2024-05-01`, schema);
+  if (found === null) throw new Error(`${id} does not exist`);
+  return found;
+}
+
+/** Whether the operator's load balancer gives the pool outbound access. Throws for an internal one. */
+async function translates(get: Get, node: string, pool: string): Promise<boolean> {
+  const { id, properties } = await read(get, parentOf(pool), Balancer);
+  if (properties.frontendIPConfigurations.some((frontend) => frontend.properties.subnet)) {
+    throw refused(
+      `${node} is already behind the internal load balancer ${basename(id)}, and Azure allows only one`,
+      "add a rule with the agent's probe to it (see docs/reference/address-drivers.md), and omit --cloud-address",
+    );
+  }
+  return [...properties.outboundRules, ...properties.loadBalancingRules].some(
+    ({ properties: rule }) =>
+      rule.backendAddressPool?.id.toLowerCase() === pool.toLowerCase() && !rule.disableOutboundSnat,
+  );
+}
+
+async function readNode(get: Get, node: LocatedNode, name: string) {
+  const vm = await get(`${node.location}?api-version=2024-07-01`, Vm);
+  const attached = primaryOf(vm?.properties.networkProfile.networkInterfaces ?? []);
+  if (vm === null || attached === undefined) throw vmNotFound(node, "sign in with az login");
+  const nic = await read(get, attached.id, Interface);
+  const primary = primaryOf(nic.properties.ipConfigurations);
+  if (primary === undefined) throw new Error(`${nic.id} has no IP configuration`);
+  const { privateIPAddress = "", publicIPAddress, subnet: reference } = primary.properties;
+  const subnet = (await read(get, reference.id, Subnet)).properties;
+  const pools = (primary.properties.loadBalancerBackendAddressPools ?? [])
+    .map(({ id }) => id)
+    .filter((id) => !id.toLowerCase().includes(`/resourcegroups/${name}/`));
+  const translations = await Promise.all(pools.map((pool) => translates(get, node.id, pool)));
+  const table = subnet.routeTable && (await read(get, subnet.routeTable.id, RouteTable));
+  const needsOutbound = reliesOnDefaultOutbound({
+    hasPublicAddress: Boolean(publicIPAddress),
+    hasNatGateway: Boolean(subnet.natGateway),
+    hasOutboundRule: translations.includes(true),
+    isPrivateSubnet: subnet.defaultOutboundAccess === false,
+    routes: table?.properties.routes.map(({ properties }) => properties) ?? [],
+  });
+  if (needsOutbound && pools[0] !== undefined) {
+    throw refused(
+      `${node.id} would lose its outbound access, because its public load balancer ${basename(parentOf(pools[0]))} has no outbound rule for it`,
+      "add such a rule, or give the subnet a NAT gateway",
+    );
+  }
+  const found: CloudNode = {
+    id: node.id,
+    machine: vm.id,
+    address: privateIPAddress,
+    zone: vm.zones?.[0] ?? null,
+    subnet: reference.id,
+    network: parentOf(reference.id),
+    interface: nic.id,
+    ipConfiguration: primary.name,
+    needsOutbound,
+  };
+  const groups = [nic.properties, subnet].flatMap((one) => one.networkSecurityGroup?.id ?? []);
+  return { id: node.id, found, region: vm.location, groups };
+}
+
+export async function readVms(
+  { environment }: Session,
+  located: readonly LocatedNode[],
+  { name }: { readonly name: string },
+): Promise<Placement> {
+  const account = shared("subscription", located, ({ location }) => location.split("/")[2] ?? "");
+  const get = await connect({ choices: { account }, environment });
+  const vms = await Promise.all(located.map((node) => readNode(get, node, name)));
+  const nodes = vms.map(({ found }) => found);
+  const networkId = shared("virtual network", nodes, ({ network }) => network);
+  const { addressPrefixes } = (await read(get, networkId, Network)).properties.addressSpace;
+  const groups = new Map(vms.flatMap((vm) => vm.groups).map((id) => [id.toLowerCase(), id]));
+  const securityGroups = [...groups.values()].map(async (id) => {
+    const { securityRules } = (await read(get, id, SecurityGroup)).properties;
+    const rules = securityRules.map((rule) => ({ name: rule.name, ...rule.properties }));
+    return { id, priorities: prioritiesIn(basename(id), rules, name) };
+  });
+  return {
+    cloud: "azure",
+    account,
+    region: shared("region", vms, ({ region }) => region),
+    nodes,
+    ranges: addressPrefixes.filter((range) => !range.includes(":")),
+    securityGroups: await Promise.all(securityGroups),
+  };
+}

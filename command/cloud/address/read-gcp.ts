@@ -1,0 +1,60 @@
+/** Reads the instances of a cluster's nodes, and their subnetworks. */
+import { basename } from "node:path/posix";
+import * as z from "zod/mini";
+import type { Session } from "../../shared/session.ts";
+import { connect } from "../checks/gcp.ts";
+import type { CloudNode, Placement } from "./addresses.ts";
+import { type LocatedNode, shared, vmNotFound } from "./locate-nodes.ts";
+
+const Interface = z.object({
+  name: z.string(),
+  network: z.string(),
+  subnetwork: z.string(),
+  networkIP: z.string(),
+});
+const Instance = z.object({
+  selfLink: z.string(),
+  zone: z.string(),
+  networkInterfaces: z.tuple([Interface], z.unknown()),
+});
+const Subnetwork = z.object({ ipCidrRange: z.string() });
+
+/** Splits a link. In a Shared VPC, the subnetwork's project is not the VM's. */
+function partsOf(link: string): { project: string; path: string } {
+  const [, project = "", path = ""] = /projects\/([^/]+)(\/.*)$/.exec(link) ?? [];
+  return { project, path };
+}
+
+export async function readVms(
+  { environment }: Session,
+  located: readonly LocatedNode[],
+): Promise<Placement> {
+  async function read<T>(link: string, schema: z.ZodMiniType<T>): Promise<T | null> {
+    const { project, path } = partsOf(link);
+    return (await connect({ choices: { account: project }, environment }))(path, schema);
+  }
+  async function readNode(node: LocatedNode): Promise<CloudNode> {
+    const instance = await read(`${node.location}/instances/${node.machineId}`, Instance);
+    if (instance === null) throw vmNotFound(node, "sign in to its project with gcloud");
+    const [primary] = instance.networkInterfaces;
+    return {
+      id: node.id,
+      machine: instance.selfLink,
+      address: primary.networkIP,
+      zone: basename(instance.zone),
+      subnet: primary.subnetwork,
+      network: primary.network,
+      interface: primary.name,
+    };
+  }
+  const nodes = await Promise.all(located.map(readNode));
+  const subnets = [...new Set(nodes.map(({ subnet }) => subnet))];
+  const found = await Promise.all(subnets.map((link) => read(link, Subnetwork)));
+  return {
+    cloud: "gcp",
+    account: shared("project", nodes, ({ machine }) => partsOf(machine).project),
+    region: shared("region", nodes, ({ zone }) => zone?.replace(/-[^-]+$/, "") ?? ""),
+    nodes,
+    ranges: found.flatMap((subnet) => subnet?.ipCidrRange ?? []),
+  };
+}

@@ -1,0 +1,46 @@
+/** The addresses of Azure or Google Cloud. The configuration names the VMs, but does not manage them. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { parseJson } from "#model/shared/parse-json.ts";
+import { CliError, EXIT } from "../../shared/exit.ts";
+import { findTerraform, runStep } from "../deploy-tools.ts";
+import type { AddressProject } from "./address-project.ts";
+import { type AddressStack, Outputs } from "./addresses.ts";
+
+export function terraformStack(project: AddressProject): AddressStack {
+  const { directory, session } = project;
+  const file = findTerraform(session.environment);
+  const run = (action: string, ...options: string[]): Promise<string> =>
+    runStep(
+      {
+        name: `${file} ${action}`,
+        file,
+        args: [action, ...options],
+        isCaptured: ["output", "show"].includes(action),
+      },
+      directory,
+      { ...session.environment, TF_IN_AUTOMATION: "1" },
+    );
+  const hasResources = async (): Promise<boolean> =>
+    /"mode": *"managed"/.test(await run("show", "-json"));
+  return {
+    async prepare() {
+      await run("init", "-input=false");
+      if (project.applied === null || existsSync(join(directory, "terraform.tfstate"))) return;
+      if (await hasResources()) return;
+      throw new CliError(
+        EXIT.notFound,
+        `${directory} has lost its Terraform state`,
+        `restore it into an empty directory with mirrorfarm cluster restore-project ${project.cluster}`,
+      );
+    },
+    async apply() {
+      await run("apply", "-input=false", "-auto-approve");
+      return Outputs.parse(parseJson(await run("output", "-raw", "addresses")));
+    },
+    async destroy() {
+      // Without valid credentials, even the deletion of nothing would fail.
+      if (await hasResources()) await run("destroy", "-input=false", "-auto-approve");
+    },
+  };
+}

@@ -1,0 +1,87 @@
+/** `protect --cloud-address`: creates the address before the job, and deletes it if the job rolls back. */
+import type { Endpoint } from "#model/contract/cluster/configuration.ts";
+import type { ProtectionPlan } from "#model/contract/protect/protect.ts";
+import { AddressProject } from "../cloud/address/address-project.ts";
+import { changeOrRevert, revertAfter } from "../cloud/address/change-addresses.ts";
+import { refused } from "../cloud/address/locate-nodes.ts";
+import type { AddressRequest } from "../cloud/address/options.ts";
+import { withoutModule } from "../cloud/address/plan-addresses.ts";
+import { proposeAddresses } from "../cloud/address/propose-addresses.ts";
+import { destroyCommand } from "../cloud/address/remaining-address.ts";
+import { CliError } from "../shared/exit.ts";
+import type { Session } from "../shared/session.ts";
+
+export type ProposedAddress = {
+  createFor(runJob: (endpoint: Endpoint | undefined) => Promise<void>): Promise<void>;
+};
+
+/** A template with the value `listen` makes its server listen on all addresses. */
+const portsOf = ({ ports, values }: ProtectionPlan, wanted: "tcp" | "udp"): number[] =>
+  ports
+    .filter(({ reach }) => reach === "all" || (wanted === "tcp" && "listen" in values))
+    .filter(({ protocol }) => protocol === wanted)
+    .map(({ port }) => port);
+
+function choosePorts(project: AddressProject, plan: ProtectionPlan, { ports }: AddressRequest) {
+  const saved = project.applied?.modules.find(({ name }) => name === plan.name)?.ports;
+  const chosen = [ports, portsOf(plan, "tcp"), saved].find((list) => list && list.length > 0);
+  if (chosen === undefined) {
+    throw refused(
+      "the application listens on no TCP port that a cloud address could reach",
+      "make it listen on 0.0.0.0, or name the ports with --ports",
+    );
+  }
+  const udp = portsOf(plan, "udp");
+  if (udp.length > 0) {
+    project.session.terminal.err(
+      `warning: the cloud address carries only TCP, so its clients cannot use UDP ${udp.join(", ")}`,
+    );
+  }
+  return [...chosen];
+}
+
+/** Shows the address and its price, and changes nothing. */
+export async function proposeAddress(
+  session: Session,
+  plan: ProtectionPlan,
+  request: AddressRequest,
+): Promise<ProposedAddress> {
+  const { name, values } = plan;
+  const { routedAddress } = request;
+  const project = await AddressProject.open(session, request);
+  const destroy = destroyCommand(project.cluster, name, request.directory);
+  const existed = project.applied?.modules.some((module) => module.name === name) ?? false;
+  if (values["vip"] !== undefined && !(existed && values["vip"] === routedAddress)) {
+    throw refused(
+      `the address driver already gives ${name} the address ${values["vip"]}`,
+      existed ? `to replace it, first run ${destroy}` : "omit --cloud-address to use it",
+    );
+  }
+  const ports = choosePorts(project, plan, request);
+  const next = await proposeAddresses(project, { name, ports, routedAddress }, request);
+
+  async function afterFailure(error: unknown): Promise<unknown> {
+    // Another command may have changed the project during the job.
+    const current = await AddressProject.open(session, request).catch(() => null);
+    // After a lost response, the job may still begin.
+    const isUnknown = !(error instanceof CliError) || error.isTransient;
+    if (current && !existed && !isUnknown && !(await current.isInUse(name).catch(() => true)))
+      return revertAfter(error, current, withoutModule(current.applied, name), destroy);
+    session.terminal.err(
+      `The cloud address remains, and may be billed. If ${name} ends up unprotected, delete it with: ${destroy}`,
+    );
+    return error;
+  }
+
+  return {
+    async createFor(runJob) {
+      const endpoints = await changeOrRevert(project, next, destroy);
+      session.terminal.err(`The cloud address is ready. Its project is in ${project.directory}.`);
+      await runJob(endpoints.find(({ module }) => module === name)).catch(
+        async (error: unknown) => {
+          throw await afterFailure(error);
+        },
+      );
+    },
+  };
+}

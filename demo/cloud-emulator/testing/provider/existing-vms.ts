@@ -1,0 +1,101 @@
+/** Two VMs in each cloud that Mirrorfarm has not created, as the APIs describe them. It has no side effects. */
+import type { CloudMachine } from "#model/contract/agent/cloud-machine.ts";
+import { ACCOUNT, addressOf, type Json, PROJECT, REGION, SUBSCRIPTION, type Vm } from "./layout.ts";
+
+export const EXISTING_NODES = ["node1", "node2"];
+export const COMPANY_GROUP = "sg-0a1b2c3d";
+export const AZURE_GROUP = `/subscriptions/${SUBSCRIPTION}/resourceGroups/company/providers`;
+export const AZURE_SECURITY_GROUP = `${AZURE_GROUP}/Microsoft.Network/networkSecurityGroups/databases`;
+const AZURE_SUBNET = `/subscriptions/${SUBSCRIPTION}/resourceGroups/network/providers/Microsoft.Network/virtualNetworks/main/subnets/databases`;
+const GOOGLE_PROJECT = `https://www.googleapis.com/compute/v1/projects/${PROJECT}`;
+
+const numberOf = (node: string): number => Number(node.slice(-1));
+const googleZone = (node: string): string => `europe-west1-${"abc"[numberOf(node)]}`;
+
+/** What the node's agent reads from its metadata service. */
+export const existingMachine = (cloud: Vm["cloud"], node: string): CloudMachine & { location: string } => ({
+  cloud,
+  ...{
+    aws: { id: `i-0a1b2c3d4e5f6000${numberOf(node)}`, location: REGION },
+    azure: {
+      id: `company-${node}`,
+      location: `${AZURE_GROUP}/Microsoft.Compute/virtualMachines/company-${node}`,
+    },
+    gcp: {
+      id: `452003179927758175${numberOf(node)}`,
+      location: `projects/123/zones/${googleZone(node)}`,
+    },
+  }[cloud],
+});
+
+export const awsInterfaces = (): Json[] =>
+  EXISTING_NODES.map((node) => ({
+    networkInterfaceId: `eni-0000000${numberOf(node)}`,
+    ownerId: ACCOUNT,
+    vpcId: "vpc-0a1b2c3d",
+    subnetId: `subnet-0a1b2c3${numberOf(node)}`,
+    availabilityZone: `${REGION}${"abc"[numberOf(node) - 1]}`,
+    privateIpAddress: addressOf(node),
+    sourceDestCheck: true,
+    groupSet: [{ groupId: COMPANY_GROUP, groupName: "databases" }],
+    attachment: { instanceId: existingMachine("aws", node).id, deviceIndex: 0 },
+  }));
+
+const azureResource = (id: string, properties: object, rest = {}): Json => ({
+  id,
+  name: id.split("/").at(-1),
+  location: "westeurope",
+  ...rest,
+  properties: { ...properties, provisioningState: "Succeeded" },
+});
+
+/** The VMs have only default outbound access, and their security group denies all inbound traffic. */
+export const azureVms = (): Json[] => [
+  azureResource(AZURE_SECURITY_GROUP, {
+    securityRules: [
+      azureResource(`${AZURE_SECURITY_GROUP}/securityRules/deny`, {
+        priority: 4000,
+        direction: "Inbound",
+        access: "Deny",
+        protocol: "*",
+        sourceAddressPrefix: "*",
+        destinationPortRange: "*",
+      }),
+    ],
+  }),
+  ...EXISTING_NODES.flatMap((node) => {
+    const id = `${AZURE_GROUP}/Microsoft.Network/networkInterfaces/company-${node}`;
+    const configuration = azureResource(`${id}/ipConfigurations/ipconfig1`, {
+      primary: true,
+      privateIPAddress: addressOf(node),
+      subnet: { id: AZURE_SUBNET },
+    });
+    return [
+      azureResource(id, {
+        networkSecurityGroup: { id: AZURE_SECURITY_GROUP },
+        ipConfigurations: [configuration],
+      }),
+      azureResource(
+        existingMachine("azure", node).location,
+        { networkProfile: { networkInterfaces: [{ id }] } },
+        { zones: [`${numberOf(node)}`] },
+      ),
+    ];
+  }),
+];
+
+export const googleVms = (): Json[] =>
+  EXISTING_NODES.map((node) => ({
+    id: existingMachine("gcp", node).id,
+    name: `company-${node}`,
+    zone: `${GOOGLE_PROJECT}/zones/${googleZone(node)}`,
+    selfLink: `${GOOGLE_PROJECT}/zones/${googleZone(node)}/instances/company-${node}`,
+    networkInterfaces: [
+      {
+        name: "nic0",
+        networkIP: addressOf(node),
+        network: `${GOOGLE_PROJECT}/global/networks/default`,
+        subnetwork: `${GOOGLE_PROJECT}/regions/europe-west1/subnetworks/default`,
+      },
+    ],
+  }));

@@ -1,0 +1,313 @@
+/**
+ * `protect --cloud-address` against a real control plane, the emulated accounts' documents on a
+ * loopback port, and a script as a fake OpenTofu.
+ */
+import { once } from "node:events";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { serve } from "@hono/node-server";
+import { Hono } from "hono";
+import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
+import { startCloudCluster } from "../command/testing/cloud-cluster.ts";
+import { writeModuleFile } from "../command/testing/module-file.ts";
+import { runCli } from "../command/testing/run-cli.ts";
+import {
+  addressRoutes,
+  awsXml,
+  azureCatalog,
+  EC2_CATALOG,
+  googleCatalog,
+} from "../demo/cloud-emulator/testing/provider/catalog.ts";
+import {
+  AZURE_GROUP,
+  awsInterfaces,
+  azureVms,
+  existingMachine,
+  googleVms,
+} from "../demo/cloud-emulator/testing/provider/existing-vms.ts";
+import type { Actions, Json, Vm } from "../demo/cloud-emulator/testing/provider/layout.ts";
+
+const TOFU = `#!${process.execPath}
+const fs = require("node:fs");
+const [action, home] = [process.argv[2], process.env.HOME];
+fs.appendFileSync(home + "/calls", action + " ");
+if (action === "apply") fs.writeFileSync("terraform.tfstate", '{"mode": "managed"}');
+if (fs.existsSync(home + "/fail-" + action)) process.exit(1);
+if (action === "destroy") fs.writeFileSync("terraform.tfstate", "{}");
+if (action === "show" && fs.existsSync("terraform.tfstate")) console.log(fs.readFileSync("terraform.tfstate", "utf8"));
+if (action === "output") {
+  const { modules } = JSON.parse(fs.readFileSync("addresses.json"));
+  console.log(JSON.stringify(Object.fromEntries(modules.map(({ name }) => [name, { host: "10.60.0.9", driver: "none" }]))));
+}`;
+const PROTECT = "protect shop --cloud-address";
+const DESTROY = "address destroy shop --yes --confirm shop";
+
+let credentials: Record<string, string>;
+let documents: Json[] = [];
+const AWS: Actions = {
+  ...EC2_CATALOG,
+  DescribeNetworkInterfaces: () => ({ networkInterfaceSet: awsInterfaces() }),
+};
+
+beforeAll(async () => {
+  const app = new Hono()
+    .post("/", async (c) => {
+      const { Action = "", ...input } = Object.fromEntries(new URLSearchParams(await c.req.text()));
+      return c.body(awsXml({ Response: AWS[Action]?.(input) }, "item"));
+    })
+    .get("/metadata/endpoints", (c) =>
+      c.json({ resourceManager: url, authentication: { loginEndpoint: url } }),
+    )
+    .post("/tenant/oauth2/v2.0/token", (c) => c.json({ access_token: "token" }))
+    .get("*", ({ req: { path } }) => {
+      const own = documents.find(({ id }) => path === id || path.endsWith(`/instances/${id}`));
+      const found = own ?? azureCatalog(path) ?? googleCatalog(path);
+      return Response.json(found ?? {}, { status: found ? 200 : 404 });
+    });
+  const options = { hostname: "127.0.0.1", port: 0, overrideGlobalObjects: false };
+  const server = serve({ ...options, fetch: app.fetch });
+  await once(server, "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  credentials = {
+    AWS_ENDPOINT_URL: url,
+    AWS_ACCESS_KEY_ID: "operator",
+    AWS_SECRET_ACCESS_KEY: "secret",
+    AWS_EC2_METADATA_DISABLED: "true",
+    GOOGLE_COMPUTE_CUSTOM_ENDPOINT: url,
+    GOOGLE_OAUTH_ACCESS_TOKEN: "token",
+    ARM_METADATA_HOSTNAME: new URL(url).host,
+    ARM_TENANT_ID: "tenant",
+    ARM_CLIENT_SECRET: "secret",
+  };
+  return () => void server.close();
+});
+
+async function open(cloud: Vm["cloud"]) {
+  documents = [...azureVms(), ...googleVms()];
+  for (const [name, value] of Object.entries(credentials)) vi.stubEnv(name, value);
+  vi.stubEnv("AWS_PROFILE", undefined);
+  // Azure's metadata URL is always HTTPS.
+  const direct = fetch;
+  vi.stubGlobal("fetch", (input: string | URL, init: RequestInit) =>
+    direct(String(input).replace("https://127.", "http://127."), init),
+  );
+  const home = mkdtempSync(join(tmpdir(), "address-"));
+  const project = join(home, "project");
+  const write = (name: string, text = ""): void =>
+    writeFileSync(join(home, name), text, { mode: 0o755 });
+  write("tofu", TOFU);
+  const cluster = await startCloudCluster(cloud);
+  onTestFinished(async () => {
+    await cluster.stop();
+    rmSync(home, { recursive: true });
+    vi.unstubAllEnvs();
+    vi.unstubAllGlobals();
+  });
+  const environment = { ...credentials, ...cluster.environment, HOME: home, PATH: home };
+  async function cli(line: string, status: number, answer?: string): Promise<string> {
+    const takesProject = /^(protect|address (update|destroy)|cluster restore)/.test(line);
+    const args = [...line.split(" "), ...(takesProject ? ["--directory", project] : [])];
+    const terminal = { isInteractive: answer !== undefined, ask: async () => answer ?? "" };
+    const result = await runCli(args, environment, terminal);
+    expect(result.status, result.all).toBe(status);
+    return result.all;
+  }
+  return {
+    ...cluster,
+    home,
+    project,
+    cli,
+    write,
+    /** The calls of OpenTofu that can change a resource. */
+    changes: (): string[] =>
+      (existsSync(join(home, "calls")) ? readFileSync(join(home, "calls"), "utf8") : "")
+        .split(" ")
+        .filter((action) => ["apply", "destroy"].includes(action)),
+    settings: async (): Promise<ClusterSettings> =>
+      Object((await cluster.server.admin("GET", "/v1/clusters/prod")).json).cluster.settings,
+  };
+}
+
+test.each([
+  ["aws", /i-0a1b2c3d4e5f60002, 10.77.0.12, zone eu-west-1b.*10.60.0.0\/16.*about 16 USD/s],
+  ["azure", /company-node2, 10.77.0.12, zone 2.*3999, 3998, 3997.*node1, node2.*about 40 USD/s],
+  ["gcp", /company-node2, 10.77.0.12, zone europe-west1-c.*10.132.0.0\/20.*about 18 USD/s],
+] as const)("%s: the price comes first, and a refusal changes nothing", async (cloud, text) => {
+  const { cli, project, started } = await open(cloud);
+  expect(await cli(`${PROTECT} --dry-run`, 0)).toMatch(text);
+  expect(await cli(PROTECT, 1, "n")).toMatch(/USD a month.*not confirmed/s);
+  expect([existsSync(project), started]).toEqual([false, []]);
+});
+
+test("the address is published, and the undo restores the cluster's settings", async () => {
+  const { cli, settings, changes } = await open("gcp");
+  const before = await settings();
+  expect(await cli(`${PROTECT} --yes`, 0)).toMatch(/Endpoint: 10.60.0.9:8080$/);
+  expect(await settings()).toMatchObject({
+    addressSettings: { modules: { shop: { driver: "none" } } },
+    endpoints: [{ module: "shop", host: "10.60.0.9", ports: [8080] }],
+  });
+  expect(await cli("address update shop --ports 80,443 --yes --json", 0)).toContain("[80,443]");
+  await cli(DESTROY, 0);
+  expect(await settings()).toEqual({ ...before, endpoints: [] });
+  expect(changes()).toEqual(["apply", "apply", "destroy"]);
+  await cli(DESTROY, 3);
+});
+
+describe("a failure", () => {
+  test("of the apply deletes its resources, and starts no job", async () => {
+    const { cli, write, changes, started } = await open("gcp");
+    write("fail-apply");
+    expect(await cli(`${PROTECT} --yes`, 1)).toContain("Nothing of this attempt remains");
+    expect([changes(), started]).toEqual([["apply", "destroy"], []]);
+  });
+
+  test("of the job deletes its address, and keeps that of another module", async () => {
+    const { cli, changes, settings } = await open("gcp");
+    await cli("protect broken --cloud-address --yes", 1);
+    expect(changes()).toEqual(["apply", "destroy"]);
+    await cli(`${PROTECT} --yes`, 0);
+    const before = await settings();
+    await cli("protect broken --cloud-address --yes", 1);
+    expect(changes().slice(2)).toEqual(["apply", "apply", "apply"]);
+    expect(await settings()).toEqual(before);
+  });
+
+  test("of the cleanup prints a command that finishes it", async () => {
+    const { cli, write, home, changes } = await open("gcp");
+    for (const action of ["apply", "destroy"]) write(`fail-${action}`);
+    expect(await cli(`${PROTECT} --yes`, 1)).toMatch(/are billed.* address destroy shop --dir/);
+    rmSync(join(home, "fail-destroy"));
+    await cli(DESTROY, 0);
+    expect(changes()).toEqual(["apply", "destroy", "destroy"]);
+  });
+
+  test("of tofu init claims no resources", async () => {
+    const { cli, write, changes } = await open("gcp");
+    write("fail-init");
+    expect(await cli(`${PROTECT} --yes`, 1)).not.toContain("billed");
+    expect(changes()).toEqual([]);
+  });
+});
+
+test("the address of a running job or an installed module is not deleted", async () => {
+  const { cli, home, changes } = await open("gcp");
+  await cli("protect slow --cloud-address --yes --no-wait", 0);
+  await cli("address destroy slow --yes --confirm slow", 4);
+  await cli(`${PROTECT} --yes`, 0);
+  const xml =
+    '<safe><service mode="mirror"><heart><heartbeat name="default"/></heart></service></safe>';
+  await writeModuleFile(join(home, "shop.safe"), xml);
+  await cli(`module install ${home}/shop.safe`, 0);
+  await cli(DESTROY, 4);
+  expect(changes()).toEqual(["apply", "apply"]);
+  expect(await cli("module uninstall shop --yes --confirm shop --no-wait", 0)).toContain(
+    "address destroy shop",
+  );
+  await cli(DESTROY, 0);
+});
+
+test("an outdated, lost or damaged project changes nothing until it is restored", async () => {
+  const { cli, project, write, changes } = await open("gcp");
+  await cli(`${PROTECT} --yes`, 0);
+  cpSync(project, `${project}.old`, { recursive: true });
+  await cli("address update shop --clients 10.1.0.0/16 --yes", 0);
+  rmSync(join(project, "terraform.tfstate"));
+  expect(await cli(DESTROY, 3)).toContain("has lost its Terraform state");
+  write("project/applied.json", "{");
+  expect(await cli(DESTROY, 8)).toContain("applied.json is invalid");
+  cpSync(`${project}.old`, project, { recursive: true });
+  expect(await cli(DESTROY, 8)).toContain("restore-project prod");
+  rmSync(project, { recursive: true });
+  await cli("protect wiki --cloud-address --yes", 8);
+  expect(changes()).toEqual(["apply", "apply"]);
+  await cli("cluster restore-project prod", 0);
+  await cli(DESTROY, 0);
+  expect(changes().at(-1)).toBe("destroy");
+});
+
+test("the project of a cluster that Mirrorfarm has created is left alone", async () => {
+  const { cli, server } = await open("gcp");
+  const content = gzipSync('{"mirrorfarm.json":"{}"}').toString("base64");
+  await server.admin("PUT", "/v1/clusters/prod/project", { content });
+  expect(await cli(`${PROTECT} --yes`, 8)).toContain("belong to a project");
+});
+
+test("invalid options are refused", async () => {
+  const { cli, project } = await open("aws");
+  for (const [options, status, text] of [
+    ["--ports 0", 2, 'invalid --ports "0"'],
+    ["--ports 80,", 2, 'invalid --ports ""'],
+    ["--ports 9010", 4, "belongs to the agents"],
+    ["--clients 0.0.0.0/0", 2, "private IPv4 ranges"],
+    ["--clients 10.0.0.1/8", 2, "private IPv4 ranges"],
+    ["--vip 10.0.0.50", 2, "cannot be used with"],
+    ["--routed-address 10.60.1.1", 2, "outside 10.60.0.0/16"],
+    ["--routed-address ten", 2, "outside 10.60.0.0/16"],
+    ["--aws-issuer https://a.invalid", 2, "only to Azure"],
+  ] as const)
+    expect(await cli(`${PROTECT} --yes ${options}`, status)).toContain(text);
+  addressRoutes.set("rtb-0a1b2c33", { destinationCidrBlock: "10.99.0.50/32", gatewayId: "vgw-0" });
+  onTestFinished(() => addressRoutes.clear());
+  expect(await cli("protect shop --routed-address 10.99.0.50", 4)).toContain("already has a route");
+  expect(existsSync(project)).toBe(false);
+});
+
+test("nodes whose reports name no usable VM are refused", async () => {
+  const { cli, reportMachine } = await open("gcp");
+  const own = existingMachine("gcp", "node2");
+  for (const [machine, status, text] of [
+    [undefined, 4, "has not reported a VM"],
+    [{ cloud: "gcp", id: own.id }, 4, "upgrade its agent"],
+    [existingMachine("aws", "node2"), 4, "not in one cloud"],
+    [{ ...own, location: "projects/123/../other" }, 4, "not a standalone VM"],
+    [{ ...own, id: "1" }, 3, "cannot find the VM of node2"],
+    [existingMachine("gcp", "node1"), 4, "node2 has joined with 10.77.0.12"],
+  ] as const) {
+    await reportMachine("node2", machine);
+    expect(await cli(`${PROTECT} --yes`, status)).toContain(text);
+  }
+});
+
+test("the address gets the TCP ports that clients can reach", async () => {
+  const { cli, planChanges } = await open("gcp");
+  const port = { protocol: "tcp", reach: "loopback", isChecked: false, evidence: [] } as const;
+  const local = { ...port, port: 5432, evidence: [] };
+  planChanges.ports = [local, { ...local, protocol: "udp", reach: "all", port: 53 }];
+  expect(await cli(`${PROTECT} --dry-run`, 4)).toContain("listens on no TCP port");
+  planChanges.values = { listen: "*" };
+  expect(await cli(`${PROTECT} --dry-run`, 0)).toMatch(/cannot use UDP 53.*ports +TCP 5432\n/s);
+});
+
+describe("azure", () => {
+  const BALANCER = `${AZURE_GROUP}/Microsoft.Network/loadBalancers/theirs`;
+  const pool = { id: `${BALANCER}/backendAddressPools/all` };
+  const configurations = (): Json[] =>
+    documents.flatMap(({ properties }) => properties?.ipConfigurations?.[0].properties ?? []);
+
+  test("VMs with their own outbound access get no public load balancer", async () => {
+    const { cli } = await open("azure");
+    const [first, second] = configurations();
+    first.publicIPAddress = { id: "address" };
+    expect(await cli(`${PROTECT} --dry-run`, 0)).toContain("outbound access of node2.");
+    const id = second.subnet.id;
+    documents.push({ id, properties: { natGateway: { id: `${dirname(id)}/gateway` } } });
+    expect(await cli(`${PROTECT} --dry-run`, 0)).toMatch(/^(?!.*outbound).*about 18 USD/s);
+  });
+
+  test.each([
+    [{ subnet: { id: "subnet" } }, [], 4, "Azure allows only one"],
+    [{}, [], 4, "would lose its outbound access"],
+    [{}, [{ name: "out", properties: { backendAddressPool: pool } }], 0, "access of node2."],
+  ])("a VM behind another load balancer: %j, %j", async (frontend, outboundRules, status, text) => {
+    const { cli } = await open("azure");
+    configurations()[0].loadBalancerBackendAddressPools = [pool];
+    const frontendIPConfigurations = [{ name: "front", properties: frontend }];
+    documents.push({ id: BALANCER, properties: { frontendIPConfigurations, outboundRules } });
+    expect(await cli(`${PROTECT} --dry-run`, status)).toContain(text);
+  });
+});

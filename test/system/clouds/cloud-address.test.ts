@@ -1,0 +1,129 @@
+/** The resources of `protect --cloud-address`, with the real CDK and OpenTofu. No machine boots. */
+// @module-tag part
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import {
+  API_URL,
+  BALANCER,
+  type Vm,
+} from "../../../demo/cloud-emulator/testing/provider/layout.ts";
+import { ROOT } from "../../../packaging/sources.ts";
+import { waitFor } from "../../lab/command.ts";
+import { bareWorkstation } from "./bare-workstation.ts";
+import { ExistingAccount, NETWORKS } from "./existing-account.ts";
+import type { Workstation } from "./workstation.ts";
+
+const START_MS_MAX = 300_000;
+
+function useAccount(cloud: Vm["cloud"], controlPlane: "self-hosted" | "aws") {
+  const own = {} as {
+    workstation: Workstation;
+    account: ExistingAccount;
+    before: Awaited<ReturnType<ExistingAccount["state"]>>;
+  };
+  let stop: (() => void) | undefined;
+  beforeAll(async () => {
+    ({ workstation: own.workstation, stop } = await bareWorkstation());
+    const { workstation } = own;
+    own.account = new ExistingAccount(workstation, cloud);
+    workstation.install("mirrorfarm", `node ${ROOT}/command/main.ts`);
+    workstation.serve(
+      `node ${ROOT}/command/testing/cloud-cluster-main.ts ${cloud} ${controlPlane}`,
+    );
+    await own.account.create();
+    own.before = await own.account.state();
+    const isUp = (): boolean => existsSync(join(workstation.home, "cluster.env"));
+    await waitFor("the control plane", isUp, START_MS_MAX);
+  }, START_MS_MAX);
+  afterAll(() => stop?.());
+  const cli = (line: string): Promise<string> =>
+    own.workstation.type(`. ./cluster.env; mirrorfarm ${line}`);
+  const settings = async () => JSON.parse(await cli("api GET /v1/clusters/prod")).cluster.settings;
+  return Object.assign(own, { cli, settings });
+}
+
+describe.each([
+  ["aws", "ModifyNetworkInterfaceAttribute", "aws-target-group", ""],
+  [
+    "azure",
+    "/networkInterfaces/company-node2",
+    "azure-load-balancer",
+    "--aws-issuer https://a.invalid",
+  ],
+  ["gcp", "/forwardingRules", "gcp-load-balancer", ""],
+] as const)("a load balancer on %s", (cloud, lastRequest, driver, options) => {
+  const own = useAccount(cloud, "aws");
+  const { cli, settings } = own;
+  const ingress = (clients: string, ...ports: number[]): string[] =>
+    [
+      "tcp 9010 from balancer",
+      ...ports.flatMap((port) => [
+        `tcp ${port} from nodes`,
+        `tcp ${port} from ${cloud === "aws" ? "balancer" : clients}`,
+      ]),
+    ].sort();
+
+  test("a denied request leaves the account as it was", async () => {
+    await own.account.deny(lastRequest);
+    expect(await cli(`protect shop --cloud-address || echo "exit $?"`)).toMatch(
+      /USD a month.*Nothing of this attempt remains.*exit 1/s,
+    );
+    await own.account.deny("");
+    expect(await own.account.state()).toEqual(own.before);
+  });
+
+  test("the address admits the network, and the control plane gets its role", async () => {
+    expect(await cli(`protect shop --cloud-address ${options}`)).toContain(
+      `Endpoint: ${BALANCER}:8080`,
+    );
+    expect(await own.account.state()).toMatchObject({
+      violations: [],
+      ingress: ingress(NETWORKS[cloud], 8080),
+    });
+    const { shop } = (await settings()).addressSettings.modules;
+    expect(shop.driver).toBe(driver);
+    expect(shop.settings.roleArn ?? shop.settings.identity).toBeDefined();
+  });
+
+  test("a second module comes and goes beside the first", async () => {
+    await cli("protect wiki --cloud-address --clients 10.1.0.0/16,10.1.2.0/24");
+    expect((await own.account.state()).ingress).toEqual(ingress("10.1.0.0/16", 8080, 8081));
+    await cli("address destroy wiki");
+    expect((await own.account.state()).ingress).toEqual(ingress("10.1.0.0/16", 8080));
+    expect((await settings()).endpoints).toMatchObject([{ module: "shop" }]);
+  });
+
+  test("a restored project deletes everything", async () => {
+    await own.workstation.type("rm -r mirrorfarm-prod");
+    await cli("cluster restore-project prod");
+    expect(await cli("address destroy shop")).toContain("Nothing is billed");
+    expect(await own.account.state()).toEqual(own.before);
+    expect(await settings()).toMatchObject({ addressDriver: "arp", endpoints: [] });
+  });
+});
+
+describe("a routed address", () => {
+  const own = useAccount("aws", "self-hosted");
+  const { cli } = own;
+
+  test("the undo deletes the control plane's route, and restores the interfaces", async () => {
+    expect(await cli("protect shop --routed-address 10.99.0.50")).toMatch(
+      /free of charge.*Endpoint: 10.99.0.50:8080/s,
+    );
+    const route =
+      "Action=CreateRoute&RouteTableId=rtb-0a1b2c31&DestinationCidrBlock=10.99.0.50/32&NetworkInterfaceId=eni-00000001";
+    await own.workstation.type(
+      `ip route add 10.77.0.0/24 dev lo; curl -fsS -d '${route}' ${API_URL}`,
+    );
+    expect(await own.account.state()).toMatchObject({
+      ingress: expect.arrayContaining([`tcp 8080 from ${NETWORKS.aws}`]),
+      attachments: {
+        routes: ["rtb-0a1b2c31"],
+        aws: [{ sourceDestCheck: false }, { sourceDestCheck: false }],
+      },
+    });
+    await cli("address destroy shop");
+    expect(await own.account.state()).toEqual(own.before);
+  });
+});
