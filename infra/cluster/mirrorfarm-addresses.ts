@@ -70,7 +70,9 @@ export class MirrorfarmAddresses extends Construct {
   }
 
   #balance(props: MirrorfarmAddressesProps): ModuleAddress[] {
-    const modules = props.modules.filter(({ routedAddress }) => routedAddress === undefined);
+    const modules = props.modules
+      .filter(({ routedAddress }) => routedAddress === undefined)
+      .map((module) => ({ ...module, mode: "mirror" as const }));
     if (modules.length === 0) return [];
     const { groups, dnsName: host } = new ClusterBalancer(this, "Balancer", {
       ...props,

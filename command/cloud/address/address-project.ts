@@ -67,7 +67,7 @@ function readRecord(directory: string): AddressRecord {
 /** The record in the control plane's copy of the project. */
 async function readCopy(session: Session, cluster: string): Promise<AddressRecord> {
   const copy = await nullIfMissing(session.api().call(cloudApi.getProject));
-  const files = copy === null ? {} : filesIn(copy.content);
+  const files = (copy && filesIn(copy.content)) ?? {};
   if (!(CHOICES_FILE in files))
     return AddressRecord.safeParse(parseJson(files[RECORD_FILE] ?? "")).data ?? EMPTY;
   throw new CliError(

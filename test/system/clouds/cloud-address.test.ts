@@ -10,8 +10,10 @@ import {
 } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { ROOT } from "../../../packaging/sources.ts";
 import { waitFor } from "../../lab/command.ts";
+import { awsCli } from "../outside/tools.ts";
 import { bareWorkstation } from "./bare-workstation.ts";
 import { ExistingAccount, NETWORKS } from "./existing-account.ts";
+import { Guide } from "./guide.ts";
 import type { Workstation } from "./workstation.ts";
 
 const START_MS_MAX = 300_000;
@@ -100,6 +102,11 @@ describe.each([
     expect(await cli("address destroy shop")).toContain("Nothing is billed");
     expect(await own.account.state()).toEqual(own.before);
     expect(await settings()).toMatchObject({ addressDriver: "arp", endpoints: [] });
+  });
+
+  test("the guide's command opens the ports between the nodes", async () => {
+    if (cloud === "aws") own.workstation.install("aws", await awsCli());
+    await own.account.openPorts(new Guide(cloud, own));
   });
 });
 

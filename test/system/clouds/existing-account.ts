@@ -1,5 +1,12 @@
 /** The two VMs of an emulated account that Mirrorfarm has not created. */
-import { API_URL, type Vm } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
+import { expect } from "vitest";
+import { EXISTING_NODES } from "../../../demo/cloud-emulator/testing/provider/existing-vms.ts";
+import {
+  API_URL,
+  addressOf,
+  type Vm,
+} from "../../../demo/cloud-emulator/testing/provider/layout.ts";
+import type { Guide } from "./guide.ts";
 import type { Workstation } from "./workstation.ts";
 
 type State = {
@@ -27,6 +34,17 @@ export class ExistingAccount {
     for (const tool of ["az", "gcloud"])
       this.#workstation.install(tool, `sh -c 'curl -fsS -d "$*" ${API_URL}/lab/open-ports' -`);
     return JSON.parse(await this.#post(`existing/${this.#cloud}`, ""));
+  }
+
+  /** Runs the guide's command, and checks its effect. */
+  async openPorts(guide: Guide): Promise<void> {
+    const addresses = EXISTING_NODES.map(addressOf);
+    const values = { NODES: addresses.join(" "), RANGES: addresses.join() };
+    await guide.follow("Open the ports between the nodes", values);
+    expect((await this.state()).ingress).toEqual([
+      "tcp 7401-7473 from nodes",
+      `udp ${this.#cloud === "azure" ? "7401-7473" : "7402-7403"} from nodes`,
+    ]);
   }
 
   /** Denies the changes whose request contains `text`. An empty text allows all again. */

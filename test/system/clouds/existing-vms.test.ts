@@ -1,29 +1,43 @@
 /** Follows each cloud's guide on two VMs that Mirrorfarm has not created, while a client commits. */
 // @module-tag part
 import { describe, expect, test } from "vitest";
-import { BALANCER } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
+import { BALANCER, HOST } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { offerToPrimary } from "../../site/apt-repository.ts";
 import { postgresVersion, psql } from "../../site/databases.ts";
 import { Guide as SiteGuide } from "../../site/guide.ts";
 import { SqlClient } from "../../site/sql-client.ts";
+import { eventually } from "../../site/use-site.ts";
 import { ExistingAccount } from "./existing-account.ts";
 import { Guide } from "./guide.ts";
 import { useCloud } from "./use-cloud.ts";
 
 const NODE1 = "10.77.0.11";
 const NODE2 = "10.77.0.12";
+const ROUTED = "10.99.0.50";
 const TEST_MS_MAX = 1_500_000;
 
-describe.each(["aws", "azure", "gcp"] as const)("existing VMs on %s", (name) => {
+describe.each([
+  ["aws", BALANCER],
+  ["azure", BALANCER],
+  ["gcp", BALANCER],
+  ["aws", ROUTED],
+] as const)("existing VMs on %s at %s", (name, endpoint) => {
   const cloud = useCloud(name === "aws" ? "npm" : "deb");
   const { site } = cloud;
   const guide = new Guide(name, cloud);
   const protect = new Guide("protect", cloud);
   const type = (commands: string): Promise<string> => cloud.workstation.type(commands);
 
-  function clientOf(hosts: string): SqlClient {
-    const client = psql(`host=${hosts} user=shop password=change-me connect_timeout=2`);
-    return new SqlClient({ name: "db", client }, site.lab.network.namespacePath("client"));
+  /** The client's command, which it runs again for each connection. */
+  const client: string[] = [];
+
+  function pointClientAt(host: string): void {
+    const command = psql(`host=${host} user=shop password=change-me connect_timeout=5`);
+    client.splice(0, client.length, ...command);
+  }
+
+  async function waitForBalancer(node: string): Promise<void> {
+    if (endpoint === BALANCER) await eventually(() => cloud.healthyNodes()).toEqual([node]);
   }
 
   /** As in Getting started: only node1 has PostgreSQL, which here already serves its clients. */
@@ -49,6 +63,16 @@ describe.each(["aws", "azure", "gcp"] as const)("existing VMs on %s", (name) => 
     await site.join(await type(`mirrorfarm cluster create prod node1=${NODE1} node2=${NODE2}`));
   }
 
+  /** The control machine acts as the VPC's router. The agent needs a default route, which every VM has. */
+  async function addRoutes(): Promise<void> {
+    await site.on(
+      "control",
+      "cd /proc/sys/net/ipv4; echo 1 > ip_forward; echo 0 | tee conf/*/send_redirects",
+    );
+    await site.on("client", `ip route replace 10.99.0.0/16 via ${HOST}`);
+    await site.onNodes(`ip route replace default via ${HOST}`);
+  }
+
   test(
     "protect, a power cut and the undo lose no commit, and leave the account as it was",
     async () => {
@@ -56,33 +80,34 @@ describe.each(["aws", "azure", "gcp"] as const)("existing VMs on %s", (name) => 
       await cloud.startServer();
       const metadataUrls = await account.create();
       await installApplication();
-      await guide.follow("Open the ports between the nodes", {
-        NODES: `${NODE1} ${NODE2}`,
-        RANGES: `${NODE1},${NODE2}`,
-      });
+      await account.openPorts(guide);
       const before = await account.state();
-      expect(before.ingress).toEqual([
-        "tcp 7401-7473 from nodes",
-        expect.stringMatching(/^udp 740[12]-74(03|73) from nodes$/),
-      ]);
       await joinNodes(metadataUrls);
+      if (endpoint === ROUTED) await addRoutes();
       const machines = await site.onNodes("cat /etc/machine-id");
 
-      // The client prefers the endpoint, and uses node1's own address before and after it exists.
-      const sql = clientOf(`${BALANCER},${NODE1}`);
+      pointClientAt(NODE1);
+      const sql = new SqlClient({ name: "db", client }, site.lab.network.namespacePath("client"));
       await sql.underLoad(async () => {
-        expect(await guide.follow("Protect the application")).toMatch(
-          new RegExp(`USD a month.*db is Protected.*Endpoint: ${BALANCER}:5432`, "s"),
-        );
+        const output = await (endpoint === ROUTED
+          ? type(`mirrorfarm protect postgresql --name db --routed-address ${ROUTED}`)
+          : guide.follow("Protect the application"));
+        expect(output).toMatch(/(USD a month|free of charge).*db is Protected/s);
+        expect(output).toContain(`Endpoint: ${endpoint}:5432`);
       });
-      expect((await account.state()).ingress).toContain("tcp 9010 from balancer");
-      expect(await type("mirrorfarm status")).toContain(`db: ${BALANCER}:5432`);
+      expect((await account.state()).ingress).toContain("tcp 5432 from nodes");
+      expect(await type("mirrorfarm status")).toContain(`db: ${endpoint}:5432`);
 
       // Flushes the packages and configuration files, as writeback would have.
       await site.onNodes("sync --file-system /srv /etc /usr");
-      // Without node1, only the load balancer leads to a node.
-      await sql.underLoad(() => site.powerOff("node1"));
+      await waitForBalancer("node1");
+      pointClientAt(endpoint);
+      await sql.underLoad(async () => {
+        await site.powerOff("node1");
+        await waitForBalancer("node2");
+      });
       await site.boot("node1");
+      if (endpoint === ROUTED) await addRoutes();
       await type("mirrorfarm module wait db --health Protected");
 
       await sql.underLoad(async () => {
@@ -90,6 +115,7 @@ describe.each(["aws", "azure", "gcp"] as const)("existing VMs on %s", (name) => 
         await type("mirrorfarm module wait db --node node1 --state PRIM --health Protected");
         expect(await type("mirrorfarm module uninstall db")).toContain("address destroy db");
         await site.on("node1", "systemctl start postgresql");
+        pointClientAt(NODE1);
         await sql.waitForCommits();
         expect(await protect.follow("Delete a cloud address")).toContain("Nothing is billed");
       });

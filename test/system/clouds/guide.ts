@@ -6,12 +6,12 @@ import { shellBlocks } from "../../site/shell-blocks.ts";
 import type { Cloud } from "./cloud.ts";
 
 export class Guide {
-  readonly #cloud: Cloud;
+  readonly #cloud: Pick<Cloud, "workstation">;
   readonly #sections = new Map<string, string>();
   /** Headings whose commands have not been run. */
   readonly remaining: Set<string>;
 
-  constructor(name: string, cloud: Cloud) {
+  constructor(name: string, cloud: Pick<Cloud, "workstation">) {
     this.#cloud = cloud;
     const page = readFileSync(join(ROOT, `docs/guides/${name}.md`), "utf8");
     for (const { heading, script } of shellBlocks(page))

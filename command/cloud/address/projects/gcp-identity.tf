@@ -3,6 +3,7 @@ variable "cluster" { type = string }
 variable "project" { type = string }
 variable "control_plane" { type = object({ addressRoles = list(string) }) }
 variable "aws_account" { type = string }
+variable "address_role" { default = true }
 variable "address_permissions" { default = [] }
 
 locals {

@@ -13,7 +13,10 @@ const numberOf = (node: string): number => Number(node.slice(-1));
 const googleZone = (node: string): string => `europe-west1-${"abc"[numberOf(node)]}`;
 
 /** What the node's agent reads from its metadata service. */
-export const existingMachine = (cloud: Vm["cloud"], node: string): CloudMachine & { location: string } => ({
+export const existingMachine = (
+  cloud: Vm["cloud"],
+  node: string,
+): CloudMachine & { location: string } => ({
   cloud,
   ...{
     aws: { id: `i-0a1b2c3d4e5f6000${numberOf(node)}`, location: REGION },
