@@ -91,10 +91,11 @@ async function deploy(action: string, cdkArgs: readonly string[], options: Optio
   const tempDirectory = mkdtempSync(join(tmpdir(), "mirrorfarm-deploy-"));
   process.once("exit", () => rmSync(tempDirectory, { recursive: true, force: true }));
   const app = selectApp(options, tempDirectory);
-  const isCluster = options.project !== undefined;
-  const projectFile = existsSync(PROJECT_FILE) ? PROJECT_FILE : ADDRESSES_FILE;
+  const isProject = options.project !== undefined;
+  const isCluster = isProject && existsSync(PROJECT_FILE);
+  const projectFile = isCluster ? PROJECT_FILE : ADDRESSES_FILE;
   const settings = readSettings(
-    isCluster ? projectFile : (process.env["MIRRORFARM_DEPLOYMENT"] ?? "deployment.json"),
+    isProject ? projectFile : (process.env["MIRRORFARM_DEPLOYMENT"] ?? "deployment.json"),
   );
   const secondRegion = settings?.replicated?.replicas[0];
   if (secondRegion !== undefined) app.push(...selectBothStacks(action, cdkArgs, settings?.name));
@@ -102,9 +103,8 @@ async function deploy(action: string, cdkArgs: readonly string[], options: Optio
   if (!needsAccount || settings === null) return runCdk(action, [...app, ...cdkArgs]);
   const profile = cdkOption(cdkArgs, "--profile");
   const account = await AwsAccount.open(settings.region ?? cdkOption(cdkArgs, "--region"), profile);
-  const concurrency = isCluster ? null : (settings.lambdaConcurrency ?? NEW_ACCOUNT_CONCURRENCY);
-  if (isCluster && projectFile === PROJECT_FILE)
-    await checkProject(PROJECT_FILE, action, options.checks ? account : null);
+  const concurrency = isProject ? null : (settings.lambdaConcurrency ?? NEW_ACCOUNT_CONCURRENCY);
+  if (isCluster) await checkProject(PROJECT_FILE, action, options.checks ? account : null);
   if (options.checks && action === "deploy") {
     const regions = [account];
     if (secondRegion !== undefined) regions.push(await AwsAccount.open(secondRegion, profile));
@@ -123,7 +123,7 @@ async function deploy(action: string, cdkArgs: readonly string[], options: Optio
     }
   }
   // A pipeline needs no key, and its log must not show the first admin's link.
-  if (isCluster || !options.login || process.env["CI"]) return runCdk(action, [...app, ...cdkArgs]);
+  if (isProject || !options.login || process.env["CI"]) return runCdk(action, [...app, ...cdkArgs]);
   const outputsOption = cdkOption(cdkArgs, "--outputs-file", "-O");
   const outputs = outputsOption ?? join(tempDirectory, "outputs.json");
   await runCdk(action, [

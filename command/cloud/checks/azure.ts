@@ -1,11 +1,11 @@
 import * as z from "zod/mini";
 import type { Placement } from "../choices.ts";
 import {
-  type Account,
   contains,
   type Findings,
   type Inspection,
   invalidSubnets,
+  type Login,
   type Subject,
 } from "./findings.ts";
 import { fetchJson, type Get, restInspector, tokenFrom, withToken } from "./rest.ts";
@@ -59,7 +59,7 @@ const RouteTable = z.object({
 });
 
 /** Uses the variables of Terraform's provider. */
-export async function connect({ choices, environment: env }: Account): Promise<Get> {
+export async function connect({ choices, environment: env }: Login): Promise<Get> {
   const host = env["ARM_METADATA_HOSTNAME"];
   if (!host && (env["ARM_ENVIRONMENT"] || "public") !== "public")
     throw new Error("set ARM_METADATA_HOSTNAME for this ARM_ENVIRONMENT");

@@ -16,8 +16,8 @@ export type Subject = {
   readonly isDeployed?: boolean;
 };
 
-/** What a request to a cloud's API needs. */
-export type Account = Pick<Subject, "environment"> & { readonly choices: Pick<Choices, "account"> };
+/** Selects an account and its credentials. */
+export type Login = Pick<Subject, "environment"> & { readonly choices: Pick<Choices, "account"> };
 
 /** `network` is the range of an existing network. */
 export type Inspection = { readonly placement: Placement; readonly network?: string };

@@ -2,11 +2,11 @@ import { basename } from "node:path/posix";
 import * as z from "zod/mini";
 import type { Placement } from "../choices.ts";
 import {
-  type Account,
   contains,
   type Findings,
   type Inspection,
   invalidSubnets,
+  type Login,
   type Subject,
 } from "./findings.ts";
 import { type Get, restInspector, tokenFrom, withToken } from "./rest.ts";
@@ -29,7 +29,7 @@ const listOf = <T>(item: z.ZodMiniType<T>) =>
 const Routers = listOf(z.object({ network: z.string(), nats: z.optional(z.array(Nat)) }));
 const Routes = listOf(z.object({ network: z.string(), destRange: z.string() }));
 
-export async function connect({ choices, environment }: Account): Promise<Get> {
+export async function connect({ choices, environment }: Login): Promise<Get> {
   const base =
     environment["GOOGLE_COMPUTE_CUSTOM_ENDPOINT"] ?? "https://compute.googleapis.com/compute/v1/";
   const token =

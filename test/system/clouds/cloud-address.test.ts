@@ -110,6 +110,16 @@ describe.each([
   });
 });
 
+describe.each(["aws", "azure", "gcp"] as const)("a self-hosted control plane with %s", (cloud) => {
+  const own = useAccount(cloud, "self-hosted");
+
+  test("the address needs no role, and the VMs keep their outbound access", async () => {
+    await own.cli("protect shop --cloud-address");
+    expect((await own.account.state()).violations).toEqual([]);
+    expect((await own.settings()).addressSettings.modules).toEqual({ shop: { driver: "none" } });
+  });
+});
+
 describe("a routed address", () => {
   const own = useAccount("aws", "self-hosted");
   const { cli } = own;
