@@ -19,7 +19,7 @@ export type Subject = {
 };
 
 /** Selects an account and its credentials. */
-export type Login = Pick<Subject, "choices" | "environment">;
+export type Login = Pick<Subject, "environment"> & { readonly choices: Pick<Choices, "account"> };
 
 /** `network` is the range of an existing network. */
 export type Inspection = { readonly placement: Placement; readonly network?: string };
