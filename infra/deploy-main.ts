@@ -14,7 +14,7 @@ import { NEW_ACCOUNT_CONCURRENCY } from "../functions/hosts/lambda/environment.t
 import { provideConstructs, runCdk } from "./deploy/cdk.ts";
 import { checkAccount } from "./deploy/checks.ts";
 import { logIn } from "./deploy/first-login.ts";
-import { checkProject } from "./deploy/project-checks.ts";
+import { checkProject, clearFailedProject } from "./deploy/project-checks.ts";
 
 /** In a checkout, and in the npm package. */
 const INSTALLATIONS = [
@@ -22,6 +22,8 @@ const INSTALLATIONS = [
   { app: join(ROOT, "../cdk/app.js"), library: join(ROOT, "../cdk/index.js") },
 ];
 const PROJECT_FILE = "mirrorfarm.json";
+/** The project of `protect --cloud-address`, whose stack is named after its control plane. */
+const ADDRESSES_FILE = "addresses.json";
 const Region = z.string().check(z.regex(/^[a-z-]+-\d+$/));
 const Settings = z.object({
   name: z.optional(z.string()),
@@ -63,7 +65,8 @@ function selectApp({ config, project }: Options, tempDirectory: string): string[
     process.env["MIRRORFARM_DEPLOYMENT"] = resolve(config);
   }
   if (project === undefined) return ["--app", `node "${installation.app}"`];
-  if (![PROJECT_FILE, "cdk.json"].every((name) => existsSync(join(project, name)))) {
+  const has = (name: string): boolean => existsSync(join(project, name));
+  if (!has("cdk.json") || !(has(PROJECT_FILE) || has(ADDRESSES_FILE))) {
     fail(`--project ${project}: not a directory of mirrorfarm cluster create --cloud aws`, 2);
   }
   process.chdir(project);
@@ -88,9 +91,11 @@ async function deploy(action: string, cdkArgs: readonly string[], options: Optio
   const tempDirectory = mkdtempSync(join(tmpdir(), "mirrorfarm-deploy-"));
   process.once("exit", () => rmSync(tempDirectory, { recursive: true, force: true }));
   const app = selectApp(options, tempDirectory);
-  const isCluster = options.project !== undefined;
+  const isProject = options.project !== undefined;
+  const isCluster = isProject && existsSync(PROJECT_FILE);
+  const projectFile = isCluster ? PROJECT_FILE : ADDRESSES_FILE;
   const settings = readSettings(
-    isCluster ? PROJECT_FILE : (process.env["MIRRORFARM_DEPLOYMENT"] ?? "deployment.json"),
+    isProject ? projectFile : (process.env["MIRRORFARM_DEPLOYMENT"] ?? "deployment.json"),
   );
   const secondRegion = settings?.replicated?.replicas[0];
   if (secondRegion !== undefined) app.push(...selectBothStacks(action, cdkArgs, settings?.name));
@@ -98,7 +103,7 @@ async function deploy(action: string, cdkArgs: readonly string[], options: Optio
   if (!needsAccount || settings === null) return runCdk(action, [...app, ...cdkArgs]);
   const profile = cdkOption(cdkArgs, "--profile");
   const account = await AwsAccount.open(settings.region ?? cdkOption(cdkArgs, "--region"), profile);
-  const concurrency = isCluster ? null : (settings.lambdaConcurrency ?? NEW_ACCOUNT_CONCURRENCY);
+  const concurrency = isProject ? null : (settings.lambdaConcurrency ?? NEW_ACCOUNT_CONCURRENCY);
   if (isCluster) await checkProject(PROJECT_FILE, action, options.checks ? account : null);
   if (options.checks && action === "deploy") {
     const regions = [account];
@@ -117,8 +122,12 @@ async function deploy(action: string, cdkArgs: readonly string[], options: Optio
       await runCdk("bootstrap", [target, ...(profile === undefined ? [] : ["--profile", profile])]);
     }
   }
+  if (isCluster && action === "deploy")
+    return runCdk(action, [...app, ...cdkArgs], () =>
+      clearFailedProject(PROJECT_FILE, account.region, profile),
+    );
   // A pipeline needs no key, and its log must not show the first admin's link.
-  if (isCluster || !options.login || process.env["CI"]) return runCdk(action, [...app, ...cdkArgs]);
+  if (isProject || !options.login || process.env["CI"]) return runCdk(action, [...app, ...cdkArgs]);
   const outputsOption = cdkOption(cdkArgs, "--outputs-file", "-O");
   const outputs = outputsOption ?? join(tempDirectory, "outputs.json");
   await runCdk(action, [

@@ -31,11 +31,12 @@ const SECRETS = [PASSWORD_FILE, ADMIN_PASSWORD_FILE, CA_KEY_FILE];
 const EDITED = ["app.cjs", "main.tf", "install.sh"];
 export const CHOICES_FILE = "mirrorfarm.json";
 export const LOCK_FILE = "mirrorfarm.lock";
+export const CONSOLE_FILES = "console-*.log";
 const SETTINGS_FILE = "settings.json";
 const CONTROL_PLANE_FILE = "control-plane.json";
 const TERRAFORM = "../../infra/terraform";
 /** A module may contain secret values. */
-const IGNORED = [
+export const IGNORED = [
   ...SECRETS,
   "*.safe",
   "node_modules",
@@ -43,13 +44,14 @@ const IGNORED = [
   ".terraform",
   "*.tfstate*",
   "*.tfplan",
+  CONSOLE_FILES,
   LOCK_FILE,
 ];
 
 type Files = Record<string, string | Uint8Array>;
 
 const source = (path: string): string => readFileSync(join(import.meta.dirname, path), "utf8");
-const toJson = (value: object): string => `${JSON.stringify(value, null, 2)}\n`;
+export const toJson = (value: object): string => `${JSON.stringify(value, null, 2)}\n`;
 const readJson = (file: string): unknown =>
   existsSync(file) ? parseJson(decodeText(readFileSync(file)) ?? "") : undefined;
 
@@ -99,7 +101,7 @@ function mainFile(choices: Choices): string {
     otherModules,
     hasMirror: hasMirror(choices),
     zones: placement.zones ?? defaultZones[cloud],
-    subnet: subnets?.[0],
+    subnet: cloud === "gcp" ? subnets?.[0]?.split("/").at(-1) : subnets?.[0],
     needsNat: placement.hasNat !== true,
     backup: choices.backup === true,
   };
@@ -113,8 +115,8 @@ function mainFile(choices: Choices): string {
   return text.replace(/\{\{(\w+)\}\}/g, (_, name: string) => JSON.stringify(values[name]));
 }
 
-const cdkFiles = (choices: Choices): Files => ({
-  "app.cjs": mainFile(choices),
+export const cdkFiles = (app: string): Files => ({
+  "app.cjs": app,
   "cdk.json": toJson({
     app: "node app.cjs",
     context: Object(parseJson(source("../../cdk.json"))).context,
@@ -125,8 +127,7 @@ const cdkFiles = (choices: Choices): Files => ({
   }),
 });
 
-function terraformFiles(choices: Choices): Files {
-  const { cloud } = choices;
+function moduleFiles(cloud: Choices["cloud"]): Record<string, string> {
   const paths = readdirSync(join(import.meta.dirname, TERRAFORM, cloud))
     .filter((name) => /\.(tf|tftpl|sh)$/.test(name) && name !== "provider.tf")
     .map((name) => `${cloud}/${name}`);
@@ -134,14 +135,34 @@ function terraformFiles(choices: Choices): Files {
     `modules/${path}`,
     source(`${TERRAFORM}/${path}`),
   ]);
-  return { "main.tf": mainFile(choices), ...Object.fromEntries(copies) };
+  return Object.fromEntries(copies);
 }
+
+const terraformFiles = (choices: Choices): Files => ({
+  "main.tf": mainFile(choices),
+  ...moduleFiles(choices.cloud),
+});
 
 /** The text of a project's file; null if it is missing. */
 export function readProjectFile(directory: string, name: string): string | null {
   const file = join(directory, name);
   return existsSync(file) ? decodeText(readFileSync(file)) : null;
 }
+
+/** Converts an install.sh that an editor has saved with a byte order mark, or as UTF-16, to plain UTF-8. */
+export function normalizeInstallScript(directory: string): void {
+  const file = join(directory, "install.sh");
+  if (!existsSync(file)) return;
+  const bytes = readFileSync(file);
+  const text = decodeText(bytes);
+  if (text !== null && !bytes.equals(Buffer.from(text))) replaceFile(file, text, { flush: true });
+}
+
+/** The main file and the module of a new Terraform project, by path. The main file is its template. */
+export const shippedTerraform = (cloud: Choices["cloud"]): Record<string, string> => ({
+  "main.tf": source(`projects/${cloud}.txt`),
+  ...moduleFiles(cloud),
+});
 
 /** Keeps existing credentials, because retained data disks may still use them. */
 async function applicationFiles(
@@ -178,7 +199,7 @@ export async function writeProject(
 ): Promise<void> {
   const files: Files = {
     ...(!existsSync(join(directory, ".gitignore")) && { ".gitignore": `${IGNORED.join("\n")}\n` }),
-    ...(choices.cloud === "aws" ? cdkFiles(choices) : terraformFiles(choices)),
+    ...(choices.cloud === "aws" ? cdkFiles(mainFile(choices)) : terraformFiles(choices)),
     ...(await applicationFiles(directory, choices, application)),
     ...(sshKey !== null && { "ssh-key.pub": sshKey }),
     [SETTINGS_FILE]: toJson(settings),

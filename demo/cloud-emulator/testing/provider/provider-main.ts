@@ -2,14 +2,17 @@
 import { createServer } from "node:https";
 import { serve } from "@hono/node-server";
 import { Hono } from "hono";
+import { account } from "./account.ts";
 import { replaceInstance, volumes } from "./auto-scaling.ts";
 import { aws } from "./aws.ts";
 import { azure, azureResources } from "./azure.ts";
 import { isHealthy } from "./balancer.ts";
 import { stacks } from "./cloudformation.ts";
 import { issuers, requestVmAction, setPower } from "./compute.ts";
+import { existingAccount, watchAzure } from "./existing-account.ts";
 import { google, googleResources } from "./google.ts";
 import { API_PORT, AZURE_PORT, HOST, NODES, nodeIn } from "./layout.ts";
+import { enforcePolicies } from "./policies.ts";
 import { TLS } from "./public-ca.ts";
 import { buckets, keys, tables } from "./storage.ts";
 
@@ -41,6 +44,11 @@ const app = new Hono({ strict: false })
       gcp: [...googleResources.values()].map(({ name }) => name),
     }),
   )
+  .post("/lab/account", async (c) => c.json(Object.assign(account, await c.req.json())))
+  .post("/lab/policies", (c) => {
+    enforcePolicies();
+    return c.body(null);
+  })
   .get("/lab/healthy", (c) => c.json(NODES.filter(isHealthy)))
   // The arguments of `az` or `gcloud`.
   .post("/lab/power", async (c) => {
@@ -53,6 +61,7 @@ const app = new Hono({ strict: false })
     await replaceInstance(c.req.param("node"));
     return c.body(null);
   })
+  .route("/", existingAccount)
   .route("/google", google)
   .route("/", aws);
 
@@ -60,7 +69,8 @@ const app = new Hono({ strict: false })
 process.on("unhandledRejection", (reason) => console.error(reason));
 
 const listener = { hostname: HOST, overrideGlobalObjects: false };
-serve({ ...listener, fetch: azure.fetch, port: AZURE_PORT, createServer, serverOptions: TLS });
+const { fetch: fetchAzure } = new Hono().use(watchAzure).route("/", azure);
+serve({ ...listener, fetch: fetchAzure, port: AZURE_PORT, createServer, serverOptions: TLS });
 serve({ ...listener, fetch: app.fetch, port: API_PORT }, () => requestVmAction({ kind: "ready" }))
   // As OpenTofu's proxy, it refuses every host that is not emulated.
   .on("connect", (_, socket) =>
