@@ -16,7 +16,7 @@ type Collected = { readonly archive: Buffer; readonly missing: readonly string[]
 export function addSnapshotCommand(program: Command, session: Session): void {
   program
     .command("snapshot [file]")
-    .description("save a support archive (.zip) from all nodes, with secrets removed")
+    .description("save a support bundle (.zip) from all nodes, with secrets removed")
     .action((file: string | undefined) => snapshot(session, file));
 }
 

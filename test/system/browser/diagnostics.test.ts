@@ -86,9 +86,9 @@ describe.skipIf(!HAS_CHROMIUM)(`the diagnostic tabs${SKIP_NOTE}`, () => {
     const headers = { "mirrorfarm-missing-nodes": "node2" };
     await page.route("**/support-archive", (route) => route.fulfill({ body: "zip", headers }));
     const download = page.waitForEvent("download");
-    await page.getByRole("button", { name: "Download support archive" }).click();
+    await page.getByRole("button", { name: "Download support bundle" }).click();
     expect(readFileSync(await (await download).path(), "utf8")).toBe("zip");
-    await visibleText(page, "The support archive lacks node2").waitFor();
+    await visibleText(page, "The support bundle lacks node2").waitFor();
   });
 
   test("an earlier failover can be selected and linked to", async () => {

@@ -66,7 +66,7 @@ export function LogsTab({ module }: { readonly module: ModuleView }) {
       {missing.length > 0 && <MissingNodes header="Some logs are missing" missing={missing} />}
       {archive.problem !== null && <ProblemAlert problem={archive.problem} />}
       {archive.missing.length > 0 && (
-        <Alert type="warning" header={`The support archive lacks ${listText(archive.missing)}`}>
+        <Alert type="warning" header={`The support bundle lacks ${listText(archive.missing)}`}>
           Its README.txt has the reason and the next step.
         </Alert>
       )}
@@ -153,7 +153,7 @@ function LogsHeader({
             disabledReason="Requires the operator role."
             onClick={() => void archive.download()}
           >
-            Download support archive
+            Download support bundle
           </Button>
         </SpaceBetween>
       }
