@@ -29,8 +29,8 @@ export class Cloud {
   /** Each node's latest boot or stop. The next action on that node waits for it. */
   readonly #pendingActions = new Map<string, Promise<void>>();
 
-  constructor(nodes = 2) {
-    this.site = new Site({ nodes, disks: ["/data"] });
+  constructor(nodes = 2, disk = "/data") {
+    this.site = new Site({ nodes, disks: [disk] });
   }
 
   /** Only the npm package can deploy to AWS. */

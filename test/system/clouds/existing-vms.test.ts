@@ -22,7 +22,7 @@ describe.each([
   ["gcp", BALANCER],
   ["aws", ROUTED],
 ] as const)("existing VMs on %s at %s", (name, endpoint) => {
-  const cloud = useCloud(name === "aws" ? "npm" : "deb");
+  const cloud = useCloud(name === "aws" ? "npm" : "deb", 2, "/var/lib/postgresql");
   const { site } = cloud;
   const guide = new Guide(name, cloud);
   const protect = new Guide("protect", cloud);
@@ -43,7 +43,9 @@ describe.each([
   /** As in Getting started: only node1 has PostgreSQL, which here already serves its clients. */
   async function installApplication(): Promise<void> {
     const version = postgresVersion();
-    await site.onNodes(`apt-get purge -yqq postgresql postgresql-${version}`);
+    await site.onNodes(
+      `apt-get purge -yqq postgresql postgresql-${version}; chown postgres: /var/lib/postgresql`,
+    );
     await offerToPrimary(site, ["postgresql"]);
     const replacements = { "postgresql/15/": `postgresql/${version}/` };
     await new SiteGuide(site, "getting-started", replacements).follow("3. Install PostgreSQL");
