@@ -77,9 +77,11 @@ beforeAll(async () => {
   await site.on("node1", `${CREATE_DATABASE}\n${nameNode}`);
   await machines.guest.run(nameNode);
   await createCluster(machines);
-  await site.cli(
-    `module create db --template postgresql --set vip=${LAB_VIP} --data-from ${GUEST} --timeout 10m`,
-  );
+  const options = `--set vip=${LAB_VIP} --data-from ${GUEST} --timeout 9m`;
+  await site.cli(`module create db --template postgresql ${options}`).catch((error) => {
+    console.log(machines.guest.log());
+    throw error;
+  });
   await waitUntilProtected(site, "db");
   const database = { name: "db", client: psqlAt(LAB_VIP) };
   client = new SqlClient(database, site.lab.network.namespacePath("client"));
