@@ -63,6 +63,7 @@ describe.each([
       await site.installPackage(node);
     }
     await site.join(await type(`mirrorfarm cluster create prod node1=${NODE1} node2=${NODE2}`));
+    await eventually(() => type("mirrorfarm status --json")).not.toMatch(/"lastReportAtMs": ?null/);
   }
 
   /** The control machine acts as the VPC's router. The agent needs a default route, which every VM has. */
