@@ -12,6 +12,7 @@ import { serve } from "@hono/node-server";
 import { Hono } from "hono";
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
+import { CliError, EXIT } from "../command/shared/exit.ts";
 import { startCloudCluster } from "../command/testing/cloud-cluster.ts";
 import { writeModuleFile } from "../command/testing/module-file.ts";
 import { runCli } from "../command/testing/run-cli.ts";
@@ -29,7 +30,17 @@ import {
   existingMachine,
   googleVms,
 } from "../demo/cloud-emulator/testing/provider/existing-vms.ts";
-import type { Actions, Json, Vm } from "../demo/cloud-emulator/testing/provider/layout.ts";
+import {
+  ACCOUNT,
+  type Actions,
+  type Json,
+  type Vm,
+} from "../demo/cloud-emulator/testing/provider/layout.ts";
+
+vi.mock("../command/cloud/deploy-tools.ts", async (original) => ({
+  ...(await original<object>()),
+  runCdk: () => Promise.reject(new CliError(EXIT.failed, "cdk deploy failed")),
+}));
 
 const TOFU = `#!${process.execPath}
 const fs = require("node:fs");
@@ -48,15 +59,32 @@ const DESTROY = "address destroy shop --yes --confirm shop";
 
 let credentials: Record<string, string>;
 let documents: Json[] = [];
+let hasStack = false;
+let awsDeletions: string[] = [];
 const AWS: Actions = {
   ...EC2_CATALOG,
   DescribeNetworkInterfaces: () => ({ networkInterfaceSet: awsInterfaces() }),
+  GetCallerIdentity: () => ({ GetCallerIdentityResult: { Account: ACCOUNT } }),
+  DescribeStacks: () => ({
+    DescribeStacksResult: { Stacks: { member: { StackStatus: "CREATE_COMPLETE" } } },
+  }),
+  GetTemplate: () => ({ GetTemplateResult: { TemplateBody: "{}" } }),
+  DeleteStack() {
+    hasStack = false;
+    return {};
+  },
+  DeleteRoute: () => ({ return: true }),
 };
 
 beforeAll(async () => {
   const app = new Hono()
     .post("/", async (c) => {
       const { Action = "", ...input } = Object.fromEntries(new URLSearchParams(await c.req.text()));
+      if (Action.startsWith("Delete")) awsDeletions.push(Action);
+      if (Action === "DescribeStacks" && !hasStack) {
+        const absent = { Code: "ValidationError", Message: "Stack does not exist" };
+        return c.body(awsXml({ ErrorResponse: { Error: absent } }), 400);
+      }
       return c.body(awsXml({ Response: AWS[Action]?.(input) }, "item"));
     })
     .get("/metadata/endpoints", (c) =>
@@ -88,6 +116,9 @@ beforeAll(async () => {
 
 async function open(cloud: Vm["cloud"]) {
   documents = [...azureVms(), ...googleVms()];
+  hasStack = false;
+  awsDeletions = [];
+  addressRoutes.clear();
   for (const [name, value] of Object.entries(credentials)) vi.stubEnv(name, value);
   vi.stubEnv("AWS_PROFILE", undefined);
   // Azure's metadata URL is always HTTPS.
@@ -252,7 +283,6 @@ test("invalid options are refused", async () => {
   ] as const)
     expect(await cli(`${PROTECT} --yes ${options}`, status)).toContain(text);
   addressRoutes.set("rtb-0a1b2c33", { destinationCidrBlock: "10.99.0.50/32", gatewayId: "vgw-0" });
-  onTestFinished(() => addressRoutes.clear());
   expect(await cli("protect shop --routed-address 10.99.0.50", 4)).toContain("already has a route");
   expect(existsSync(project)).toBe(false);
 });
@@ -281,6 +311,34 @@ test("the address gets the TCP ports that clients can reach", async () => {
   expect(await cli(`${PROTECT} --dry-run`, 4)).toContain("listens on no TCP port");
   planChanges.values = { listen: "*" };
   expect(await cli(`${PROTECT} --dry-run`, 0)).toMatch(/cannot use UDP 53.*ports +TCP 5432\n/s);
+});
+
+test("the operator's own route to a node is neither adopted nor deleted", async () => {
+  const { cli } = await open("aws");
+  const route = { destinationCidrBlock: "10.99.0.50/32", networkInterfaceId: "eni-00000001" };
+  addressRoutes.set("rtb-0a1b2c31", route);
+  await cli("protect shop --routed-address 10.99.0.50 --yes", 4).finally(() =>
+    expect(awsDeletions).toEqual([]),
+  );
+});
+
+test("a route to a replaced VM does not block the update", async () => {
+  const { cli, project, write } = await open("aws");
+  await cli("protect shop --routed-address 10.99.0.50 --yes", 1);
+  const applied = JSON.parse(readFileSync(join(project, "addresses.json"), "utf8"));
+  applied.nodes[0].interface = "eni-replaced";
+  write("project/applied.json", JSON.stringify({ version: 1, revision: 9, applied, attempts: [] }));
+  for (const [networkInterfaceId, status] of [
+    ["eni-replaced", 0],
+    ["eni-00000001", 0],
+    ["eni-foreign", 4],
+  ] as const) {
+    addressRoutes.set("rtb-0a1b2c31", {
+      destinationCidrBlock: "10.99.0.50/32",
+      networkInterfaceId,
+    });
+    await cli("address update shop --dry-run", status);
+  }
 });
 
 describe("azure", () => {

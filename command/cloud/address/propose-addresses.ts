@@ -26,14 +26,16 @@ export async function proposeAddresses(
   const { cloud, nodes } = locateNodes(views);
   const name = earlier[0]?.name ?? resourceNameOf(cluster, controlPlane);
   const { readVms } = await READERS[cloud]();
-  const placement = await readVms(session, nodes, { ...module, name }).catch((error: unknown) => {
-    if (error instanceof CliError && error.status !== EXIT.failed) throw error;
-    throw new CliError(
-      EXIT.failed,
-      `cannot read the nodes' VMs: ${plain(describeError(error))}`,
-      `sign in to ${CLOUD_NAMES[cloud]} with an account that may read them and their network`,
-    );
-  });
+  const placement = await readVms(session, nodes, { ...module, name }, earlier).catch(
+    (error: unknown) => {
+      if (error instanceof CliError && error.status !== EXIT.failed) throw error;
+      throw new CliError(
+        EXIT.failed,
+        `cannot read the nodes' VMs: ${plain(describeError(error))}`,
+        `sign in to ${CLOUD_NAMES[cloud]} with an account that may read them and their network`,
+      );
+    },
+  );
   requireOwnVms(views, placement);
   const facts = { cluster, name, controlPlane, placement, applied, earlier };
   const addresses = planAddresses(facts, module, request);

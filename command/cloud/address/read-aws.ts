@@ -8,7 +8,7 @@ import {
 } from "@aws-sdk/client-ec2";
 import type { Session } from "../../shared/session.ts";
 import { AwsClients } from "../operate/aws-clients.ts";
-import type { CloudNode, Placement } from "./addresses.ts";
+import { type Addresses, type CloudNode, type Placement, routedAddressesOf } from "./addresses.ts";
 import { type LocatedNode, refused, shared, vmNotFound } from "./locate-nodes.ts";
 
 /** A filter omits a deleted resource, whereas a list of IDs would fail the whole request. */
@@ -41,10 +41,25 @@ function nodeOf(node: LocatedNode, interfaces: readonly NetworkInterface[]): Clo
   };
 }
 
+/**
+ * The interfaces to which the project may have routed `address`. Any other route is the operator's,
+ * and the undo would delete it.
+ */
+function ownTargets(
+  address: string | undefined,
+  nodes: readonly CloudNode[],
+  earlier: readonly Addresses[],
+): string[] {
+  return earlier
+    .filter((state) => routedAddressesOf(state).some((one) => one === address))
+    .flatMap((state) => [...state.nodes, ...nodes].map((node) => node.interface));
+}
+
 export async function readVms(
   { terminal }: Session,
   located: readonly LocatedNode[],
   { routedAddress }: { readonly routedAddress?: string | undefined },
+  earlier: readonly Addresses[],
 ): Promise<Placement> {
   const region = shared("Region", located, ({ location }) => location);
   const aws = new AwsClients(terminal, region);
@@ -59,17 +74,17 @@ export async function readVms(
     .filter(({ CidrBlockState }) => CidrBlockState?.State === "associated")
     .map(({ CidrBlock }) => CidrBlock);
   const tables = await routeTablesOf(aws, vpcId);
+  const own = ownTargets(routedAddress, nodes, earlier);
   const taken = tables.find(({ Routes = [] }) =>
     Routes.some(
-      ({ DestinationCidrBlock, NetworkInterfaceId }) =>
-        DestinationCidrBlock === `${routedAddress}/32` &&
-        !nodes.some((node) => node.interface === NetworkInterfaceId),
+      ({ DestinationCidrBlock, NetworkInterfaceId = "" }) =>
+        DestinationCidrBlock === `${routedAddress}/32` && !own.includes(NetworkInterfaceId),
     ),
   );
   if (taken !== undefined) {
     throw refused(
       `${taken.RouteTableId} already has a route to ${routedAddress}`,
-      "choose another --routed-address",
+      "choose another --routed-address, or delete that route once no client needs it",
     );
   }
   return {
