@@ -341,6 +341,12 @@ test("a route to a replaced VM does not block the update", async () => {
   }
 });
 
+test("a stack that the project has not created is neither changed nor deleted", async () => {
+  const { cli } = await open("aws");
+  hasStack = true;
+  await cli(`${PROTECT} --yes`, 8).finally(() => expect(awsDeletions).toEqual([]));
+});
+
 describe("azure", () => {
   const BALANCER = `${AZURE_GROUP}/Microsoft.Network/loadBalancers/theirs`;
   const pool = { id: `${BALANCER}/backendAddressPools/all` };

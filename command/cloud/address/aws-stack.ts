@@ -46,13 +46,22 @@ export class AwsStack implements AddressStack {
 
   /** Another account would report that nothing is left to delete. */
   async prepare(): Promise<void> {
-    const { account, region } = this.#addresses;
-    const current = await (await AwsAccount.open(region, undefined)).id().catch(describeError);
-    if (current === account) return;
+    const { account, region, name } = this.#addresses;
+    const aws = await AwsAccount.open(region, undefined);
+    const current = await aws.id().catch(describeError);
+    if (current !== account) {
+      throw new CliError(
+        EXIT.conflict,
+        `the addresses are in the AWS account ${account}, but your credentials give: ${current}`,
+        "select that account with AWS_PROFILE",
+      );
+    }
+    // Unlike Terraform, the CDK would adopt the stack, and a failure would then delete it.
+    if (this.#project.earlier.length > 0 || (await aws.templateOf(name)) === null) return;
     throw new CliError(
       EXIT.conflict,
-      `the addresses are in the AWS account ${account}, but your credentials give: ${current}`,
-      "select that account with AWS_PROFILE",
+      `the stack ${name} exists, but ${this.#project.directory} has not created it`,
+      "name its project with --directory; if that is lost and no client uses the stack, detach its security group from the VMs and delete it",
     );
   }
 
