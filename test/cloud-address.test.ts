@@ -347,6 +347,15 @@ test("a stack that the project has not created is neither changed nor deleted", 
   await cli(`${PROTECT} --yes`, 8).finally(() => expect(awsDeletions).toEqual([]));
 });
 
+test("a rolled-back job restores the clients of the other modules", async () => {
+  const { cli, project } = await open("gcp");
+  await cli(`${PROTECT} --yes`, 0);
+  const addresses = (): Json => JSON.parse(readFileSync(join(project, "addresses.json"), "utf8"));
+  const before = addresses();
+  await cli("protect broken --cloud-address --clients 10.1.0.0/16 --yes", 1);
+  expect(addresses()).toEqual(before);
+});
+
 describe("azure", () => {
   const BALANCER = `${AZURE_GROUP}/Microsoft.Network/loadBalancers/theirs`;
   const pool = { id: `${BALANCER}/backendAddressPools/all` };

@@ -50,7 +50,8 @@ export async function proposeAddress(
   const { routedAddress } = request;
   const project = await AddressProject.open(session, request);
   const destroy = destroyCommand(project.cluster, name, request.directory);
-  const existed = project.applied?.modules.some((module) => module.name === name) ?? false;
+  const before = project.applied;
+  const existed = before?.modules.some((module) => module.name === name) ?? false;
   if (values["vip"] !== undefined && !(existed && values["vip"] === routedAddress)) {
     throw refused(
       `the address driver already gives ${name} the address ${values["vip"]}`,
@@ -65,8 +66,16 @@ export async function proposeAddress(
     const current = await AddressProject.open(session, request).catch(() => null);
     // After a lost response, the job may still begin.
     const isUnknown = !(error instanceof CliError) || error.isTransient;
-    if (current && !existed && !isUnknown && !(await current.isInUse(name).catch(() => true)))
-      return revertAfter(error, current, withoutModule(current.applied, name), destroy);
+    if (current && !existed && !isUnknown && !(await current.isInUse(name).catch(() => true))) {
+      const rest = withoutModule(current.applied, name);
+      // All modules share these settings, which this attempt may have changed.
+      const shared = before !== null &&
+        current.revision === project.revision && {
+          clients: before.clients,
+          awsIssuer: before.awsIssuer,
+        };
+      return revertAfter(error, current, rest && { ...rest, ...shared }, destroy);
+    }
     session.terminal.err(
       `The cloud address remains, and may be billed. If ${name} ends up unprotected, delete it with: ${destroy}`,
     );
