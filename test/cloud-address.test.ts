@@ -151,6 +151,7 @@ async function open(cloud: Vm["cloud"]) {
     ...cluster,
     home,
     project,
+    environment,
     cli,
     write,
     /** The calls of OpenTofu that can change a resource. */
@@ -354,6 +355,17 @@ test("a rolled-back job restores the clients of the other modules", async () => 
   const before = addresses();
   await cli("protect broken --cloud-address --clients 10.1.0.0/16 --yes", 1);
   expect(addresses()).toEqual(before);
+});
+
+test("a command that waited at its prompt keeps what another project has created", async () => {
+  const { cli, environment, home, changes } = await open("gcp");
+  let first: Promise<string> | undefined;
+  const ask = (): Promise<string> => (first ??= cli(`${PROTECT} --yes`, 0).then(() => "y"));
+  const args = ["protect", "wiki", "--cloud-address", "--directory", join(home, "other")];
+  const { all } = await runCli(args, environment, { isInteractive: true, ask });
+  expect(changes()).toEqual(["apply"]);
+  expect(all).toContain("is not the current project");
+  expect(existsSync(join(home, "other"))).toBe(false);
 });
 
 describe("azure", () => {

@@ -162,6 +162,11 @@ export class AddressProject extends ProjectDirectory {
     );
   }
 
+  /** Throws if a command in another directory has changed the addresses since `open`. */
+  async requireStillCurrent(): Promise<void> {
+    await this.#requireCurrent(await readCopy(this.session, this.cluster));
+  }
+
   /** Throws if another command has changed the project since `open`. */
   requireUnchanged(): void {
     if (readRecord(this.directory).revision === this.#record.revision) return;

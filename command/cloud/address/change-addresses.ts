@@ -79,6 +79,8 @@ export async function changeAddresses(
   const subject = next ?? earlier.at(-1);
   if (subject === undefined) return [];
   const stack = await stackOf(project, subject);
+  project.requireUnchanged();
+  await project.requireStillCurrent();
   project.writeCode(subject);
   using _lock = lockProject(project.directory);
   project.requireUnchanged();
