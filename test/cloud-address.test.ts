@@ -46,7 +46,8 @@ const TOFU = `#!${process.execPath}
 const fs = require("node:fs");
 const [action, home] = [process.argv[2], process.env.HOME];
 fs.appendFileSync(home + "/calls", action + " ");
-if (action === "apply") fs.writeFileSync("terraform.tfstate", '{"mode": "managed"}');
+const serial = fs.statSync(home + "/calls").size;
+if (action === "apply") fs.writeFileSync("terraform.tfstate", JSON.stringify({ mode: "managed", lineage: "a", serial }));
 if (fs.existsSync(home + "/fail-" + action)) process.exit(1);
 if (action === "destroy") fs.writeFileSync("terraform.tfstate", "{}");
 if (action === "show" && fs.existsSync("terraform.tfstate")) console.log(fs.readFileSync("terraform.tfstate", "utf8"));
@@ -366,6 +367,26 @@ test("a command that waited at its prompt keeps what another project has created
   expect(changes()).toEqual(["apply"]);
   expect(all).toContain("is not the current project");
   expect(existsSync(join(home, "other"))).toBe(false);
+});
+
+describe("a project from version control, which omits Terraform's state,", () => {
+  test("is refused with an older state", async () => {
+    const { cli, project, write, changes } = await open("gcp");
+    await cli(`${PROTECT} --yes`, 0);
+    const state = readFileSync(join(project, "terraform.tfstate"), "utf8");
+    await cli("address update shop --ports 80 --yes", 0);
+    write("project/terraform.tfstate", state);
+    expect(await cli(DESTROY, 8)).toContain("restore-project prod");
+    expect(changes()).toEqual(["apply", "apply"]);
+  });
+
+  test("does not report the resources of an unfinished attempt as deleted", async () => {
+    const { cli, project, write } = await open("gcp");
+    for (const action of ["apply", "destroy"]) write(`fail-${action}`);
+    await cli(`${PROTECT} --yes`, 1);
+    rmSync(join(project, "terraform.tfstate"));
+    expect(await cli(DESTROY, 3)).toContain("has lost its Terraform state");
+  });
 });
 
 describe("azure", () => {

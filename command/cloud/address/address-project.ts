@@ -9,7 +9,7 @@ import { parseJson } from "#model/shared/parse-json.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Session } from "../../shared/session.ts";
 import { directoryOf, type ProjectOptions } from "../operate/project.ts";
-import { filesIn, saveProjectCopy } from "../operate/project-copy.ts";
+import { filesIn, STATE_FILE, saveProjectCopy } from "../operate/project-copy.ts";
 import { ProjectDirectory } from "../project-directory.ts";
 import {
   CHOICES_FILE,
@@ -36,6 +36,15 @@ const AddressRecord = z.object({
 });
 type AddressRecord = z.infer<typeof AddressRecord>;
 const EMPTY: AddressRecord = { version: 1, revision: 0, applied: null, attempts: [] };
+
+const StateVersion = z.object({ lineage: z.string(), serial: z.int() });
+type Copy = { readonly record: AddressRecord; readonly state: string };
+
+/** Version control keeps the record current, but ignores Terraform's state. */
+function isOlderState(own: string, other: string): boolean {
+  const [a, b] = [own, other].map((text) => StateVersion.safeParse(parseJson(text)).data);
+  return a !== undefined && a.lineage === b?.lineage && a.serial < b.serial;
+}
 
 const statesOf = ({ applied, attempts }: AddressRecord): Addresses[] =>
   [applied ?? [], attempts].flat();
@@ -64,12 +73,12 @@ function readRecord(directory: string): AddressRecord {
   throw new CliError(EXIT.conflict, problem, "restore it from version control");
 }
 
-/** The record in the control plane's copy of the project. */
-async function readCopy(session: Session, cluster: string): Promise<AddressRecord> {
+/** The record and Terraform's state in the control plane's copy of the project. */
+async function readCopy(session: Session, cluster: string): Promise<Copy> {
   const copy = await nullIfMissing(session.api().call(cloudApi.getProject));
   const files = (copy && filesIn(copy.content)) ?? {};
-  if (!(CHOICES_FILE in files))
-    return AddressRecord.safeParse(parseJson(files[RECORD_FILE] ?? "")).data ?? EMPTY;
+  const record = AddressRecord.safeParse(parseJson(files[RECORD_FILE] ?? "")).data ?? EMPTY;
+  if (!(CHOICES_FILE in files)) return { record, state: files[STATE_FILE] ?? "" };
   throw new CliError(
     EXIT.conflict,
     `the VMs of ${cluster} belong to a project of mirrorfarm cluster create --cloud`,
@@ -83,7 +92,7 @@ export class AddressProject extends ProjectDirectory {
   readonly cluster: string;
   readonly controlPlane: Provisioning;
   #record: AddressRecord;
-  #copyRevision = 0;
+  #copy: Copy = { record: EMPTY, state: "" };
 
   private constructor(session: Session, directory: string, cluster: string, known: Provisioning) {
     super(directory, cluster);
@@ -119,6 +128,11 @@ export class AddressProject extends ProjectDirectory {
     return statesOf(this.#record);
   }
 
+  /** Whether Terraform's state must list resources. An attempt may have failed before its first one. */
+  get needsState(): boolean {
+    return this.applied !== null || /"mode": *"managed"/.test(this.#copy.state);
+  }
+
   hasModule(module: string): boolean {
     return this.earlier.some(({ modules }) => modules.some(({ name }) => name === module));
   }
@@ -147,14 +161,17 @@ export class AddressProject extends ProjectDirectory {
   }
 
   /** An outdated project would delete the addresses that it does not know. */
-  async #requireCurrent(copy: AddressRecord): Promise<void> {
-    this.#copyRevision = copy.revision;
+  async #requireCurrent(copy: Copy): Promise<void> {
+    this.#copy = copy;
     const snapshot = await nullIfMissing(this.session.api().snapshot());
     const lacksModule = snapshot?.cluster.settings.endpoints?.some(
       ({ module, isRemovable }) => isRemovable && !this.hasModule(module),
     );
-    const hasResources = this.earlier.length + statesOf(copy).length > 0;
-    if (!lacksModule && !(hasResources && copy.revision > this.#record.revision)) return;
+    const hasResources = this.earlier.length + statesOf(copy.record).length > 0;
+    const isOlder =
+      copy.record.revision > this.#record.revision ||
+      isOlderState(readProjectFile(this.directory, STATE_FILE) ?? "", copy.state);
+    if (!lacksModule && !(hasResources && isOlder)) return;
     throw new CliError(
       EXIT.conflict,
       `${this.directory} is not the current project of the cloud addresses of ${this.cluster}`,
@@ -205,7 +222,7 @@ export class AddressProject extends ProjectDirectory {
 
   /** Also stores a copy, with Terraform's state, in the control plane. */
   async save(change: Partial<Pick<AddressRecord, "applied" | "attempts">>): Promise<void> {
-    const revision = Math.max(this.#record.revision, this.#copyRevision) + 1;
+    const revision = Math.max(this.#record.revision, this.#copy.record.revision) + 1;
     this.#record = { ...this.#record, ...change, revision };
     this.write(RECORD_FILE, toJson(this.#record));
     await saveProjectCopy(this.session, this.cluster, this.directory);

@@ -26,7 +26,7 @@ export function terraformStack(project: AddressProject): AddressStack {
   return {
     async prepare() {
       await run("init", "-input=false");
-      if (project.applied === null || existsSync(join(directory, "terraform.tfstate"))) return;
+      if (!project.needsState || existsSync(join(directory, "terraform.tfstate"))) return;
       if (await hasResources()) return;
       throw new CliError(
         EXIT.notFound,

@@ -24,7 +24,7 @@ import {
 } from "../project-files.ts";
 import { directoryOf, type ProjectOptions } from "./project.ts";
 
-const STATE_FILE = "terraform.tfstate";
+export const STATE_FILE = "terraform.tfstate";
 /** An update needs both. The control plane has the key of the database's certificate anyway. */
 const ALWAYS_COPIED = [STATE_FILE, CA_KEY_FILE];
 const NEVER_COPIED = ["*password*", "*.key", ".git", "node_modules", "cdk.out", ".terraform"];
