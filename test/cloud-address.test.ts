@@ -389,6 +389,25 @@ describe("a project from version control, which omits Terraform's state,", () =>
   });
 });
 
+test("the settings of the operator's own driver for the module are not replaced", async () => {
+  const { cli, server, settings } = await open("gcp");
+  const nodes = Object.fromEntries(
+    ["node1", "node2"].map((instance) => [instance, { zone: "europe-west1-b", instance }]),
+  );
+  const modules = { broken: { backendService: "theirs" } };
+  const addressSettings = { project: "company", nodes, modules };
+  await server.admin("PUT", "/v1/clusters/prod", {
+    addressDriver: "gcp-load-balancer",
+    addressSettings,
+  });
+  const before = await settings();
+  expect(before.addressDriver).toBe("gcp-load-balancer");
+  await cli("protect broken --cloud-address --yes", 4);
+  expect(await settings()).toEqual(before);
+  await cli(`${PROTECT} --yes`, 0);
+  await cli(`${PROTECT} --yes`, 0);
+});
+
 describe("azure", () => {
   const BALANCER = `${AZURE_GROUP}/Microsoft.Network/loadBalancers/theirs`;
   const pool = { id: `${BALANCER}/backendAddressPools/all` };

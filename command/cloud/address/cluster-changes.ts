@@ -31,6 +31,13 @@ export const endpointOf = ({ name, ports }: AddressedModule, outputs: Outputs): 
   isRemovable: true,
 });
 
+/** The operator's driver for `module`, whose settings a cloud address would replace and its undo delete. */
+export function foreignDriverOf(settings: ClusterSettings, module: string): string | null {
+  if (settings.endpoints?.some((one) => one.module === module && one.isRemovable)) return null;
+  const { driver, settings: own } = addressDriverOf(settings, module);
+  return Object.hasOwn(Object(own?.["modules"]), module) ? driver : null;
+}
+
 export function withAddresses(
   cluster: Cluster,
   modules: readonly AddressedModule[],

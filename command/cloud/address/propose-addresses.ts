@@ -5,8 +5,9 @@ import { plain } from "../../shared/terminal.ts";
 import { findTerraform } from "../deploy-tools.ts";
 import type { AddressProject } from "./address-project.ts";
 import type { AddressedModule, Addresses } from "./addresses.ts";
+import { foreignDriverOf } from "./cluster-changes.ts";
 import { describeAddress } from "./describe-addresses.ts";
-import { CLOUD_NAMES, locateNodes, requireOwnVms } from "./locate-nodes.ts";
+import { CLOUD_NAMES, locateNodes, refused, requireOwnVms } from "./locate-nodes.ts";
 import type { AddressRequest } from "./options.ts";
 import { planAddresses, resourceNameOf } from "./plan-addresses.ts";
 
@@ -22,7 +23,14 @@ export async function proposeAddresses(
   request: AddressRequest,
 ): Promise<Addresses> {
   const { session, cluster, controlPlane, applied, earlier } = project;
-  const views = (await session.api().snapshot()).nodes;
+  const { nodes: views, cluster: stored } = await session.api().snapshot();
+  const driver = foreignDriverOf(stored.settings, module.name);
+  if (driver !== null) {
+    throw refused(
+      `the address driver ${driver} already has settings for ${module.name}`,
+      `omit --cloud-address to use them, or remove ${module.name} from the driver's settings`,
+    );
+  }
   const { cloud, nodes } = locateNodes(views);
   const name = earlier[0]?.name ?? resourceNameOf(cluster, controlPlane);
   const { readVms } = await READERS[cloud]();
