@@ -408,6 +408,19 @@ test("the settings of the operator's own driver for the module are not replaced"
   await cli(`${PROTECT} --yes`, 0);
 });
 
+describe("after its cluster is deleted, an address", () => {
+  test("is named with the command that deletes it", async () => {
+    const { cli, changes } = await open("gcp");
+    await cli(`${PROTECT} --yes`, 0);
+    expect(await cli("cluster delete prod", 1, "no")).toContain("address destroy shop");
+    expect(await cli("cluster delete prod --yes --confirm prod", 0)).toMatch(
+      /may be billed.*--cluster prod address destroy shop/,
+    );
+    await cli(`${DESTROY} --cluster prod`, 0);
+    expect(changes()).toEqual(["apply", "destroy"]);
+  });
+});
+
 describe("azure", () => {
   const BALANCER = `${AZURE_GROUP}/Microsoft.Network/loadBalancers/theirs`;
   const pool = { id: `${BALANCER}/backendAddressPools/all` };

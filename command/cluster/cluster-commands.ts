@@ -8,6 +8,7 @@ import { nodeApi } from "#model/contract/routes/node.ts";
 import { decodeText } from "#model/module-file/decode-text.ts";
 import { clusterHealthLabel } from "#model/states/module-health.ts";
 import { tieBreakerText } from "#model/states/tie-breaker.ts";
+import { remainingAddresses } from "../cloud/address/remaining-address.ts";
 import { addProjectCommands } from "../cloud/operate/commands.ts";
 import {
   CLOUD_ONLY,
@@ -239,7 +240,13 @@ const confirm = (
 
 async function remove(session: Session, name: string, options: ConfirmOptions): Promise<void> {
   const api = session.api(name);
-  const { nodes } = await api.snapshot();
+  const { nodes, cluster } = await api.snapshot();
+  const addresses = remainingAddresses(cluster.settings);
+  for (const line of addresses) session.terminal.err(line);
+  if (addresses.length > 0)
+    session.terminal.err(
+      "Keep the project's directory until then: its copy is deleted with the cluster.",
+    );
   await confirm(
     session,
     name,
