@@ -421,6 +421,17 @@ describe("after its cluster is deleted, an address", () => {
   });
 });
 
+test("a project whose addresses are in another network must delete them first", async () => {
+  const { cli, changes } = await open("gcp");
+  await cli(`${PROTECT} --yes`, 0);
+  for (const { networkInterfaces: [primary] = [] } of documents)
+    if (primary !== undefined) primary.network += "-new";
+  expect(await cli("protect wiki --cloud-address --yes", 4)).toContain("address destroy shop");
+  await cli(DESTROY, 0);
+  await cli("protect wiki --cloud-address --yes", 0);
+  expect(changes()).toEqual(["apply", "destroy", "apply"]);
+});
+
 describe("azure", () => {
   const BALANCER = `${AZURE_GROUP}/Microsoft.Network/loadBalancers/theirs`;
   const pool = { id: `${BALANCER}/backendAddressPools/all` };

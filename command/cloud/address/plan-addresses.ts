@@ -13,6 +13,7 @@ import {
 } from "./addresses.ts";
 import { refused } from "./locate-nodes.ts";
 import type { AddressRequest } from "./options.ts";
+import { destroyCommand } from "./remaining-address.ts";
 
 /** The limits of the drivers aws-route and aws-target-group. */
 const ROUTE_TABLES_MAX = 50;
@@ -86,6 +87,20 @@ function requireIssuer(issuer: string, { cloud }: Placement, { account }: Provis
     );
 }
 
+/** The project would forget a stack in another Region, and could no longer delete it. */
+function requireSameNetwork(earlier: readonly Addresses[], placement: Placement): void {
+  const placeOf = ({ nodes, region }: Placement): string => `${nodes[0]?.network} in ${region}`;
+  const other = earlier.find(
+    (state) => placeOf(state).toLowerCase() !== placeOf(placement).toLowerCase(),
+  );
+  if (other === undefined) return;
+  const commands = other.modules.map(({ name }) => destroyCommand(other.cluster, name));
+  throw refused(
+    `the project's addresses are in ${placeOf(other)}, but the nodes are in ${placeOf(placement)}`,
+    `first delete them with ${commands.join(" and ")}`,
+  );
+}
+
 export type AddressFacts = Pick<Addresses, "cluster" | "name"> & {
   readonly controlPlane: Provisioning;
   readonly placement: Placement;
@@ -100,6 +115,7 @@ export function planAddresses(
   { clients, awsIssuer }: Pick<AddressRequest, "clients" | "awsIssuer">,
 ): Addresses {
   const others = applied?.modules.filter((other) => other.name !== module.name) ?? [];
+  requireSameNetwork(earlier, placement);
   requireFree(module, others);
   if (module.routedAddress !== undefined) requireRoutable(module.routedAddress, placement);
   if (awsIssuer !== undefined) requireIssuer(awsIssuer, placement, controlPlane);
