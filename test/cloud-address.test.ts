@@ -229,7 +229,9 @@ describe("a failure", () => {
 
 test("the address of a running job or an installed module is not deleted", async () => {
   const { cli, home, changes } = await open("gcp");
-  await cli("protect slow --cloud-address --yes --no-wait", 0);
+  expect(await cli("protect slow --cloud-address --yes --no-wait", 0)).toContain(
+    "--cluster prod address destroy slow --directory",
+  );
   await cli("address destroy slow --yes --confirm slow", 4);
   await cli(`${PROTECT} --yes`, 0);
   const xml =

@@ -12,6 +12,7 @@ import { CliError } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 
 export type ProposedAddress = {
+  readonly destroyCommand: string;
   createFor(runJob: (endpoint: Endpoint | undefined) => Promise<void>): Promise<void>;
 };
 
@@ -83,6 +84,7 @@ export async function proposeAddress(
   }
 
   return {
+    destroyCommand: destroy,
     async createFor(runJob) {
       const endpoints = await changeOrRevert(project, next, destroy);
       session.terminal.err(`The cloud address is ready. Its project is in ${project.directory}.`);

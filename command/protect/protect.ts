@@ -104,8 +104,8 @@ export async function protect(
     print(job, hasFailed ? undefined : endpoint);
     if (hasFailed)
       throw new CliError(EXIT.failed, plain(`${plan.name} is not protected. ${job.text}`));
-    if (job.state === "running" && endpoint !== undefined)
-      terminal.err(`If the job rolls back, run mirrorfarm address destroy ${plan.name}`);
+    if (job.state === "running" && address !== null)
+      terminal.err(`If the job rolls back, run ${address.destroyCommand}`);
     if (session.json) return;
     terminal.out(resultLine(job));
     if (endpoint !== undefined) terminal.out(`Endpoint: ${plain(endpointText(endpoint))}`);
