@@ -1,6 +1,10 @@
-import { expect, test } from "vitest";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
 import { shippedTerraform } from "../project-files.ts";
-import { policyOverrides } from "./terraform-policies.ts";
+import type { Project } from "./project.ts";
+import { policyOverrides, writePolicyOverrides } from "./terraform-policies.ts";
 
 const vm = (...lines: string[]): string =>
   `resource "cloud_vm" "node" {\n${lines.map((line) => `  ${line}\n`).join("")}}\n`;
@@ -29,4 +33,26 @@ test.each(["azure", "gcp"] as const)("each list of the %s module can be read", (
     count(shipped),
   );
   expect(policyOverrides(shipped, shipped)).toBe("");
+});
+
+/** The override files in a module of this release after `edit`, and beside the user's `files`. */
+function overrideFiles(
+  cloud: "azure" | "gcp",
+  edit: (text: string) => string,
+  files: Record<string, string> = {},
+): string[] {
+  const directory = mkdtempSync(join(tmpdir(), "policies-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const [path, text] of Object.entries({ ...shippedTerraform(cloud), ...files })) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), edit(text));
+  }
+  writePolicyOverrides({ directory, choices: { cloud } } as Project);
+  return readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((name) =>
+    name.endsWith("_override.tf"),
+  );
+}
+
+test("the user's own override file stays", () => {
+  expect(overrideFiles("gcp", String, { "policies_override.tf": "" })).toHaveLength(1);
 });

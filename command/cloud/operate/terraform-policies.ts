@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { readProjectFile, shippedTerraform } from "../project-files.ts";
 import type { Project } from "./project.ts";
 
-const OVERRIDE_FILE = "policies_override.tf";
+const OVERRIDE_FILE = "mirrorfarm_policies_override.tf";
 
 /** The bodies by header, of a file in the layout of `tofu fmt`. */
 const resourcesIn = (text: string): Map<string, string> =>
