@@ -56,3 +56,16 @@ function overrideFiles(
 test("the user's own override file stays", () => {
   expect(overrideFiles("gcp", String, { "policies_override.tf": "" })).toHaveLength(1);
 });
+
+test.each([
+  ["azure", "identity, "],
+  ["gcp", "metadata, tags, "],
+] as const)(
+  "an attribute that the user has removed from a list on %s stays managed",
+  (cloud, item) => {
+    const edit = (text: string): string => text.replace(item, "");
+    expect(overrideFiles(cloud, edit)).toEqual([]);
+    const asOlderRelease = (text: string): string => edit(text).replace(/^#.*\n/gm, "");
+    expect(overrideFiles(cloud, asOlderRelease)).toHaveLength(1);
+  },
+);

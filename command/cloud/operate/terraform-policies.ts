@@ -8,6 +8,8 @@ import { readProjectFile, shippedTerraform } from "../project-files.ts";
 import type { Project } from "./project.ts";
 
 const OVERRIDE_FILE = "mirrorfarm_policies_override.tf";
+/** In the module's main.tf since 0.5.0. An attribute that its lists lack was removed by the user. */
+const CURRENT_MARK = "# The ignore_changes lists include";
 
 /** The bodies by header, of a file in the layout of `tofu fmt`. */
 const resourcesIn = (text: string): Map<string, string> =>
@@ -51,7 +53,10 @@ export function removePolicyOverrides({ directory, choices }: Project): void {
 export function writePolicyOverrides(project: Project): void {
   const { directory, choices } = project;
   removePolicyOverrides(project);
+  const module = `modules/${choices.cloud}`;
+  const isCurrent = readProjectFile(directory, `${module}/main.tf`)?.includes(CURRENT_MARK);
   for (const [path, shipped] of Object.entries(shippedTerraform(choices.cloud))) {
+    if (isCurrent && dirname(path) === module) continue;
     const text = policyOverrides(shipped, readProjectFile(directory, path) ?? "");
     if (text !== "")
       writeFileSync(join(directory, dirname(path), OVERRIDE_FILE), text, { flag: "a" });
