@@ -12,6 +12,7 @@ import { serve } from "@hono/node-server";
 import { Hono } from "hono";
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
+import { CliError, EXIT } from "../command/shared/exit.ts";
 import { startCloudCluster } from "../command/testing/cloud-cluster.ts";
 import { writeModuleFile } from "../command/testing/module-file.ts";
 import { runCli } from "../command/testing/run-cli.ts";
@@ -29,13 +30,24 @@ import {
   existingMachine,
   googleVms,
 } from "../demo/cloud-emulator/testing/provider/existing-vms.ts";
-import type { Actions, Json, Vm } from "../demo/cloud-emulator/testing/provider/layout.ts";
+import {
+  ACCOUNT,
+  type Actions,
+  type Json,
+  type Vm,
+} from "../demo/cloud-emulator/testing/provider/layout.ts";
+
+vi.mock("../command/cloud/deploy-tools.ts", async (original) => ({
+  ...(await original<object>()),
+  runCdk: () => Promise.reject(new CliError(EXIT.failed, "cdk deploy failed")),
+}));
 
 const TOFU = `#!${process.execPath}
 const fs = require("node:fs");
 const [action, home] = [process.argv[2], process.env.HOME];
 fs.appendFileSync(home + "/calls", action + " ");
-if (action === "apply") fs.writeFileSync("terraform.tfstate", '{"mode": "managed"}');
+const serial = fs.statSync(home + "/calls").size;
+if (action === "apply") fs.writeFileSync("terraform.tfstate", JSON.stringify({ mode: "managed", lineage: "a", serial }));
 if (fs.existsSync(home + "/fail-" + action)) process.exit(1);
 if (action === "destroy") fs.writeFileSync("terraform.tfstate", "{}");
 if (action === "show" && fs.existsSync("terraform.tfstate")) console.log(fs.readFileSync("terraform.tfstate", "utf8"));
@@ -48,15 +60,32 @@ const DESTROY = "address destroy shop --yes --confirm shop";
 
 let credentials: Record<string, string>;
 let documents: Json[] = [];
+let hasStack = false;
+let awsDeletions: string[] = [];
 const AWS: Actions = {
   ...EC2_CATALOG,
   DescribeNetworkInterfaces: () => ({ networkInterfaceSet: awsInterfaces() }),
+  GetCallerIdentity: () => ({ GetCallerIdentityResult: { Account: ACCOUNT } }),
+  DescribeStacks: () => ({
+    DescribeStacksResult: { Stacks: { member: { StackStatus: "CREATE_COMPLETE" } } },
+  }),
+  GetTemplate: () => ({ GetTemplateResult: { TemplateBody: "{}" } }),
+  DeleteStack() {
+    hasStack = false;
+    return {};
+  },
+  DeleteRoute: () => ({ return: true }),
 };
 
 beforeAll(async () => {
   const app = new Hono()
     .post("/", async (c) => {
       const { Action = "", ...input } = Object.fromEntries(new URLSearchParams(await c.req.text()));
+      if (Action.startsWith("Delete")) awsDeletions.push(Action);
+      if (Action === "DescribeStacks" && !hasStack) {
+        const absent = { Code: "ValidationError", Message: "Stack does not exist" };
+        return c.body(awsXml({ ErrorResponse: { Error: absent } }), 400);
+      }
       return c.body(awsXml({ Response: AWS[Action]?.(input) }, "item"));
     })
     .get("/metadata/endpoints", (c) =>
@@ -88,6 +117,9 @@ beforeAll(async () => {
 
 async function open(cloud: Vm["cloud"]) {
   documents = [...azureVms(), ...googleVms()];
+  hasStack = false;
+  awsDeletions = [];
+  addressRoutes.clear();
   for (const [name, value] of Object.entries(credentials)) vi.stubEnv(name, value);
   vi.stubEnv("AWS_PROFILE", undefined);
   // Azure's metadata URL is always HTTPS.
@@ -120,6 +152,7 @@ async function open(cloud: Vm["cloud"]) {
     ...cluster,
     home,
     project,
+    environment,
     cli,
     write,
     /** The calls of OpenTofu that can change a resource. */
@@ -196,7 +229,9 @@ describe("a failure", () => {
 
 test("the address of a running job or an installed module is not deleted", async () => {
   const { cli, home, changes } = await open("gcp");
-  await cli("protect slow --cloud-address --yes --no-wait", 0);
+  expect(await cli("protect slow --cloud-address --yes --no-wait", 0)).toContain(
+    "--cluster prod address destroy slow --directory",
+  );
   await cli("address destroy slow --yes --confirm slow", 4);
   await cli(`${PROTECT} --yes`, 0);
   const xml =
@@ -252,7 +287,6 @@ test("invalid options are refused", async () => {
   ] as const)
     expect(await cli(`${PROTECT} --yes ${options}`, status)).toContain(text);
   addressRoutes.set("rtb-0a1b2c33", { destinationCidrBlock: "10.99.0.50/32", gatewayId: "vgw-0" });
-  onTestFinished(() => addressRoutes.clear());
   expect(await cli("protect shop --routed-address 10.99.0.50", 4)).toContain("already has a route");
   expect(existsSync(project)).toBe(false);
 });
@@ -281,6 +315,123 @@ test("the address gets the TCP ports that clients can reach", async () => {
   expect(await cli(`${PROTECT} --dry-run`, 4)).toContain("listens on no TCP port");
   planChanges.values = { listen: "*" };
   expect(await cli(`${PROTECT} --dry-run`, 0)).toMatch(/cannot use UDP 53.*ports +TCP 5432\n/s);
+});
+
+test("the operator's own route to a node is neither adopted nor deleted", async () => {
+  const { cli } = await open("aws");
+  const route = { destinationCidrBlock: "10.99.0.50/32", networkInterfaceId: "eni-00000001" };
+  addressRoutes.set("rtb-0a1b2c31", route);
+  await cli("protect shop --routed-address 10.99.0.50 --yes", 4).finally(() =>
+    expect(awsDeletions).toEqual([]),
+  );
+});
+
+test("a route to a replaced VM does not block the update", async () => {
+  const { cli, project, write } = await open("aws");
+  await cli("protect shop --routed-address 10.99.0.50 --yes", 1);
+  const applied = JSON.parse(readFileSync(join(project, "addresses.json"), "utf8"));
+  applied.nodes[0].interface = "eni-replaced";
+  write("project/applied.json", JSON.stringify({ version: 1, revision: 9, applied, attempts: [] }));
+  for (const [networkInterfaceId, status] of [
+    ["eni-replaced", 0],
+    ["eni-00000001", 0],
+    ["eni-foreign", 4],
+  ] as const) {
+    addressRoutes.set("rtb-0a1b2c31", {
+      destinationCidrBlock: "10.99.0.50/32",
+      networkInterfaceId,
+    });
+    await cli("address update shop --dry-run", status);
+  }
+});
+
+test("a stack that the project has not created is neither changed nor deleted", async () => {
+  const { cli } = await open("aws");
+  hasStack = true;
+  await cli(`${PROTECT} --yes`, 8).finally(() => expect(awsDeletions).toEqual([]));
+});
+
+test("a rolled-back job restores the clients of the other modules", async () => {
+  const { cli, project } = await open("gcp");
+  await cli(`${PROTECT} --yes`, 0);
+  const addresses = (): Json => JSON.parse(readFileSync(join(project, "addresses.json"), "utf8"));
+  const before = addresses();
+  await cli("protect broken --cloud-address --clients 10.1.0.0/16 --yes", 1);
+  expect(addresses()).toEqual(before);
+});
+
+test("a command that waited at its prompt keeps what another project has created", async () => {
+  const { cli, environment, home, changes } = await open("gcp");
+  let first: Promise<string> | undefined;
+  const ask = (): Promise<string> => (first ??= cli(`${PROTECT} --yes`, 0).then(() => "y"));
+  const args = ["protect", "wiki", "--cloud-address", "--directory", join(home, "other")];
+  const { all } = await runCli(args, environment, { isInteractive: true, ask });
+  expect(changes()).toEqual(["apply"]);
+  expect(all).toContain("is not the current project");
+  expect(existsSync(join(home, "other"))).toBe(false);
+});
+
+describe("a project from version control, which omits Terraform's state,", () => {
+  test("is refused with an older state", async () => {
+    const { cli, project, write, changes } = await open("gcp");
+    await cli(`${PROTECT} --yes`, 0);
+    const state = readFileSync(join(project, "terraform.tfstate"), "utf8");
+    await cli("address update shop --ports 80 --yes", 0);
+    write("project/terraform.tfstate", state);
+    expect(await cli(DESTROY, 8)).toContain("restore-project prod");
+    expect(changes()).toEqual(["apply", "apply"]);
+  });
+
+  test("does not report the resources of an unfinished attempt as deleted", async () => {
+    const { cli, project, write } = await open("gcp");
+    for (const action of ["apply", "destroy"]) write(`fail-${action}`);
+    await cli(`${PROTECT} --yes`, 1);
+    rmSync(join(project, "terraform.tfstate"));
+    expect(await cli(DESTROY, 3)).toContain("has lost its Terraform state");
+  });
+});
+
+test("the settings of the operator's own driver for the module are not replaced", async () => {
+  const { cli, server, settings } = await open("gcp");
+  const nodes = Object.fromEntries(
+    ["node1", "node2"].map((instance) => [instance, { zone: "europe-west1-b", instance }]),
+  );
+  const modules = { broken: { backendService: "theirs" } };
+  const addressSettings = { project: "company", nodes, modules };
+  await server.admin("PUT", "/v1/clusters/prod", {
+    addressDriver: "gcp-load-balancer",
+    addressSettings,
+  });
+  const before = await settings();
+  expect(before.addressDriver).toBe("gcp-load-balancer");
+  await cli("protect broken --cloud-address --yes", 4);
+  expect(await settings()).toEqual(before);
+  await cli(`${PROTECT} --yes`, 0);
+  await cli(`${PROTECT} --yes`, 0);
+});
+
+describe("after its cluster is deleted, an address", () => {
+  test("is named with the command that deletes it", async () => {
+    const { cli, changes } = await open("gcp");
+    await cli(`${PROTECT} --yes`, 0);
+    expect(await cli("cluster delete prod", 1, "no")).toContain("address destroy shop");
+    expect(await cli("cluster delete prod --yes --confirm prod", 0)).toMatch(
+      /may be billed.*--cluster prod address destroy shop/,
+    );
+    await cli(`${DESTROY} --cluster prod`, 0);
+    expect(changes()).toEqual(["apply", "destroy"]);
+  });
+});
+
+test("a project whose addresses are in another network must delete them first", async () => {
+  const { cli, changes } = await open("gcp");
+  await cli(`${PROTECT} --yes`, 0);
+  for (const { networkInterfaces: [primary] = [] } of documents)
+    if (primary !== undefined) primary.network += "-new";
+  expect(await cli("protect wiki --cloud-address --yes", 4)).toContain("address destroy shop");
+  await cli(DESTROY, 0);
+  await cli("protect wiki --cloud-address --yes", 0);
+  expect(changes()).toEqual(["apply", "destroy", "apply"]);
 });
 
 describe("azure", () => {
