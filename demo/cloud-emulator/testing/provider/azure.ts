@@ -75,7 +75,9 @@ const refusal = (code: string, message: string): Response =>
   Response.json({ error: { code, message } }, { status: 400 });
 
 function hasOverlap({ sourceAddressPrefixes = [] }: Json): boolean {
-  const ranges = (sourceAddressPrefixes as string[]).map((text) => ipaddr.parseCIDR(text));
+  const ranges = (sourceAddressPrefixes as string[]).map((text) =>
+    ipaddr.parseCIDR(text.includes("/") ? text : `${text}/32`),
+  );
   return ranges.some((one) => ranges.some((other) => one !== other && one[0].match(other)));
 }
 
