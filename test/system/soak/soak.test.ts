@@ -7,10 +7,12 @@ import { ACTIONS } from "./actions.ts";
 import { Soak } from "./soak.ts";
 
 const LACKING = lacking("a site", whyNoSite());
+/** Beside other tests, each action takes about four minutes. */
+const ALL_ACTIONS_MS_MAX = ACTIONS.length * 360_000;
 /** A fixed list of steps rather than a duration, so that every machine runs the same ones. */
 const RUNS = [
   ["three actions", ["enabled-at-boot", "fsfreeze", "vm-pause-alone"], {}],
-  ["all actions", ACTIONS.map(({ name }) => name), PART],
+  ["all actions", ACTIONS.map(({ name }) => name), { ...PART, timeout: ALL_ACTIONS_MS_MAX }],
 ] satisfies [string, string[], object][];
 
 for (const [title, names, options] of RUNS)
