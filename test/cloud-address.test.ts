@@ -191,6 +191,44 @@ test("the address is published, and the undo restores the cluster's settings", a
   await cli(DESTROY, 3);
 });
 
+test("an earlier export cannot take the driver from a routed address", async () => {
+  const { cli, home, server, settings, write } = await open("aws");
+  const exported = await cli("export", 0);
+  write("fleet.yaml", exported);
+  const route = { driver: "script", settings: { script: "route", modules: { web: {} } } };
+  const endpoint = { module: "web", host: "10.99.0.50", ports: [80], isPublic: false };
+  const { status } = await server.admin("PUT", "/v1/clusters/prod", {
+    addressDriver: "by-module",
+    addressSettings: { modules: { web: route } },
+    endpoints: [{ ...endpoint, isRemovable: true }],
+  });
+  expect(status).toBe(200);
+  const before = await settings();
+  expect(await cli(`apply ${home}/fleet.yaml --yes`, 2)).toContain("address update web");
+  expect(await settings()).toEqual(before);
+  write("fleet.yaml", exported.replace(/^ *addressDriver.*$/m, ""));
+  await cli(`apply ${home}/fleet.yaml --yes`, 0);
+  expect(await cli("status", 0)).toContain("address destroy web");
+});
+
+test("the summary warns of what a change takes from the clients", async () => {
+  const { cli } = await open("gcp");
+  await cli(`${PROTECT} --clients 10.1.0.0/16,10.2.0.0/24 --yes`, 0);
+  const summary = (options: string) => cli(`address update shop --dry-run ${options}`, 0);
+  expect(await summary("--clients 10.0.0.0/8")).not.toContain("warning");
+  expect(await summary("--clients 10.2.0.0/16")).toContain("clients in 10.1.0.0/16 lose access");
+  expect(await summary("--ports 80")).toMatch(/port 8080 is closed.*forwarding rule is replaced/s);
+});
+
+test("aws: the summary warns of more rules than a security group takes by default", async () => {
+  const { cli } = await open("aws");
+  const ports = Array.from({ length: 20 }, (_, index) => 8000 + index).join();
+  const summary = (clients: string) =>
+    cli(`${PROTECT} --dry-run --ports ${ports} --clients 10.1.0.0/16,10.2.0.0/16,${clients}`, 0);
+  expect(await summary("10.3.0.0/16")).not.toContain("quota");
+  expect(await summary("10.3.0.0/16,10.4.0.0/16")).toContain("80 inbound rules");
+});
+
 describe("a failure", () => {
   test("of the apply deletes its resources, and starts no job", async () => {
     const { cli, write, changes, started } = await open("gcp");

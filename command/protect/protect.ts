@@ -178,5 +178,8 @@ async function cancel(session: Session, id: string, options: Options): Promise<v
   if (job.state === "done" || steps.some(({ isUndo, state }) => isUndo && state === "failed"))
     session.setStatus(EXIT.failed);
   session.terminal.out(session.json ? JSON.stringify({ job }) : resultLine(job));
-  if (job.state !== "done") await noteRemainingAddress(session, job.subject);
+  if (job.state !== "done") return await noteRemainingAddress(session, job.subject);
+  session.terminal.err(
+    `It was too late to roll back. To remove the protection, run mirrorfarm module uninstall ${plain(job.subject)}`,
+  );
 }

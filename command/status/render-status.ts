@@ -10,6 +10,7 @@ import { describeNodeState } from "#model/states/node-state.ts";
 import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
 import { stateViewOf } from "#model/states/state-view.ts";
 import { areChangingInTurn } from "#model/states/versions-in-turn.ts";
+import { remainingAddresses } from "../cloud/address/remaining-address.ts";
 import { HEALTH_EXIT } from "../shared/exit.ts";
 import { age, plain, table, toned } from "../shared/terminal.ts";
 import { usageTable } from "./render-usage.ts";
@@ -141,6 +142,12 @@ export function renderStatus(snapshot: ClusterSnapshot, isBrief = false): string
     for (const problem of problems) lines.push(problemLine(id, problem));
     for (const text of warnings) lines.push(toned("warning", `${id}: ${plain(text)}`));
   }
+  const installed = modules.map(({ id }) => id);
+  const unused = snapshot.cluster.settings.endpoints?.filter(
+    (one) => !installed.includes(one.module),
+  );
+  for (const line of remainingAddresses({ id: clusterId, endpoints: unused }))
+    lines.push(toned("warning", line));
   if (modules.length === 0) {
     if (nodes.some(({ usage }) => usage !== undefined)) lines.push("", usageTable(nodes));
     return [...lines, "", "No modules. Install one: mirrorfarm module install FILE.safe"].join(

@@ -15,6 +15,7 @@ import { terraformStack } from "./terraform-stack.ts";
 
 /** IAM needs some time to publish a new role. */
 const ROLE_MS_MAX = 120_000;
+const UNDOING = "Undoing the changes in the cloud";
 
 const stackOf = async (project: AddressProject, addresses: Addresses): Promise<AddressStack> =>
   addresses.cloud === "aws"
@@ -112,7 +113,7 @@ export async function revertAfter(
   const { terminal } = project.session;
   try {
     terminal.signal.throwIfAborted();
-    terminal.err("Undoing the changes in the cloud");
+    terminal.err(UNDOING);
     await changeAddresses(project, previous);
   } catch (cause) {
     const reason = terminal.signal.aborted ? "" : ` (${plain(describeError(cause))})`;
@@ -121,7 +122,9 @@ export async function revertAfter(
     );
     return error;
   }
-  terminal.err("Nothing of this attempt remains in the cloud.");
+  terminal.err(
+    `Nothing of this attempt remains in the cloud. It failed above the line "${UNDOING}".`,
+  );
   // The exit status must not say that the attempt is still running.
   return error instanceof CliError && error.status === EXIT.stillRunning
     ? new CliError(EXIT.failed, error.message, error.remedy)

@@ -4,6 +4,7 @@ import type { Provisioning } from "#model/contract/cluster/provisioning.ts";
 import { plain } from "../../shared/terminal.ts";
 import { type CostItem, hourly, priceText, withRules } from "../estimate.ts";
 import { HOURLY } from "../prices.ts";
+import { addressWarnings } from "./address-warnings.ts";
 import { type AddressedModule, type Addresses, routedAddressesOf } from "./addresses.ts";
 import { CLOUD_NAMES } from "./locate-nodes.ts";
 
@@ -34,6 +35,7 @@ function effects(addresses: Addresses, { routedAddress }: AddressedModule): stri
     return ["Each VM joins an instance group, and its network gets firewall rules."];
   if (cloud === "aws") {
     return [
+      "The CDK's bootstrap stack is created if the Region lacks it, and is never deleted.",
       "Each VM's interface gets one more security group.",
       routedAddress === undefined
         ? "The application will see the load balancer's addresses instead of those of its clients."
@@ -60,6 +62,7 @@ export function describeAddress(
   addresses: Addresses,
   module: AddressedModule,
   { account: controlPlaneAccount }: Provisioning,
+  applied: Addresses | null,
 ): string {
   const { cloud, account, region, nodes, clients, modules, awsIssuer } = addresses;
   const hasRole = controlPlaneAccount !== undefined && (cloud !== "azure" || awsIssuer);
@@ -79,7 +82,6 @@ export function describeAddress(
     ? `the routed address ${module.routedAddress}`
     : "an internal load balancer";
   const others = modules.filter(({ name }) => name !== module.name).map(({ name }) => name);
-  const isOneZone = new Set(nodes.map(({ zone }) => zone)).size === 1;
   return [
     ...[
       `Address of ${module.name}: ${kind} on ${CLOUD_NAMES[cloud]}`,
@@ -88,7 +90,7 @@ export function describeAddress(
       "No VM is stopped or replaced.",
       ...effects(addresses, module),
       ...(others.length === 0 ? [] : [`The clients and the price include ${others.join(", ")}.`]),
-      ...(isOneZone ? ["warning: one zone's failure can stop all nodes"] : []),
+      ...addressWarnings(applied, addresses, module),
       "",
     ].map(plain),
     items.length === 0 ? "A routed address is free of charge." : priceText(cloud, items),

@@ -25,16 +25,16 @@ export function resourceNameOf(cluster: string, { caFingerprint }: Provisioning)
   return `mirrorfarm-${cluster.slice(0, 20).replaceAll(".", "-")}-${hash.slice(0, 8)}`;
 }
 
+const lengthOf = (range: string): number => Number(range.split("/")[1]);
+
+export const covers =
+  (inner: string) =>
+  (outer: string): boolean =>
+    lengthOf(outer) <= lengthOf(inner) && contains(outer, inner.split("/")[0] ?? "");
+
 /** Azure rejects a rule whose ranges overlap. */
-function withoutSubranges(ranges: readonly string[]): string[] {
-  const lengthOf = (range: string): number => Number(range.split("/")[1]);
-  return ranges.filter(
-    (inner) =>
-      !ranges.some(
-        (outer) => lengthOf(outer) < lengthOf(inner) && contains(outer, inner.split("/")[0] ?? ""),
-      ),
-  );
-}
+const withoutSubranges = (ranges: readonly string[]): string[] =>
+  ranges.filter((inner) => !ranges.some((outer) => covers(inner)(outer) && !covers(outer)(inner)));
 
 function clientsOf(given: readonly string[], { ranges }: Placement): string[] {
   // The rules also open the ports at any public address of the VMs.

@@ -47,7 +47,7 @@ export async function proposeAddresses(
   requireOwnVms(views, placement);
   const facts = { cluster, name, controlPlane, placement, applied, earlier };
   const addresses = planAddresses(facts, module, request);
-  session.terminal.err(describeAddress(addresses, module, controlPlane));
+  session.terminal.err(describeAddress(addresses, module, controlPlane, applied));
   if (cloud !== "aws") findTerraform(session.environment);
   return addresses;
 }

@@ -7,7 +7,7 @@ export const destroyCommand = (cluster: string, module: string, directory?: stri
 
 /** One line for each cloud address that `protect` has created, or only for that of `module`. */
 export const remainingAddresses = (
-  { id, endpoints = [] }: ClusterSettings,
+  { id, endpoints = [] }: Pick<ClusterSettings, "id" | "endpoints">,
   module?: string,
 ): string[] =>
   endpoints

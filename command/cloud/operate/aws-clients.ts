@@ -18,11 +18,12 @@ const REPEAT = "fix the cause, then repeat this command to continue";
 /** A middleware that turns a request's final error into the command's. */
 const reportAs =
   (service: string) =>
-  <Input, Output>(next: (input: Input) => Promise<Output>) =>
+  <Input, Output>(next: (input: Input) => Promise<Output>, context: { commandName?: string }) =>
   (input: Input): Promise<Output> =>
     next(input).catch((error: unknown) => {
       const code = error instanceof Error && "$fault" in error ? `${error.name}: ` : "";
-      throw new CliError(EXIT.failed, `${service}: ${code}${describeError(error)}`, REPEAT);
+      const action = `${service}:${context.commandName?.replace(/Command$/, "") ?? ""}`;
+      throw new CliError(EXIT.failed, `${action}: ${code}${describeError(error)}`, REPEAT);
     });
 
 export class AwsClients {

@@ -35,6 +35,7 @@ import { withinVersionQuota } from "../../state/uploads/quota.ts";
 import { historyOf, newestOf, withUpload } from "../../state/versions/version-history.ts";
 import { witnessRows } from "../../witness/arbiter/outbox.ts";
 import { deleteOutages } from "../../witness/outages/outage-records.ts";
+import { cloudAddressConflict } from "./cloud-address-conflict.ts";
 import { cloudArpRefusal } from "./cloud-arp-refusal.ts";
 import { startedModules } from "./node-configuration.ts";
 import { releaseRefusal } from "./release-refusal.ts";
@@ -157,6 +158,7 @@ function requestedSettings(
   const problem =
     (isGlobalAdmin ? null : refuseCloudChange(before, settings)) ??
     settingsProblem(settings, current?.modules ?? []) ??
+    (request.endpoints === undefined ? cloudAddressConflict(before, settings) : null) ??
     (changesAddresses ? addressProblem(settings) : null);
   return problem === null ? ok(settings) : err(problem);
 }
