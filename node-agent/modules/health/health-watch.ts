@@ -35,7 +35,8 @@ const OWN_POLL_MS = 250;
 const PEER_POLL_MS = 500;
 const CLIENTS_POLL_MS = 500;
 const START_CHECK_POLL_MS = 1_000;
-const START_CHECK_MS_MAX = 30_000;
+/** A slow machine must not pass for one on which the application would not start. */
+const START_CHECK_MS_MAX = 120_000;
 const AFTER_ERROR_MS = 10_000;
 
 type HealthWatchOptions = Pick<ServiceWatchOptions, "nodeId" | "module" | "emit" | "onChanged"> & {
