@@ -160,3 +160,22 @@ test("startcheck waits for the resync, reports a lasting failure, and reads the 
   result = up("recovery 12 s version 15.4");
   expect([await problems(), check.version, check.recoveryMs]).toEqual([[], "15.4", 12_000]);
 });
+
+test.each([
+  [1_000, 29],
+  [60_000, 2],
+])("a start check that takes %i ms runs %i times in ten minutes", async (durationMs, expected) => {
+  let [nowMs, runs] = [0, 0];
+  const check = new StartCheck({
+    async run() {
+      nowMs += durationMs;
+      runs += 1;
+      return up("");
+    },
+    observe: () => observed("PRIM"),
+    nowMs: () => nowMs,
+    onChanged: () => undefined,
+  });
+  for (; nowMs < 600_000; nowMs += 100) await check.poll();
+  expect(runs).toBe(expected);
+});

@@ -5,6 +5,8 @@ import type { CheckResult } from "../checkers/checker.ts";
 import type { Observed } from "../lifecycle/hosted-module.ts";
 
 const INTERVAL_MS = 20_000;
+/** On a slow machine, the check would otherwise take most of the application's CPU time. */
+const PAUSE_PER_DURATION = 4;
 const AFTER_FAILURE_MS = 5_000;
 /** One failure may be a file that an editor or a package manager is replacing. */
 const FAILURES_MIN = 2;
@@ -48,8 +50,10 @@ export class StartCheck {
       this.#dueAtMs = 0;
     }
     if (!this.isSettled || nowMs() < this.#dueAtMs) return;
+    const startedMs = nowMs();
     const { status, detail } = await run();
-    this.#dueAtMs = nowMs() + (status === "up" ? INTERVAL_MS : AFTER_FAILURE_MS);
+    const intervalMs = Math.max(INTERVAL_MS, PAUSE_PER_DURATION * (nowMs() - startedMs));
+    this.#dueAtMs = nowMs() + (status === "up" ? intervalMs : AFTER_FAILURE_MS);
     if (status === "unknown" || !this.isSettled) return;
     const summary = (): string => `${this.problems.length} ${this.version} ${this.recoveryMs}`;
     const before = summary();

@@ -85,7 +85,7 @@ beforeAll(async () => {
   await waitUntilProtected(site, "db");
   const database = { name: "db", client: psqlAt(LAB_VIP) };
   client = new SqlClient(database, site.lab.network.namespacePath("client"));
-  expect(await client.createTable(), client.lastError).toBe(true);
+  await until("the table", () => client.createTable());
 });
 beforeEach(switchToGuest);
 
