@@ -149,7 +149,7 @@ export function azureCatalog(path: string, filter = ""): object | undefined {
       ],
     });
     return {
-      value: ["B2ls_v2", "D2s_v5", "D4s_v5", "D2s_v6", "F2s_v2", "D16s_v5"].map((size) =>
+      value: ["B2ls_v2", "B2s_v2", "D2s_v5", "D4s_v5", "D2s_v6", "F2s_v2", "D16s_v5"].map((size) =>
         sku(`Standard_${size}`),
       ),
     };
