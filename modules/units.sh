@@ -14,6 +14,8 @@ before_start() { :; }
 is_ready() { :; }
 # Runs every 20 s on each node, and must change nothing; call `fail` if a start would fail.
 check_configuration() { :; }
+# Runs after a start, and before each `check_configuration`. Unlike a slow `is_ready`, it never causes a restart.
+save_configuration() { :; }
 # Prints a line with the version of the installed application.
 print_version() { :; }
 # Prints an estimate of the application's longest crash recovery. Runs after `check_configuration`.
@@ -413,6 +415,7 @@ case $1 in
     fi
     ;;
   startcheck)
+    save_configuration
     require_units
     require_unit_files
     if finds_units; then require_no_boot_containers; fi
@@ -431,6 +434,7 @@ case $1 in
     before_start
     start_units
     wait_until_ready
+    save_configuration
     ;;
   stop) stop_units "${2-}" ;;
   ready) is_ready ;;

@@ -150,6 +150,26 @@ describe.runIf(CAN_BECOME_POSTGRES)("shipped scripts (needs root and PostgreSQL)
     expect(stdout + stderr).toMatch(/localhost,192\.0\.2\.1\nkey\n$/u);
   });
 
+  test("PostgreSQL's configuration is saved by the start check, so that a slow disk cannot fail the readiness check", () => {
+    const { run } = installation("rm $DATA/*.tar; ln -s /bin/true app/pg_isready");
+    const copiesAfter = (action: string) =>
+      run(`program systemctl 'case $1 in is-active) exit $STOPPED ;; *) echo loaded ;; esac'
+        SAFEUSERBIN=$ROOT/modules/postgresql/bin ${action} > /dev/null; ls $DATA | grep -c tar$`).stdout;
+    expect(copiesAfter("STOPPED=0 sh modules/units.sh ready")).toBe("0\n");
+    expect(copiesAfter("STOPPED=3 sh modules/units.sh startcheck")).toBe("0\n");
+    expect(copiesAfter("STOPPED=0 sh modules/units.sh startcheck")).toBe("1\n");
+  });
+
+  test("a start reports recovery settings that PostgreSQL may not read", () => {
+    const { run } = installation("");
+    expect(run(START).stdout).toContain("recovery_target=10s: max_wal_size is 240 MB");
+    const { status, stdout, stderr } = run(
+      `program sync 'case $1 in *settings.conf.new) chmod 600 $1 ;; esac'; ${START}`,
+    );
+    expect([status, stdout]).toEqual([0, ""]);
+    expect(stderr).toMatch(/PostgreSQL cannot read \S+settings.conf: allow it/u);
+  });
+
   test.for([
     "link $DATA app/run; hook podman before_start",
     "link app/own app; first_boot 'keep_on_data_disk $ROOT/app/own/run'; grep -x Where=$ROOT/app/run etc/systemd/system/*.mount",

@@ -43,7 +43,8 @@ mark_configuration() {
 }
 
 save_configuration() {
-  [ "$DEBIAN_LAYOUT" = on ] && as_postgres test -s "$debian_configuration/postgresql.conf" || return 0
+  [ "$DEBIAN_LAYOUT" = on ] && systemctl is-active --quiet "$SERVICES" || return 0
+  as_postgres test -s "$debian_configuration/postgresql.conf" || return 0
   mark_configuration 2> /dev/null || true
   as_postgres sh -ec 'umask 077
     pack() { tar -C "$1" --format=gnu --sort=name --ignore-failed-read -cf - . 2> /dev/null; }
@@ -220,6 +221,11 @@ limit_recovery() {
   echo "$settings" | write_recovery_settings settings.conf || return
   include="include_if_exists = '$recovery_folder/settings.conf'"
   as_postgres grep -qxF "$include" "$configuration/postgresql.conf" || append_setting "$include" || return
+  # The server skips the file, and names it in its log.
+  if setting max_wal_size 2>&1 | grep -qF "$recovery_folder/"; then
+    print_line "PostgreSQL cannot read $recovery_folder/settings.conf: allow it in the AppArmor or SELinux policy" >&2
+    return 1
+  fi
   echo "recovery_target=$RECOVERY_TARGET: max_wal_size is $(setting max_wal_size) MB"
 }
 
@@ -261,5 +267,4 @@ before_start() {
 is_ready() {
   as_postgres "$PROGRAMS/pg_isready" --host=127.0.0.1 --port="$PORT" --username=postgres --timeout=10 ||
     case $? in 1) return "$BUSY" ;; *) return 1 ;; esac
-  save_configuration
 }
