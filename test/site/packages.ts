@@ -1,8 +1,8 @@
 /** Installs Debian packages on a site. Its machines have no route to a mirror, so the host downloads for them. */
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { must } from "../lab/command.ts";
-import type { Site } from "./site.ts";
+import { DEFAULT_ROOT, type Site } from "./site.ts";
 
 /** Shared by all runs. apt downloads only the files that are missing. */
 export const CACHE = "/var/tmp/mirrorfarm-packages";
@@ -14,15 +14,28 @@ const INSTALL_FILES = `rm -f /etc/apt/apt.conf.d/*packagekit
     -oDpkg::Options::=--force-unsafe-io
   rm -r /tmp/packages`;
 
-/** Returns the file names of the packages, and of the dependencies that the host lacks. */
+/** Fetches the index of another root's release, and returns the options with which apt uses it. */
+async function sourcesOf(root: string): Promise<string> {
+  const lists = join(CACHE, `lists-${basename(root)}`);
+  mkdirSync(join(lists, "partial"), { recursive: true });
+  const options = `-oDir::Etc::SourceList=${root}/etc/apt/sources.list -oDir::Etc::SourceParts=/dev/null \
+    -oDir::Etc::TrustedParts=${root}/etc/apt/trusted.gpg.d -oDir::State::Lists=${lists} \
+    -oDir::State::status=${root}/var/lib/dpkg/status -oDir::Cache::pkgcache= -oDir::Cache::srcpkgcache=`;
+  const update = `apt-get update -q -oAcquire::Check-Valid-Until=false ${options}`;
+  await must("flock", [lists, "sh", "-c", update], { limitMs: DOWNLOAD_MS_MAX });
+  return options;
+}
+
+/** Returns the file names of the packages, and of the dependencies that the nodes' root lacks. */
 export async function download(
   site: Site,
   packages: readonly string[],
   options = "",
 ): Promise<readonly string[]> {
+  const sources = DEFAULT_ROOT === undefined ? "" : await sourcesOf(DEFAULT_ROOT);
   const apt = (archives: string, option: string): Promise<string> => {
     mkdirSync(join(archives, "partial"), { recursive: true });
-    const command = `${APT_INSTALL} ${packages.join(" ")} ${option} ${options} -oDebug::NoLocking=1 -oDir::Cache::Archives=${archives}`;
+    const command = `${APT_INSTALL} ${packages.join(" ")} ${option} ${sources} ${options} -oDebug::NoLocking=1 -oDir::Cache::Archives=${archives}`;
     return must("flock", [archives, "sh", "-c", command], { limitMs: DOWNLOAD_MS_MAX });
   };
   // apt does not list the files that are in its cache, so it is given an empty one.
