@@ -16,6 +16,8 @@ is_ready() { :; }
 check_configuration() { :; }
 # Runs after a start, and before each `check_configuration`. Unlike a slow `is_ready`, it never causes a restart.
 save_configuration() { :; }
+# Prints the setting, if any, with which the application acknowledges data that it has not flushed.
+print_unflushed_setting() { :; }
 # Prints a line with the version of the installed application.
 print_version() { :; }
 # Prints an estimate of the application's longest crash recovery. Runs after `check_configuration`.
@@ -187,6 +189,14 @@ require_replicated() (
   done
   fail "$path is not replicated: $2"
 )
+
+# Only the mode write keeps data that was not flushed.
+require_flushes() {
+  [ "${SYNC:-write}" != write ] || return 0
+  unflushed=$(print_unflushed_setting)
+  [ -z "$unflushed" ] ||
+    fail "$SERVICES has $unflushed, so the mode $SYNC would lose commits in a failover: change that setting, or use the mode write (sync=write)"
+}
 
 # require_listener ADDRESSES ADDRESS SETTING
 require_listener() {

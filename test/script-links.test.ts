@@ -154,7 +154,8 @@ describe.runIf(CAN_BECOME_POSTGRES)("shipped scripts (needs root and PostgreSQL)
     const { run } = installation("rm $DATA/*.tar; ln -s /bin/true app/pg_isready");
     const copiesAfter = (action: string) =>
       run(`program systemctl 'case $1 in is-active) exit $STOPPED ;; *) echo loaded ;; esac'
-        SAFEUSERBIN=$ROOT/modules/postgresql/bin ${action} > /dev/null; ls $DATA | grep -c tar$`).stdout;
+        SAFEUSERBIN=$ROOT/modules/postgresql/bin ${action} > /dev/null; ls $DATA | grep -c tar$`)
+        .stdout;
     expect(copiesAfter("STOPPED=0 sh modules/units.sh ready")).toBe("0\n");
     expect(copiesAfter("STOPPED=3 sh modules/units.sh startcheck")).toBe("0\n");
     expect(copiesAfter("STOPPED=0 sh modules/units.sh startcheck")).toBe("1\n");
@@ -163,6 +164,8 @@ describe.runIf(CAN_BECOME_POSTGRES)("shipped scripts (needs root and PostgreSQL)
   test("a start reports recovery settings that PostgreSQL may not read", () => {
     const { run } = installation("");
     expect(run(START).stdout).toContain("recovery_target=10s: max_wal_size is 240 MB");
+    const needsNone = `echo full_page_writes=off >> $CONF/postgresql.conf; RECOVERY_TARGET=1h ${START}`;
+    expect(run(needsNone).stderr).not.toContain("cannot");
     const { status, stdout, stderr } = run(
       `program sync 'case $1 in *settings.conf.new) chmod 600 $1 ;; esac'; ${START}`,
     );

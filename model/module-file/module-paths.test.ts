@@ -39,13 +39,30 @@ test("ignoring a path does not enable a module's scripts", () => {
   expect(withPaths(module(""), "app", "ignore", ["/x"])).toMatchObject({ ok: false });
 });
 
+const source = (tag: string) =>
+  withText(
+    [],
+    CONFIGURATION_PATH,
+    `<safe><parameter name="mode" type="name"/><service mode="mirror">${tag}</rfs></service></safe>`,
+  );
+
+test("the mode disk does not turn on a writeback cache that has had no effect", () => {
+  expect(withSyncMode(source('<rfs writeback="on">'), "disk")).toEqual({
+    ok: false,
+    error: expect.stringContaining("writeback"),
+  });
+  expect(withSyncMode(source('<rfs sync="disk" writeback="on">'), "disk").ok).toBe(true);
+  expect(withSyncMode(source('<rfs sync="disk" writeback="on">'), "write").ok).toBe(true);
+});
+
 test.each([
   ["<rfs>", '<rfs sync="disk">', []],
   ["<rfs async='none' sync = 'fsync'>", `<rfs async='none' sync="disk">`, []],
-  ['<rfs sync="%mode%">', '<rfs sync="%mode%">', [["mode", "disk"]]],
+  ['<rfs sync = "%mode%">', '<rfs sync = "%mode%">', [["mode", "disk"]]],
+  ['<rfs sync="%MACRO%">', '<rfs sync="disk">', []],
+  ['<!-- <rfs sync="%mode%"> --><rfs>', '<!-- <rfs sync="%mode%"> --><rfs sync="disk">', []],
+  ['<rfs if="a"/><rfs unless="a">', '<rfs sync="disk" if="a"/><rfs sync="disk" unless="a">', []],
 ])("%s gets another mode", (before, after, values) => {
-  const source = (tag: string) =>
-    withText([], CONFIGURATION_PATH, `<safe><service mode="mirror">${tag}</rfs></service></safe>`);
   expect(unwrap(withSyncMode(source(before), "disk"))).toEqual({
     files: source(after),
     values: new Map(values as [string, string][]),

@@ -39,23 +39,41 @@ export function withPaths(
   );
 }
 
-/** Sets the parameter that `<rfs sync>` names, or else the attribute itself. */
+/** For each `<rfs>`, sets the parameter that `sync` names, or else the attribute itself. */
 export function withSyncMode(source: ModuleFiles, mode: SyncMode): Result<ChangedSource, string> {
-  const name = /<rfs\s[^>]*\bsync=["']%(\w+)%["']/u.exec(textOf(source, CONFIGURATION_PATH))?.[1];
-  if (name !== undefined) return ok({ files: source, values: new Map([[name, mode]]) });
-  return withXml(source, "rfs", (xml, elements) => {
-    const rfs = elements.find((element) => element.name === "rfs");
-    if (rfs === undefined) return null;
-    const old = rfs.attributes.get("sync");
-    if (old === undefined && mode === "write") return xml;
-    const [before, after] = [
-      xml.slice(0, old?.nameOffset ?? rfs.offset),
-      xml.slice(old?.nameOffset ?? rfs.offset),
-    ];
-    return old === undefined
-      ? before + after.replace("<rfs", `<rfs sync="${mode}"`)
-      : before + after.replace(/^sync\s*=\s*(["']).*?\1/su, `sync="${mode}"`);
+  const parameters = parametersOf(source);
+  const values = new Map<string, string>();
+  let enablesWriteback = false;
+  const changed = withXml(source, "rfs", (xml, elements) => {
+    const all = elements.filter(({ name }) => name === "rfs");
+    if (all.length === 0) return null;
+    // An edit moves the text after it.
+    return all.reduceRight((text, rfs) => {
+      const old = rfs.attributes.get("sync")?.value;
+      enablesWriteback ||=
+        mode === "disk" && old !== mode && rfs.attributes.get("writeback")?.value === "on";
+      const parameter = parameters.find(({ name }) => old === `%${name}%`);
+      if (parameter === undefined) return withSyncAttribute(text, rfs, mode);
+      values.set(parameter.name, mode);
+      return text;
+    }, xml);
   });
+  if (enablesWriteback) {
+    return err(
+      `the mode disk would turn on writeback="on" of <rfs>, which is unsafe for databases: export the module, and change both attributes in ${CONFIGURATION_PATH}`,
+    );
+  }
+  return changed.ok ? ok({ files: changed.value.files, values }) : changed;
+}
+
+function withSyncAttribute(xml: string, rfs: XmlElement, mode: SyncMode): string {
+  const old = rfs.attributes.get("sync");
+  if (old === undefined && mode === "write") return xml;
+  const offset = old?.nameOffset ?? rfs.offset;
+  const [before, after] = [xml.slice(0, offset), xml.slice(offset)];
+  return old === undefined
+    ? before + after.replace("<rfs", `<rfs sync="${mode}"`)
+    : before + after.replace(/^sync\s*=\s*(["']).*?\1/su, `sync="${mode}"`);
 }
 
 /** `edit` returns null if the element `needed` is missing. */

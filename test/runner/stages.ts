@@ -33,7 +33,7 @@ const AGENT = [
   "node-agent/modules/lifecycle/application{,-evidence}.test.ts",
   "node-agent/{guard/guard,platform/compiled-code/compiled-code}.test.ts",
   "{command/safekit/safekit,functions/local}.test.ts",
-  "test/{foreign-paths,script-links,template-values}.test.ts",
+  "test/{flush-settings,foreign-paths,script-links,template-values}.test.ts",
 ];
 /** They load the CDK, which would stay in the memory of a shared worker. */
 const SYNTHESIS = ["infra/control-plane-stack.test.ts", "infra/cluster/*.test.ts"];

@@ -6,7 +6,7 @@ default_account=mysql
 
 # setting NAME DEFAULT
 setting() {
-  value=$(as_application my_print_defaults --mysqld | sed -n "s/^--$(echo "$1" | sed 's/_/[-_]/g')=//p" | tail -n 1)
+  value=$(as_application my_print_defaults --mysqld | sed -n "s/^--\\(loose[-_]\\)\\?$(echo "$1" | sed 's/_/[-_]/g')=//p" | tail -n 1)
   print_line "${value:-$2}"
 }
 
@@ -22,8 +22,15 @@ check_node() {
   require_listener "$(setting bind_address '*')" "$VIP" "bind-address in the server's configuration"
   [ "$(setting innodb_flush_log_at_trx_commit 1)" != 0 ] ||
     fail "innodb_flush_log_at_trx_commit=0 would lose commits in a failover: set it to 1"
-  [ "$SYNC" = write ] || [ "$(setting innodb_flush_log_at_trx_commit 1)" != 2 ] ||
-    fail "innodb_flush_log_at_trx_commit=2 would lose commits in a failover: set it to 1, or use --set sync=write"
+  require_flushes
+}
+
+print_unflushed_setting() {
+  if [ "$(setting innodb_flush_log_at_trx_commit 1)" = 2 ]; then
+    echo innodb_flush_log_at_trx_commit=2
+  elif [ "$(setting innodb_flush_method fsync)" = nosync ]; then
+    echo innodb_flush_method=nosync
+  fi
 }
 
 server() { PATH=$PATH:/usr/libexec && { command -v mariadbd || command -v mysqld; }; }
@@ -31,6 +38,7 @@ server() { PATH=$PATH:/usr/libexec && { command -v mariadbd || command -v mysqld
 # With --help the server parses all options and exits. It gets an empty directory instead of the data.
 check_configuration() {
   require_success as_application my_print_defaults --mysqld
+  require_flushes
   scratch=/run/mirrorfarm-$SAFEMODULE.check
   install -d -m 700 -o "$(as_application id -u)" "$scratch"
   errors=$(as_application "$(as_check "$(server)")" --datadir="$scratch" --skip-log-error --skip-log-bin --help --verbose 2>&1 > /dev/null |

@@ -40,7 +40,6 @@ load_postgresql() {
     DATA=$(setting data_directory 2> /dev/null) PORT=$(setting port 2> /dev/null) || true
     VERSION=$(print_version | grep -oE '[0-9]+' | head -n 1)
   }
-  check_durability() { [ "$(setting fsync 2> /dev/null)" != off ] || refuse_mode fsync=off; }
   before_start() {
     # The process id is the other node's.
     [ -z "$DATA" ] || systemctl is-active --quiet "$SERVICES" || as_postgres rm -f -- "$DATA/postmaster.pid"
@@ -58,7 +57,6 @@ load_postgresql() {
 load_mariadb() {
   . "$SAFEUSERBIN/parts/mariadb.sh"
   read_values() { DATA=$(setting datadir /var/lib/mysql); }
-  check_durability() { [ "$(setting innodb_flush_log_at_trx_commit 1)" != 2 ] || refuse_mode innodb_flush_log_at_trx_commit=2; }
 }
 
 load_redis() {
@@ -75,7 +73,7 @@ load_nginx() { load_apache; }
 # in_part TEMPLATE UNIT HOOK. The path watch finds data outside the mirror.
 in_part() (
   template=$1 SERVICES=$2 units=$2 recovery_folder=$recovery_folder/$2 DATA=''
-  for name in require_replicated read_values prepare before_start is_ready check_durability check_configuration print_recovery_seconds; do eval "$name() { :; }"; done
+  for name in require_replicated read_values prepare before_start is_ready check_configuration print_recovery_seconds; do eval "$name() { :; }"; done
   "load_$template"
   [ "$3" = is_ready ] || read_values
   "$3"
@@ -90,13 +88,11 @@ try_in_parts() {
   done
 }
 
-refuse_mode() { fail "$SERVICES has $1, so the mode $SYNC would lose commits in a failover: change that setting, or use the mode write"; }
-
 # Only a running part has a configuration that is known to be complete.
 check_node() {
   [ "${SYNC:-write}" != write ] || return 0
-  list_parts | while read -r template unit; do
-    if systemctl is-active --quiet "$unit"; then in_part "$template" "$unit" check_durability < /dev/null; fi
+  (KNOWN_PARTS=on && list_parts) | while read -r template unit; do
+    if systemctl is-active --quiet "$unit"; then in_part "$template" "$unit" require_flushes < /dev/null; fi
   done
 }
 

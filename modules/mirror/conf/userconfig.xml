@@ -42,7 +42,7 @@
       <var if="auxiliary" name="AUXILIARY_SERVICES" value="%auxiliary%"/>
       <var if="parallel_start" name="PARALLEL_START" value="on"/>
       <var if="known_parts" name="KNOWN_PARTS" value="on"/>
-      <var if="known_parts" name="SYNC" value="%sync%"/>
+      <var name="SYNC" value="%sync%"/>
       <var if="known_parts" name="RECOVERY_TARGET" value="%recovery_target%"/>
       <var unless="watch_containers" name="WATCH_CONTAINERS" value="off"/>
       <var if="files" name="REPLICATED_FILES" value="%files%"/>

@@ -95,9 +95,10 @@ check_settings() {
   log=$(setting data_directory 2>&1) || fail "$(print_line "$log" | sed -E '/skipping missing configuration file/d; s/^.*(LOG|FATAL): +//; q')"
   require_replicated "$(setting data_directory)" "use it as the parameter data"
   [ "$(setting port)" = "$PORT" ] || fail "PostgreSQL does not use port $PORT: use --set port=$(setting port)"
-  [ "$SYNC" = write ] || [ "$(setting fsync 2> /dev/null)" = on ] ||
-    fail "fsync=off would lose commits in a failover: set it to on, or use --set sync=write"
+  require_flushes
 }
+
+print_unflushed_setting() { [ "$(setting fsync 2> /dev/null)" != off ] || echo fsync=off; }
 
 check_links() {
   as_postgres sh -c 'printf "%s\n" "$1/pg_wal" "$1"/pg_tblspc/*' sh "$DATA" | while IFS= read -r path; do
@@ -218,7 +219,7 @@ limit_recovery() {
   seconds=$(recovery_target_seconds)
   [ "$seconds" -gt 0 ] || return 0
   settings=$(recovery_settings "$seconds")
-  echo "$settings" | write_recovery_settings settings.conf || return
+  printf '# recovery_target=%s\n%s\n' "$RECOVERY_TARGET" "$settings" | write_recovery_settings settings.conf || return
   include="include_if_exists = '$recovery_folder/settings.conf'"
   as_postgres grep -qxF "$include" "$configuration/postgresql.conf" || append_setting "$include" || return
   # The server skips the file, and names it in its log.

@@ -32,10 +32,17 @@ check_node() {
     fail "Redis would lose writes in a failover: run CONFIG SET appendonly yes, CONFIG SET appendfsync always, then CONFIG REWRITE"
 }
 
+# Without an append-only file, Redis promises no write.
+print_unflushed_setting() {
+  [ "$(setting appendonly no)" = yes ] || return 0
+  [ "$(setting appendfsync everysec)" = always ] || echo "appendfsync $(setting appendfsync everysec)"
+}
+
 server() { systemctl show --property=ExecStart --value "$SERVICES" | sed -n 's/^{ path=\([^ ]*-server\) .*/\1/p'; }
 
 # Redis has no test mode. It exits at the first bad directive, so one is appended to the configuration.
 check_configuration() {
+  require_flushes
   program=$(server)
   [ -n "$program" ] || return 0
   require_readable_configuration
