@@ -11,13 +11,18 @@ import { buffer } from "node:stream/consumers";
 import { stripVTControlCharacters } from "node:util";
 import type { Command } from "commander";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { templateMark } from "#model/module-file/templates.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { SHOP_PLAN } from "#model/testing/protection-plan.ts";
+import { unwrap } from "#model/testing/unwrap.ts";
+import { HAS_HISTORY, releasedTemplates } from "../functions/testing/released-templates.ts";
 import { serverForFile } from "../functions/testing/server-for-file.ts";
 import { TestNode } from "../functions/testing/test-node.ts";
 import { report } from "../functions/testing/test-report.ts";
 import { call } from "../functions/testing/test-server.ts";
 import { buildProgram, run } from "./command-tree.ts";
+import { EXIT } from "./shared/exit.ts";
 import type { RunPorts } from "./shared/session.ts";
 import { writeModuleFile } from "./testing/module-file.ts";
 
@@ -615,6 +620,28 @@ test.each([
     };
     expect(await run(["protect", "shop", "--no-wait"], { ...rest, terminal: interactive })).toBe(0);
     expect(transcript.includes('"sync":"disk"')).toBe(isDisk);
+  },
+);
+
+test.runIf(HAS_HISTORY)(
+  "an unedited mirror of 0.4.0 gets another mode through its template (needs the Git history)",
+  async () => {
+    const released = releasedTemplates("6492709b");
+    const mirror = unwrap(released.find("mirror"));
+    const path = join(variables.get("FOLDER") ?? "", "old.safe");
+    writeFileSync(
+      path,
+      await writeModuleArchive([...released.files(mirror), templateMark(mirror)]),
+    );
+    const cli = (line: string) => run(line.split(" "), ports(false));
+    const values = "--set services=old --set directories=/srv/old";
+    expect(await cli(`module install ${path} --name old ${values}`), transcript).toBe(0);
+    transcript = "";
+    expect(await cli("replication mode old disk"), transcript).toBe(EXIT.conflict);
+    const remedy = /mirrorfarm (module create old [^&]*) &&/.exec(transcript)?.[1] ?? "";
+    expect(await cli(remedy), transcript).toBe(0);
+    expect(await cli("replication mode old disk --no-restart")).toBe(0);
+    expect(transcript).toContain("old version 2 uses the mode disk");
   },
 );
 
