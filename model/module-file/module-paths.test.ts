@@ -46,6 +46,15 @@ const source = (tag: string) =>
     `<safe><parameter name="mode" type="name"/><service mode="mirror">${tag}</rfs></service></safe>`,
   );
 
+test("the mode that a parameter has by default sets no value, which would make a new version", () => {
+  const files = module("", '<parameter name="mode" type="name" default="write"/>');
+  const xml = textOf(files, CONFIGURATION_PATH).replace("<rfs>", '<rfs sync="%mode%">');
+  const unset = withText(files, CONFIGURATION_PATH, xml);
+  expect(unwrap(withSyncMode(unset, "write")).values).toEqual(new Map());
+  const set = withText(unset, VALUES_PATH, "mode=disk\n");
+  expect(unwrap(withSyncMode(set, "write")).values).toEqual(new Map([["mode", "write"]]));
+});
+
 test("the mode disk does not turn on a writeback cache that has had no effect", () => {
   expect(withSyncMode(source('<rfs writeback="on">'), "disk")).toEqual({
     ok: false,

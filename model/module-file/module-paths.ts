@@ -42,6 +42,7 @@ export function withPaths(
 /** For each `<rfs>`, sets the parameter that `sync` names, or else the attribute itself. */
 export function withSyncMode(source: ModuleFiles, mode: SyncMode): Result<ChangedSource, string> {
   const parameters = parametersOf(source);
+  const stored = valuesOf(source);
   const values = new Map<string, string>();
   let enablesWriteback = false;
   const changed = withXml(source, "rfs", (xml, elements) => {
@@ -54,7 +55,8 @@ export function withSyncMode(source: ModuleFiles, mode: SyncMode): Result<Change
         mode === "disk" && old !== mode && rfs.attributes.get("writeback")?.value === "on";
       const parameter = parameters.find(({ name }) => old === `%${name}%`);
       if (parameter === undefined) return withSyncAttribute(text, rfs, mode);
-      values.set(parameter.name, mode);
+      const current = (stored.ok && stored.value.get(parameter.name)) || parameter.default;
+      if (current !== mode) values.set(parameter.name, mode);
       return text;
     }, xml);
   });
