@@ -237,7 +237,11 @@ export const PROBLEMS = {
   ),
   loadFailed: service(""),
   configurationRefused: failover(""),
-  versionMismatch: failover("run `mirrorfarm module restart {moduleId}`", "blocksResync"),
+  versionMismatch: failover(
+    "run `mirrorfarm module restart {moduleId}`",
+    "blocksResync",
+    "symptomOfPeerDown",
+  ),
   "versionMismatch: file or directory": failover(
     "move the wrong one away, then run `mirrorfarm module restart {moduleId}`",
   ),

@@ -175,12 +175,15 @@ describe("a report stops being current", () => {
   });
 });
 
-test("a connection error is not reported when the peer is down", () => {
-  const first = node("node1", problem("failover", "peerLinkUnreachable"));
-  const second = node("node2", {});
-  expect(problemsOf(withoutSymptoms([first, second]))).toHaveLength(1);
-  expect(problemsOf(withoutSymptoms([first, { ...second, silent: true }]))).toEqual([]);
-});
+test.each(["peerLinkUnreachable", "versionMismatch"])(
+  "%s is not reported when the peer is down",
+  (code) => {
+    const first = node("node1", problem("failover", code));
+    const second = node("node2", {});
+    expect(problemsOf(withoutSymptoms([first, second]))).toHaveLength(1);
+    expect(problemsOf(withoutSymptoms([first, { ...second, silent: true }]))).toEqual([]);
+  },
+);
 
 test("a peer link problem concerns mirrors only, also in local status", () => {
   const mirror = reportOf({});
