@@ -94,7 +94,7 @@ export const JobStep = z.object({
   module: z.optional(ModuleName),
   /** Patches and moves: a failure runs only the undo steps of its own stage. */
   stage: z.optional(Count),
-  /** Restores: the previous epoch, if the restoring node was primary with its peer in sync. */
+  /** Restores: the previous epoch, if the restoring node was primary with its peer in sync, or takes over from it first. */
   inSyncEpoch: z.optional(Count),
   /** `swap`: the set of the previous files needs a source that nothing keeps. */
   isSetAtRisk: z.optional(z.boolean()),

@@ -68,6 +68,8 @@ describe("a restore on the secondary", { timeout: 900_000 }, () => {
     await restore("--from-directory /srv/base --node node2");
     const flushed = (await site.onNodes("cat /srv/flushed")).join("\n").trim().split("\n");
     expect(flushed.length).toBeGreaterThan(10);
+    // The node that restored has the last writes, so the other one reports none as lost.
+    expect(await site.cli("events --limit 300")).not.toContain("may hold acknowledged writes");
     await restore("--undo");
     const lines = new Set((await site.on("node2", "cat /srv/log/lines")).split("\n"));
     expect(flushed.filter((line) => !lines.has(line))).toEqual([]);

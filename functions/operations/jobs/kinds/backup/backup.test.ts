@@ -159,6 +159,8 @@ test.each([
   ["node1", 1, ["node2"]],
   ["node1", 2, []],
   ["node2", 1, []],
+  ["node2", 2, ["node1"]],
+  ["node2", 3, []],
 ])("a restore on %s after epoch %i discards the files of %j", async (node, epoch, nodes) => {
   const { agents, site, restore, discarded } = await setUp();
   const job = await agents.until(await restore(node), () => site.stopped.size > 0);

@@ -39,12 +39,14 @@ export function swapSteps(view: ModuleView, node: string, reliesOnArchive = fals
   const isArchived = reliesOnArchive && histories.size === 1;
   const isCurrent = (view.health === "Protected" || isArchived) && view.witness?.primary === node;
   const isStandby = view.health === "Protected" && view.witness?.primary !== node;
+  const epoch = view.witness?.epoch ?? 0;
+  const inSyncEpoch = isStandby ? epoch + 1 : isCurrent ? epoch : undefined;
   return [
     ...(isStandby ? [step("switch", node)] : []),
     step("halt", only),
     step("swap", node),
     step("promote", node),
-    { ...step("launch", only), inSyncEpoch: isCurrent ? view.witness?.epoch : undefined },
+    { ...step("launch", only), inSyncEpoch },
     ...(hasPeer ? [step("replicate", node)] : []),
     ...(view.health === "Stopped" ? [] : [{ ...step("launch", only), isUndo: true }]),
   ];
@@ -139,6 +141,7 @@ function checkLaunch(context: StepContext): Verdict {
   const isRedundant =
     step.inSyncEpoch !== undefined &&
     view.witness?.epoch === step.inSyncEpoch + 1 &&
+    !task.steps.some(({ kind, state }) => kind === "switch" && state !== "done") &&
     !task.steps.some(({ isSetAtRisk }) => isSetAtRisk);
   const discard = view.nodes.find(({ nodeId }) => nodeId !== view.witness?.primary)?.nodeId;
   const isPromoted = task.steps.some(({ kind, state }) => kind === "promote" && state === "done");
