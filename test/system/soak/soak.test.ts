@@ -7,17 +7,20 @@ import { ACTIONS } from "./actions.ts";
 import { Soak } from "./soak.ts";
 
 const LACKING = lacking("a site", whyNoSite());
-/** Beside other tests, each action takes about four minutes. */
-const ALL_ACTIONS_MS_MAX = ACTIONS.length * 360_000;
+/** Each quarter fits into one slice of the rotation. Beside other tests, an action can take five minutes. */
+const QUARTERS = [1, 2, 3, 4].map((quarter): [string, string[], object] => {
+  const names = ACTIONS.filter((_, at) => at % 4 === quarter - 1).map(({ name }) => name);
+  return [`quarter ${quarter} of the actions`, names, { ...PART, timeout: names.length * 360_000 }];
+});
 /** A fixed list of steps rather than a duration, so that every machine runs the same ones. */
 const RUNS = [
   ["three actions", ["enabled-at-boot", "fsfreeze", "vm-pause-alone"], {}],
-  ["all actions", ACTIONS.map(({ name }) => name), { ...PART, timeout: ALL_ACTIONS_MS_MAX }],
+  ...QUARTERS,
 ] satisfies [string, string[], object][];
 
 for (const [title, names, options] of RUNS)
   test.skipIf(LACKING !== "")(
-    `${title} of an operator lose no commit and cause no needless outage${LACKING}`,
+    `${title} of an operator: no lost commit and no needless outage${LACKING}`,
     options,
     async ({ signal }) => {
       const soak = new Soak({
