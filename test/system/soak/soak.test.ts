@@ -7,10 +7,10 @@ import { ACTIONS } from "./actions.ts";
 import { Soak } from "./soak.ts";
 
 const LACKING = lacking("a site", whyNoSite());
-/** Each quarter fits into one slice of the rotation. Beside other tests, an action can take five minutes. */
+/** A quarter fits into a slice of the rotation. Other tests would lengthen the pauses that it limits. */
 const QUARTERS = [1, 2, 3, 4].map((quarter): [string, string[], object] => {
   const names = ACTIONS.filter((_, at) => at % 4 === quarter - 1).map(({ name }) => name);
-  return [`quarter ${quarter} of the actions`, names, { ...PART, timeout: names.length * 360_000 }];
+  return [`quarter ${quarter} (runs alone)`, names, { ...PART, timeout: names.length * 360_000 }];
 });
 /** A fixed list of steps rather than a duration, so that every machine runs the same ones. */
 const RUNS = [
@@ -20,7 +20,7 @@ const RUNS = [
 
 for (const [title, names, options] of RUNS)
   test.skipIf(LACKING !== "")(
-    `${title} of an operator: no lost commit and no needless outage${LACKING}`,
+    `${title}: an operator loses no commit and causes no needless outage${LACKING}`,
     options,
     async ({ signal }) => {
       const soak = new Soak({
