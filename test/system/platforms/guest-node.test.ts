@@ -1,6 +1,6 @@
 /** A PostgreSQL mirror whose primary is a 1 GB VM with Linux 6.1, checked by an outside client. */
-// @module-tag extra
-import { beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
+// @module-tag part
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { waitFor } from "../../lab/command.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { psql } from "../../site/databases.ts";
@@ -89,65 +89,68 @@ beforeAll(async () => {
 });
 beforeEach(switchToGuest);
 
-test("a database that AppArmor confines runs on replicated directories", () =>
-  underLoad(async () => {
-    const { guest } = machines;
-    expect(await guest.run("cat /proc/$(pgrep -ox postgres)/attr/current")).toBe(
-      "postgres (enforce)",
-    );
-    await connect(LAB_VIP).query("CHECKPOINT", EMULATED_MS_MAX);
-    expect(await guest.run("journalctl -b _TRANSPORT=audit _TRANSPORT=kernel")).not.toMatch(
-      /DENIED.*(postgresql\/15|disconnected)/,
-    );
-  }));
+// The emulated guest needs two cores.
+describe("a small VM (runs alone)", () => {
+  test("a database that AppArmor confines runs on replicated directories", () =>
+    underLoad(async () => {
+      const { guest } = machines;
+      expect(await guest.run("cat /proc/$(pgrep -ox postgres)/attr/current")).toBe(
+        "postgres (enforce)",
+      );
+      await connect(LAB_VIP).query("CHECKPOINT", EMULATED_MS_MAX);
+      expect(await guest.run("journalctl -b _TRANSPORT=audit _TRANSPORT=kernel")).not.toMatch(
+        /DENIED.*(postgresql\/15|disconnected)/,
+      );
+    }));
 
-test("when memory runs out, only the process that exhausted it is killed", () =>
-  underLoad(async () => {
-    const { guest } = machines;
-    const before = await guest.run(MAIN_PROCESSES);
-    client.record.take();
-    await guest.tryRun("perl -e 'push @all, q(x) x 1e6 while 1'");
-    await waitForCommits(GUEST);
-    expect(await guest.run("dmesg | grep -oP 'Killed process \\d+ \\K\\S+'")).toBe("(perl)");
-    expect(await guest.run(MAIN_PROCESSES)).toBe(before);
-    expect(client.record.take().interruptions).toEqual([]);
-  }));
+  test("when memory runs out, only the process that exhausted it is killed", () =>
+    underLoad(async () => {
+      const { guest } = machines;
+      const before = await guest.run(MAIN_PROCESSES);
+      client.record.take();
+      await guest.tryRun("perl -e 'push @all, q(x) x 1e6 while 1'");
+      await waitForCommits(GUEST);
+      expect(await guest.run("dmesg | grep -oP 'Killed process \\d+ \\K\\S+'")).toBe("(perl)");
+      expect(await guest.run(MAIN_PROCESSES)).toBe(before);
+      expect(client.record.take().interruptions).toEqual([]);
+    }));
 
-test("a primary that was paused through a failover acknowledges no commit", () =>
-  underLoad(async () => {
-    const { guest } = machines;
-    const stale = connect(GUEST_ADDRESS);
-    await stale.query("INSERT INTO commits VALUES (-1)", EMULATED_MS_MAX);
-    await guest.monitor("stop");
-    await waitForCommits("node1");
-    await Promise.all([
-      expect(stale.query("INSERT INTO commits VALUES (-2)", EMULATED_MS_MAX)).rejects.toThrow(),
-      guest.monitor("cont"),
-    ]);
-    await switchToGuest();
-  }));
+  test("a primary that was paused through a failover acknowledges no commit", () =>
+    underLoad(async () => {
+      const { guest } = machines;
+      const stale = connect(GUEST_ADDRESS);
+      await stale.query("INSERT INTO commits VALUES (-1)", EMULATED_MS_MAX);
+      await guest.monitor("stop");
+      await waitForCommits("node1");
+      await Promise.all([
+        expect(stale.query("INSERT INTO commits VALUES (-2)", EMULATED_MS_MAX)).rejects.toThrow(),
+        guest.monitor("cont"),
+      ]);
+      await switchToGuest();
+    }));
 
-test("a killed primary fails over, and serves every commit after its next boot", () =>
-  underLoad(async () => {
-    await machines.guest.kill();
-    await waitForCommits("node1");
-    await switchToGuest();
-  }));
+  test("a killed primary fails over, and serves every commit after its next boot", () =>
+    underLoad(async () => {
+      await machines.guest.kill();
+      await waitForCommits("node1");
+      await switchToGuest();
+    }));
 
-test("a reboot hands over, and the node rejoins by itself", () =>
-  underLoad(async () => {
-    const bootId = () => machines.guest.run("cat /proc/sys/kernel/random/boot_id", 30_000);
-    const before = await bootId();
-    await shutDown("reboot");
-    await until("the next boot", async () => (await bootId()) !== before);
-    await switchToGuest();
-  }));
+  test("a reboot hands over, and the node rejoins by itself", () =>
+    underLoad(async () => {
+      const bootId = () => machines.guest.run("cat /proc/sys/kernel/random/boot_id", 30_000);
+      const before = await bootId();
+      await shutDown("reboot");
+      await until("the next boot", async () => (await bootId()) !== before);
+      await switchToGuest();
+    }));
 
-test("a poweroff hands over and completes", () =>
-  underLoad(async () => {
-    await shutDown("poweroff");
-    await machines.guest.waitUntilOff();
-  }));
+  test("a poweroff hands over and completes", () =>
+    underLoad(async () => {
+      await shutDown("poweroff");
+      await machines.guest.waitUntilOff();
+    }));
+});
 
 /** The next primary must find a database that was shut down cleanly. */
 async function shutDown(verb: "reboot" | "poweroff"): Promise<void> {

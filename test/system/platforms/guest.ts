@@ -33,10 +33,12 @@ export class Guest {
   readonly #lab: Lab;
   readonly #root: string;
   readonly #folder: string;
+  readonly #cpus: number;
   readonly #uuid = randomUUID();
   #qemu: ChildProcess | null = null;
 
-  constructor(lab: Lab, root: string) {
+  constructor(lab: Lab, root: string, cpus = 1) {
+    this.#cpus = cpus;
     this.#lab = lab;
     this.#root = root;
     this.#folder = join(lab.folder, GUEST);
@@ -66,7 +68,8 @@ export class Guest {
   }
 
   async boot(): Promise<void> {
-    const qemu = `qemu-system-x86_64 -accel tcg -cpu Westmere -m 1024 -uuid ${this.#uuid}
+    const qemu =
+      `qemu-system-x86_64 -accel tcg -cpu Westmere -smp ${this.#cpus} -m 1024 -uuid ${this.#uuid}
       -nodefaults -display none -serial stdio -monitor unix:monitor,server,nowait
       -drive file=disk,format=raw,if=none,id=disk,cache=unsafe -device nvme,drive=disk,serial=1
       -netdev tap,id=lab,ifname=${TAP},script=no,downscript=no

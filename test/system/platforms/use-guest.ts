@@ -25,7 +25,8 @@ export function useGuest(
     site.bootMachines(),
   );
   beforeAll(async () => {
-    guest = new Guest(site.lab, root.node1);
+    // On a slow host, the timers of an idle node alone take most of one emulated CPU.
+    guest = new Guest(site.lab, root.node1, 2);
     await create(guest);
     await guest.boot();
   });
