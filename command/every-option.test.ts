@@ -634,7 +634,7 @@ test.runIf(HAS_HISTORY)(
       await writeModuleArchive([...released.files(mirror), templateMark(mirror)]),
     );
     const cli = (line: string) => run(line.split(" "), ports(false));
-    const values = "--set services=old --set directories=/srv/old";
+    const values = "--nodes node1,node2 --set services=old --set directories=/srv/old";
     expect(await cli(`module install ${path} --name old ${values}`), transcript).toBe(0);
     transcript = "";
     expect(await cli("replication mode old disk"), transcript).toBe(EXIT.conflict);
