@@ -9,9 +9,13 @@ import { TestModule, until } from "./testing/test-module.ts";
 
 const addr = "192.0.2.50";
 
-test.for(["PRIM", "ALONE"] as const)(
-  "a virtual IP that the fence removed triggers no action after a thaw into %s",
-  async (state, { onTestFinished }) => {
+test.for([
+  ["agent", "PRIM"],
+  ["agent", "ALONE"],
+  ["guard", "PRIM"],
+] as const)(
+  "a virtual IP that the %s's fence removed triggers no action after a thaw into %s",
+  async ([fencedBy, state], { onTestFinished }) => {
     const module = new TestModule();
     const held = { address: addr, prefixLength: 32, interfaceName: "eth0" };
     const address = new VirtualAddress({ ...held, tcpReset: false, reroute: null });
@@ -43,7 +47,8 @@ test.for(["PRIM", "ALONE"] as const)(
       service.close();
       await module.close();
     });
-    await service.freeze();
+    // A new agent does not know of a fence that the guard applied between two agents.
+    if (fencedBy === "agent") await service.freeze();
     service.adopt("PRIM");
     await until(() => service.checks.value(`ip.${addr}`) === "down");
     // The state changes while the thaw is still under way.

@@ -156,9 +156,11 @@ export class Service {
   /**
    * Takes over the running application of an earlier agent. The caller then calls `freeze` or
    * `thaw`, because it is unknown whether the processes are frozen and the addresses assigned.
+   * No checker acts before the thaw.
    */
   adopt(state: ModuleState): void {
     this.#beginManaging();
+    this.#areChecksPaused = true;
     this.#parts.processes.adopt?.();
     void this.#identity?.enter(state);
     this.application.adopt();
