@@ -263,7 +263,15 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     this.#isReloading = true;
     this.module.announceReload();
     // Three heartbeats carry the notice, as any one may be lost.
-    await this.until(() => this.#isClosed, 3 * this.module.timers.heartbeatMs);
+    const { heartbeatMs, witnessLeaseMs } = this.module.timers;
+    await this.until(() => this.#isClosed, 3 * heartbeatMs);
+    // The peer grants the longer lease only once it has saved that promise, which can be slow.
+    const neededMs = witnessLeaseMs / 2;
+    for (let waitedMs = 0; waitedMs < neededMs; waitedMs += heartbeatMs) {
+      if (!this.hasLease || this.#mirror.cell.isLive(this.#options.ports.clock.bootMs() + neededMs))
+        return;
+      await this.until(() => this.#isClosed, heartbeatMs);
+    }
   }
 
   /** Begins a switchover. Returns the refusal, or null. */

@@ -43,3 +43,18 @@ test("a restarted secondary waits out the longer lease before it takes over", as
   await w.runUntil("promoted", () => w.record?.primary === "b");
   expect(w.world.a.shop.hosted?.hasLease).toBe(false);
 });
+
+test("a primary's agent exits only when a slow secondary has granted the longer lease", async () => {
+  const w = await Scenario.inSync();
+  let mayExit = false;
+  w.cutPair();
+  void w.world.a.shop.hosted?.announceReload().then(() => {
+    mayExit = true;
+  });
+  await w.runFor(700);
+  w.heal();
+  await w.runUntil("ready to exit", () => mayExit);
+  w.isolate("a");
+  await w.runFor(4000);
+  expect(w.world.a.shop.hosted?.hasLease).toBe(true);
+});
