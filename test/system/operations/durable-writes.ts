@@ -131,12 +131,15 @@ async function syncfsAndAwaitDurablePoint(directory: string): Promise<void> {
   }
 }
 
-function runCases(directory: string, path?: string): void {
+/** Returns each call's duration in milliseconds. */
+function runCases(directory: string, path?: string): readonly number[] {
   process.chdir(directory);
-  for (const { name, openFlags, run } of CASES) {
+  return CASES.map(({ name, openFlags, run }) => {
+    const startMs = performance.now();
     const result = run(openSync(path ?? name, O_RDWR | openFlags));
     if (result < 0) throw new Error(`${name}: errno ${-result}`);
-  }
+    return Math.round(performance.now() - startMs);
+  });
 }
 
 if (import.meta.main) {
@@ -147,7 +150,6 @@ if (import.meta.main) {
     runCases(directory, ".rehearsal");
   }
   await Promise.all(directories.map(syncfsAndAwaitDurablePoint));
-  const startMs = performance.now();
-  for (const directory of directories) runCases(directory);
-  console.log(`the calls took ${Math.round(performance.now() - startMs)} ms`);
+  for (const directory of directories)
+    console.log(`${directory}: the calls took ${runCases(directory).join(" ")} ms`);
 }

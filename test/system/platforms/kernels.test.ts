@@ -56,30 +56,31 @@ describe.each(KERNELS)("Linux %s (runs alone)", (version, release) => {
     expect(faults).toEqual([]);
   });
 
+  // One power cut for each module: on a slow host, the calls of both would outlast the flush interval.
   test("every durability call survives a power cut of both nodes", async () => {
     const { site, guest } = machines;
-    const names = Object.keys(MODULES);
     await createCluster(machines);
-    await site.on("node1", `mkdir /srv/{${names}}`);
-    await guest.run(`mkdir /srv/{${names}} /run/beneath
-      head -c 4096 /dev/zero | tee /srv/{${names}}/{${DURABILITY_FILES}} >/dev/null; sync`);
-    for (const [name, settings] of Object.entries(MODULES))
+    const started: string[] = [];
+    for (const [name, settings] of Object.entries(MODULES)) {
+      if (!guest.isOn) await guest.boot();
+      await site.on("node1", `mkdir /srv/${name}`);
+      await guest.run(`mkdir /srv/${name} /run/beneath
+        head -c 4096 /dev/zero | tee /srv/${name}/{${DURABILITY_FILES}} >/dev/null; sync`);
       await site.install(name, { rfs: `<rfs ${settings}><replicated dir="/srv/${name}"/></rfs>` });
-    // Start the modules together, so that their periodic flushes of the shared disk coincide.
-    await Promise.all(
-      names.map((name) => site.cli(`module start ${name} --data-from ${GUEST} --no-wait`)),
-    );
-    for (const name of names) await waitUntilProtected(site, name);
-    const duration = await guest.run(`mount --bind --make-private -o ro /srv /run/beneath
-      echo 3 > /proc/sys/vm/drop_caches
-      ${NODE} /opt/tests/test/system/operations/durable-writes.js /srv/{${names}}`);
-    await Promise.all([guest.kill(), site.powerOff("node1")]);
-    console.log(duration);
+      await site.cli(`module start ${name} --data-from ${GUEST} --no-wait`);
+      started.push(name);
+      for (const each of started.toReversed()) await waitUntilProtected(site, each);
+      const durations = await guest.run(`mount --bind --make-private -o ro /srv /run/beneath
+        echo 3 > /proc/sys/vm/drop_caches
+        ${NODE} /opt/tests/test/system/operations/durable-writes.js /srv/${name}`);
+      await Promise.all([guest.kill(), site.powerOff("node1")]);
+      console.log(durations);
 
-    await site.boot("node1");
-    const listLostWrites = `grep -L N {${names}}/{${DURABILITY_FILES}}`;
-    const unsyncedFiles = names.map((name) => `${name}/unsynced`).join("\n");
-    expect.soft((await guest.inspectDisk(`cd srv; ${listLostWrites}`)).trim()).toBe(unsyncedFiles);
-    expect(await site.on("node1", `cd /srv; ${listLostWrites}`)).toBe(unsyncedFiles);
+      await site.boot("node1");
+      const listLostWrites = `grep -L N ${name}/{${DURABILITY_FILES}}`;
+      const unsynced = `${name}/unsynced`;
+      expect.soft((await guest.inspectDisk(`cd srv; ${listLostWrites}`)).trim()).toBe(unsynced);
+      expect(await site.on("node1", `cd /srv; ${listLostWrites}`)).toBe(unsynced);
+    }
   });
 });
