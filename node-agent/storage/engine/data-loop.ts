@@ -10,7 +10,7 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import { POLLERR, POLLIN } from "../../platform/linux/poll.ts";
 import type { Poller } from "../../platform/linux/socket-port.ts";
 import type { BlockingCalls, FuseService } from "../fuse/ports.ts";
-import { LINGER_MS, type Sender } from "../stream/sender.ts";
+import type { Sender } from "../stream/sender.ts";
 import type { Acceptor } from "../transport/acceptor.ts";
 import type { Pollable } from "../transport/pollable.ts";
 import type { HungDisk } from "./hung-disk.ts";
@@ -117,10 +117,9 @@ export class DataLoop {
     const { gate, sender } = this.#deps;
     this.#fillPollSet();
     gate.readClock(0);
-    if (sender.isLingering) return LINGER_MS;
     if (gate.heldCount === 0 && !this.#isHeldBack) {
       this.#heldSinceMs = null;
-      return IDLE_MS;
+      return sender.lingerLeftMs ?? IDLE_MS;
     }
     this.#heldSinceMs ??= this.#nowMs;
     return this.#nowMs - this.#heldSinceMs < LONG_MS ? HELD_MS : HELD_LONG_MS;

@@ -69,8 +69,10 @@ describe("a sender", () => {
       expect(connection.sequences()).toEqual([]);
       sender.nowMs = nowMs;
       sender.submit(truncate, () => answered.push("truncate"));
+      expect(sender.lingerLeftMs).toBe(LINGER_MS - nowMs);
       sender.endTurn();
     }
+    expect(sender.lingerLeftMs).toBeNull();
     expect(connection.sequences()).toEqual([1, 2, 3]);
     sender.submit(truncate);
     sender.submit(fsync, () => answered.push("fsync"));

@@ -29,8 +29,8 @@ const LINGERING_BATCH_BYTES = 1000 * 1024;
 const SMALL_WRITE_BYTES_MAX = 64 * 1024;
 /** Larger writes are split, so that the peer decrypts one part while we encrypt the next. */
 export const PART_BYTES = 256 * 1024;
-/** With `sync="disk"`, unawaited operations are collected for this long. */
-export const LINGER_MS = 10;
+/** With `sync="disk"`, unawaited operations are collected for this long. With a turn, that is 20 ms. */
+export const LINGER_MS = 18;
 /** The size that the window charges per operation, besides its data. An upper bound for most. */
 const SMALL_OPERATION_BYTES = 256;
 /** A longer wait is a stall, which every mode has. */
@@ -131,9 +131,10 @@ export class Sender implements OperationSink {
     return this.nowMs - (this.window.oldestSubmittedAtMs() ?? this.nowMs);
   }
 
-  /** If true, the next turn must start within `LINGER_MS`. */
-  get isLingering(): boolean {
-    return this.#lingersUntilMs !== null;
+  /** The next turn must start within this time, to send the batch. Null if none is collected. */
+  get lingerLeftMs(): number | null {
+    const untilMs = this.#lingersUntilMs;
+    return untilMs === null ? null : Math.max(0, Math.ceil(untilMs - this.nowMs));
   }
 
   submit(operation: Operation, done?: () => void): boolean {
