@@ -54,7 +54,7 @@ export async function runJobs(
   function enqueue(added: readonly Job[]): void {
     for (const job of added) {
       const pass = options.release && history.passOf(job);
-      if (pass) finish(job, pass);
+      if (pass) finish(job, { ...pass, stage: job.stage.name });
     }
     for (const batch of batchesOf(added.filter((job) => !results.has(job)))) queue.add(batch);
   }
