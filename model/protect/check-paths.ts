@@ -1,5 +1,10 @@
 /** Finds the reasons why the selected paths cannot be replicated, or are not enough. */
-import type { Inspection, Survey } from "../contract/protect/inspection.ts";
+import type {
+  Inspection,
+  Sighting,
+  SightingSource,
+  Survey,
+} from "../contract/protect/inspection.ts";
 import type { PlanRequest } from "../contract/protect/protect.ts";
 import { isInside, parseReplicatedDirectory } from "../module/directory.ts";
 import { bytesText } from "../shared/quantity-text.ts";
@@ -18,6 +23,20 @@ const PATHS_MAX = 64;
 /** Docker's own mounts lie deeper, and end when it stops. */
 const DISK_IN_STORE = /^(?:\/volumes)?\/[^/]+$/u;
 
+/** Evidence of where an application keeps its data. */
+const DATA_SOURCES: readonly SightingSource[] = [
+  "written",
+  "volume",
+  "unit-directory",
+  "login-home",
+  "added",
+];
+
+const isDataIn =
+  (paths: Choice["paths"]) =>
+  ({ path, source }: Sighting): boolean =>
+    DATA_SOURCES.includes(source) && paths.some((selected) => isInside(path, selected.path));
+
 export function checkSelection(
   choice: Choice,
   inspection: Inspection,
@@ -30,6 +49,15 @@ export function checkSelection(
   if (paths.length === 0) {
     const text = "no data or configuration of the application was found";
     findings.push(blocker("nothing-to-replicate", text, "add its directories with --add"));
+  }
+  if (paths.length > 0 && choice.ready === null && !sightings.some(isDataIn(paths))) {
+    findings.push(
+      warning(
+        "no-writes-seen",
+        "the application wrote no data during the inspection, so the plan may lack a database or an upload directory",
+        "repeat the command while clients use the application, or name such paths with --add",
+      ),
+    );
   }
   if (paths.length > PATHS_MAX) {
     findings.push(

@@ -357,3 +357,16 @@ test("a stopped Docker is refused, because its store is unknown", () => {
   });
   expect(codesOf(blockers)).toContain("docker-unknown");
 });
+
+test("the plan of an application that wrote nothing warns of missing paths, unless one is added", () => {
+  const warningsWith = (source: Sighting["source"]) =>
+    planOf("openldap", {
+      change({ inspection }) {
+        inspection.sightings = inspection.sightings.map((seen) =>
+          seen.source === "written" ? { ...seen, source } : seen,
+        );
+      },
+    }).warnings;
+  expect(codesOf(warningsWith("read"))).toContain("no-writes-seen");
+  expect(codesOf(warningsWith("added"))).not.toContain("no-writes-seen");
+});

@@ -35,6 +35,7 @@ import {
   describePackages,
   familyOf,
   ownershipOf,
+  pluginsOf,
   servicesOf,
 } from "./package-evidence.ts";
 import { type InstalledPackage, type PackageIndex, readPackages } from "./package-index.ts";
@@ -115,6 +116,11 @@ export async function examineApplication(
     (owner) => !isSharedPackage(owner, names, everyProcess),
   );
   const family = familyOf(index, own);
+  // A plug-in reads its configuration only at the start, so no other source names it.
+  const plugins = pluginsOf(index, family, running.libraries).filter(
+    (plugin) => !familyOf(index, [plugin]).some((one) => isSharedPackage(one, names, everyProcess)),
+  );
+  const owners = [...family, ...plugins];
   const accounts = accountsOf(settings, processes);
   const serviceUsers = (
     await findUsers(accounts.filter(({ kind }) => kind === "uid").map(({ key }) => key))
@@ -133,7 +139,7 @@ export async function examineApplication(
       sightings,
     );
   await addPackagePaths(
-    family,
+    owners,
     [...unitNames, ...programs.map((path) => basename(path))],
     sightings,
   );
@@ -169,10 +175,10 @@ export async function examineApplication(
 
   // The paths in a container's configuration are not paths of the host.
   const scan = new ConfigurationScan(sightings);
-  let ownership = await ownershipOf(index, family, sightings);
+  let ownership = await ownershipOf(index, owners, sightings);
   for (let round = 0; round < SCAN_ROUNDS && contained.length === 0; round += 1) {
     await scan.scan(selectPaths({ sightings: sightings.list, ownership, loginUsers: users }).paths);
-    ownership = await ownershipOf(index, family, sightings);
+    ownership = await ownershipOf(index, owners, sightings);
   }
   for (const [path, text] of scan.texts) texts.set(path, text);
   if (scan.isTruncated) gaps.push("there are too many configuration files to read them all");

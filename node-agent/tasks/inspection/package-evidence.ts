@@ -23,6 +23,17 @@ export const familyOf = (
 ): InstalledPackage[] =>
   index.packages.filter(({ source }) => packages.some((member) => member.source === source));
 
+/** The packages of libraries in one of the family's own directories, such as PHP in /usr/lib/apache2. */
+export const pluginsOf = (
+  index: PackageIndex,
+  family: readonly InstalledPackage[],
+  libraries: Iterable<string>,
+): InstalledPackage[] =>
+  [...libraries]
+    .filter((path) => family.some(({ name }) => path.includes(`/${name}/`)))
+    .flatMap((path) => index.ownersOf(path))
+    .filter((owner) => !family.includes(owner));
+
 export function describePackages(
   roles: Readonly<Record<InspectedPackage["role"], readonly InstalledPackage[]>>,
 ): InspectedPackage[] {

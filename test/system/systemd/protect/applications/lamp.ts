@@ -15,7 +15,7 @@ export const lamp: Application = {
       `${SITE}/index.php`,
       '<?php \\$db = new mysqli("localhost", "shop", "shop", "shop");',
       'if (isset(\\$_GET["add"])) \\$db->query("INSERT INTO records VALUES (" . (int) \\$_GET["add"] . ")");',
-      'if (isset(\\$_GET["title"])) readfile(__DIR__ . "/title");',
+      'if (isset(\\$_GET["title"])) ini_get("post_max_size") == "64M" && readfile(__DIR__ . "/title");',
       'else foreach (\\$db->query("SELECT id FROM records") as \\$row) echo \\$row["id"], "\\n";',
     )}
     ${writeFile(
@@ -25,6 +25,7 @@ export const lamp: Application = {
       "ErrorLog /var/log/apache2/shop/error.log",
       "</VirtualHost>",
     )}
+    sed -i 's/^post_max_size.*/post_max_size = 64M/' /etc/php/*/apache2/php.ini
     echo '* * * * * php ${SITE}/index.php >/dev/null' | crontab -u www-data -
     systemctl restart apache2`,
   units: ["mariadb", "apache2"],
