@@ -49,10 +49,16 @@ async function restart(session: Session, moduleId: string, options: RestartOptio
     );
   }
   // An older control plane has no versions and no preview.
-  if (!isOneNode && (await session.api().module(moduleId)).versions !== undefined) {
-    show(session, await session.api().call(moduleApi.previewVersionChange, { m: moduleId }), false);
-  }
-  await act(session, "restart", moduleId, options);
+  if (isOneNode || (await session.api().module(moduleId)).versions === undefined)
+    return act(session, "restart", moduleId, options);
+  const preview = await session.api().call(moduleApi.previewVersionChange, { m: moduleId });
+  show(session, preview, false);
+  await act(session, "restart", moduleId, options).catch((error: unknown) => {
+    const hasFailed = error instanceof CliError && error.status === EXIT.failed;
+    if (!hasFailed || preview.from === preview.to) throw error;
+    const remedy = `undo the change with: mirrorfarm module rollback ${moduleId} --to ${preview.from}`;
+    throw new CliError(error.status, error.message, remedy);
+  });
 }
 
 async function rollback(

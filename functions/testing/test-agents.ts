@@ -75,7 +75,7 @@ export interface Site {
   readonly stopped: Set<string>;
   /** By node; null for agents that cannot patch. */
   patchRuns: Map<string, PatchRun> | null;
-  /** The results of patch and backup orders such as `upgrade node2`; `done` by default. */
+  /** The results of commands and of orders such as `upgrade node2`; `done` by default. */
   readonly orderResults: Record<string, PatchRun["state"]>;
   /** The backup orders that the nodes have received. */
   readonly backupOrders: BackupOrder[];
@@ -202,7 +202,9 @@ export class TestAgents {
         if (command.kind === "start") site.stopped.delete(nodeId);
         if (command.kind === "verify") site.comparisonId = command.operationId;
         if (command.kind === "start") site.version = command.applies?.version ?? site.version;
-        await saveResult(this.cp, id, nodeId, { id: command.id, outcome: "done", text: "done" });
+        const outcome =
+          site.orderResults[`${command.kind} ${nodeId}`] === "failed" ? "failed" : "done";
+        await saveResult(this.cp, id, nodeId, { id: command.id, outcome, text: outcome });
       }
     }
   }

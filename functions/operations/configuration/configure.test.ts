@@ -57,7 +57,9 @@ describe("a module's configuration", () => {
     const refused = await put("library", "/srv/books/new");
     expect(refused.status).toBe(409);
     expect(refused.text).toContain("module books already replicates");
+    expect(refused.text).toContain("new version of books, install it with --name books");
     expect((await put("library", "/srv/library")).status).toBe(200);
+    expect((await put("library", "/srv/books")).text).not.toContain("--name");
     for (const module of ["books", "library"]) {
       expect((await server.admin("DELETE", `${MODULES}/${module}`)).status).toBe(200);
     }

@@ -442,11 +442,10 @@ async function conflictOf(
     if (other?.ok !== true) continue;
     const [conflict] = conflictsWith(module, [{ id, config: other.value }]);
     if (conflict !== undefined) {
-      return failure(
-        "conflict",
-        conflict.slice(0, 900),
-        "change one of the modules to remove the conflict",
-      );
+      const remedy = cluster?.value.modules.some((known) => known.id === module.id)
+        ? "change one of the modules to remove the conflict"
+        : `this would add a module named ${module.id}; if it is a new version of ${id}, install it with --name ${id}`;
+      return failure("conflict", conflict.slice(0, 900), remedy);
     }
   }
   return null;

@@ -1,0 +1,19 @@
+import { expect, test } from "vitest";
+import { shopArchive } from "../../functions/testing/test-agents.ts";
+import { FleetRig } from "../apply/testing/fleet-rig.ts";
+
+test("a restart that fails with a new version prints a rollback, which returns to the old one", async () => {
+  await using rig = await FleetRig.start();
+  const site = await rig.agents.addSite("acme", "vip=10.0.0.50");
+  const run = (line: string) => rig.withAgents(rig.cli(`--cluster acme ${line}`));
+  await run(`module install ${rig.save("shop.safe", await shopArchive("exit 1"))}`);
+  site.orderResults["start node1"] = "failed";
+  const { status, err } = await run("module restart shop");
+  expect([status, site.version]).toEqual([1, 2]);
+
+  site.orderResults["start node1"] = "done";
+  const remedy = /mirrorfarm (module rollback .*\d)/.exec(err)?.[1];
+  expect(remedy).toBe("module rollback shop --to 1");
+  expect(await run(`${remedy}`)).toMatchObject({ status: 0 });
+  expect(site.version).toBe(1);
+});
