@@ -43,7 +43,7 @@ async function run(
   );
   if (error === null) return null;
   const lines = `${await readFile(log, "utf8").catch(() => "")}${stderr}`.trim().split(/\s*\n\s*/u);
-  return `${command[0]} failed: ${lines.slice(-ERROR_LINES).join(" ")} (see ${log} on that node)`;
+  return `${command[0]} failed (see ${log} on that node): ${lines.slice(-ERROR_LINES).join(" ")}`;
 }
 
 async function notOffered(
@@ -98,7 +98,8 @@ export async function downloadPackages(
   const offered = packages.filter((one) => !missing.includes(one));
   if (offered.length > required.length && (await download(offered)) === null) return offered;
   const error = required.length === 0 ? null : await download(required);
-  if (error !== null) throw new Error(error);
+  if (error !== null)
+    throw new Error(`give that node access to its package repositories, and try again. ${error}`);
   return required;
 }
 

@@ -53,7 +53,9 @@ export async function evaluateStep(
   const observed = await rule.observe?.(deps, position);
   const view = await readView(deps, clusterId, moduleId);
   if (view === null) {
-    const text = `${moduleId} has been removed from ${clusterId}.`;
+    const text = step.isUndo
+      ? `${clusterId} has no module ${moduleId}.`
+      : `${moduleId} has been removed from ${clusterId}.`;
     return { kind: rule.ifRemoved ?? (step.isUndo ? "skipped" : "failed"), text };
   }
   const events = rule.readsEvents ? await cp.events.newest(clusterId, EVENTS_WATCHED) : [];
