@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import * as z from "zod/mini";
 import { Logs } from "#model/backup/archive-logs.ts";
+import { isDirectoryUrl } from "#model/backup/repository-url.ts";
 import type { Retained } from "#model/backup/retention.ts";
 import { newestFirst, type OnTimeline, type Stamp } from "#model/backup/timeline.ts";
 import type { Backup } from "#model/contract/jobs/backups.ts";
@@ -289,7 +290,16 @@ export class BackupRepository {
   async find(id: string | undefined, known?: Catalogue): Promise<StoredBackup> {
     const backup = (known ?? (await this.list())).backups.find((one) => one.id === id);
     if (backup !== undefined) return backup;
-    throw new Error(`${id} is not a complete backup of ${this.#moduleId} in this repository`);
+    throw new Error(
+      `${id} is not a complete backup of ${this.#moduleId} in this repository${this.sharingHint}`,
+    );
+  }
+
+  /** Ends the error about a missing backup. */
+  get sharingHint(): string {
+    return isDirectoryUrl(this.restic.url)
+      ? `. If the nodes do not share ${this.restic.url}, only the node that took a backup has it`
+      : "";
   }
 
   /**

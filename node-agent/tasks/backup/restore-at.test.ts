@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { LATEST } from "#model/backup/typed-time.ts";
 import { cases, EXTRA } from "#model/testing/length.ts";
 import {
   changeRandomly,
@@ -15,7 +16,7 @@ import { canMount, unwrap } from "../../storage/engine/testing/pair.ts";
 import { runInChild } from "../../storage/restore/delta-process.ts";
 import { randomOf } from "../../storage/resync/testing/random-writer.ts";
 import { restoreToDirectory } from "./fetch-files.ts";
-import { findSource } from "./restore-source.ts";
+import { findSource, sourceAt } from "./restore-source.ts";
 import { ArchiveRig } from "./testing/archive-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
@@ -88,6 +89,16 @@ describe.skipIf(!canMount)("a restore to a time", { timeout: 400_000 }, () => {
   });
 
   describe("further cases", EXTRA, () => {
+    test("a rehearsal refuses a time after the archive's end, instead of taking older data", async () => {
+      const rig = await ArchiveRig.create();
+      fs.writeFileSync(`${rig.live()}/table`, "row");
+      const { atMs } = await rig.moment();
+      await rig.archiveUpTo(atMs);
+      const at = (atMs: number) => sourceAt(rig.repository.open(), { atMs, untilMs: atMs });
+      for (const covered of [atMs, LATEST]) expect((await at(covered)).changes).toBeDefined();
+      await expect(at(atMs + 3_600_000)).rejects.toThrow(/does not cover.*do not share/);
+    });
+
     test.each(Array.from({ length: cases(1) }, (_, index) => index + 1))(
       "seed %i: random changes before, during and after the comparison are undone, exported and redone",
       async (seed) => {

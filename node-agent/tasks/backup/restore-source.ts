@@ -1,6 +1,6 @@
 /** The source of a restore: a base backup, and optionally further changes on top of it. */
 
-import { baseFor } from "#model/backup/restore-point.ts";
+import { baseFor, restorablePeriods } from "#model/backup/restore-point.ts";
 import { withCorrectedDates } from "#model/backup/timeline.ts";
 import { LATEST, type TypedTime } from "#model/backup/typed-time.ts";
 import type { Backup, RestoreSpec } from "#model/contract/jobs/backups.ts";
@@ -41,7 +41,7 @@ export const backupsUntil = (
     }))
     .filter(({ atMs, window }) => Math.min(atMs, window?.fromMs ?? atMs) <= (untilMs ?? atMs));
 
-/** The last restorable state up to that time. */
+/** As a restore does, it takes the last backup up to that time, but needs the exact time of an archive. */
 export async function sourceAt(
   repository: BackupRepository,
   time: Omit<TypedTime, "isAge">,
@@ -52,7 +52,13 @@ export async function sourceAt(
     const limit = time.untilMs === LATEST ? "" : ` up to ${utcText(time.atMs)}`;
     throw new Error(`there is no backup${limit}: see mirrorfarm backup ls`);
   }
-  const atMs = Math.min(time.atMs, newest.window?.toMs ?? time.atMs);
+  const isLatest = time.untilMs === LATEST;
+  const atMs = isLatest ? (newest.window?.toMs ?? time.atMs) : time.atMs;
   const base = baseFor(backups, atMs);
+  const lastMs = Math.max(newest.atMs, restorablePeriods(backups)[0]?.toMs ?? 0);
+  if (base === undefined && newest.isBase && !isLatest && lastMs < atMs)
+    throw new Error(
+      `the archive does not cover ${utcText(atMs)}. The last restorable time before it is ${utcText(lastMs)}${repository.sharingHint}`,
+    );
   return await findSource(repository, base ? { backupId: base.id, atMs } : { backupId: newest.id });
 }
