@@ -49,13 +49,16 @@ export function previewOf(
       ? [`no version is pending; the application restarts on ${restarts.join(", ")}`]
       : describeSteps(versionState, change);
   const title = `${active.id}: version ${from === to ? from : `${from} -> ${to}`}`;
-  const summary = [title, ...differences, ...steps].map((line) => line.slice(0, 900));
+  const dataFrom = addsPath(differences) ? primary : null;
+  const aside = `an added path gets the files of ${dataFrom}, unless you name the other node. Differing files are set aside: see mirrorfarm replication aside ls ${active.id}`;
+  const lines = [title, ...differences, ...(dataFrom === null ? [] : [aside]), ...steps];
+  const summary = lines.map((line) => line.slice(0, 900));
   return {
     from,
     to,
     restarts,
     summary,
-    ...(addsPath(differences) && primary !== null && { dataFrom: primary }),
+    ...(dataFrom !== null && { dataFrom }),
   };
 }
 

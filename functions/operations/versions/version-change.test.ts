@@ -83,6 +83,7 @@ test.each([
     });
     expect((await view()).witness?.primary).toBe("node1");
     await sendReport(node1, { readiness });
+    if (dataFrom) expect((await preview("")).text).toMatch(/files of node1.*aside ls shop/);
     expect(Operation.parse((await command({ kind: "restart" })).json).dataFrom).toBe(dataFrom);
   },
 );

@@ -198,7 +198,7 @@ export class Rehearsals implements NodeTask {
 
   async #run(mirror: HostedMirror, visit?: Visit, backup?: RestoredBackup): Promise<Verdict> {
     const withSource = <T extends Verdict>(verdict: T): T =>
-      backup ? { ...verdict, text: `${verdict.text}. Data: ${backup.name}` } : verdict;
+      backup ? { ...verdict, text: `${verdict.text}. Source: ${backup.name}` } : verdict;
     const verdict = await runRehearsal(mirror, backup?.places ?? new Map(), {
       whyEnd: () => this.#whyNot(mirror),
       keeps(status) {

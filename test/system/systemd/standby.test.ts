@@ -113,7 +113,7 @@ test("a rehearsal of a backup has that time's data, and leaves no copy", EXTRA, 
   await site.cli("backup now shop");
   await site.on("node1", "echo third >/var/lib/shop/order; sync /var/lib/shop/order");
   expect(await new Guide(site, "rehearse").follow("Rehearse a backup")).toMatch(
-    /started in .*Data: Backup/,
+    /started in .*Source: Backup/,
   );
   const command = "curl -s 10.77.0.50:8080/order";
   expect(await site.on("node2", `mirrorfarm rehearse shop --at 0s -- ${command}`)).toBe("second");
