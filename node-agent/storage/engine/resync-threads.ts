@@ -4,12 +4,15 @@ import type { ThreadStart } from "./thread-job.ts";
 
 /** A preloaded thread that gets no job within this time is terminated. */
 const IDLE_MS_MAX = 30_000;
+/** After a downgrade, a thread never reports that it has loaded. */
+const LOAD_MS_MAX = 3_000;
 
 /** Starts resync and verification threads for a data thread, which has no event loop to do so. */
 export class ResyncThreads {
   readonly #onDied: (role: ResyncSpec["role"], reason: string) => void;
   /** Null for a spare thread, which is waiting for a job. */
   readonly #roles = new Map<Worker, ResyncSpec["role"] | null>();
+  readonly #loaded = new WeakMap<Worker, Promise<unknown>>();
 
   constructor(onDied: (role: ResyncSpec["role"], reason: string) => void) {
     this.#onDied = onDied;
@@ -22,7 +25,7 @@ export class ResyncThreads {
     const end = (): void => {
       if (this.#roles.get(worker) !== null) return;
       this.#roles.delete(worker);
-      void worker.terminate();
+      void this.#terminate(worker);
     };
     setTimeout(end, IDLE_MS_MAX).unref();
   }
@@ -38,10 +41,14 @@ export class ResyncThreads {
   }
 
   async end(): Promise<void> {
-    // A spare is left to its timer: terminating it while koffi is loading aborts the whole process.
-    this.#idleThread()?.unref();
-    const busy = [...this.#roles].filter(([, role]) => role !== null);
-    await Promise.all(busy.map(([worker]) => worker.terminate()));
+    await Promise.all([...this.#roles.keys()].map((worker) => this.#terminate(worker)));
+  }
+
+  /** Ending a thread while it loads koffi aborts the whole process. */
+  async #terminate(worker: Worker): Promise<void> {
+    const timeout = new Promise((resolve) => setTimeout(resolve, LOAD_MS_MAX).unref());
+    await Promise.race([this.#loaded.get(worker), timeout]);
+    await worker.terminate();
   }
 
   #idleThread(): Worker | null {
@@ -52,6 +59,8 @@ export class ResyncThreads {
   #load(kind: "resync" | "comparison"): Worker {
     const worker = new Worker(new URL(`./${kind}-thread.ts`, import.meta.url));
     this.#roles.set(worker, null);
+    const loaded = new Promise((resolve) => worker.once("message", resolve).once("exit", resolve));
+    this.#loaded.set(worker, loaded);
     worker.on("error", (error: unknown) => {
       const role = this.#roles.get(worker) ?? null;
       this.#roles.delete(worker);

@@ -21,6 +21,7 @@ export type ThreadStart<Spec> = { readonly spec: Spec; readonly port: MessagePor
 export function runThreadJob<Spec extends ResyncSpec>(
   job: (spec: Spec, link: DataThreadLink) => ResyncFailure | null,
 ): void {
+  parentPort?.postMessage("loaded");
   parentPort?.once("message", ({ spec, port }: ThreadStart<Spec>) => {
     const link = new DataThreadLink(port, spec.words, spec.wakeFd);
     let failure: ResyncFailure | null;
