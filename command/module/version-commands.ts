@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError } from "commander";
 import type { VersionChangePreview } from "#model/contract/cluster/versions.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
+import { OperationFailed } from "../shared/follow-operation.ts";
 import { durationOption } from "../shared/options.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -54,8 +55,7 @@ async function restart(session: Session, moduleId: string, options: RestartOptio
   const preview = await session.api().call(moduleApi.previewVersionChange, { m: moduleId });
   show(session, preview, false);
   await act(session, "restart", moduleId, options).catch((error: unknown) => {
-    const hasFailed = error instanceof CliError && error.status === EXIT.failed;
-    if (!hasFailed || preview.from === preview.to) throw error;
+    if (!(error instanceof OperationFailed) || preview.from === preview.to) throw error;
     const remedy = `undo the change with: mirrorfarm module rollback ${moduleId} --to ${preview.from}`;
     throw new CliError(error.status, error.message, remedy);
   });

@@ -8,6 +8,9 @@ import { plain, type Terminal } from "./terminal.ts";
 const POLL_MS = 300;
 const STATUS_HINT = "follow progress with mirrorfarm status -w";
 
+/** The operation itself has failed. After a failed request, it may still succeed. */
+export class OperationFailed extends CliError {}
+
 /** Polls until the operation finishes, printing each change of a step. Throws if it fails. */
 export async function followOperation(
   api: Api,
@@ -47,5 +50,6 @@ export async function followOperation(
 
 function failureOf(operation: Operation): CliError {
   const isRefused = operation.steps.some((step) => step.state === "refused");
-  return new CliError(isRefused ? EXIT.refused : EXIT.failed, plain(operation.text));
+  const text = plain(operation.text);
+  return isRefused ? new CliError(EXIT.refused, text) : new OperationFailed(EXIT.failed, text);
 }
