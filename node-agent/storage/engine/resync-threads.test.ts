@@ -1,6 +1,7 @@
+import { once } from "node:events";
 import { MessageChannel } from "node:worker_threads";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { newSharedState } from "./resync-link.ts";
+import { newSharedState, ResyncWorkerLink } from "./resync-link.ts";
 import { ResyncThreads } from "./resync-threads.ts";
 
 /** The job has no peer, so it fails at once. */
@@ -26,4 +27,16 @@ test.each([
   start(threads);
   await threads.end();
   expect(events).toEqual(["loaded", "exited"]);
+});
+
+test("a job that is cancelled while its thread loads does not start", async () => {
+  const { port1, port2 } = new MessageChannel();
+  const words = newSharedState();
+  const threads = new ResyncThreads(() => undefined);
+  onTestFinished(() => threads.end());
+  threads.start({ spec: { role: "source", trees: [], wakeFd: -1, words } as never, port: port1 });
+  new ResyncWorkerLink(port2, words).cancel();
+  expect(await once(port2, "message")).toEqual([
+    { kind: "finished", failure: { reason: "cancelled", errno: null } },
+  ]);
 });

@@ -47,8 +47,10 @@ export class ResyncThreads {
   /** Ending a thread while it loads koffi aborts the whole process. */
   async #terminate(worker: Worker): Promise<void> {
     const timeout = new Promise((resolve) => setTimeout(resolve, LOAD_MS_MAX).unref());
-    await Promise.race([this.#loaded.get(worker), timeout]);
-    await worker.terminate();
+    const hasTimedOut = (await Promise.race([this.#loaded.get(worker), timeout])) === undefined;
+    // A spare has no job that must stop, so it is left to its timer.
+    if (hasTimedOut && this.#roles.get(worker) === null) worker.unref();
+    else await worker.terminate();
   }
 
   #idleThread(): Worker | null {

@@ -3,6 +3,7 @@
 import { type MessagePort, parentPort } from "node:worker_threads";
 import { bootMs } from "../../platform/linux/clock.ts";
 import { ERRNO, errnoName } from "../../platform/linux/errno.ts";
+import { close } from "../../platform/linux/file.ts";
 import type { ResyncClock, ResyncError } from "../resync/resync.ts";
 import type { Purpose } from "../transport/hello.ts";
 import { connectBlocking, SealedChannel } from "../transport/sealed-channel.ts";
@@ -26,7 +27,7 @@ export function runThreadJob<Spec extends ResyncSpec>(
     const link = new DataThreadLink(port, spec.words, spec.wakeFd);
     let failure: ResyncFailure | null;
     try {
-      failure = job(spec, link);
+      failure = link.isCancelled ? skip(spec) : job(spec, link);
     } catch (error) {
       failure = otherFailure(
         error instanceof Error ? (error.stack ?? error.message) : String(error),
@@ -35,6 +36,12 @@ export function runThreadJob<Spec extends ResyncSpec>(
     link.report({ kind: "finished", failure });
     port.close();
   });
+}
+
+/** A job that was cancelled while its thread loaded must not touch a copy that is being closed. */
+function skip(spec: ResyncSpec): ResyncFailure {
+  if ("established" in spec) close(spec.established.fd);
+  return otherFailure("cancelled");
 }
 
 export const threadClock: ResyncClock = {
