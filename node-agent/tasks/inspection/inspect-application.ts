@@ -117,9 +117,11 @@ export async function examineApplication(
   );
   const family = familyOf(index, own);
   // A plug-in reads its configuration only at the start, so no other source names it.
-  const plugins = pluginsOf(index, family, running.libraries).filter(
-    (plugin) => !familyOf(index, [plugin]).some((one) => isSharedPackage(one, names, everyProcess)),
+  const { plugins, sharedPaths } = pluginsOf(index, family, running.libraries, (owner) =>
+    isSharedPackage(owner, names, everyProcess),
   );
+  for (const path of sharedPaths.filter((path) => !add.includes(path)))
+    gaps.push(`${path} configures a plug-in, but is left out because another service uses it too`);
   const owners = [...family, ...plugins];
   const accounts = accountsOf(settings, processes);
   const serviceUsers = (

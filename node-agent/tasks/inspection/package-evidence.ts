@@ -23,16 +23,36 @@ export const familyOf = (
 ): InstalledPackage[] =>
   index.packages.filter(({ source }) => packages.some((member) => member.source === source));
 
-/** The packages of libraries in one of the family's own directories, such as PHP in /usr/lib/apache2. */
-export const pluginsOf = (
+/**
+ * The packages of libraries in one of the family's own directories, such as PHP in /usr/lib/apache2.
+ * A plug-in that also serves another application is omitted, and `sharedPaths` has its configuration.
+ */
+export function pluginsOf(
   index: PackageIndex,
   family: readonly InstalledPackage[],
   libraries: Iterable<string>,
-): InstalledPackage[] =>
-  [...libraries]
+  runsElsewhere: (owner: InstalledPackage) => boolean,
+): { plugins: InstalledPackage[]; sharedPaths: string[] } {
+  const loaded = [...libraries]
     .filter((path) => family.some(({ name }) => path.includes(`/${name}/`)))
     .flatMap((path) => index.ownersOf(path))
     .filter((owner) => !family.includes(owner));
+  const configurationOf = ({ files, source }: InstalledPackage): string[] =>
+    files
+      .filter((path) => parentOf(path) === "/etc" && source.includes(basename(path)))
+      .filter((path) => !index.ownersOf(path).some((owner) => family.includes(owner)));
+  const shared = loaded.filter((plugin) => {
+    // A timer's job, such as PHP's session cleanup, may happen to run during the inspection.
+    const neighbors = configurationOf(plugin)
+      .flatMap((path) => index.ownersOf(path))
+      .filter(({ files }) => !files.some((path) => path.endsWith(".timer")));
+    return [...familyOf(index, [plugin]), ...neighbors].some(runsElsewhere);
+  });
+  return {
+    plugins: loaded.filter((plugin) => !shared.includes(plugin)),
+    sharedPaths: [...new Set(shared.flatMap(configurationOf))],
+  };
+}
 
 export function describePackages(
   roles: Readonly<Record<InspectedPackage["role"], readonly InstalledPackage[]>>,

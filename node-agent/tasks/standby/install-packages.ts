@@ -99,7 +99,7 @@ export async function downloadPackages(
   if (offered.length > required.length && (await download(offered)) === null) return offered;
   const error = required.length === 0 ? null : await download(required);
   if (error !== null)
-    throw new Error(`give that node access to its package repositories, and try again. ${error}`);
+    throw new Error(`check that node's package manager and repositories, then retry. ${error}`);
   return required;
 }
 
