@@ -25,7 +25,7 @@ test("a restart that times out at a gateway prints no rollback", async () => {
   await using rig = await FleetRig.start();
   await rig.agents.addSite("acme", "vip=10.0.0.50");
   const run = (line: string) => rig.withAgents(rig.cli(`--cluster acme ${line}`));
-  await run(`module install ${rig.save("shop.safe", await shopArchive("true"))}`);
+  await run(`module install ${rig.save("shop.safe", await shopArchive("echo new"))}`);
   const target = rig.environment["MIRRORFARM_URL"];
   await using gateway = createServer((incoming, response) => {
     const { url = "", method, headers } = incoming;
