@@ -46,6 +46,8 @@ export interface CommandHelp {
   readonly text: string;
   readonly subcommands: readonly string[];
   readonly options: readonly string[];
+  /** The options whose value is a node's name. */
+  readonly nodeOptions?: readonly string[];
   /** The name of its first argument, such as `module`. */
   readonly operand?: string | undefined;
 }

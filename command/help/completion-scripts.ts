@@ -12,6 +12,9 @@ function lookup(commands: readonly CommandHelp[], typedWords: string): string {
     const kind = NAMED.includes(operand) ? operand : "";
     return `      " ${path}") subcommands="${subcommands.join(" ")}" flags="${options.join(" ")}" kind=${kind} ;;`;
   });
+  const nodeOptions = commands.flatMap(({ path, nodeOptions = [] }) =>
+    nodeOptions.map((option) => `" ${path} ${option}"`),
+  );
   return `  local word previous="" cluster="" matched="" subcommands="" flags="" kind=""
   for word in mirrorfarm ${typedWords}; do
     case $previous in --cluster) cluster=$word ;; -*) ;; *) [[ $word == -* ]] || kind="" ;; esac
@@ -22,7 +25,10 @@ ${cases.join("\n")}
     esac
     matched="$matched $word"
   done
-  case $previous in --node | --data-from | --discard) kind=node ;; --module) kind=module ;; esac`;
+  case "$matched $previous" in
+    ${['*" --node"', ...nodeOptions].join(" | ")}) kind=node ;;
+    *" --module") kind=module ;;
+  esac`;
 }
 
 const names = (option: string): string =>

@@ -27,6 +27,9 @@ test.each([
   ["--cluster eu node drain ", "--cluster=eu+node+ls+--quiet"],
   ["module stop shop --node ", "node+ls+--quiet"],
   ["module switch shop ", ""],
+  ["module switch shop --to ", "node+ls+--quiet"],
+  ["module move shop --from ", "node+ls+--quiet"],
+  ["backup enable shop --to ", ""],
 ])("bash completes %j", (line, expected) => {
   const folder = folderForTest("completion-");
   writeFileSync(join(folder, "mirrorfarm"), '#!/bin/sh\nIFS=+; echo "$*"\n', { mode: 0o755 });

@@ -28,6 +28,7 @@ export function describeCommands(command: Command, path = command.name()): Comma
       text: helpText(command),
       subcommands: children.map((child) => child.name()),
       options: [...command.options.flatMap(({ long }) => long ?? []), "--help"],
+      nodeOptions: command.options.flatMap(({ flags }) => /(\S+) <node>$/.exec(flags)?.[1] ?? []),
       operand: command.registeredArguments[0]?.name(),
     },
     ...children.flatMap((child) => describeCommands(child, `${path} ${child.name()}`)),
