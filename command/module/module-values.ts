@@ -70,6 +70,10 @@ export const withClusterValues = async (
     await apply(archive, options, {
       moduleId,
       installed: () => installedArchive(session, moduleId),
+      onOverridden: (name) =>
+        session.terminal.err(
+          `warning: conf/parameters.env is ignored for ${name}, which keeps its installed value; to change it, add --set ${name}=VALUE`,
+        ),
     }),
   );
 

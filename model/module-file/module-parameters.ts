@@ -137,6 +137,8 @@ export type ValueSources = {
   readonly installed?: () => Promise<Uint8Array | null>;
   /** Substitute samples for missing values. The result is only good for validation. */
   readonly useSamples?: boolean;
+  /** Called for each value of the module that a different installed value overrides. */
+  readonly onOverridden?: (name: string) => void;
 };
 
 /** An archive without parameters is returned unchanged, also if it is invalid. */
@@ -169,7 +171,7 @@ export async function applyValues(
 async function mergeValues(
   files: ModuleFiles,
   parameters: readonly Parameter[],
-  { given, installed, useSamples }: ValueSources,
+  { given, installed, useSamples, onOverridden }: ValueSources,
 ): Promise<Result<Values, string>> {
   const storedValues = valuesOf(files);
   if (!storedValues.ok) return storedValues;
@@ -180,7 +182,10 @@ async function mergeValues(
     const { name } = parameter;
     const sample =
       useSamples && parameter.default === null ? sampleValue(parameter, index) : undefined;
-    const value = current.value.get(name) ?? values.get(name) ?? sample;
+    const carried = values.get(name);
+    const value = current.value.get(name) ?? carried ?? sample;
+    if (carried !== undefined && carried !== value && !isSecretMask(carried) && !given?.has(name))
+      onOverridden?.(name);
     if (value !== undefined) values.set(name, value);
   }
   return ok(new Map([...values, ...(given ?? [])]));
