@@ -139,6 +139,8 @@ async function enable(session: Session, moduleId: string, options: EnableOptions
   }
   await followEnabling(session, job, (latest) => {
     if (session.json) terminal.out(JSON.stringify({ job: latest, recoveryKey }));
+    else if (recoveryKey !== null && latest.text.includes("wrong recovery key"))
+      terminal.err("The key above is new and does not open this repository. Keep the earlier key.");
   });
 }
 

@@ -92,7 +92,11 @@ export async function readSecrets(
   if (keyFile === undefined) return secrets;
   const key = parseKey(await (keyFile === "-" ? session.readInput() : readText(keyFile)));
   if (key !== null) return { ...secrets, key };
-  throw new CliError(EXIT.usage, `${keyFile} must contain only the recovery key, on one line`);
+  throw new CliError(
+    EXIT.usage,
+    `${keyFile} must contain only the recovery key, on one line`,
+    "if it has several keys, keep them all, and try each in a file of its own",
+  );
 }
 
 export type Source = Partial<ReadRequest>;
