@@ -44,7 +44,7 @@ export function copyObstacle(
     const added = livePeer(s, id, nowMs)?.addedData;
     if (added === "empty") continue;
     const cause = added === "hasData" ? `${id} has files there` : `${id} may have files there`;
-    const reason = `${copy.reason} and ${cause}: name the good copy with \`module start --data-from NODE\``;
+    const reason = `${copy.reason} and ${cause}: name the good copy with \`module start MODULE --data-from NODE\``;
     return added === "hasData" ? { reason, cause: "addedCopy" } : { reason };
   }
   return null;

@@ -122,7 +122,7 @@ function firstStart(s: NodeState, nowMs: BootMs): PromotionIntent {
   }
   const isFresh = (peer: PeerState) => peer.data === "empty" && !peer.outdated && peer.epoch === 0;
   if (s.data !== "empty" || !live.every(isFresh)) {
-    const reason = "first start: name the good copy with `module start --data-from NODE`";
+    const reason = "first start: name the good copy with `module start MODULE --data-from NODE`";
     return { kind: "wait", cause: "firstCopy", reason };
   }
   const idle = live.find((peer) => !isAvailable(peer));

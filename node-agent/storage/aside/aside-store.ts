@@ -147,7 +147,9 @@ export class AsideStore {
     try {
       const sets = (await storedSets(this.#folder)).filter(({ id }) => id.startsWith(prefix ?? ""));
       if (prefix === undefined || sets.length === 1) return await use(sets);
-      return refused(`${sets.length} sets match "${prefix}": see mirrorfarm replication aside ls`);
+      return refused(
+        `${sets.length} sets match "${prefix}": see mirrorfarm replication aside ls MODULE`,
+      );
     } catch (error) {
       return failed(sentence(describeError(error)));
     } finally {

@@ -50,7 +50,7 @@ export async function sourceAt(
   const [newest] = backups;
   if (newest === undefined) {
     const limit = time.untilMs === LATEST ? "" : ` up to ${utcText(time.atMs)}`;
-    throw new Error(`there is no backup${limit}: see mirrorfarm backup ls`);
+    throw new Error(`there is no backup${limit}: see mirrorfarm backup ls MODULE`);
   }
   const isLatest = time.untilMs === LATEST;
   const atMs = isLatest ? (newest.window?.toMs ?? time.atMs) : time.atMs;
