@@ -224,7 +224,9 @@ describe.skipIf(!HAS_CHROMIUM)(`fleet pages${SKIP_NOTE}`, () => {
 
   test("see what a cluster lacks of the release, and where upgrades are listed", () =>
     visit("/", async (page) => {
-      await visibleText(page, /Upgrade pending: package on node1, node2/).waitFor();
+      const marker = visibleText(page, /Upgrade pending: package on node1, node2/);
+      const wordBreak = marker.evaluate((text) => `${text.computedStyleMap().get("word-break")}`);
+      expect(await wordBreak).toBe("normal");
       await page.getByRole("link", { name: "Upgrades" }).first().click();
       await visibleText(page, /Run mirrorfarm upgrade --all/).waitFor();
       await check(page, "upgrades");
