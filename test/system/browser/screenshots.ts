@@ -4,6 +4,8 @@ import type { Browser } from "playwright-core";
 import { updateIndex } from "../../../functions/hosts/server/fleet-work.ts";
 import { SECRET, serveAgents } from "../../../functions/testing/serve-agents.ts";
 import { TestAgents } from "../../../functions/testing/test-agents.ts";
+import { VERSION } from "../../../packaging/system-package.ts";
+import { LAST_VERSION } from "../../setup/last-release.ts";
 import { launch, openPage } from "./browser.ts";
 import { buildConsole, ConsoleUnderTest, DIST } from "./built-console.ts";
 
@@ -48,7 +50,8 @@ async function captureModule(browser: Browser): Promise<void> {
 async function captureFleet(browser: Browser): Promise<void> {
   const agents = new TestAgents();
   for (let site = 10; site < 10 + SITES; site += 1) {
-    await agents.addSite(`site-${site}`, `vip=10.0.0.${site}`);
+    const added = await agents.addSite(`site-${site}`, `vip=10.0.0.${site}`);
+    added.overrideNodeReport = () => ({ agentVersion: site === 11 ? LAST_VERSION : VERSION });
   }
   Object.assign(agents.sites.get("site-27") ?? {}, { overrideReport: () => FAILED_START });
   for (let tick = 0; tick < 4; tick += 1) await agents.tick();
@@ -56,7 +59,7 @@ async function captureFleet(browser: Browser): Promise<void> {
   const listener = await serveAgents(agents, DIST);
   try {
     const url = `http://127.0.0.1:${listener.port}/?secret=${SECRET}`;
-    await capture(browser, "fleet.png", url, "site-27");
+    await capture(browser, "fleet.png", url, "site-27", 900);
   } finally {
     agents.cp.signals.close();
     await listener.close();
