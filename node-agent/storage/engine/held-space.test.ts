@@ -38,8 +38,9 @@ const DELETIONS: readonly ((path: string) => void)[] = [
   },
 ];
 
+/** The large file goes last, so that a backfill or a verification lasts through all deletions. */
 function expectEachDeletionFrees(node: TestNode): void {
-  const unfreed = ["a-film", ...SMALL_FILES].filter((name, number) => {
+  const unfreed = [...SMALL_FILES, "a-film"].filter((name, number) => {
     const path = join(node.tree(), name);
     const expectedBytes = freeBytes(node.tree()) + fs.statSync(path).size - SMALL_FILE_BYTES / 2;
     DELETIONS[number % DELETIONS.length]?.(path);
