@@ -76,7 +76,7 @@ export const STAGES: readonly Stage[] = [
     scalesWithRounds: true,
   }),
   stage("posix", 2, { backgroundWorkers: 1, scalesWithRounds: true }),
-  stage("contract", 1, {
+  stage("contract", 3, {
     include: ["test/system/contract/**/*.test.ts", ...SYNTHESIS],
     needsRoot: false,
     backgroundWorkers: 2,
