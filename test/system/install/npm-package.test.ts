@@ -18,6 +18,8 @@ const NO_FUSE = lacking("FUSE", whyNoFuse());
 const INSTALL = "npm install --no-audit --no-fund --prefer-offline";
 /** Without a network, the CDK CLI cannot look for credentials. */
 const OFFLINE = "AWS_EC2_METADATA_DISABLED=true unshare --map-root-user --net";
+/** An install from git builds the whole package, here at a low priority beside two sites. */
+const LIMIT_MS = 25 * 60_000;
 
 const folder = folderForFile("npm-");
 const hostPath = (process.env["PATH"] ?? "")
@@ -25,7 +27,7 @@ const hostPath = (process.env["PATH"] ?? "")
   .filter((path) => !path.includes("node_modules"));
 const environment = { PATH: [join(folder, "global/bin"), ...hostPath].join(":") };
 const shell = async (script: string): Promise<string> =>
-  (await must("sh", ["-ec", `cd ${folder}\n${script}`], { environment, limitMs: 590_000 })).trim();
+  (await must("sh", ["-ec", `cd ${folder}\n${script}`], { environment, limitMs: LIMIT_MS })).trim();
 const read = (path: string): string => readFileSync(join(folder, path), "utf8");
 
 beforeAll(async () => {
