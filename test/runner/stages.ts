@@ -84,7 +84,7 @@ export const STAGES: readonly Stage[] = [
   }),
   stage("outside", 5, { needsRoot: false, backgroundWorkers: 1 }),
   stage("browser", 2, { needsRoot: false, backgroundWorkers: 1 }),
-  stage("install", 30, { backgroundWorkers: 1 }),
+  stage("install", 10, { backgroundWorkers: 1 }),
   stage("agent", 1, { include: AGENT, needsRoot: false }),
   stage("lab", 5),
   stage("faults", 5, { scalesWithRounds: true }),
