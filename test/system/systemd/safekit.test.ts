@@ -98,7 +98,7 @@ describe("a SafeKit module", () => {
   });
 
   test("a restart leaves the secondary alone, and a stop ends before the peer starts", async () => {
-    const scriptLogs = () => site.on("node2", `ls ${STATE}/modules/mysql/log`);
+    const scriptLogs = () => site.on("node2", `ls ${STATE}/modules/mysql/log/userlog_*`);
     const before = await scriptLogs();
     expect(await safekit("node1", "restart")).toBe("0");
     await expectState("node1", "PRIM");
