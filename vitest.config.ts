@@ -32,6 +32,8 @@ const project = ({
     ],
     // Vite's module runner turns every imported name into a getter, which slows simulations by a third.
     ...(name === "sim" ? { experimental: { viteModuleRunner: false } } : {}),
+    // The runner's summary has only a failure's message, in which Chai would write `[ Array(1) ]`.
+    chaiConfig: { truncateThreshold: 1_000 },
     testTimeout: bound(testMsMax),
     hookTimeout: bound(testMsMax),
     maxWorkers: backgroundWorkers,
