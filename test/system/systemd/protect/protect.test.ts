@@ -156,8 +156,9 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
       await deployment.setUp("node1");
       await deployment.write();
       await deployment.write();
+      // A comparison during the installation finds php8.2-mbstring, but not yet php-mbstring.
       const isOfRelease = (text: string) =>
-        release && /differs from node2: .*(php|python3)-/.test(text);
+        release && /differs from node2: .*(php[\d.]*|python3)-/.test(text);
       expect((await warningsDuring(site, scenario)).filter((text) => !isOfRelease(text))).toEqual(
         [],
       );
