@@ -16,6 +16,8 @@ import { SystemdMachine, whyNoSystemd } from "../systemd/systemd-machine.ts";
 
 const LACKING = process.getuid?.() === 0 ? lacking("systemd", whyNoSystemd()) : " (needs root)";
 const limitMs = 120_000;
+/** The previous release builds its console too, at a low priority beside two busy sites. */
+const BUILD_MS_MAX = 600_000;
 const SERVER_OPTIONS =
   "--port 7400 --agent-listen 127.0.0.1:7443 --cluster prod --nodes node1=127.0.0.1,node2=127.0.0.2 --address-driver none";
 const INSTALL_DEB = "dpkg -i /srv/mirrorfarm*.deb";
@@ -52,7 +54,7 @@ async function copyPackages(folder: string): Promise<void> {
     "${process.execPath}" -e '${layOut}'
     mkdir -p ${machine.path("/opt/mirrorfarm")}
     cp -a mirrorfarm/. ${machine.path("/opt/mirrorfarm")}`;
-  await must("sh", ["-ec", script], { limitMs });
+  await must("sh", ["-ec", script], { limitMs: BUILD_MS_MAX });
 }
 
 async function joinNode(node: string, address: string, state: string): Promise<void> {
@@ -108,7 +110,7 @@ describe.skipIf(LACKING !== "")(`system packages${LACKING}`, () => {
     );
     await cli("module install /srv/shop.safe");
     await cli("module start shop --node node1 --data-from node1");
-  });
+  }, 2 * BUILD_MS_MAX);
   afterEach(async ({ task }) => {
     if (task.result?.state === "fail") console.log(await shell("journalctl --no-pager -n 50"));
   });
