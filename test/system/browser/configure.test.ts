@@ -1,4 +1,6 @@
 /** Configures clusters and modules in the console, against the real control plane. */
+// @module-tag extra
+
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { ModuleSource } from "#model/contract/cluster/drafts.ts";

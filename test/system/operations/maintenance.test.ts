@@ -1,4 +1,5 @@
 /** Planned work on a machine: maintenance mode, and a reboot that the cloud announces. */
+// @module-tag extra
 
 import { expect, test } from "vitest";
 import { LAB_VIP } from "../../lab/lab.ts";

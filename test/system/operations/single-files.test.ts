@@ -1,4 +1,5 @@
 /** A path of a mirror can be a single file, and a path can be added without a full resync. */
+// @module-tag extra
 
 import { expect, test } from "vitest";
 import { appendOnlyTarget, listBackups } from "../../site/backups.ts";

@@ -1,4 +1,6 @@
 /** Follows the guides on one site, as an operator of the example module. The tests build on each other. */
+// @module-tag extra
+
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { Guide, joinLines } from "../../site/guide.ts";

@@ -1,4 +1,6 @@
 /** An application keeps its host name and source address on whichever node serves. */
+// @module-tag extra
+
 import { expect, test } from "vitest";
 import { NODE } from "../../site/site.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
