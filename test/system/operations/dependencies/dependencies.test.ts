@@ -2,7 +2,6 @@
  * Each fault breaks something that a node depends on. A node is then lost or an agent reloads, and the
  * application's client must see what it would see without the fault.
  */
-// @module-tag extra
 
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { PART } from "#model/testing/length.ts";
