@@ -10,6 +10,7 @@ import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts
 import { host as system } from "../../platform/host.ts";
 import type { AgentSettings } from "../configuration/settings.ts";
 import { isLocalAddress } from "../peer/address-watch.ts";
+import { peersOf } from "../peer/endpoints.ts";
 import { type Check, failed } from "./check.ts";
 import { PROBE_MS_MAX, probeTcp, probeUdp, type Route } from "./port-probes.ts";
 import { describePorts, type Ports, Probes } from "./port-results.ts";
@@ -22,7 +23,6 @@ const REBIND_MS = 2_000;
 const CONNECTIONS_MAX = 16;
 
 type Settings = Ports & Pick<AgentSettings, "bindAddresses">;
-type Configuration = Pick<NodeConfiguration, "cluster" | "modules">;
 
 const resolveHost = async (host: string): Promise<string> =>
   isIP(host) === 0 ? (await lookup(host)).address : host;
@@ -30,7 +30,7 @@ const resolveHost = async (host: string): Promise<string> =>
 export class PortCheck {
   readonly #nodeId: string;
   readonly #settings: Settings;
-  #configuration: Configuration | null = null;
+  #configuration: NodeConfiguration | null = null;
   #listeners: Server[] = [];
 
   constructor(nodeId: string, settings: Settings) {
@@ -39,7 +39,7 @@ export class PortCheck {
   }
 
   /** Call before opening the configuration's modules: it frees the replication port. */
-  configure(configuration: Configuration): void {
+  configure(configuration: NodeConfiguration): void {
     this.close();
     this.#configuration = configuration;
     if (configuration.modules.length > 0) return;
@@ -66,6 +66,8 @@ export class PortCheck {
       return [failed("the agent has no configuration yet", "see journalctl -u mirrorfarm")];
     }
     const hasModules = this.#configuration.modules.length > 0;
+    // A new agent has no links until its heartbeat thread has started.
+    const heartbeatPeers = peersOf(this.#configuration, this.#nodeId).map(({ id }) => id);
     const setAddress = `correct it with mirrorfarm node set-address ${this.#nodeId} ADDRESS`;
     const networks = this.#networks().map(async ({ network, localHost, peers }) => {
       const localAddress = await resolveHost(localHost).catch(() => null);
@@ -75,6 +77,7 @@ export class PortCheck {
       const checks = peers.map(async ({ id, host }) => {
         const route = { localAddress, host };
         const link = links.find((one) => one.peer === id && one.network === network);
+        const isPair = link !== undefined || heartbeatPeers.includes(id);
         const [outbound, inbound] = await Promise.all([
           this.#probe(route),
           hasModules ? null : this.#requestProbes(route),
@@ -86,7 +89,7 @@ export class PortCheck {
           hasModules,
           outbound,
           inbound,
-          hasHeartbeats: link === undefined ? null : link.up && link.roundTripMs !== null,
+          hasHeartbeats: isPair ? link?.up === true && link.roundTripMs !== null : null,
         });
       });
       return (await Promise.all(checks)).flat();
