@@ -48,7 +48,14 @@ export async function createCluster({ site, guest }: GuestSite): Promise<void> {
   const output = await site.cli(`cluster create prod ${members} --timers tolerant`);
   const [first = "", second = "false"] = output.match(/^f=.*$/gm) ?? [];
   await site.join(first);
-  const checks = await guest.run(second);
+  let checks = await guest.run(second);
+  expect(checks).toMatch(/ok +heartbeats to and from node1/);
+  expect(checks).not.toContain("may be blocked");
+  // Under emulation, the first nft can time out while the kernel loads its modules.
+  if (checks.includes("run mirrorfarm node check again")) {
+    console.log(checks);
+    checks = await guest.run("mirrorfarm node check");
+  }
   expect(checks).toMatch(/ok +load the nftables rules of a farm's shared address/);
   expect(checks).toMatch(/ok +mount, write and read from disk/);
   await guest.run("sync");
