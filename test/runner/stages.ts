@@ -31,9 +31,9 @@ const AGENT = [
   "node-agent/{storage/fuse/mounting,tasks/protect/account-ids,tasks/standby/install-entries}.test.ts",
   "node-agent/tasks/backup/*.test.ts",
   "node-agent/modules/lifecycle/application{,-evidence}.test.ts",
-  "node-agent/{guard/guard,platform/compiled-code/compiled-code}.test.ts",
+  "node-agent/{cluster/checks/port-check,guard/guard,platform/compiled-code/compiled-code}.test.ts",
   "{command/safekit/safekit,functions/local}.test.ts",
-  "test/{flush-settings,foreign-paths,script-links,template-values}.test.ts",
+  "test/{cloud-address,flush-settings,foreign-paths,script-links,template-values}.test.ts",
 ];
 /** They load the CDK, which would stay in the memory of a shared worker. */
 const SYNTHESIS = ["infra/control-plane-stack.test.ts", "infra/cluster/*.test.ts"];
