@@ -33,7 +33,10 @@ const FACTS: PeerProbeResults = {
   outbound: { ...GOOD, linkPort: "closed" },
   inbound: GOOD,
   hasHeartbeats: true,
+  heard: "now",
 };
+const WITH_MODULE = { hasModules: true, inbound: null };
+const UNCHECKED = "warning ports from b not checked";
 
 test.each<[string, Partial<PeerProbeResults>]>([
   ["", {}],
@@ -41,10 +44,26 @@ test.each<[string, Partial<PeerProbeResults>]>([
   ["failed a -> b: TCP 1 is blocked", { outbound: { ...GOOD, linkPort: "blocked" } }],
   ["warning b -> a: UDP 3 may be blocked", { inbound: { ...GOOD, farmPort: "silent" } }],
   ["failed no heartbeats to and from b: UDP 2", { hasHeartbeats: false }],
-  ["warning ports from b not checked", { hasModules: true, inbound: null }],
+  [UNCHECKED, WITH_MODULE],
   [
     "warning ports not checked: no agent answers on b",
-    { outbound: IDLE, inbound: null, hasHeartbeats: false },
+    { outbound: IDLE, inbound: null, hasHeartbeats: false, heard: "never" },
+  ],
+  [
+    "failed no agent answers on b",
+    { ...WITH_MODULE, outbound: IDLE, hasHeartbeats: false, heard: "earlier" },
+  ],
+  [
+    `${UNCHECKED},failed no heartbeats to and from b: UDP 2`,
+    { ...WITH_MODULE, hasHeartbeats: false, heard: "earlier" },
+  ],
+  [
+    `${UNCHECKED},failed no heartbeats to and from b: UDP 2`,
+    { ...WITH_MODULE, outbound: IDLE, hasHeartbeats: false },
+  ],
+  [
+    `warning a -> b: UDP 2 may be blocked,${UNCHECKED}`,
+    { ...WITH_MODULE, hasHeartbeats: null, heard: "never" },
   ],
 ])("the probe results produce the finding %j", (expected, facts) => {
   const problems = describePorts({ ...FACTS, ...facts }).filter(({ outcome }) => outcome !== "ok");

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { PortCheck } from "./port-check.ts";
 
-// No firewall is involved: a running agent does not answer a probe of its heartbeat port.
+// The heartbeat port is silent, as that of a 0.4.0 agent or one behind a firewall.
 vi.mock(import("./port-probes.ts"), async (original) => ({
   ...(await original()),
   probeTcp: async () => "open" as const,
@@ -13,7 +13,7 @@ const SETTINGS = { linkPort: 1, heartbeatPort: 2, farmPort: 3, replicationPort: 
 test.each([
   ["in a cluster of two", ["a", "b"]],
   ["beside a node that shares no mirror", ["a", "b", "c"]],
-])("the check fails until the heartbeat thread has reported on the peer, %s", async (_, ids) => {
+])("the check fails unless the peer answers the heartbeats, %s", async (_, ids) => {
   const check = new PortCheck("a", { ...SETTINGS, bindAddresses: new Map() });
   const nodes = ids.map((id, index) => ({ id, addresses: { lan: `127.0.0.${index + 1}` } }));
   check.configure({
@@ -23,8 +23,9 @@ test.each([
   const failures = async (...links: object[]) =>
     (await check.run(links as never)).filter(({ outcome }) => outcome === "failed");
 
-  expect(await failures()).toMatchObject([
-    { text: "no heartbeats to and from b (127.0.0.2): UDP 2" },
-  ]);
-  expect(await failures({ peer: "b", network: "lan", up: true, roundTripMs: 1 })).toEqual([]);
+  const missing = [{ text: "no heartbeats to and from b (127.0.0.2): UDP 2" }];
+  const link = { peer: "b", network: "lan", up: true, roundTripMs: 1, lastHeardMs: 0 };
+  expect(await failures()).toMatchObject(missing);
+  expect(await failures({ ...link, lossRatio: 0.04 })).toEqual([]);
+  expect(await failures({ ...link, lossRatio: 1 })).toMatchObject(missing);
 });

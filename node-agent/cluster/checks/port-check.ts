@@ -13,7 +13,7 @@ import { isLocalAddress } from "../peer/address-watch.ts";
 import { peersOf } from "../peer/endpoints.ts";
 import { type Check, failed } from "./check.ts";
 import { PROBE_MS_MAX, probeTcp, probeUdp, type Route } from "./port-probes.ts";
-import { describePorts, type Ports, Probes } from "./port-results.ts";
+import { describePorts, lastHeard, makesRoundTrip, type Ports, Probes } from "./port-results.ts";
 import { describeWindowsPorts } from "./windows-ports.ts";
 
 const describe = { linux: describePorts, windows: describeWindowsPorts }[system.name];
@@ -89,7 +89,8 @@ export class PortCheck {
           hasModules,
           outbound,
           inbound,
-          hasHeartbeats: isPair ? link?.up === true && link.roundTripMs !== null : null,
+          hasHeartbeats: isPair ? makesRoundTrip(link, outbound) : null,
+          heard: lastHeard(link),
         });
       });
       return (await Promise.all(checks)).flat();

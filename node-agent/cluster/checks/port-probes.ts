@@ -2,9 +2,9 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect, isIPv6 } from "node:net";
 import * as z from "zod/mini";
+import { UDP_PROBE } from "../peer/udp-probe.ts";
 
 export const PROBE_MS_MAX = 2_000;
-export const UDP_PROBE: Buffer = Buffer.from("?");
 
 /** `closed`: the host answered that nothing listens. `blocked`: no TCP answer, or another ICMP error. */
 export const PortState = z.enum(["open", "closed", "blocked", "silent"]);
@@ -22,7 +22,7 @@ export async function probeTcp(route: Route, port: number): Promise<PortState> {
     .finally(() => socket.destroy());
 }
 
-/** `silent` may mean open or filtered: only a closed UDP port and the farm listener respond. */
+/** `silent` means filtered, or the heartbeat port of an agent before 0.5.0, which does not respond. */
 export function probeUdp({ localAddress, host }: Route, port: number): Promise<PortState> {
   const socket = createSocket(isIPv6(host) ? "udp6" : "udp4");
   return new Promise<PortState>((resolve) => {

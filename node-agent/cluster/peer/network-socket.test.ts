@@ -1,6 +1,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { probeUdp } from "../checks/port-probes.ts";
 import { Destination, NetworkSocket } from "./network-socket.ts";
 
 async function pair() {
@@ -32,8 +33,15 @@ async function pair() {
       peer.send(Buffer.from(`${step} back`));
       expect([...received]).toEqual(expect.arrayContaining([`${step} out`, `${step} back`]));
     }, 10_000);
-  return { mover: movingNode, peer, exchange };
+  return { mover: movingNode, peer, exchange, port, received };
 }
+
+test("the socket answers the probe of node check, and does not pass it on", async () => {
+  const { exchange, port, received } = await pair();
+  await exchange("bound");
+  expect(await probeUdp({ localAddress: "127.0.0.21", host: "127.0.0.22" }, port)).toBe("open");
+  expect([...received].sort()).toEqual(["bound back", "bound out"]);
+});
 
 test.each(["node", "peer"])(
   "heartbeats continue if the %s applies an address change first",

@@ -1,6 +1,7 @@
 import { createSocket, type Socket } from "node:dgram";
 import { Backoff } from "../../platform/backoff.ts";
 import type { NetworkEnds } from "./thread-messages.ts";
+import { receiveDatagrams } from "./udp-probe.ts";
 
 const BIND_RETRY_MS_FIRST = 250;
 const BIND_RETRY_MS_MAX = 2_000;
@@ -93,7 +94,7 @@ export class NetworkSocket {
     const socket = createSocket(this.#localAddress.includes(":") ? "udp6" : "udp4");
     this.#socket = socket;
     this.#isBound = false;
-    socket.on("message", (datagram, { address }) => this.#onDatagram(datagram, address));
+    receiveDatagrams(socket, this.#onDatagram);
     socket.on("error", (cause) => {
       if (socket !== this.#socket) return;
       // Reported once: an interface that stays down would fill the log.

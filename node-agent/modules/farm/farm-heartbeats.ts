@@ -12,7 +12,6 @@ import {
 } from "#model/quorum/timers.ts";
 import type { BootMs, ModuleId, NodeId } from "#model/shared/ids.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
-import { UDP_PROBE } from "../../cluster/checks/port-probes.ts";
 import type { NodeIdentity } from "../../cluster/identity/identity-store.ts";
 import { isSignedBy, signingKey, signText } from "../../cluster/identity/node-signature.ts";
 import type { KnownKeys } from "../../cluster/peer/known-keys.ts";
@@ -22,6 +21,7 @@ import {
   isRevoked,
   type RevokedKeys,
 } from "../../cluster/peer/peer-certificate.ts";
+import { receiveDatagrams } from "../../cluster/peer/udp-probe.ts";
 import { FarmLiveness, HEARTBEAT_MS, type PeerState } from "./farm-liveness.ts";
 
 /** Larger than a heartbeat for eight nodes and all modules of a cluster. */
@@ -170,11 +170,9 @@ export class FarmHeartbeats {
       if (address === undefined || this.#sockets.has(name)) continue;
       const socket = createSocket(address.includes(":") ? "udp6" : "udp4");
       this.#sockets.set(name, socket);
-      socket.on("message", (bytes, from) => {
-        if (!bytes.equals(UDP_PROBE))
-          this.#receive(bytes, { network: name, address: from.address });
-        else if (from.port !== 0) socket.send("!", from.port, from.address, () => undefined);
-      });
+      receiveDatagrams(socket, (bytes, from) =>
+        this.#receive(bytes, { network: name, address: from }),
+      );
       socket.on("error", (error) => {
         this.#sockets.delete(name);
         socket.close();
