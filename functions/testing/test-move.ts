@@ -28,6 +28,8 @@ export class TestMove extends TestAgents {
   readonly problems = new Map<string, NodeProblem[]>();
   readonly withLostWrites = new Set<string>();
   readonly obstacles: string[] = [];
+  /** The ports that each node cannot reach. A node without an entry does not probe, as in 0.4.0. */
+  readonly blockedPorts = new Map<string, string[]>();
   /** False: the remaining node keeps its old peer. */
   followsMove = true;
 
@@ -113,11 +115,11 @@ export class TestMove extends TestAgents {
   }
 
   async #answerUntil(signal: AbortSignal): Promise<void> {
-    const answers = {
-      moveSource: { sizes: [], owners: [], isPartial: false },
-      moveTarget: { obstacles: this.obstacles, occupied: [] },
+    const answers = (blockedPorts: string[] | undefined) => ({
+      moveSource: { sizes: [], owners: [], isPartial: false, blockedPorts },
+      moveTarget: { obstacles: this.obstacles, occupied: [], blockedPorts },
       movePrepare: true,
-    };
+    });
     for (; !signal.aborted; await setTimeout(2)) {
       for (const nodeId of NODES) {
         const node = { clusterId: "prod", nodeId };
@@ -125,7 +127,7 @@ export class TestMove extends TestAgents {
         for (const { id, question } of queries) {
           const { kind } =
             MovePrepareOrder.safeParse(question).data ?? MoveQuestion.parse(question);
-          const answer = JSON.stringify(answers[kind]);
+          const answer = JSON.stringify(answers(this.blockedPorts.get(nodeId))[kind]);
           const content = gzipSync(answer).toString("base64");
           await storeAnswer(this.cp, node, { id, outcome: "answered", content });
         }

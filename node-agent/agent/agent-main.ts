@@ -278,7 +278,12 @@ function standbyTasks(
   return [runs, standby, rehearsals];
 }
 
-function nodeTasks(runtime: Runtime, modules: ModuleStore, agent: () => Agent): NodeTask[] {
+function nodeTasks(
+  runtime: Runtime,
+  modules: ModuleStore,
+  portCheck: PortCheck,
+  agent: () => Agent,
+): NodeTask[] {
   const { client, settings, stopping } = runtime;
   const { stateDirectory } = settings;
   const node = { nodeId: runtime.identity.nodeId, bootId: BOOT_ID };
@@ -301,7 +306,7 @@ function nodeTasks(runtime: Runtime, modules: ModuleStore, agent: () => Agent): 
     INSPECTION_TASK,
     usageTask(stateDirectory, () => agent().modules.values()),
     diagnosticsTask(stateDirectory, node.nodeId, () => agent().report()),
-    moveTask({ ...node, modules, client, reload: reloadOf(runtime) }, agent),
+    moveTask({ ...node, modules, client, portCheck, reload: reloadOf(runtime) }, agent),
     ...(SYSTEM.hasMirrors
       ? [
           new ProtectTask(resolve(stateDirectory), agent),
@@ -483,7 +488,7 @@ async function main(): Promise<void> {
   const transport = peerTransport(runtime);
   const portCheck = new PortCheck(identity.value.nodeId, settings.value);
   const modules = new ModuleStore(stateDirectory, moduleEnvironment(), publicFiles);
-  const tasks = nodeTasks(runtime, modules, () => agent);
+  const tasks = nodeTasks(runtime, modules, portCheck, () => agent);
   const agent: Agent = new Agent({
     tasks,
     modules,

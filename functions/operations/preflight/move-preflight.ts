@@ -158,7 +158,7 @@ export async function queryBothNodes(
   const address = modules.find(({ moduleId }) => moduleId === module.id)?.vips[0]?.address;
   const arp = await cloudArpRefusal(cp, settings, { moduleId: module.id, address, nodes: [to] });
   if (arp !== null) return err([`${arp.message} (${arp.remedy})`]);
-  const measure = () => ({ kind: "moveSource", moduleId: module.id }) as const;
+  const measure = () => ({ kind: "moveSource", moduleId: module.id, peer: to }) as const;
   const measured = await askNode(
     cp,
     { clusterId, signal, question: measure, answer: CopyFacts },
@@ -168,14 +168,31 @@ export async function queryBothNodes(
   const source = measured.value.value;
   const isAddressRouted = addressDriverOf(settings, module.id).driver !== "arp";
   const check = () =>
-    ({ kind: "moveTarget", module, timers, isAddressRouted, source, isBeforeSync }) as const;
+    ({
+      kind: "moveTarget",
+      module,
+      timers,
+      isAddressRouted,
+      source,
+      isBeforeSync,
+      peer: remaining,
+    }) as const;
   const checked = await askNode(
     cp,
     { clusterId, signal, question: check, answer: TargetFacts, waitMs: TARGET_MS_MAX },
     to,
   );
   if (!checked.ok) return err([checked.error.text]);
-  const { obstacles, occupied } = checked.value.value;
+  const { occupied, blockedPorts } = checked.value.value;
+  // An agent before 0.5.0 neither probes nor answers a probe of its heartbeat port.
+  const unreachable =
+    source.blockedPorts && blockedPorts
+      ? [
+          ...portObstacles(remaining, to, source.blockedPorts),
+          ...portObstacles(to, remaining, blockedPorts),
+        ]
+      : [];
+  const obstacles = [...unreachable, ...checked.value.value.obstacles];
   if (obstacles.length > 0) return err(obstacles);
   const notes: string[] = [];
   if (occupied.length > 0) {
@@ -188,6 +205,13 @@ export async function queryBothNodes(
     notes.push(`Not all files could be measured in time. ${to} needs more than ${size} free.`);
   }
   return ok(notes);
+}
+
+function portObstacles(from: string, to: string, ports: readonly string[]): string[] {
+  if (ports.length === 0) return [];
+  return [
+    `${from} cannot reach ${ports.join(", ")} on ${to} (check the firewalls and security groups)`,
+  ];
 }
 
 function preferenceNotes({ service: { defaultPrim } }: ModuleConfig, { from, to }: Move): string[] {

@@ -41,10 +41,12 @@ export function copyObstacle(
   if (dataFrom !== null)
     return { reason: `${copy.reason}: waiting for ${dataFrom}, named as the good copy` };
   for (const id of config.peers) {
-    const added = livePeer(s, id, nowMs)?.addedData;
+    const peer = livePeer(s, id, nowMs);
+    const added = peer?.addedData;
     if (added === "empty") continue;
     const cause = added === "hasData" ? `${id} has files there` : `${id} may have files there`;
-    const reason = `${copy.reason} and ${cause}: name the good copy with \`module start MODULE --data-from NODE\``;
+    const connect = peer === null ? `start ${id} or check its heartbeats; if it is lost, ` : "";
+    const reason = `${copy.reason} and ${cause}: ${connect}name the good copy with \`module start MODULE --data-from NODE\``;
     return added === "hasData" ? { reason, cause: "addedCopy" } : { reason };
   }
   return null;

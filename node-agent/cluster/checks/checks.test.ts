@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { checkClock, checkFuse, checkKernel, withSystemPath } from "./machine-checks.ts";
-import { describePorts, type PeerProbeResults, type Probes } from "./port-results.ts";
+import { blockedPorts, describePorts, type PeerProbeResults, type Probes } from "./port-results.ts";
 
 test("an old kernel, a wrong clock and a missing FUSE device are reported", () => {
   const kernels = ["4.18.0-553.el8", "5.4.0", "5.10.0", "6.1-rc1"].map(checkKernel);
@@ -68,4 +68,15 @@ test.each<[string, Partial<PeerProbeResults>]>([
 ])("the probe results produce the finding %j", (expected, facts) => {
   const problems = describePorts({ ...FACTS, ...facts }).filter(({ outcome }) => outcome !== "ok");
   expect(problems.map(({ outcome, text }) => `${outcome} ${text}`).join()).toBe(expected);
+});
+
+test.each<[Partial<Probes>, string[]]>([
+  [{ heartbeatPort: "open" }, []],
+  [{ heartbeatPort: "closed" }, []],
+  [{ heartbeatPort: "silent", farmPort: "silent" }, []],
+  [{ heartbeatPort: "silent", farmPort: "open" }, []],
+  [{ heartbeatPort: "silent", farmPort: "closed" }, ["UDP 2"]],
+  [{ heartbeatPort: "blocked", replicationPort: "blocked" }, ["TCP 10", "UDP 2"]],
+])("the probes %j prove that %j are blocked", (probes, expected) => {
+  expect(blockedPorts({ ...IDLE, ...probes }, FACTS.ports)).toEqual(expected);
 });

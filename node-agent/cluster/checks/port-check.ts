@@ -13,7 +13,14 @@ import { isLocalAddress } from "../peer/address-watch.ts";
 import { peersOf } from "../peer/endpoints.ts";
 import { type Check, failed } from "./check.ts";
 import { PROBE_MS_MAX, probeTcp, probeUdp, type Route } from "./port-probes.ts";
-import { describePorts, lastHeard, makesRoundTrip, type Ports, Probes } from "./port-results.ts";
+import {
+  blockedPorts,
+  describePorts,
+  lastHeard,
+  makesRoundTrip,
+  type Ports,
+  Probes,
+} from "./port-results.ts";
 import { describeWindowsPorts } from "./windows-ports.ts";
 
 const describe = { linux: describePorts, windows: describeWindowsPorts }[system.name];
@@ -97,6 +104,17 @@ export class PortCheck {
     });
     if (networks.length === 0) return [failed(`${this.#nodeId} has no address`, setAddress)];
     return (await Promise.all(networks)).flat();
+  }
+
+  /** The blocked ports of another node, on the network that has the fewest. */
+  async blockedPortsOf(peerId: string): Promise<string[]> {
+    const networks = this.#networks().map(async ({ localHost, peers }) => {
+      const host = peers.find(({ id }) => id === peerId)?.host;
+      const localAddress = await resolveHost(localHost).catch(() => null);
+      if (host === undefined || localAddress === null) return [];
+      return [blockedPorts(await this.#probe({ localAddress, host }), this.#settings)];
+    });
+    return (await Promise.all(networks)).flat().sort((a, b) => a.length - b.length)[0] ?? [];
   }
 
   #networks() {

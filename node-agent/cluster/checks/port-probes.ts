@@ -5,6 +5,8 @@ import * as z from "zod/mini";
 import { UDP_PROBE } from "../peer/udp-probe.ts";
 
 export const PROBE_MS_MAX = 2_000;
+/** A datagram can be lost, and Linux limits its ICMP errors to one a second. */
+const RESEND_MS = 600;
 
 /** `closed`: the host answered that nothing listens. `blocked`: no TCP answer, or another ICMP error. */
 export const PortState = z.enum(["open", "closed", "blocked", "silent"]);
@@ -25,11 +27,19 @@ export async function probeTcp(route: Route, port: number): Promise<PortState> {
 /** `silent` means filtered, or the heartbeat port of an agent before 0.5.0, which does not respond. */
 export function probeUdp({ localAddress, host }: Route, port: number): Promise<PortState> {
   const socket = createSocket(isIPv6(host) ? "udp6" : "udp4");
+  let resend: NodeJS.Timeout | undefined;
   return new Promise<PortState>((resolve) => {
     setTimeout(resolve, PROBE_MS_MAX, "silent").unref();
     socket.on("error", (error) => resolve(stateAfter(error)));
-    socket.once("connect", () => socket.send(UDP_PROBE));
+    socket.once("connect", () => {
+      socket.send(UDP_PROBE);
+      resend = setInterval(() => socket.send(UDP_PROBE), RESEND_MS);
+    });
     socket.once("message", () => resolve("open"));
     socket.bind(0, localAddress, () => socket.connect(port, host));
-  }).finally(() => socket.close());
+  }).finally(() => {
+    socket.removeAllListeners("connect");
+    clearInterval(resend);
+    socket.close();
+  });
 }

@@ -41,6 +41,18 @@ export function lastHeard(link: HeartbeatLink | undefined): PeerProbeResults["he
   return link.up ? "now" : "earlier";
 }
 
+/** The ports that a mirror needs, and that are certainly blocked. */
+export function blockedPorts(probes: Probes, ports: Ports): string[] {
+  const tcp = (["linkPort", "replicationPort"] as const)
+    .filter((name) => probes[name] === "blocked")
+    .map((name) => `TCP ${ports[name]}`);
+  // An unused port is silent too where ICMP is filtered. A closed farm port shows that it is not.
+  const isDropped = probes.heartbeatPort === "silent" && probes.farmPort === "closed";
+  return isDropped || probes.heartbeatPort === "blocked"
+    ? [...tcp, `UDP ${ports.heartbeatPort}`]
+    : tcp;
+}
+
 const allow = (ports: string, where: string): string =>
   `allow ${ports} on ${where}, in the firewall and in any security group (with ufw: ufw allow from SUBNET to any app mirrorfarm; with firewalld: firewall-cmd --permanent --add-service=mirrorfarm && firewall-cmd --reload)`;
 

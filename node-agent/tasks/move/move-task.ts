@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { MovePrepareOrder, TargetFacts, TargetQuestion } from "#model/contract/jobs/moves.ts";
 import { freshDurableState } from "#model/quorum/durable-state.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
+import type { PortCheck } from "../../cluster/checks/port-check.ts";
 import type { ModuleStore } from "../../cluster/configuration/module-store.ts";
 import { type ControlPlaneClient, describeFailure } from "../../cluster/control-plane/client.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
@@ -22,6 +23,7 @@ type MoveDependencies = {
   readonly bootId: string;
   readonly modules: ModuleStore;
   readonly client: Pick<ControlPlaneClient, "archive">;
+  readonly portCheck: Pick<PortCheck, "blockedPortsOf">;
   readonly reload?: (() => void) | undefined;
 };
 
@@ -33,16 +35,20 @@ type Host = {
 
 export const moveTask = (dependencies: MoveDependencies, host: () => Host): NodeTask => ({
   questions: {
-    moveSource({ moduleId }) {
+    moveSource({ moduleId, peer }) {
       const hosted = host().modules.get(moduleId);
       if (!(hosted instanceof HostedMirror)) throw new Error(`${moduleId} is not running`);
       if (dependencies.reload === undefined)
         throw new Error("its agent has no guard and cannot reload");
-      return measureCopy(hosted.trees);
+      return withBlockedPorts(dependencies, peer, measureCopy(hosted.trees));
     },
     moveTarget(request) {
       requireUninstalled(host(), request.module.id);
-      return checkModule(dependencies, host(), request);
+      return withBlockedPorts(
+        dependencies,
+        request.peer,
+        checkModule(dependencies, host(), request),
+      );
     },
   },
   orders: {
@@ -53,6 +59,16 @@ export const moveTask = (dependencies: MoveDependencies, host: () => Host): Node
     },
   },
 });
+
+async function withBlockedPorts<Facts>(
+  { portCheck }: MoveDependencies,
+  peer: NodeId | undefined,
+  pending: Promise<Facts>,
+): Promise<Facts> {
+  if (peer === undefined) return await pending;
+  const [facts, blockedPorts] = await Promise.all([pending, portCheck.blockedPortsOf(peer)]);
+  return { ...facts, blockedPorts };
+}
 
 function requireUninstalled({ modules, configuredModules }: Host, moduleId: ModuleId): void {
   if (modules.has(moduleId) || configuredModules.includes(moduleId)) {

@@ -66,6 +66,18 @@ const CLIENT = String.raw`exec 3<>/dev/tcp/10.77.0.52/8080
   while printf "GET /ping HTTP/1.1\r\nHost: stock\r\n\r\n" >&3; do sleep 0.1; done &
   exec cat <&3 >/dev/null`;
 
+test.each([
+  ["node1", "udp dport 7402", "node2 cannot reach UDP 7402 on node1"],
+  ["node2", "ip saddr 10.77.0.11 tcp dport 7401", "node1 cannot reach TCP 7401 on node2"],
+])("a move is refused if %s drops %s", EXTRA, async (node, match, message) => {
+  const chain = `type filter hook input priority 0; ${match} drop;`;
+  await site.on(node, `nft 'table inet test { chain input { ${chain} }; }'`);
+  const { stderr } = await site.tryCli("module move stock --from node3 --to node1");
+  await site.on(node, "nft delete table inet test");
+  expect(stderr).toContain(message);
+  await stock.expectServing("node2", "PRIM");
+});
+
 test("moving a secondary keeps the application, its connections and all existing files", async () => {
   await site.on("node1", "mkdir -p /srv/stock; echo precious >/srv/stock/notes");
   await site.on("control", `systemd-run --unit=client bash -c '${CLIENT}'`);

@@ -180,6 +180,18 @@ test.each<[string, string, string, (site: TestMove) => unknown]>([
       await site.act();
     },
   ],
+  [
+    "node1 cannot reach UDP 7402 on node3",
+    "node2",
+    "node3",
+    (site) => site.blockedPorts.set("node1", ["UDP 7402"]).set("node3", []),
+  ],
+  [
+    "node3 cannot reach TCP 7401 on node1",
+    "node2",
+    "node3",
+    (site) => site.blockedPorts.set("node1", []).set("node3", ["TCP 7401"]),
+  ],
   ["module bank already uses port 80", "node2", "node3", usePortOnTarget],
 ])("a move refused with '%s' changes nothing", async (message, from, to, disturb) => {
   const site = await TestMove.open();
@@ -203,4 +215,10 @@ test("a mirror may move beside one that uses the same port on another virtual IP
   const site = await TestMove.open();
   expect(await usePortOnTarget(site, true)).toMatchObject({ ok: true });
   await expect(site.start("node2", "node3")).resolves.toMatchObject({ kind: "move" });
+});
+
+test("the silent heartbeat port of a 0.4.0 agent does not prevent a move", async () => {
+  const site = await TestMove.open();
+  site.blockedPorts.set("node3", ["UDP 7402"]);
+  expect(await site.start()).toMatchObject({ state: "running" });
 });
