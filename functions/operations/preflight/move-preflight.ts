@@ -210,7 +210,7 @@ export async function queryBothNodes(
 function portObstacles(from: string, to: string, ports: readonly string[]): string[] {
   if (ports.length === 0) return [];
   return [
-    `${from} cannot reach ${ports.join(", ")} on ${to} (check the firewalls and security groups)`,
+    `${from} cannot reach ${ports.join(", ")} on ${to} (run mirrorfarm node check on ${from} for the remedy)`,
   ];
 }
 

@@ -78,5 +78,5 @@ test.each<[Partial<Probes>, string[]]>([
   [{ heartbeatPort: "silent", farmPort: "closed" }, ["UDP 2"]],
   [{ heartbeatPort: "blocked", replicationPort: "blocked" }, ["TCP 10", "UDP 2"]],
 ])("the probes %j prove that %j are blocked", (probes, expected) => {
-  expect(blockedPorts({ ...IDLE, ...probes }, FACTS.ports)).toEqual(expected);
+  expect(blockedPorts({ ...IDLE, ...probes }, FACTS.ports, true)).toEqual(expected);
 });

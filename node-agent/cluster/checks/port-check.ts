@@ -112,7 +112,12 @@ export class PortCheck {
       const host = peers.find(({ id }) => id === peerId)?.host;
       const localAddress = await resolveHost(localHost).catch(() => null);
       if (host === undefined || localAddress === null) return [];
-      return [blockedPorts(await this.#probe({ localAddress, host }), this.#settings)];
+      const probe = async (): Promise<string[]> => {
+        const probes = await this.#probe({ localAddress, host });
+        return blockedPorts(probes, this.#settings, this.#nodeId < peerId);
+      };
+      // A second probe rules out a lost answer.
+      return [(await probe()).length === 0 ? [] : await probe()];
     });
     return (await Promise.all(networks)).flat().sort((a, b) => a.length - b.length)[0] ?? [];
   }

@@ -42,9 +42,9 @@ export function lastHeard(link: HeartbeatLink | undefined): PeerProbeResults["he
 }
 
 /** The ports that a mirror needs, and that are certainly blocked. */
-export function blockedPorts(probes: Probes, ports: Ports): string[] {
+export function blockedPorts(probes: Probes, ports: Ports, opensLink: boolean): string[] {
   const tcp = (["linkPort", "replicationPort"] as const)
-    .filter((name) => probes[name] === "blocked")
+    .filter((name) => probes[name] === "blocked" && (name !== "linkPort" || opensLink))
     .map((name) => `TCP ${ports[name]}`);
   // An unused port is silent too where ICMP is filtered. A closed farm port shows that it is not.
   const isDropped = probes.heartbeatPort === "silent" && probes.farmPort === "closed";
