@@ -24,6 +24,8 @@ export class SqlClient {
   /** The pauses and broken connections that `run` has seen. */
   readonly record = new ClientRecord();
   lastError = "none";
+  /** The client closes a connection whose commit takes longer. */
+  commitMsMax = ANSWER_MS_MAX;
 
   constructor(
     database: Pick<Database, "name" | "client">,
@@ -113,7 +115,7 @@ export class SqlClient {
 
   async #commit(session: SqlSession): Promise<void> {
     const id = String(this.#nextId++);
-    await session.query(`INSERT INTO commits VALUES (${id})`, ANSWER_MS_MAX);
+    await session.query(`INSERT INTO commits VALUES (${id})`, this.commitMsMax);
     this.#acknowledged.push(id);
     this.#commits += 1;
     this.#log(`ack ${id}`);

@@ -3,6 +3,7 @@
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { waitFor } from "../../lab/command.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
+import { ANSWER_MS_MAX } from "../../site/client-record.ts";
 import { psql } from "../../site/databases.ts";
 import { SqlClient } from "../../site/sql-client.ts";
 import { SqlSession } from "../../site/sql-session.ts";
@@ -108,7 +109,13 @@ describe("a small VM (runs alone)", () => {
       const { guest } = machines;
       const before = await guest.run(MAIN_PROCESSES);
       client.record.take();
+      // The kernel stalls every program until it kills one, with or without Mirrorfarm.
+      // That time depends on the host's speed, so the client's limit counts from the kill.
+      client.commitMsMax = EMULATED_MS_MAX;
       await guest.tryRun("perl -e 'push @all, q(x) x 1e6 while 1'");
+      client.commitMsMax = ANSWER_MS_MAX;
+      const { commits } = client;
+      await waitFor("a commit after the kill", () => client.commits > commits, ANSWER_MS_MAX);
       await waitForCommits(GUEST);
       expect(await guest.run("dmesg | grep -oP 'Killed process \\d+ \\K\\S+'")).toBe("(perl)");
       expect(await guest.run(MAIN_PROCESSES)).toBe(before);
