@@ -123,6 +123,11 @@ describe.runIf(canMount)("other paths (needs root and FUSE)", { timeout: 240_000
       "tasks",
       "await one.complete(await one.saveFiles(view, { atMs: Date.now() }, [], () => {}), archive, [])",
     ],
+    [
+      "0.5.0",
+      "tasks",
+      "await one.complete(await one.saveFiles(view, { atMs: Date.now() }, [], () => {}), archive, [])",
+    ],
   ] as const)(
     "a backup that release %s took is restored after a path was added",
     EXTRA,

@@ -18,6 +18,9 @@ const VALUES: Readonly<Record<string, OldModule["values"]>> = {
   qemu: { vip, data: "/srv/vm" },
 };
 
+const currentDigest = (name: string): string =>
+  sourceDigest(templates.files(unwrap(templates.find(name))));
+
 async function install(module: OldModule): ReturnType<typeof installTemplate> {
   const fleet = new OldFleet();
   await fleet.add("prod", { app: module });
@@ -45,16 +48,19 @@ describe.runIf(HAS_HISTORY)("earlier templates (needs the Git history)", () => {
       const { name } = template;
       const files = released.files(template);
       const digest = sourceDigest(files);
-      if (digest === sourceDigest(templates.files(unwrap(templates.find(name))))) continue;
+      if (digest === currentDigest(name)) continue;
       expect(earlierTemplateOf(files, "app")?.name, `${name}: "${digest}"`).toBe(name);
     }
   });
 
   test.each(WITH_TEMPLATES)(
-    "each Linux template of %s can be replaced in turn",
+    "each changed Linux template of %s can be replaced in turn",
     async (_, commit) => {
-      for (const { name } of releasedTemplates(commit).list()) {
+      const released = releasedTemplates(commit);
+      for (const template of released.list()) {
+        const { name } = template;
         if (["iis", "windows-farm"].includes(name)) continue;
+        if (sourceDigest(released.files(template)) === currentDigest(name)) continue;
         const installed = await install({
           template: name,
           commit,
