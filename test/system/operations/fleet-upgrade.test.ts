@@ -3,12 +3,17 @@
  * PostgreSQL's own client. The tests build on each other.
  */
 // @module-tag extra
+
 import { describe, expect, test } from "vitest";
 import { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { FleetPage } from "#model/contract/status/fleet.ts";
 import { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
+import { withText } from "#model/module-file/module-parameters.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
+import { unwrap } from "#model/testing/unwrap.ts";
+import { releasedTemplates } from "../../../functions/testing/released-templates.ts";
 import manifest from "../../../package.json" with { type: "json" };
-import { LAST_VERSION } from "../../setup/last-release.ts";
+import { LAST_VERSION, RELEASES } from "../../setup/last-release.ts";
 import { serveRepository, WITHOUT_SOURCES } from "../../site/apt-repository.ts";
 import { postgresVersion, psql } from "../../site/databases.ts";
 import { Guide } from "../../site/guide.ts";
@@ -32,6 +37,15 @@ const BROKEN = "/etc/systemd/system/postgresql@.service.d/broken.conf";
 const bystander = (version: number, file: string): string => `mkdir -p /tmp/bystander/DEBIAN
   printf 'Package: bystander\\nVersion: ${version}\\nArchitecture: all\\nMaintainer: test\\nDescription: test\\n' >/tmp/bystander/DEBIAN/control
   chmod 755 /tmp/bystander/DEBIAN; dpkg-deb --build /tmp/bystander ${file}`;
+
+/** The last release whose template differs from the current one. */
+const TEMPLATE_VERSION = "0.4.0";
+
+function earlierModule(isEdited: boolean): Promise<Uint8Array> {
+  const templates = releasedTemplates(RELEASES[TEMPLATE_VERSION]);
+  const files = templates.files(unwrap(templates.find("postgresql")));
+  return writeModuleArchive(isEdited ? withText(files, "conf/notes", "edited") : files);
+}
 
 describe(`an upgrade of three clusters of ${LAST_VERSION}`, () => {
   const site = useSite(
@@ -108,14 +122,11 @@ describe(`an upgrade of three clusters of ${LAST_VERSION}`, () => {
       const nodes = [primary, secondary].map((node) => `${node}=${site.lab.network.address(node)}`);
       if (cluster !== CANARY)
         await site.join(await site.cli(`cluster create ${name} ${nodes.join(" ")}`));
-      const create = `module create db --template postgresql --set vip=${vip} --set version=${postgresVersion()} --set start_timeout=7m`;
-      if (cluster === EDITED) {
-        await cli(
-          cluster,
-          `${create} --output /srv/db; echo '# edited' >>/srv/db/bin/application.sh`,
-        );
-        await cli(cluster, `module install /srv/db --name db --start --data-from ${primary}`);
-      } else await cli(cluster, `${create} --data-from ${primary}`);
+      site.write("control", "/srv/db.safe", await earlierModule(cluster === EDITED));
+      await cli(
+        cluster,
+        `module install /srv/db.safe --set vip=${vip} --set version=${postgresVersion()} --set start_timeout=7m --start --data-from ${primary}`,
+      );
       await eventually(() => stateOf(cluster)).toEqual(expected(LAST_VERSION, primary, 1));
     }
     clients = CLUSTERS.map(
@@ -138,7 +149,7 @@ describe(`an upgrade of three clusters of ${LAST_VERSION}`, () => {
         south: "package,package",
       });
       const doctor = async () => (await site.tryCli("--cluster prod doctor")).stdout;
-      await eventually(doctor).toContain(`db has the postgresql template of ${LAST_VERSION}`);
+      await eventually(doctor).toContain(`db has the postgresql template of ${TEMPLATE_VERSION}`);
       for (const cluster of CLUSTERS)
         await cli(cluster, "module wait db --health Protected --timeout 2m");
     },
