@@ -26,7 +26,7 @@ export async function awaitArchive(
   if (untilMs === undefined || isLatest(untilMs) || from !== undefined) return;
   const { terminal } = session;
   const isBehind = (backup: BackupStatus | undefined): boolean =>
-    backup?.state === "current" &&
+    (backup?.state === "current" || (backup?.state === "pending" && backup.gap !== undefined)) &&
     (backup.archived?.atMs ?? untilMs) < untilMs &&
     terminal.nowMs() < untilMs + (backup.archiveEveryMs ?? 0) + UPLOAD_MS_MAX;
   for (let polls = 0; ; polls += 1) {

@@ -31,7 +31,10 @@ const nameOf = (link = ""): string => link.split(".")[0] ?? "";
 const numberOf = (link = ""): number => Number(link.split(".")[1]);
 
 /** A promoted secondary continues a log only if it had applied the last change of that log. */
-const continues = (log: LogSummary, previous: LogSummary): boolean =>
+export const continues = (
+  log: Pick<LogSummary, "follows" | "fromMs">,
+  previous: LogSummary,
+): boolean =>
   nameOf(log.follows) === nameOf(previous.end) &&
   numberOf(log.follows) >= numberOf(previous.end) &&
   log.fromMs >= previous.toMs - OVERLAP_MS_MAX;

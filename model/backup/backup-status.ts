@@ -25,7 +25,7 @@ type Dated = { readonly atMs: number };
 /** Converts the times to a clock that is `offsetMs` ahead. */
 export function shiftFacts(facts: BackupFacts, offsetMs: number): BackupFacts {
   if (Math.abs(offsetMs) <= CLOCK_TOLERANCE_MS) return facts;
-  const { last, attempt, verification, check, archived, archiveAttempt } = facts;
+  const { last, attempt, verification, check, archived, archiveAttempt, gap } = facts;
   // Whole seconds, so that the jitter of a measured offset does not change each status.
   const byMs = Math.round(offsetMs / 1000) * 1000;
   const shift = <T extends Dated>(result: T): T => ({
@@ -40,6 +40,7 @@ export function shiftFacts(facts: BackupFacts, offsetMs: number): BackupFacts {
     check: check && shift(check),
     archived: archived && shift(archived),
     archiveAttempt: archiveAttempt && shift(archiveAttempt),
+    gap: gap && shift(gap),
   };
 }
 
@@ -76,6 +77,14 @@ export function backupStatus(
   const verification = newest(facts.map((report) => report.verification));
   const archiving = archiveEveryMs === undefined ? [] : facts;
   const archived = newest(archiving.map((report) => report.archived ?? null)) ?? undefined;
+  // The last report of a failed node may show a gap that its peer has closed since.
+  const gap = archiving.find(
+    (own) =>
+      own.gap !== undefined &&
+      archiving.every(
+        (other) => other === own || (other.archived?.atMs ?? 0) <= (own.gap?.atMs ?? 0),
+      ),
+  )?.gap;
   const error =
     newest(facts.map((report) => report.attempt))?.error ??
     verification?.error ??
@@ -88,7 +97,8 @@ export function backupStatus(
     if (last === null) return "pending";
     if (archiveEveryMs === undefined) return "current";
     if (archived === undefined) return "pending";
-    return nowMs - archived.atMs > 2 * archiveEveryMs + GRACE_MS ? "late" : "current";
+    if (nowMs - archived.atMs > 2 * archiveEveryMs + GRACE_MS) return "late";
+    return gap === undefined ? "current" : "pending";
   };
   return {
     url: repository.url,
@@ -97,6 +107,7 @@ export function backupStatus(
     isAppendOnly,
     archiveEveryMs,
     archived,
+    gap: archived && gap,
     state: state(),
     last,
     error,
@@ -115,12 +126,15 @@ export const BACKUP_STYLES: Readonly<
   failed: { word: "Failed", tone: "error" },
 };
 
+export const GAP_TEXT = "new writes are not restorable yet (gap in the archive)";
+
 export function lastBackupText(
-  { last, check, archived }: Pick<BackupStatus, "last" | "check" | "archived">,
+  { last, check, archived, gap }: Pick<BackupStatus, "last" | "check" | "archived" | "gap">,
   nowMs: number,
 ): string {
   const ago = ({ atMs }: Dated): string => `${durationText(Math.max(0, nowMs - atMs))} ago`;
   return [
+    ...(gap === undefined ? [] : [GAP_TEXT]),
     ...(archived === undefined ? [] : [`restorable up to ${ago(archived)}`]),
     last === null ? "no backup yet" : `last backup ${ago(last)}`,
     ...(check === undefined ? [] : [`last check ${ago(check)}`]),

@@ -81,6 +81,8 @@ export type ArchiveOptions = {
 export type ArchiveState = {
   /** The log that is being written. Null on a secondary, and while a primary needs a base. */
   readonly log: string | null;
+  /** Where that log joins the previous one. Since 0.6.0. */
+  readonly start?: { readonly fromMs: number; readonly follows: string };
   /** Why the last log ended early. */
   readonly failure?: string;
   /** No base would start a log. */

@@ -9,7 +9,7 @@ import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
-import { BACKUP_STYLES } from "#model/backup/backup-status.ts";
+import { BACKUP_STYLES, GAP_TEXT } from "#model/backup/backup-status.ts";
 import type { BackupStatus } from "#model/contract/jobs/backups.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
@@ -141,7 +141,11 @@ function BackupSummary({ backup }: { readonly backup: BackupStatus }) {
       items={[
         {
           label: "State",
-          value: <StatusIndicator type={INDICATOR_OF_TONE[tone]}>{word}</StatusIndicator>,
+          value: (
+            <StatusIndicator type={INDICATOR_OF_TONE[tone]}>
+              {backup.gap ? `${word}: ${GAP_TEXT}` : word}
+            </StatusIndicator>
+          ),
         },
         ...(archived ? [{ label: "Restorable up to", value: <Age atMs={archived.atMs} /> }] : []),
         { label: "Last backup", value: last === null ? "None yet" : <Age atMs={last.atMs} /> },

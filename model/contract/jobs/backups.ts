@@ -116,6 +116,8 @@ export const BackupFacts = z.object({
   /** The latest restorable time. */
   archived: z.optional(z.object({ atMs: UnixMs })),
   archiveAttempt: z.optional(Attempt),
+  /** Since this time, no stored base is known to lead to this primary's writes. Since 0.6.0. */
+  gap: z.optional(z.object({ atMs: UnixMs })),
   /** Differs between nodes that do not share a directory. Since 0.5.0. */
   repositoryId: z.optional(Sentence),
 });
@@ -123,7 +125,7 @@ export type BackupFacts = z.infer<typeof BackupFacts>;
 
 export const BackupStatus = z.extend(Schedule, {
   url: Url,
-  /** `pending`: the first backup has not finished. `paused`: the module is stopped. */
+  /** `pending`: the first backup, or the base after a gap, has not finished. `paused`: the module is stopped. */
   state: z.enum(["current", "pending", "paused", "late", "failed"]),
   last: z.nullable(Backup),
   error: z.nullable(Sentence),
@@ -131,6 +133,7 @@ export const BackupStatus = z.extend(Schedule, {
   check: z.optional(Check),
   /** The latest restorable time of a continuous backup. */
   archived: BackupFacts.shape.archived,
+  gap: BackupFacts.shape.gap,
 });
 export type BackupStatus = z.infer<typeof BackupStatus>;
 

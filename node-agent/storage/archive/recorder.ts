@@ -211,7 +211,7 @@ export class Recorder implements ArchiveSwitch, ArchiveLog {
     this.#bootedAtMs = fromMs - bootMs();
     this.#notePosition();
     this.log = this;
-    this.#state = { log: id };
+    this.#state = { log: id, start: { fromMs, follows } };
     this.#post({ kind: "start", id, fromMs, follows });
   }
 

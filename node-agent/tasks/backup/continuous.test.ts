@@ -3,6 +3,7 @@ import * as fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test, vi } from "vitest";
 import { Logs } from "#model/backup/archive-logs.ts";
+import { backupStatus } from "#model/backup/backup-status.ts";
 import { cases, EXTRA } from "#model/testing/length.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
@@ -89,11 +90,36 @@ describe.skipIf(!canMount)("continuous backups", { timeout: 400_000 }, () => {
       fs.writeFileSync(`${rig.pair.a.tree()}/lost`, "only on the old primary");
     });
     const inGap = await write(rig, "early");
-    rig.passedMs += 30_000;
+    await rig.tick();
+    expect(rig.agents.b.archive.gap(rig.settings, true)).toBeDefined();
+    rig.passedMs += 5_001;
+    await rig.tick();
+    expect(await baseCount(rig)).toBe(2);
     await rig.archiveUpTo(inGap.atMs);
+    expect(rig.agents.b.archive.gap(rig.settings, true)).toBeUndefined();
     await expectRestored(rig, [before, await write(rig, "late")]);
     await expect(rig.restore(inGap.atMs)).rejects.toThrow("is not restorable");
     expect(await gapsOf(rig)).toHaveLength(1);
+  });
+
+  test("each restart shows a gap at once, and its base is due without a pause", async () => {
+    const rig = await ArchiveRig.create();
+    const settings = { ...rig.settings, archiveEveryMs: 30_000 };
+    const { archive, backups } = rig.agents.a;
+    const status = () => {
+      const facts = { ...backups.facts(settings), gap: archive.gap(settings, true) };
+      return backupStatus(settings, [facts], false, facts.archived?.atMs ?? 0).state;
+    };
+    await rig.archiveUpTo(Date.now());
+    for (let restarts = 0; restarts < 2; restarts += 1) {
+      expect(status()).toBe("current");
+      await rig.restart(async () => undefined);
+      expect([status(), archive.isDue(settings)]).toEqual(["pending", true]);
+      await archive.runSchedule(rig.settings);
+      await archive.upload(rig.settings);
+      expect(archive.isDue(settings)).toBe(false);
+    }
+    await expectRestored(rig, [await write(rig, "after")]);
   });
 
   describe("under faults", EXTRA, () => {

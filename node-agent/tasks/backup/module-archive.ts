@@ -2,8 +2,8 @@
 
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { isReplayTooLong, Logs } from "#model/backup/archive-logs.ts";
-import type { BackupSettings } from "#model/contract/jobs/backups.ts";
+import { continues, isReplayTooLong, Logs } from "#model/backup/archive-logs.ts";
+import type { BackupFacts, BackupSettings } from "#model/contract/jobs/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
@@ -17,7 +17,10 @@ import { BrokenLog, LostSegments, Spool, type SpooledLog } from "./upload-log.ts
 
 const SPOOL_BYTES_MAX = 4 * 1024 ** 3;
 /** After a switchover, the previous primary gets this long to upload the end of its log. */
-const HANDOVER_MS = 30_000;
+const HANDOVER_MS = 5_000;
+/** A data process before 0.6.0 shows where its log starts only in the first upload. */
+const OLD_HANDOVER_MS = 30_000;
+const RELIST_MS = 1_000;
 const RETRY_MS = 5_000;
 const UPLOAD_WAIT_MS_MAX = 120_000;
 const POLL_MS = 250;
@@ -83,6 +86,11 @@ export class ModuleArchive {
   #brokenLog: string | null = null;
   /** Set from a failure until a new base leads to the current log. */
   #gapReason: string | null = null;
+  /** The last log to which a stored base was seen to lead. */
+  #coveredLog: string | null = null;
+  #gap: BackupFacts["gap"];
+  /** The last base has not closed the gap, so another one at once would not help. */
+  #isBaseFutile = false;
   /** The recent bases that each followed a failed log. */
   #gapBases = { count: 0, atMs: -Infinity };
   #isTargetFull = false;
@@ -117,8 +125,25 @@ export class ModuleArchive {
     const options = { folder: this.#spool.segmentFolder, bytesMax: spoolBytesMax, segmentMs };
     const state = (await engine?.archive(options)) ?? null;
     if (state?.log !== this.#state?.log) this.#logSinceMs = this.#nowMs;
+    // A base divides a log without a gap.
+    const isDivided = state?.start?.follows === `${state?.log}.0` && this.#isCovered;
+    if (isDivided && state.log !== this.#state?.log) this.#coveredLog = state.log;
+    if (state === null || this.#isCovered) this.#isBaseFutile = false;
     this.#state = state;
     this.#gapReason ??= state?.failure ?? null;
+  }
+
+  /** Present unless the writes of this primary are known to become restorable. */
+  gap(settings: BackupSettings, isPrimary: boolean): BackupFacts["gap"] {
+    const isOpen = isPrimary && settings.archiveEveryMs !== undefined && !this.#isCovered;
+    this.#gap = isOpen ? (this.#gap ?? { atMs: this.#options.clock().atMs }) : undefined;
+    return this.#gap;
+  }
+
+  /** A gap has begun or ended since `gap` was last called. */
+  hasGapChanged(settings: BackupSettings, isPrimary: boolean): boolean {
+    const reported = this.#gap;
+    return this.gap(settings, isPrimary) !== reported;
   }
 
   /** A stopped node and a secondary still upload what they recorded as primary. */
@@ -155,8 +180,9 @@ export class ModuleArchive {
     const pauseMs = Math.min(BASE_PAUSE_MS_MAX, 2 * (settings.archiveEveryMs ?? 0));
     // The backup schedule itself repeats a failed base.
     const isFailing = this.#failures > 0 || backups.facts(settings).attempt?.error != null;
-    if (!source().takesBases || isFailing || this.#nowMs - this.#scheduledAtMs < pauseMs)
-      return false;
+    if (!source().takesBases || isFailing) return false;
+    const closesGap = !this.#isCovered && !this.#isBaseFutile && this.#needsBase(settings);
+    if (!closesGap && this.#nowMs - this.#scheduledAtMs < pauseMs) return false;
     // A cause that lasts would otherwise have the data read again every minute.
     const { count, atMs } = this.#gapBases;
     const gapPauseMs = Math.min(HOUR_MS, pauseMs * 2 ** (count - 1));
@@ -177,6 +203,7 @@ export class ModuleArchive {
         if (this.#gapReason !== null)
           this.#gapBases = { count: isRepeated ? count + 1 : 1, atMs: this.#nowMs };
         await backups.backUp(settings, () => undefined, true);
+        this.#isBaseFutile = true;
       } else await backups.compactArchive(settings);
     } finally {
       this.#listing = null;
@@ -197,14 +224,27 @@ export class ModuleArchive {
     const chain = this.#chainTo(state.log);
     if (chain !== null) return isReplayTooLong(chain, listing.base?.bytes ?? 0);
     if (listing.base?.log === state.log) return false;
-    return !this.#options.source().hearsPeer || listing.atMs - this.#logSinceMs > HANDOVER_MS;
+    const mayContinue = listing.base !== undefined && this.#options.source().hearsPeer;
+    return !mayContinue || !this.#isHandover(listing);
   }
 
-  /** The logs from the newest base, if they include the log `id`. */
+  get #isCovered(): boolean {
+    const log = this.#state?.log;
+    return log != null && log === this.#coveredLog && log !== this.#brokenLog;
+  }
+
+  /** The end of the previous log may have been uploaded after this listing. */
+  #isHandover({ atMs }: Listing): boolean {
+    return atMs - this.#logSinceMs <= (this.#state?.start ? HANDOVER_MS : OLD_HANDOVER_MS);
+  }
+
+  /** The logs from the newest base, if they include the current log `id` or lead to its start. */
   #chainTo(id: string): readonly StoredLog[] | null {
     const chain = this.#listing?.logs.chainFrom(this.#listing.base?.log) ?? [];
     const isIntact = !chain.some(({ isDamaged }) => isDamaged);
-    return isIntact && chain.some((log) => log.id === id) ? chain : null;
+    const [start, last] = [this.#state?.start, chain.at(-1)];
+    const isNext = start !== undefined && last !== undefined && continues(start, last);
+    return isIntact && (isNext || chain.some((log) => log.id === id)) ? chain : null;
   }
 
   async #upload(settings: BackupSettings, pending: readonly SpooledLog[]): Promise<void> {
@@ -231,6 +271,10 @@ export class ModuleArchive {
     }
     if (pending.length > 0)
       await this.#spool.keepOnly([this.#state?.log ?? "", ...pending.map(({ id }) => id)]);
+    const current = this.#state?.log ?? null;
+    if (current !== null && (listing.base?.log === current || this.#chainTo(current) !== null))
+      this.#coveredLog = current;
+    else if (!this.#isHandover(listing)) this.#coveredLog = null;
     const atMs = listing.logs.windowOf(listing.base?.log)?.toMs;
     if (atMs !== undefined && atMs !== backups.facts(settings).archived?.atMs)
       await backups.recordArchive(settings, { archived: { atMs } });
@@ -243,8 +287,9 @@ export class ModuleArchive {
       known !== null &&
       log != null &&
       this.#chainTo(log) === null &&
-      known.atMs - this.#logSinceMs <= HANDOVER_MS &&
-      atMs - known.atMs >= RETRY_MS;
+      known.base?.log !== log &&
+      this.#isHandover(known) &&
+      atMs - known.atMs >= RELIST_MS;
     const awaitsOperator =
       this.#backlogText(settings) !== null && atMs - (known?.atMs ?? 0) >= HOUR_MS;
     if (known?.key === key && !awaitsPredecessor && !awaitsOperator) return known;

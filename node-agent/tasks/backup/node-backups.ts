@@ -14,6 +14,7 @@ import {
   type Repository,
 } from "#model/contract/jobs/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { isServing } from "#model/states/lifecycle.ts";
 import type { ConfigurationScripts } from "../../modules/lifecycle/configuration-scripts.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
@@ -117,7 +118,10 @@ export class NodeBackups implements NodeTask {
 
   moduleReport({ moduleId, state, problems = [] }: ModuleReport): Partial<ModuleReport> {
     const settings = this.#settingsOf(moduleId);
-    const backup = settings && this.#module(moduleId).facts(settings);
+    const backup = settings && {
+      ...this.#module(moduleId).facts(settings),
+      gap: this.#archive(moduleId).gap(settings, isServing(state)),
+    };
     // A start reports this by itself.
     const unfinished = state === "STOP" ? this.#restores.get(moduleId)?.problem : undefined;
     return unfinished
@@ -250,6 +254,8 @@ export class NodeBackups implements NodeTask {
       this.#startIfIdle(`${moduleId}/${QUEUES.swap}`, () => unfinished.poll(mirror, emit));
     await archive.poll(settings);
     if (settings === undefined) return;
+    if (archive.hasGapChanged(settings, isServing(mirror.module.service.view.state)))
+      this.#host().reportSoon();
     const isContinuous = settings.archiveEveryMs !== undefined;
     if (isContinuous) this.#startIfIdle(`${moduleId}/upload`, () => archive.upload(settings));
     const queue = `${moduleId}/${QUEUES.backup}`;
