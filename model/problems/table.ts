@@ -188,6 +188,12 @@ export const PROBLEMS = {
   cronJobDiffers: none(
     "correct that file, or leave it to each node with `mirrorfarm module path ignore {moduleId} PATH`",
   ),
+  cronJobHeld: none(
+    "delete them; to run one on the live data, replace its hold with the condition [ -e /run/mirrorfarm-{moduleId}.serving ] || exit 0; to leave a crontab to its node, run `mirrorfarm module path ignore {moduleId} PATH`",
+  ),
+  cronJobCopied: none(
+    "on {peerId}, delete each job that the application must not run; confirm the others on this node with `rm {list}`",
+  ),
   rehearsalFailed: none(
     "correct the cause, which a sync may do, then run `mirrorfarm rehearse {moduleId}`; if the application cannot start without another server, set the module's REHEARSAL to never",
     "failsDoctor",

@@ -3,6 +3,7 @@
 import type { Inspection, Survey } from "../contract/protect/inspection.ts";
 import type { PlanFinding, PlanRequest, ProtectionPlan } from "../contract/protect/protect.ts";
 import { checkDocker, isEngineOnly } from "./check-docker.ts";
+import { checkStandbyJobs } from "./check-jobs.ts";
 import { checkDisks, checkSelection } from "./check-paths.ts";
 import { checkBootContainers, checkPackages, checkUnits } from "./check-software.ts";
 import { type Choice, GENERIC_TEMPLATE, mountedFiles, overlap } from "./choose-template.ts";
@@ -93,6 +94,7 @@ export function planProtection(given: PlanInput): ProtectionPlan {
     ...checkVirtualIp(input),
     ...checkPackages(inspection, surveys.standby, nodes),
     ...checkUnits(inspection, surveys, nodes),
+    ...checkStandbyJobs(surveys, nodes, scope.ignored),
     ...checkBootContainers(surveys, nodes),
     ...checkSelection(choice, inspection, request, nodes),
     ...checkDisks(surveys, nodes, inspection.docker?.stores),

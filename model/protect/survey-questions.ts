@@ -12,6 +12,7 @@ import type { Selection } from "./select-paths.ts";
 export function primaryQuestion(inspection: Inspection, { paths }: Selection): SurveyQuestion {
   const keysOf = (kind: "uid" | "gid"): string[] =>
     inspection.accounts.filter((account) => account.kind === kind).map(({ key }) => key);
+  const terms = inspection.needs?.jobTerms;
   return {
     kind: "survey",
     // The ids in a volume are those of the container's image, whatever their names on the host.
@@ -25,6 +26,7 @@ export function primaryQuestion(inspection: Inspection, { paths }: Selection): S
     images: inspection.images,
     users: [...keysOf("uid"), ...servedUsers(inspection)],
     groups: keysOf("gid"),
+    jobTerms: terms && { ...terms, paths: [...terms.paths, ...paths.map(({ path }) => path)] },
   };
 }
 

@@ -1,11 +1,12 @@
 /**
  * An application's cron jobs run only where it serves. Each node puts a condition before the jobs in
- * its own crontabs, and keeps a copy of those that only its peer has.
+ * its own crontabs, and keeps a copy of those that only its peer has. A standby's own jobs get a hold
+ * instead, and run nowhere (job-origins.ts).
  */
 import * as z from "zod/mini";
+import type { JobTerms } from "../contract/protect/standby.ts";
 import { isInside } from "../module/directory.ts";
 import { absolutePathsIn, withoutComments, wordsIn } from "../protect/named-paths.ts";
-import type { JobTerms } from "./manifest.ts";
 
 /** `user`: the owner of a user's crontab. `isScript`: a file of /etc/cron.daily or the like. */
 export type Crontab = {
@@ -30,7 +31,7 @@ export type FoundJobs = { readonly crontab: Crontab; readonly jobs: readonly Cro
 export const SharedJobs = z.object({ path: z.string(), text: z.string() });
 export type SharedJobs = z.infer<typeof SharedJobs>;
 
-const SCHEDULE = String.raw`\s*(@(?!reboot)\w+|[\d*]\S*(?:\s+\S+){4})\s+`;
+const SCHEDULE = String.raw`\s*(@\w+|[\d*]\S*(?:\s+\S+){4})\s+`;
 const USER_LINE = new RegExp(`^${SCHEDULE}()(\\S.*)$`, "u");
 const SYSTEM_LINE = new RegExp(`^${SCHEDULE}(\\S+)\\s+(\\S.*)$`, "u");
 const VARIABLE = /^\s*[A-Za-z_]\w*\s*=/u;
@@ -40,6 +41,9 @@ export const conditionOf = (moduleId: string): string =>
   `[ -e /run/mirrorfarm-${moduleId}.serving ] || exit 0;`;
 /** A job with the conditions of two modules would run only where both serve. */
 const ANY_CONDITION = /\[ -e \/run\/mirrorfarm-\S+\.serving \] \|\| exit 0;/u;
+export const holdOf = (moduleId: string): string => `: held by mirrorfarm-${moduleId}; exit 0;`;
+const ANY_HOLD = /: held by mirrorfarm-\S+; exit 0;/u;
+const ANY_PREFIX = new RegExp(`(?:${ANY_CONDITION.source}|${ANY_HOLD.source})[ \\n]`, "gu");
 
 export function jobsOf({ text, user, isScript }: Crontab): CronJob[] {
   if (isScript) return [{ line: 0, schedule: "", user: "root", command: text }];
@@ -66,7 +70,15 @@ export function isApplicationJob(
   );
 }
 
-export const isUnclaimed = ({ command }: CronJob): boolean => !ANY_CONDITION.test(command);
+export const isHeld = ({ command }: CronJob): boolean => ANY_HOLD.test(command);
+
+export const isPeriodic = ({ schedule }: CronJob): boolean => schedule !== "@reboot";
+
+const isUnclaimed = (job: CronJob): boolean => !ANY_CONDITION.test(job.command) && !isHeld(job);
+
+/** The job as its author wrote it. */
+export const jobText = ({ schedule, user, command }: CronJob): string =>
+  `${schedule} ${user} ${command.replace(ANY_PREFIX, "")}`;
 
 export const takesCondition = ({ isScript, text }: Crontab): boolean =>
   !isScript || SHELL_SCRIPT.test(text);
@@ -75,11 +87,15 @@ export function withConditions(
   crontab: Crontab,
   jobs: readonly CronJob[],
   moduleId: string,
+  isOfStandby: (job: CronJob) => boolean = () => false,
 ): string {
   if (!takesCondition(crontab)) return crontab.text;
-  const condition = conditionOf(moduleId);
   const lines = crontab.text.split("\n");
-  for (const { line, command } of jobs.filter(isUnclaimed)) {
+  for (const job of jobs.filter(isUnclaimed)) {
+    // No module serves yet when the node boots.
+    if (!isPeriodic(job) && !isOfStandby(job)) continue;
+    const { line, command } = job;
+    const condition = isOfStandby(job) ? holdOf(moduleId) : conditionOf(moduleId);
     const content = lines[line] ?? "";
     lines[line] = crontab.isScript
       ? `${content}\n${condition}`
@@ -88,8 +104,30 @@ export function withConditions(
   return lines.join("\n");
 }
 
+const withoutPrefix = (text: string, prefix: string): string =>
+  text.replaceAll(`${prefix} `, "").replaceAll(`${prefix}\n`, "");
+
 export const withoutConditions = (text: string, moduleId: string): string =>
-  text.replaceAll(`${conditionOf(moduleId)} `, "").replaceAll(`${conditionOf(moduleId)}\n`, "");
+  withoutPrefix(text, conditionOf(moduleId));
+
+export const withoutHolds = (text: string, moduleId: string): string =>
+  withoutPrefix(text, holdOf(moduleId));
+
+export const jobsOfShared = ({ path, text }: SharedJobs): CronJob[] =>
+  jobsOf({ path, text, user: null, isScript: SHELL_SCRIPT.test(text) });
+
+/** A held job that the peer has too is the application's, and gets the condition. */
+export function withCommonJobs(
+  crontab: Crontab,
+  peer: readonly SharedJobs[],
+  moduleId: string,
+): string {
+  const theirs = new Set(peer.flatMap(jobsOfShared).map(jobText));
+  const lines = crontab.isScript ? [crontab.text] : crontab.text.split("\n");
+  for (const { line } of jobsOf(crontab).filter((job) => theirs.has(jobText(job))))
+    lines[line] = lines[line]?.replace(holdOf(moduleId), conditionOf(moduleId)) ?? "";
+  return lines.join("\n");
+}
 
 /** Null if no job of the crontab has the module's condition. */
 export function sharedPart(crontab: Crontab, moduleId: string): SharedJobs | null {
@@ -106,7 +144,7 @@ export function sharedPart(crontab: Crontab, moduleId: string): SharedJobs | nul
 }
 
 /** A script, or a line without the variables. */
-const itemsOf = ({ text }: SharedJobs): string[] =>
+export const itemsOf = ({ text }: SharedJobs): string[] =>
   SHELL_SCRIPT.test(text)
     ? [text]
     : text.split("\n").filter((line) => line !== "" && !VARIABLE.test(line));
@@ -134,7 +172,7 @@ export function compareJobs(
 }
 
 /** Each crontab stays apart, with its own variables. */
-function without(jobs: SharedJobs, known: ReadonlySet<string>): SharedJobs[] {
+export function without(jobs: SharedJobs, known: ReadonlySet<string>): SharedJobs[] {
   if (itemsOf(jobs).every((item) => known.has(item))) return [];
   if (SHELL_SCRIPT.test(jobs.text)) return [jobs];
   const lines = jobs.text.split("\n").filter((line) => line !== "" && !known.has(line));

@@ -1,9 +1,15 @@
 /** What an application needs besides its data. It passes between two nodes, never through the control plane. */
+
 import * as z from "zod/mini";
 import { Count, Word } from "../contract/common.ts";
 import { AccountChange } from "../contract/protect/protect-job.ts";
 import { AbsolutePath } from "../contract/protect/protect-terms.ts";
-import { type ManifestScope, type NeededPath, Needs } from "../contract/protect/standby.ts";
+import {
+  JobTerms,
+  type ManifestScope,
+  type NeededPath,
+  Needs,
+} from "../contract/protect/standby.ts";
 import { isInside } from "../module/directory.ts";
 
 /**
@@ -38,14 +44,6 @@ export const ManifestAccount = z.extend(
   },
 );
 export type ManifestAccount = z.infer<typeof ManifestAccount>;
-
-/** A scheduled job belongs to the application if it runs as one of the users, or names a path or a program. */
-export const JobTerms = z.object({
-  users: z.array(z.string()),
-  paths: z.array(AbsolutePath),
-  programs: z.array(z.string()),
-});
-export type JobTerms = z.infer<typeof JobTerms>;
 
 /** The result of an inspection, from which the manifest is read. */
 export const Discovery = z.object({

@@ -8,7 +8,7 @@ import * as z from "zod/mini";
 import { Count, Sentence, Word } from "../common.ts";
 import { DiscoverableTemplate, Installations } from "./installations.ts";
 import { AbsolutePath, listOf, Port, UnitName } from "./protect-terms.ts";
-import { Lacking, Needs } from "./standby.ts";
+import { JobTerms, Lacking, Needs } from "./standby.ts";
 
 export const SIGHTINGS_MAX = 2_000;
 export const SURVEY_ITEMS_MAX = 256;
@@ -169,6 +169,7 @@ export const SurveyQuestion = z.object({
   /** A virtual IP that the nodes would move by ARP. `probes`: look for a machine that has it. */
   vip: z.optional(z.object({ address: Word, probes: z.boolean() })),
   needs: z.optional(Needs),
+  jobTerms: z.optional(JobTerms),
 });
 export type SurveyQuestion = z.infer<typeof SurveyQuestion>;
 
@@ -237,6 +238,8 @@ export const Survey = z.object({
   podmanRestart: z.optional(z.object({ isEnabled: z.boolean(), containers: items(Text) })),
   /** Of the question's needs. Since 0.5.0. */
   lacking: z.optional(Lacking),
+  /** The cron jobs and timers that match the question's terms. Since 0.6.0. */
+  jobs: z.optional(items(z.object({ path: AbsolutePath, digest: Word, canBeHeld: z.boolean() }))),
   users: listOf(SurveyedUser, 8 * SURVEY_ITEMS_MAX),
   /** Includes the groups of the users. */
   groups: listOf(SurveyedGroup, 8 * SURVEY_ITEMS_MAX),

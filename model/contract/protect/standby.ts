@@ -107,11 +107,21 @@ export const NeededPath = z.object({
 });
 export type NeededPath = z.infer<typeof NeededPath>;
 
+/** A scheduled job belongs to the application if it runs as one of the users, or names a path or a program. */
+export const JobTerms = z.object({
+  users: z.array(z.string()),
+  paths: z.array(AbsolutePath),
+  programs: z.array(z.string()),
+});
+export type JobTerms = z.infer<typeof JobTerms>;
+
 /** What an application needs besides its data. It names things, and has none of their content. */
 export const Needs = z.object({
   packages: listOf(NeededPackage, NEEDS_MAX),
   paths: listOf(NeededPath, NEEDS_MAX),
   jobCount: Count,
+  /** Since 0.6.0. */
+  jobTerms: z.optional(JobTerms),
 });
 export type Needs = z.infer<typeof Needs>;
 

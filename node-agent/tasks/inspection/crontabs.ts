@@ -1,12 +1,20 @@
 /** Reads the node's crontabs, and finds an application's jobs in them. */
+import { hash } from "node:crypto";
 import { lstat, readdir } from "node:fs/promises";
 import { basename } from "node:path";
+import type { JobTerms } from "#model/contract/protect/standby.ts";
 import { absolutePathsIn } from "#model/protect/named-paths.ts";
-import { type CronJob, type Crontab, isApplicationJob, jobsOf } from "#model/standby/cron-jobs.ts";
-import type { JobTerms } from "#model/standby/manifest.ts";
+import {
+  type CronJob,
+  type Crontab,
+  isApplicationJob,
+  jobsOf,
+  jobText,
+} from "#model/standby/cron-jobs.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { readRegularFile } from "../../platform/safe-path.ts";
 import { foreignMountOn } from "./host-paths.ts";
+import { findOwners } from "./package-database.ts";
 
 export const SYSTEM_CRONTABS = "/etc/cron.d";
 export const SCRIPT_FOLDERS = ["hourly", "daily", "weekly", "monthly"].map(
@@ -45,6 +53,11 @@ export async function readCrontabs(): Promise<Crontab[]> {
     for (const path of await filesIn(folder)) await add(path, basename(path), false);
   return crontabs;
 }
+
+export const jobDigest = (job: CronJob): string => hash("sha256", jobText(job)).slice(0, 16);
+
+export const isPackaged = async (path: string): Promise<boolean> =>
+  (await findOwners([path])).size > 0;
 
 /** A package's own job counts only by its user: most of them tidy up the node, and test for the service. */
 export async function applicationJobs(

@@ -1,10 +1,12 @@
 /** Finds what an application needs besides its data. */
+
 import { readdir } from "node:fs/promises";
 import { basename } from "node:path";
 import type { InspectedPackage } from "#model/contract/protect/inspection.ts";
+import type { JobTerms } from "#model/contract/protect/standby.ts";
 import { NEEDS_MAX, type Needs } from "#model/contract/protect/standby.ts";
 import { choosePackages } from "#model/standby/choose-packages.ts";
-import type { JobTerms } from "#model/standby/manifest.ts";
+import { isHeld, isPeriodic } from "#model/standby/cron-jobs.ts";
 import { applicationJobs, readCrontabs, readText } from "./crontabs.ts";
 import { NeededPaths } from "./needed-paths.ts";
 import { readPackageFacts } from "./package-database.ts";
@@ -58,7 +60,8 @@ export async function findNeeds(evidence: NeedEvidence): Promise<FoundNeeds> {
   }
   const users: string[] = [];
   for (const crontab of await readCrontabs()) {
-    for (const { command, user } of await applicationJobs(crontab, jobTerms, isPackaged)) {
+    const jobs = await applicationJobs(crontab, jobTerms, isPackaged);
+    for (const { command, user } of jobs.filter((job) => isPeriodic(job) && !isHeld(job))) {
       users.push(user);
       await found.addCalls(command);
     }
@@ -72,5 +75,9 @@ export async function findNeeds(evidence: NeedEvidence): Promise<FoundNeeds> {
     )
     .map(({ name, version }): InspectedPackage => ({ name, version, role: "library" }));
   const packages = choosePackages([...evidence.packages, ...used], await readPackageFacts(index));
-  return { needs: { packages: packages.slice(0, NEEDS_MAX), paths, jobCount }, jobTerms, jobUsers };
+  return {
+    needs: { packages: packages.slice(0, NEEDS_MAX), paths, jobCount, jobTerms },
+    jobTerms,
+    jobUsers,
+  };
 }

@@ -21,6 +21,7 @@ import { findGroups, findUsers, localGroups, usersWithPassword } from "./node-ac
 import { lackingPackages, packageDatabase } from "./package-database.ts";
 import { readPackages } from "./package-index.ts";
 import { listNodeProcesses, type NodeProcess, processesOf } from "./process-list.ts";
+import { surveyJobs } from "./survey-jobs.ts";
 import { surveyPaths } from "./survey-paths.ts";
 import { linesOf } from "./tools.ts";
 
@@ -50,6 +51,7 @@ export async function surveyNode(question: SurveyQuestion): Promise<Survey> {
     missingImages: images,
     listeners: await listenersOf(others),
     ...(question.needs && { lacking: await lackingOf(question.needs) }),
+    ...(question.jobTerms && { jobs: await surveyJobs(question.jobTerms, question.units) }),
     ...(vipError ? { vipError } : {}),
     ...(restart && { podmanRestart: restart }),
     ...(await surveyAccounts(

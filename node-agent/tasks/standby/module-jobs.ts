@@ -1,19 +1,28 @@
 /** Keeps a module's cron jobs on the node that serves; see model/standby/cron-jobs.ts. */
 import { hash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { rename, rm, stat } from "node:fs/promises";
+import { rename, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import type { ManifestScope } from "#model/contract/protect/standby.ts";
+import type { JobTerms, ManifestScope } from "#model/contract/protect/standby.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { isInside } from "#model/module/directory.ts";
+import { newProblem } from "#model/problems/problem.ts";
+import { listText } from "#model/protect/findings.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import * as cron from "#model/standby/cron-jobs.ts";
-import type { JobTerms } from "#model/standby/manifest.ts";
+import { type JobOrigins, nextOrigins } from "#model/standby/job-origins.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
-import { readCrontabs, readText, SCRIPT_FOLDERS, SYSTEM_CRONTABS } from "../inspection/crontabs.ts";
-import { feed } from "./install-accounts.ts";
+import {
+  jobDigest,
+  readCrontabs,
+  readText,
+  SCRIPT_FOLDERS,
+  SYSTEM_CRONTABS,
+} from "../inspection/crontabs.ts";
+import { copiedCrontabs, isCopy, ownCrontabs, rewrite } from "./crontab-files.ts";
 import type { PeerJobs } from "./peer-requests.ts";
 import { StandbyRecords } from "./standby-record.ts";
 
@@ -23,7 +32,6 @@ const FINDER_LIMITS = { cwd: "/", timeout: 60_000, maxBuffer: 32 * 2 ** 20 };
 const SCRIPTS_MS = 10 * 60_000;
 const NOT_SHELL =
   "runs on its node at all times, because it is no shell script: call it from /etc/cron.d";
-const COPY = /\/mirrorfarm-(.*)-[0-9a-f]{8}$/u;
 const NOTICE = /^# Mirrorfarm copies this from .*\n/mu;
 
 export class ModuleJobs {
@@ -36,8 +44,11 @@ export class ModuleJobs {
     this.#records = records;
   }
 
-  /** Puts the condition before the application's jobs in this node's own crontabs. Returns what it could not do. */
-  async claim({ replicated, ignored }: ManifestScope): Promise<string[]> {
+  /** Puts the condition or the hold before each job that uses the application. Returns what it could not do. */
+  async claim({ replicated, ignored }: ManifestScope, isPrimary: boolean): Promise<string[]> {
+    const { ofPrimary, ofStandby } = await this.#recordOrigins(isPrimary);
+    const isRecorded = (job: cron.CronJob): boolean =>
+      [ofPrimary, ofStandby].some((digests) => digests.includes(jobDigest(job)));
     const {
       users = [],
       programs = [],
@@ -45,15 +56,15 @@ export class ModuleJobs {
     } = this.#records.read(this.#moduleId).jobTerms ?? {};
     const found = await this.#find({ users, programs, paths: [...paths, ...replicated] });
     const errors: string[] = [];
-    for (const { crontab, jobs } of found.filter((one) => !COPY.test(one.crontab.path))) {
+    for (const { crontab, jobs } of found.filter((one) => !isCopy(one.crontab))) {
       const isIgnored = ignored.some((path) => isInside(crontab.path, path));
-      if (jobs.length > 0 && !isIgnored) {
-        await this.#records.update(this.#moduleId, { claimsJobs: true });
-        if (!cron.takesCondition(crontab)) errors.push(`${crontab.path} ${NOT_SHELL}`);
-      }
+      if (jobs.length > 0 && !isIgnored && !cron.takesCondition(crontab))
+        errors.push(`${crontab.path} ${NOT_SHELL}`);
       const text = isIgnored
-        ? cron.withoutConditions(crontab.text, this.#moduleId)
-        : cron.withConditions(crontab, jobs, this.#moduleId);
+        ? cron.withoutHolds(cron.withoutConditions(crontab.text, this.#moduleId), this.#moduleId)
+        : cron.withConditions(crontab, jobs.filter(isRecorded), this.#moduleId, (job) =>
+            ofStandby.includes(jobDigest(job)),
+          );
       await rewrite(crontab, text).catch((error: unknown) =>
         errors.push(`${crontab.path} cannot be changed: ${describeError(error)}`),
       );
@@ -61,19 +72,56 @@ export class ModuleJobs {
     return errors;
   }
 
-  async shared(): Promise<PeerJobs> {
-    const jobs = (await this.#ownCrontabs()).flatMap(
+  /** Undefined until this node has set its own jobs apart. */
+  async offer(): Promise<PeerJobs | undefined> {
+    return this.#records.read(this.#moduleId).jobOrigins && (await this.#shared());
+  }
+
+  /** The held jobs, and the copies of unknown origin that the operator has not reviewed. */
+  async problems(peerId: string): Promise<NodeProblem[]> {
+    const [moduleId, list] = [this.#moduleId, this.#reviewPath];
+    const held = (await ownCrontabs()).filter(({ text }) => text.includes(cron.holdOf(moduleId)));
+    const listed = await readText(list);
+    const copied = (await copiedCrontabs(moduleId))
+      .filter((copy) => cron.jobsOf(copy).some(({ command }) => listed.includes(command)))
+      .map(({ path, text }) => /this from "(.*)" on/u.exec(text)?.[1] ?? path);
+    return [
+      held.length > 0 &&
+        newProblem(
+          "cronJobHeld",
+          `the held cron jobs in ${listText(held.map(({ path }) => path))} do not run, because they use the application and were written on the standby`,
+          { moduleId },
+        ),
+      copied.length > 0 &&
+        newProblem(
+          "cronJobCopied",
+          `release 0.5.0 copied cron jobs from ${listText(copied)} on ${peerId}, and they run on the live data even if they were the standby's own`,
+          { peerId, list },
+        ),
+    ].filter((problem) => problem !== false);
+  }
+
+  async #shared(): Promise<PeerJobs> {
+    const jobs = (await ownCrontabs()).flatMap(
       (crontab) => cron.sharedPart(crontab, this.#moduleId) ?? [],
     );
-    return { machine: hash("sha256", readOrEmpty("/etc/machine-id")).slice(0, 16), jobs };
+    return {
+      machine: hash("sha256", readOrEmpty("/etc/machine-id")).slice(0, 16),
+      jobs,
+      holdsOwnJobs: true,
+    };
   }
 
   /** Returns the differences that the operator must resolve. `keep` saves a copy that was edited on this node. */
   async copy(
     peerId: string,
-    { machine, jobs }: PeerJobs,
+    offered: PeerJobs,
     keep: (edited: cron.Crontab) => Promise<void>,
   ): Promise<string[]> {
+    const { machine } = offered;
+    const { jobs, refusedPaths } = await this.#accept(offered);
+    for (const crontab of await ownCrontabs())
+      await rewrite(crontab, cron.withCommonJobs(crontab, jobs, this.#moduleId));
     const {
       peerMachine = machine,
       commonJobs = [],
@@ -84,7 +132,7 @@ export class ModuleJobs {
     const before = peerMachine === machine ? commonJobs : [];
     const { missing, stalePaths, common } = cron.compareJobs(
       jobs,
-      (await this.shared()).jobs,
+      (await this.#shared()).jobs,
       before,
     );
     await this.#records.update(this.#moduleId, {
@@ -92,7 +140,7 @@ export class ModuleJobs {
       commonJobs: common,
       claimsJobs: true,
     });
-    for (const copy of await this.#copies())
+    for (const copy of await copiedCrontabs(this.#moduleId))
       if (copyDigests?.includes(hash("sha256", copy.text)) === false) await keep(copy);
     const [kept, digests]: [string[], string[]] = [[], []];
     for (const { path, text } of missing) {
@@ -106,38 +154,112 @@ export class ModuleJobs {
       if (existsSync(folder) && content !== (await readText(copy)))
         replaceFile(copy, content, { mode: isScript ? 0o700 : 0o600, flush: true });
     }
-    for (const { path } of await this.#copies()) if (!kept.includes(path)) await rm(path);
+    for (const { path } of await copiedCrontabs(this.#moduleId))
+      if (!kept.includes(path)) await rm(path);
     await this.#records.update(this.#moduleId, { copyDigests: digests });
-    return stalePaths.map(
-      (path) => `${path} has a job that was changed or removed on ${peerId}: remove it here too`,
-    );
+    return [
+      ...refusedPaths.map(
+        (path) =>
+          `${path} on ${peerId} has a job that was written on that standby, and that runs on the live data when ${peerId} serves: remove it, or add it here too`,
+      ),
+      ...stalePaths.map(
+        (path) => `${path} has a job that was changed or removed on ${peerId}: remove it here too`,
+      ),
+    ];
   }
 
   /** After the module's removal, the jobs run like the application: on the node that is not retired. */
   async release(): Promise<void> {
-    if (existsSync(retiredPath(this.#moduleId))) return;
+    const isRetired = existsSync(retiredPath(this.#moduleId));
+    const { jobOrigins } = this.#records.read(this.#moduleId);
+    // On the node that keeps the live data, the holds stay.
+    if (jobOrigins !== undefined && (isRetired || !jobOrigins.isPrimary))
+      for (const crontab of await ownCrontabs())
+        await rewrite(crontab, cron.withoutHolds(crontab.text, this.#moduleId));
+    await this.#records.update(this.#moduleId, {
+      jobOrigins: undefined,
+      peerMachine: undefined,
+      commonJobs: undefined,
+    });
+    if (isRetired) return;
     await this.#adoptCopies();
-    for (const crontab of await this.#ownCrontabs())
+    for (const crontab of await ownCrontabs())
       await rewrite(crontab, cron.withoutConditions(crontab.text, this.#moduleId));
     await this.#records.update(this.#moduleId, { claimsJobs: false });
   }
 
+  get #reviewPath(): string {
+    return join(this.#records.folder, `${this.#moduleId}.copied-jobs`);
+  }
+
+  async #recordOrigins(isPrimary: boolean): Promise<JobOrigins> {
+    const before = this.#records.read(this.#moduleId).jobOrigins ?? (await this.#begin(isPrimary));
+    const jobs = (await ownCrontabs()).flatMap(cron.jobsOf).map((job) => ({
+      digest: jobDigest(job),
+      hasCondition: job.command.includes(cron.conditionOf(this.#moduleId)),
+    }));
+    const jobOrigins = nextOrigins(before, jobs, isPrimary);
+    await this.#records.update(this.#moduleId, { jobOrigins, claimsJobs: true });
+    return jobOrigins;
+  }
+
+  async #begin(isPrimary: boolean): Promise<JobOrigins> {
+    const moduleId = this.#moduleId;
+    const [own, copies] = [await ownCrontabs(), await copiedCrontabs(moduleId)];
+    // Release 0.5.0 has united the jobs of both nodes, and did not record where they were written.
+    const isUpgraded = this.#records.read(moduleId).peerMachine !== undefined;
+    if (isUpgraded && copies.length > 0)
+      replaceFile(this.#reviewPath, copies.map(({ text }) => text).join("\n"), {
+        mode: 0o600,
+        flush: true,
+      });
+    // A machine that has had the module before still has the jobs of that time.
+    for (const crontab of isUpgraded || isPrimary ? [] : own)
+      await rewrite(
+        crontab,
+        crontab.text.replaceAll(cron.conditionOf(moduleId), cron.holdOf(moduleId)),
+      );
+    const unchanged = isUpgraded
+      ? own.flatMap(cron.jobsOf).filter((job) => !cron.isPeriodic(job))
+      : [];
+    return { isPrimary, ofPrimary: unchanged.map(jobDigest), ofStandby: [] };
+  }
+
+  /** A standby of 0.5.0 also offers its own jobs, so a primary takes no new one from it. */
+  async #accept({
+    jobs,
+    holdsOwnJobs,
+  }: PeerJobs): Promise<{ jobs: cron.SharedJobs[]; refusedPaths: string[] }> {
+    const { jobOrigins, refusedJobs = [], commonJobs = [] } = this.#records.read(this.#moduleId);
+    if (jobOrigins === undefined) throw new Error("this node's cron jobs could not be recorded");
+    const copies = (await copiedCrontabs(this.#moduleId)).map(({ path, text }) => ({
+      path,
+      text: text.replace(NOTICE, ""),
+    }));
+    const known = [...copies, ...(await this.#shared()).jobs]
+      .flatMap(cron.itemsOf)
+      .concat(commonJobs);
+    const refusesNew = jobOrigins.isPrimary && holdsOwnJobs !== true;
+    const refused = new Set(
+      jobs
+        .flatMap(cron.itemsOf)
+        .filter((item) => !known.includes(item) && (refusesNew || refusedJobs.includes(item))),
+    );
+    await this.#records.update(this.#moduleId, { refusedJobs: [...refused] });
+    return {
+      jobs: jobs.flatMap((one) => cron.without(one, refused)),
+      refusedPaths: jobs
+        .filter((one) => cron.itemsOf(one).some((item) => refused.has(item)))
+        .map(({ path }) => path),
+    };
+  }
+
   async #adoptCopies(): Promise<void> {
-    for (const copy of await this.#copies()) {
+    for (const copy of await copiedCrontabs(this.#moduleId)) {
       await rewrite(copy, copy.text.replace(NOTICE, ""));
       const name = `${basename(copy.path).replace(/^mirrorfarm-/u, "")}-${Date.now().toString(36)}`;
       await rename(copy.path, `${dirname(copy.path)}/${name}`);
     }
-  }
-
-  async #ownCrontabs(): Promise<cron.Crontab[]> {
-    return (await readCrontabs()).filter(({ path }) => !COPY.test(path));
-  }
-
-  async #copies(): Promise<cron.Crontab[]> {
-    return (await readCrontabs()).filter(
-      ({ path, user }) => user === null && COPY.exec(path)?.[1] === this.#moduleId,
-    );
   }
 
   async #find(terms: JobTerms): Promise<readonly cron.FoundJobs[]> {
@@ -150,22 +272,6 @@ export class ModuleJobs {
     this.#found = { stamp, jobs: JSON.parse(stdout) };
     return this.#found.jobs;
   }
-}
-
-/** Leaves a crontab alone that has been edited since it was read. */
-async function rewrite({ path, user, text }: cron.Crontab, changed: string): Promise<void> {
-  if (changed === text || (await readText(path)) !== text) return;
-  // crontab(1) would repeat its header.
-  if (user !== null)
-    return await feed(
-      ["crontab", "-u", user, "-"],
-      [changed.replace(/^# DO NOT EDIT.*\n(?:# \(.*\n){2}/u, "")],
-    );
-  replaceFile(path, changed, {
-    mode: (await stat(path)).mode & 0o777,
-    ignoresUmask: true,
-    flush: true,
-  });
 }
 
 /** For the removal of the package, once its copies are retired. */

@@ -30,5 +30,10 @@ export const Chunk = z.nullable(z.object({ data: z.string(), streamId: z.optiona
 export type Chunk = z.infer<typeof Chunk>;
 
 /** `machine` changes when the node is replaced. */
-export const PeerJobs = z.object({ machine: z.string(), jobs: z.array(SharedJobs) });
+export const PeerJobs = z.object({
+  machine: z.string(),
+  jobs: z.array(SharedJobs),
+  /** The list has none of a standby's own jobs. Since 0.6.0. */
+  holdsOwnJobs: z.optional(z.boolean()),
+});
 export type PeerJobs = z.infer<typeof PeerJobs>;

@@ -1,9 +1,11 @@
 /** What a node remembers of a module's manifest. It may precede the module's installation. */
+
 import { mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import * as z from "zod/mini";
+import { JobTerms } from "#model/contract/protect/standby.ts";
 import { areEqual } from "#model/shared/equal.ts";
-import { JobTerms } from "#model/standby/manifest.ts";
+import { JobOrigins } from "#model/standby/job-origins.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 
 const StandbyRecord = z.object({
@@ -13,6 +15,10 @@ const StandbyRecord = z.object({
   jobTerms: z.optional(JobTerms),
   /** Some cron jobs may have the module's condition. */
   claimsJobs: z.optional(z.boolean()),
+  /** Since 0.6.0, while the module is on this node. */
+  jobOrigins: z.optional(JobOrigins),
+  /** The new jobs that a standby of 0.5.0 has offered, which may be its own. */
+  refusedJobs: z.optional(z.array(z.string())),
   /** The cron jobs that both nodes have had in their own crontabs. */
   commonJobs: z.optional(z.array(z.string())),
   /** Of the crontabs that were last copied from the peer. */

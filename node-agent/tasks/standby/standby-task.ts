@@ -138,6 +138,7 @@ export class StandbyTask implements NodeTask {
         host.log(moduleId, { kind: "decided", severity: "I", text });
       const watch = this.#watches.get(moduleId) ?? new StandbyWatch(mirror, this.#node, log);
       this.#watches.set(moduleId, watch);
+      watch.followRole();
       if (!watch.isDue) continue;
       const before = watch.problems;
       void watch
@@ -215,7 +216,7 @@ export class StandbyTask implements NodeTask {
     const found = this.#watches.get(moduleId);
     const watch = found?.mirror.watched.peering.peerId === peerId ? found : undefined;
     if (content.what === "jobs") {
-      const jobs = await watch?.jobs.shared();
+      const jobs = await watch?.jobs.offer();
       return jobs === undefined
         ? null
         : await this.#streams.open(peerId, [Buffer.from(JSON.stringify(jobs))]);

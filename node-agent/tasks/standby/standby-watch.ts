@@ -32,6 +32,9 @@ export class StandbyWatch {
   /** The time of the next check, by `performance.now`. */
   #dueMs = 0;
   #wasSecond = false;
+  #wasPrimary: boolean | null = null;
+  #claiming: Promise<void> = Promise.resolve();
+  #jobProblems: readonly NodeProblem[] = [];
 
   constructor(mirror: HostedMirror, node: SyncNode, log: (text: string) => void) {
     const { moduleId, config } = mirror.installed;
@@ -48,13 +51,30 @@ export class StandbyWatch {
     const [error] = [...this.#jobErrors.own, ...this.#jobErrors.copied];
     const jobs =
       error === undefined ? [] : newProblem("cronJobDiffers", error.slice(0, 500), { moduleId });
-    return [this.difference ?? [], jobs].flat();
+    return [this.difference ?? [], jobs, this.#jobProblems].flat();
   }
 
   /** A node that has just become the standby is compared at once: it may have missed a release. */
   get isDue(): boolean {
     const isNewStandby = !this.#wasSecond && this.mirror.module.service.view.state === "SECOND";
     return performance.now() >= this.#dueMs || (isNewStandby && Number.isFinite(this.#dueMs));
+  }
+
+  /** Claims the jobs when the role changes, even while a check waits for the peer. */
+  followRole(): void {
+    const { epoch, primary, nodeId } = this.mirror.module.durable;
+    if (epoch > 0 && (primary === nodeId) !== this.#wasPrimary) void this.#claim();
+  }
+
+  #claim(): Promise<void> {
+    const { primary, nodeId } = this.mirror.module.durable;
+    this.#wasPrimary = primary === nodeId;
+    this.#claiming = this.#claiming.then(async () => {
+      this.#jobErrors.own = await this.jobs
+        .claim(this.scope, primary === nodeId)
+        .catch((error) => [describeError(error)]);
+    });
+    return this.#claiming;
   }
 
   /** `exclusively` keeps a change from overlapping with an operator's sync. Never rejects. */
@@ -68,9 +88,7 @@ export class StandbyWatch {
     try {
       if (isServing(module.service.view.state)) this.difference = null;
       if (module.durable.epoch === 0) return;
-      this.#jobErrors.own = await this.jobs
-        .claim(this.scope)
-        .catch((error) => [describeError(error)]);
+      await this.#claim();
       this.#jobErrors.copied = await this.jobs.copy(
         peerId,
         await this.#sync.peer.jobs(),
@@ -82,6 +100,7 @@ export class StandbyWatch {
           );
         },
       );
+      this.#jobProblems = await this.jobs.problems(peerId);
       if (module.service.view.state === "SECOND") {
         const manifest = await this.#sync.peer.manifest(false);
         await this.#node.records.update(moduleId, {
@@ -104,6 +123,7 @@ export class StandbyWatch {
       }
       this.#errors = 0;
     } catch (error) {
+      this.#jobProblems = await this.jobs.problems(peerId);
       if (!(error instanceof PeerUnavailable) && ++this.#errors >= ERRORS_MAX)
         this.difference = newProblem(
           "standbyNotCompared",

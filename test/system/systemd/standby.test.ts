@@ -25,6 +25,8 @@ const SET_UP = `useradd --system --uid 701 shop; install -d -o shop /var/log/sho
   echo '* * * * * root hostname >>/var/lib/shop/invoices || date >>/tmp/on-standby' >/etc/cron.d/shop
   systemctl enable --now shop; systemctl restart nginx`;
 
+const RESET = "* * * * * root rm /var/lib/shop/order";
+
 const site = useSite();
 const get = (path: string) => site.on("client", `curl -fsS --max-time 2 10.77.0.50:8080/${path}`);
 const doctor = async () => (await site.tryCli("doctor --quiet")).stdout;
@@ -54,7 +56,19 @@ test("a version that no repository offers is found before anything stops", async
   await serveRepository(site, []);
 });
 
+test("a timer that only the standby has blocks the plan until it is disabled", EXTRA, async () => {
+  await site.addUnit("node2", "reset", "ExecStart=/bin/rm -r /var/lib/shop");
+  const timer = "[Timer]\nOnCalendar=daily\n[Install]\nWantedBy=timers.target\n";
+  site.write("node2", "/etc/systemd/system/reset.timer", timer);
+  await site.on("node2", "systemctl enable reset.timer");
+  const { code, stdout, stderr } = await site.tryCli(PROTECT);
+  await site.on("node2", "systemctl disable reset.timer");
+  expect(stdout + stderr).toContain("only node2 has /etc/systemd/system/reset.timer");
+  expect(code).not.toBe(0);
+});
+
 test("protect installs the application on the empty node without starting it, and rehearses it", async () => {
+  await site.on("node2", `mkdir -p /etc/cron.d; echo '${RESET}' >/etc/cron.d/reset`);
   const { code, stdout, stderr } = await site.tryCli(PROTECT);
   if (process.env["MIRRORFARM_TRANSCRIPT"]) console.log(stdout, stderr);
   expect([code, stderr]).toEqual([
@@ -62,6 +76,7 @@ test("protect installs the application on the empty node without starting it, an
     expect.stringContaining("In a rehearsal on node2, shop started in"),
   ]);
   expect(stdout).toMatch(/Added to node2\n.*nginx +install .*\/var\/log\/nginx\/shop +create/s);
+  expect(stdout).toContain("only node2 has cron jobs in /etc/cron.d/reset");
   expect(stdout.split("\n").filter((line) => line.length > 100)).toEqual([]);
   expect(site.journal("node2")).not.toMatch(/systemd\[1\]: Start\w+ (nginx|shop)/);
   expect(await leftovers()).toBe("");
@@ -234,6 +249,11 @@ test("a power cut ends a rehearsal, and the new release serves with its cron job
   await site.on("node2", "test ! -e /tmp/on-standby");
 });
 
+test("the standby's own cron job has run on neither node, and doctor names it", async () => {
+  expect(await get("order")).not.toBe("");
+  expect((await site.tryCli("doctor")).stdout).toContain("held cron jobs in /etc/cron.d/reset");
+});
+
 test(
   "a replaced machine gets the application by itself, and the jobs of the old one stay",
   EXTRA,
@@ -255,4 +275,5 @@ test("after the module's removal, its jobs run on the node with the data", EXTRA
   const jobs = (node: string) => site.on(node, "grep -h invoices /etc/cron.d/*");
   await eventually(() => jobs("node2")).not.toContain("serving");
   expect(await jobs("node1")).toContain("serving");
+  expect(await site.on("node2", "cat /etc/cron.d/reset")).toContain("held by");
 });

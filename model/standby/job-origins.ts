@@ -1,0 +1,31 @@
+/**
+ * Tells a standby's own cron jobs from the application's. A job is the application's only if it was
+ * written on the primary. Every job is recorded, because an added path can make any of them relevant.
+ */
+import * as z from "zod/mini";
+
+/** The jobs of this node at the last check, by their digests, and its role since then. */
+export const JobOrigins = z.object({
+  isPrimary: z.boolean(),
+  ofPrimary: z.array(z.string()),
+  ofStandby: z.array(z.string()),
+});
+export type JobOrigins = z.infer<typeof JobOrigins>;
+
+export type SeenJob = { readonly digest: string; readonly hasCondition: boolean };
+
+/** A new job was written in the role of the previous check, so check at each change of the role. */
+export function nextOrigins(
+  before: JobOrigins,
+  jobs: readonly SeenJob[],
+  isPrimary: boolean,
+): JobOrigins {
+  const [ofPrimary, ofStandby] = [new Set(before.ofPrimary), new Set(before.ofStandby)];
+  const isOfPrimary = ({ digest, hasCondition }: SeenJob): boolean =>
+    hasCondition || (!ofStandby.has(digest) && (ofPrimary.has(digest) || before.isPrimary));
+  return {
+    isPrimary,
+    ofPrimary: jobs.filter(isOfPrimary).map(({ digest }) => digest),
+    ofStandby: jobs.filter((job) => !isOfPrimary(job)).map(({ digest }) => digest),
+  };
+}
