@@ -2,7 +2,8 @@
 
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
-import { hasTrait } from "#model/problems/problem.ts";
+import { hasCode, hasTrait } from "#model/problems/problem.ts";
+import { CHECK_SERVICE } from "#model/states/check-service.ts";
 import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { problemsIn } from "#model/states/problems.ts";
@@ -29,10 +30,26 @@ export function recoveryOf(
     ...(isAddressElsewhere
       ? [`Only the control plane moves the virtual IP, so route it to ${nodeId} yourself.`]
       : []),
+    ...(lacksWitness
+      ? []
+      : [
+          `If mirrorfarm status shows ${peer} as reporting, repair the network between the nodes instead.`,
+        ]),
+    `First ${CHECK_SERVICE}. If it answers, force nothing.`,
     `If the service is down, make sure that ${peer} is powered off, and only then run:`,
   ];
   const options = `--to ${nodeId}${lacksWitness ? " --without-witness" : ""} --yes --confirm ${moduleId}`;
   return { warnings, command: `${localCli} module force-primary ${moduleId} ${options}` };
+}
+
+function stoppedRemedy(
+  { moduleId, stoppedByJob, problems = [] }: ModuleReport,
+  localCli: string,
+): string {
+  if (stoppedByJob !== undefined)
+    return `see whether that job still runs, and what it advises: mirrorfarm job ${stoppedByJob}`;
+  if (problems.some(hasCode("restoreUnfinished"))) return "finish or undo the restore";
+  return `${localCli} module start ${moduleId}`;
 }
 
 function serviceFinding(
@@ -46,7 +63,7 @@ function serviceFinding(
   const recovery = recoveryOf(status, module, localCli);
   if (recovery !== null)
     return { ...red, remedy: [...recovery.warnings, recovery.command].join(" ") };
-  if (state === "STOP") return { ...red, remedy: `${localCli} module start ${moduleId}` };
+  if (state === "STOP") return { ...red, remedy: stoppedRemedy(module, localCli) };
   if (maintenance != null)
     return { ...red, remedy: `${localCli} module maintenance off ${moduleId}` };
   const health = localHealth(status.report, module);

@@ -8,6 +8,7 @@ import { bytesText } from "#model/shared/quantity-text.ts";
 import { HEALTH_STYLES, healthLabel } from "#model/states/module-health.ts";
 import { describeNodeState } from "#model/states/node-state.ts";
 import { type LocatedProblem, problemsOf } from "#model/states/problems.ts";
+import { jobAdvice } from "#model/states/safe-advice.ts";
 import { stateViewOf } from "#model/states/state-view.ts";
 import { areChangingInTurn } from "#model/states/versions-in-turn.ts";
 import { remainingAddresses } from "../cloud/address/remaining-address.ts";
@@ -62,10 +63,10 @@ function moduleProblemLines({ modules, nodes }: ClusterSnapshot): string[] {
   );
 }
 
-function versionLine({ id, nodes, configuration }: ModuleView): string {
-  const versions = nodes.map(({ nodeId, version, report }) => {
+function versionLine({ id, nodes, configuration, job }: ModuleView): string {
+  const versions = nodes.map(({ nodeId, version, report, silent }) => {
     const pending = version?.pending ? ` (pending: ${version.pending})` : "";
-    return `${nodeId} version ${version?.running ?? report?.configurationVersion ?? "none"}${pending}`;
+    return `${nodeId} version ${version?.running ?? report?.configurationVersion ?? "none"}${pending}${silent && report !== null ? " (last reported)" : ""}`;
   });
   const isPending = nodes.some(
     ({ version, silent }) => !silent && version?.running && version.pending,
@@ -75,7 +76,7 @@ function versionLine({ id, nodes, configuration }: ModuleView): string {
     isBehind && areChangingInTurn(configuration, nodes)
       ? "wait for the upgrade, or continue a stopped one with mirrorfarm upgrade"
       : `mirrorfarm module restart ${id}`;
-  return `${id}: ${versions.join(", ")}${isPending ? ` -> ${remedy}` : ""}`;
+  return `${id}: ${versions.join(", ")}${isPending && job === undefined ? ` -> ${remedy}` : ""}`;
 }
 
 function backupLines({ id, backup, configuration }: ModuleView, nowMs: number): string[] {
@@ -156,6 +157,7 @@ export function renderStatus(snapshot: ClusterSnapshot, isBrief = false): string
   }
   const rows = modules.map((module) => moduleRow(module, nowMs));
   lines.push("", table(["MODULE", "HEALTH", "SINCE", "ADDRESS", "REASON"], rows));
+  lines.push(...new Set(modules.flatMap(({ job }) => (job ? plain(jobAdvice(job)) : []))));
   if (isBrief && isHealthy(snapshot)) {
     const attention = modules.flatMap((module) => attentionLines(module, nowMs));
     return [

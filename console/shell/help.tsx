@@ -8,9 +8,9 @@ const HEALTH_HELP: Readonly<Record<(typeof HEALTHS)[number], string>> = {
   Unprotected: "The service is up, but no other node can take over without data loss.",
   Recovering: "The service is up, and the secondary is resyncing.",
   "Failing over": "Another node is taking over the service.",
-  Down: "No node is serving, and automatic recovery is not possible.",
+  Down: "No reporting node is serving, or the probe of the service fails.",
   Stopped: "The module has not been started, or an operator stopped it.",
-  Unknown: "No recent reports from the nodes.",
+  Unknown: "A node that may be serving does not report. Check the service from a client.",
 };
 
 export function VocabularyHelp() {

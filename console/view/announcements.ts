@@ -11,7 +11,8 @@ export interface Announcement {
   readonly isUrgent: boolean;
 }
 
-const isUrgent = (health: Health): boolean => health === "Down" || health === "Failing over";
+const isUrgent = ({ health, mayBeDown }: ModuleView): boolean =>
+  mayBeDown === true || health === "Down" || health === "Failing over";
 
 /** Summarizes the health changes since `before`; null if there are none. */
 export function announcementOf(
@@ -27,7 +28,7 @@ export function announcementOf(
   const more = rest.length === 0 ? "" : ` ${rest.length} more modules changed.`;
   return {
     text: `${first.id} is now ${healthLabel(first)}. ${first.why}${more}`,
-    isUrgent: changed.some(({ health }) => isUrgent(health)),
+    isUrgent: changed.some(isUrgent),
   };
 }
 

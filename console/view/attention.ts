@@ -1,6 +1,9 @@
 /** Ranks the modules that need an operator and suggests actions. */
+
 import type { ModuleView, NodeView } from "#model/contract/status/snapshot.ts";
+import { CHECK_SERVICE } from "#model/states/check-service.ts";
 import { HEALTH_RANK } from "#model/states/module-health.ts";
+import { jobAdvice } from "#model/states/safe-advice.ts";
 import { listText } from "./format.ts";
 import { servingNodeOf } from "./node-appearance.ts";
 
@@ -48,9 +51,10 @@ export interface SuggestedAction {
 
 /** The action of the primary button; null if the operator can only wait. */
 export function suggestedAction(module: ModuleView): SuggestedAction | null {
+  if (module.job !== undefined) return null;
   const reported = module.nodes.filter(({ report, silent }) => report !== null && !silent);
   const stopped = reported.filter(({ report }) => report?.state === "STOP");
-  switch (module.health) {
+  switch (module.mayBeDown ? "Down" : module.health) {
     case "Protected":
       return module.configuration.mode === "mirror"
         ? { label: "Switch over", kind: "switchover", node: null }
@@ -83,21 +87,20 @@ export const isFirstStart = (module: ModuleView): boolean =>
 
 /** Advice for recovery steps that have no button, or null. */
 export function adviceFor(module: ModuleView): string | null {
+  if (module.job !== undefined) return `${jobAdvice(module.job)}.`;
   const silent = module.nodes.filter((node) => node.silent).map(({ nodeId }) => nodeId);
   const inSync = module.witness?.inSync ?? [];
-  switch (module.health) {
+  switch (module.mayBeDown ? "Down" : module.health) {
     case "Unknown":
       return "Run mirrorfarm --local status on a node.";
     case "Unprotected":
-      return silent.length === 0
-        ? null
-        : `Bring ${listText(silent)} back online. Recovery is then automatic.`;
+      return silent.length === 0 ? null : `Bring ${listText(silent)} back online.`;
     case "Down": {
       const missing = inSync.filter((node) => silent.includes(node));
-      if (missing.length === 0) return null;
+      if (missing.length === 0 || missing.length < inSync.length) return null;
       return (
         `Bring ${listText(missing)} back online: no other node is known to have all acknowledged writes. ` +
-        "If that is impossible, force another node to primary (Actions), which may lose writes."
+        `If that is impossible, ${CHECK_SERVICE}. Only if it is down, power ${listText(missing)} off and force another node to primary (Actions), which may lose writes.`
       );
     }
     default:

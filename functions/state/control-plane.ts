@@ -31,6 +31,8 @@ export interface Ports {
     };
     readonly warning: CapacityWarning | null;
   };
+  /** The boot id of a self-hosted server's machine. */
+  readonly bootId?: string | undefined;
   readonly longPollsMax?: () => number;
   /** The WebSocket that wakes agents where long polls are not held open. */
   readonly pushUrl?: string | undefined;

@@ -22,7 +22,7 @@ export interface Observation {
 
 type Status = Pick<
   ModuleView,
-  "id" | "health" | "why" | "starting" | "nodes" | "maintenance" | "backup"
+  "id" | "health" | "why" | "starting" | "mayBeDown" | "nodes" | "maintenance" | "backup"
 >;
 
 /**
@@ -30,7 +30,7 @@ type Status = Pick<
  * `isStopRequested`: an operator's last recorded request is a stop of the whole module.
  */
 export function observe(module: Status, readiness: Finding, isStopRequested = false): Observation {
-  const { health, why, nodes } = module;
+  const { health, why, nodes, mayBeDown = false } = module;
   const finding = (isActive: boolean, isClear: boolean): Finding =>
     isActive || isClear ? { isActive, detail: why } : null;
   const isSettled = health === "Protected" || health === "Stopped";
@@ -50,8 +50,8 @@ export function observe(module: Status, readiness: Finding, isStopRequested = fa
     findings: {
       failover: finding(false, isSettled),
       restarted: finding(false, isSettled || isServing),
-      down: finding(isOutage, isSettled || isServing),
-      unknown: finding(health === "Unknown" && shouldReport, health !== "Unknown"),
+      down: finding(isOutage || mayBeDown, isSettled || isServing),
+      unknown: finding(health === "Unknown" && shouldReport && !mayBeDown, health !== "Unknown"),
       unprotected: finding(
         hasPeer && (isDegraded || health === "Failing over"),
         isSettled || !hasPeer,

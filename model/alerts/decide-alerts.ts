@@ -48,6 +48,7 @@ export interface AlertDecision {
 
 /** Ends the summary of the incident that a restore raises in place of a failover. */
 export const RESTORED = "was restored to earlier data";
+const MAY_BE_DOWN = "may be down";
 export const DETAIL_LENGTH_MAX = 600;
 
 const RULES: Readonly<
@@ -184,8 +185,7 @@ function step(input: AlertInput, observation: Observation, kind: AlertKind): Ste
   if (finding === null) return { condition, alerts };
   if (!finding.isActive) {
     const isEndedByStop = health === "Stopped" && holdMs === undefined;
-    const isRestore = condition?.alert?.summary.endsWith(RESTORED) === true;
-    const cause = isRestore ? "after its restore" : RULES[kind].resolved;
+    const cause = resolvedText(kind, condition?.alert?.summary ?? "");
     const ending = isEndedByStop ? "was stopped" : `is ${health} ${cause}`;
     const resolved = resolve(
       condition?.alert ?? null,
@@ -199,10 +199,18 @@ function step(input: AlertInput, observation: Observation, kind: AlertKind): Ste
   if (condition.alert !== null) return { condition };
   const dueAtMs = condition.sinceMs + waitMs(kind, input.timings);
   if (nowMs < dueAtMs) return { condition, dueAtMs };
-  const isStuck = kind === "unprotected" && health !== "Unprotected";
-  const state = isStuck ? `is still ${health}` : RULES[kind].firing;
-  const alert = fire(condition.sinceMs, `${moduleId} ${state}`, finding.detail);
+  const alert = fire(condition.sinceMs, `${moduleId} ${firingText(kind, health)}`, finding.detail);
   return { condition: { ...condition, alert }, alerts: [alert] };
+}
+
+function firingText(kind: AlertKind, health: Observation["health"]): string {
+  if (kind === "unprotected" && health !== "Unprotected") return `is still ${health}`;
+  return kind === "down" && health === "Unknown" ? MAY_BE_DOWN : RULES[kind].firing;
+}
+
+function resolvedText(kind: AlertKind, firingSummary: string): string {
+  if (firingSummary.endsWith(RESTORED)) return "after its restore";
+  return firingSummary.endsWith(MAY_BE_DOWN) ? "and serving" : RULES[kind].resolved;
 }
 
 function resolve(alert: Alert | null, summary: string, detail: string, atMs: number): Alert[] {

@@ -108,6 +108,12 @@ export const PROBLEMS = {
   directoryReplaced: service(
     "a running primary repairs this copy automatically. Otherwise mount the original disk, or choose the copy to serve with `mirrorfarm module force-primary {moduleId} --to NODE`",
   ),
+  "directoryMissing: the peer serves": service(
+    "mount the right disk, or overwrite these files from the primary with `mirrorfarm replication resync {moduleId} --node {nodeId} --full`",
+  ),
+  "directoryReplaced: the peer serves": service(
+    "the primary repairs this copy automatically once the module runs here and the nodes are connected",
+  ),
   directoryAdded: failover(
     `copy the files to keep to the last primary, then name that node with ${DATA_FROM}`,
   ),
@@ -204,6 +210,9 @@ export const PROBLEMS = {
 
   // Network
   heartbeatsLost: failover("", "symptomOfPeerDown", "symptomOfLinkDown"),
+  "heartbeatsLost: the peer is connected": failover(
+    "allow the heartbeat port (UDP 7402 by default) between the nodes, in both directions",
+  ),
   farmHeartbeatsLost: failover(
     "start the module on every node, and allow that port between the nodes",
   ),
@@ -264,6 +273,10 @@ export const PROBLEMS = {
   regionUnreachable: none(
     "check AWS Health, and allow outbound HTTPS to this endpoint",
     "inconclusive",
+  ),
+  controlPlaneOnNode: none(
+    "move the control plane to a third machine (see docs/guides/self-host.md), or run it on AWS with `mirrorfarm deploy`",
+    "failsDoctor",
   ),
   controlPlaneUnreachable: none(
     "restore it or the route to it: an automatic failover needs its vote",

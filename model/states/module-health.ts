@@ -2,9 +2,11 @@
  * A module's health and its explanation. Both are derived from the nodes' reports and never stored,
  * so they cannot contradict the reports.
  */
+
 import type { ResyncProgress } from "../contract/agent/report.ts";
 import type { ProblemCode } from "../problems/problem.ts";
 import type { NodeId } from "../shared/ids.ts";
+import { CHECK_SERVICE } from "./check-service.ts";
 import { isRunning, isServing } from "./lifecycle.ts";
 import type { NodeStateView, Tone } from "./node-state.ts";
 import type { LocatedProblem } from "./problems.ts";
@@ -68,6 +70,8 @@ export type ModuleView = {
   readonly isStarting?: boolean;
   /** A sentence that rules out Protected whatever the nodes' states are. */
   readonly missingEvidence?: string | null;
+  /** Unreachable nodes that may be serving. */
+  readonly mayServe?: readonly NodeId[];
   /** Current problems on all nodes, most severe first. */
   readonly problems?: readonly LocatedProblem[];
 };
@@ -77,6 +81,8 @@ export type ModuleHealth = {
   readonly why: string;
   /** Refines Recovering: no node serves yet. Older clients would reject a new `Health` value. */
   readonly starting?: boolean | undefined;
+  /** Refines Unknown: no reporting node serves, but an unreachable one may. */
+  readonly mayBeDown?: boolean | undefined;
 };
 
 /** The health as the CLI and the console display it. */
@@ -97,6 +103,14 @@ export function moduleHealth(view: ModuleView): ModuleHealth {
   if (result.health === "Protected" && view.missingEvidence != null) {
     result = { health: "Unprotected", why: view.missingEvidence };
   }
+  const { mayServe = [] } = view;
+  if (result.health === "Down" && mayServe.length > 0) {
+    const others = view.nodes.filter(({ nodeId }) => !mayServe.includes(nodeId)).map(describeNode);
+    const verb = mayServe.length === 1 ? "is" : "are";
+    const doubt = `${mayServe.join(", ")} ${verb} unreachable and may still be serving: ${CHECK_SERVICE}`;
+    const why = explained(`${[doubt, ...others].join(". ")}.`, problems);
+    result = { health: "Unknown", mayBeDown: true, why };
+  }
   if (result.why.length <= WHY_LENGTH_MAX) return result;
   return { ...result, why: `${result.why.slice(0, WHY_LENGTH_MAX)}…` };
 }
@@ -104,18 +118,23 @@ export function moduleHealth(view: ModuleView): ModuleHealth {
 /** Leaves room for the maintenance notice within the API's limit of 1000 characters. */
 const WHY_LENGTH_MAX = 800;
 
+function explained(summary: string, problems: readonly LocatedProblem[]): string {
+  const causes = problems
+    .filter(({ text }) => !summary.includes(withoutDot(text)))
+    .map(({ nodeId, text }) => `${nodeId}: ${text}${/[.?]$/.test(text) ? "" : "."}`);
+  return [summary, ...causes].join(" ");
+}
+
 function withProblems(
   view: ModuleView,
   base: ModuleHealth,
   problems: readonly LocatedProblem[],
 ): ModuleHealth {
   if (problems.length === 0) return base;
-  const withCauses = (health: Health, summary: string): ModuleHealth => {
-    const causes = problems
-      .filter(({ text }) => !summary.includes(withoutDot(text)))
-      .map(({ nodeId, text }) => `${nodeId}: ${text}${/[.?]$/.test(text) ? "" : "."}`);
-    return { health, why: [summary, ...causes].join(" ") };
-  };
+  const withCauses = (health: Health, summary: string): ModuleHealth => ({
+    health,
+    why: explained(summary, problems),
+  });
   const isStopped = base.health === "Stopped" && !problems.some(preventsStopped);
   if (isStopped) return withCauses("Stopped", base.why);
   const failed = problems.filter(({ impact }) => impact === "service").map(({ nodeId }) => nodeId);
@@ -149,7 +168,12 @@ function healthOfStates(view: ModuleView): ModuleHealth {
   if (!view.isWanted && live.length > 0 && live.every((node) => node.state === "STOP")) {
     const unknown = nodes.filter((node) => !node.isReachable && node.state !== "STOP");
     if (unknown.length > 0) {
-      const why = `Stopped on ${names(live)}; ${unknown.map(describeNode).join("; ")}.`;
+      const states = unknown.map(
+        (node) =>
+          describeNode(node) +
+          (view.mayServe?.includes(node.nodeId) ? " and may still be serving" : ""),
+      );
+      const why = `Stopped on ${names(live)}; ${states.join("; ")}.`;
       return { health: "Stopped", why };
     }
     if (view.isNew === true)
@@ -182,7 +206,9 @@ function mirrorHealth(view: ModuleView, live: readonly NodeInModule[]): ModuleHe
     return { health: "Protected", why };
   }
   const peerStates = others.map(describeNode).join("; ") || "the other node has not reported yet";
-  return { health: "Unprotected", why: `${primary.nodeId} is running alone: ${peerStates}.` };
+  // A secondary that is cut off only from the control plane still receives every write.
+  const role = primary.state === "PRIM" ? "is primary, but" : "is running alone:";
+  return { health: "Unprotected", why: `${primary.nodeId} ${role} ${peerStates}.` };
 }
 
 function progressText(resync: ResyncProgress | null, joining: NodeInModule): string {
@@ -219,14 +245,18 @@ function notServing(
     return { health: "Failing over", why: `${starting.nodeId} is starting the application.` };
   }
   if (view.isTakeoverUnderWay) {
-    return { health: "Failing over", why: "No node is serving; a failover is in progress." };
+    return { health: "Failing over", why: "A failover is in progress." };
   }
   const fenced = live.find((node) => node.isFenced && node.isHandingOver !== true);
   if (fenced !== undefined) {
     const why = `${fenced.nodeId} is fenced: it has lost quorum.`;
     return { health: "Down", why };
   }
-  return { health: "Down", why: `No node is serving: ${view.nodes.map(describeNode).join("; ")}.` };
+  const subject = live.length === view.nodes.length ? "No node" : "No reporting node";
+  return {
+    health: "Down",
+    why: `${subject} is serving: ${view.nodes.map(describeNode).join("; ")}.`,
+  };
 }
 
 function farmHealth(view: ModuleView, live: readonly NodeInModule[]): ModuleHealth {

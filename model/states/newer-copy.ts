@@ -21,7 +21,7 @@ export function newerCopyText(
   if (lastPrimary.silent) {
     return (
       `${lastPrimary.nodeId} has the newer copy, because it was the last primary: ` +
-      "start it, or attach its data disk to a replacement. If it is only unreachable, it may still be serving."
+      "reconnect or start it, or attach its data disk to a replacement."
     );
   }
   const force = ({ nodeId }: Copy): string =>

@@ -4,6 +4,7 @@ import type { ModuleOnNode } from "../contract/status/snapshot.ts";
 import { hasTrait, newProblem } from "../problems/problem.ts";
 import type { NodeId } from "../shared/ids.ts";
 import { isRunning } from "./lifecycle.ts";
+import { areHeartbeatsBlocked } from "./safe-advice.ts";
 
 export type LocatedProblem = NodeProblem & { readonly nodeId: NodeId };
 
@@ -30,14 +31,17 @@ export function problemsIn(
     .filter((problem) => (problem.moduleId ?? moduleId) === moduleId)
     .filter((problem) => !isRepeatedByModule(problem))
     .filter(concernsMode);
-  const ofLinks = usesPeer && isRunning(module.state) ? heartbeatProblems(links) : [];
+  const isHeldUp = module?.state === "WAIT" && areHeartbeatsBlocked(links);
+  const ofLinks = usesPeer && (isRunning(module.state) || isHeldUp) ? heartbeatProblems(links) : [];
   return [...(module?.problems ?? []), ...ofNode, ...ofLinks];
 }
 
 function heartbeatProblems(links: NodeReport["links"]): NodeProblem[] {
   const [first] = links;
   if (first === undefined || links.some(({ up }) => up)) return [];
-  return [newProblem("heartbeatsLost", `no heartbeats from ${first.peer}`)];
+  const text = `no heartbeats from ${first.peer}`;
+  if (!areHeartbeatsBlocked(links)) return [newProblem("heartbeatsLost", text)];
+  return [newProblem("heartbeatsLost: the peer is connected", `${text}, although it is running`)];
 }
 
 /** Drops problems that only follow from another fault, such as a peer that is down or stopped. */

@@ -140,7 +140,7 @@ test("an unreachable primary is a failover only if the secondary has lost it and
   };
   expect(status({}, true)).toMatch(/^Failing over/);
   expect(status({}, false)).toMatch(/^Unknown/);
-  expect(status({ maintenance: { untilMs: 1, by: "ann", reason: "" } }, true)).toMatch(/^Down/);
+  expect(status({ maintenance: { untilMs: 1, by: "ann", reason: "" } }, true)).toMatch(/^Unknown/);
 });
 
 test("a module stopped by a failure is Down", () => {
@@ -208,7 +208,9 @@ test("an unreported primary whose heartbeats still arrive is Unknown, not Down",
   const expected = "Unknown: node1 does not report, but node2 still receives its heartbeats.";
   expect(statusOf(nodes, { witness: null })).toBe(expected);
   expect(statusOf(nodes, { witness: { ...WITNESS, inSync: ["node1"] } })).toBe(expected);
-  expect(statusOf(nodes, { witness: null, areHeartbeatsLost: true })).toMatch(/^Down/);
+  expect(statusOf(nodes, { witness: null, areHeartbeatsLost: true })).toMatch(
+    /^Unknown.*may still be serving/,
+  );
 });
 
 test("a module with a routed address is Protected only if the primary holds the address", () => {
@@ -260,5 +262,40 @@ describe("probes", () => {
   ])("a failed probe in the state %s is shown with the reason", (state, status) => {
     const nodes = pair({ probeSwitchover: { state, text: "the reason" } }, probed("failed"));
     expect(statusOf(withProbeProblems(nodes))).toMatch(status);
+  });
+});
+
+describe("an unreachable node", () => {
+  const without = (id: string, nodes: ModuleOnNode[]): ModuleOnNode[] =>
+    nodes.map((one) => ({ ...one, silent: one.nodeId === id }));
+  const UNKNOWN =
+    /^Unknown: node1 is unreachable and may still be serving: check the service from a client/;
+
+  test.each<[string, Changes, Partial<HealthEvidence>]>([
+    ["an outdated peer", { ...WAIT, quorum: { outdated: true } }, {}],
+    ["a peer that lent its vote", { ...WAIT, quorum: { voteLent: true } }, {}],
+    ["a stopped peer", { state: "STOP" }, {}],
+    ["a failed peer", { ...WAIT, ...problem("service") }, {}],
+    ["an outdated witness", { ...WAIT, quorum: { epoch: 3 } }, { witness: TAKEN_OVER }],
+    ["a stopped farm node", { state: "STOP" }, { mode: "farm" }],
+  ])("may be serving beside %s", (_, second, evidence) => {
+    expect(statusOf(without("node1", pair({}, second)), evidence)).toMatch(UNKNOWN);
+  });
+
+  test("may be serving after a stop that did not reach it", () => {
+    const nodes = without("node1", pair({}, { state: "STOP" }));
+    expect(statusOf(nodes, { isWanted: false })).toContain(
+      "node1 is unreachable and may still be serving",
+    );
+  });
+
+  test("does not hide that the primary is Down", () => {
+    expect(statusOf(without("node2", pair(WAIT, {})))).toMatch(/^Down: No reporting node/);
+  });
+
+  test("does not make a replicating primary count as alone", () => {
+    expect(statusOf(without("node2", pair({}, {})))).toBe(
+      "Unprotected: node1 is primary, but node2 is unreachable.",
+    );
   });
 });

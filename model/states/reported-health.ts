@@ -49,10 +49,28 @@ export function reportedHealth(evidence: HealthEvidence): ModuleHealth {
     isNew: evidence.isNew,
     isTakeoverUnderWay: transition === "takeover",
     isStarting: transition === "start",
+    mayServe: mayServe(evidence, leadership),
     resync: resyncOf(nodes),
     problems: problemsOf(nodes),
     missingEvidence: missingEvidence(evidence) ?? missingProbe(nodes),
   });
+}
+
+/**
+ * A cut-off primary can serve on a standing vote, a lent vote or a local force, none of which
+ * expires. A farm node needs no vote.
+ */
+function mayServe({ mode, nodes }: HealthEvidence, leadership: Leadership | null): string[] {
+  // The pair may have chosen a primary that the witness has not recorded.
+  const primaries = [leadership, ...nodes.map(({ report }) => report?.quorum)]
+    .filter((view) => (view?.epoch ?? 0) >= (leadership?.epoch ?? 0))
+    .map((view) => view?.primary);
+  return nodes
+    .filter(({ silent, superseded }) => silent && superseded !== true)
+    .filter(({ nodeId, report }) =>
+      mode === "mirror" ? primaries.includes(nodeId) : report !== null && report.state !== "STOP",
+    )
+    .map(({ nodeId }) => nodeId);
 }
 
 /** The primary does not report, and its secondary has not begun to take over. */

@@ -1,4 +1,5 @@
 /** `mirrorfarm server install`: configures, enables and starts the packaged systemd unit. */
+
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   chmodSync,
@@ -17,6 +18,7 @@ import * as z from "zod/mini";
 import { SERVER_CONTEXT_FILE, SYSTEM_SERVER_STATE } from "#model/contract/local-server.ts";
 import { adopt } from "./backup.ts";
 import { fileCertificate } from "./certificates.ts";
+import { nodeWarning } from "./machine.ts";
 import { type Flags, serveOptionsOf } from "./options.ts";
 import { findPackages } from "./packages.ts";
 
@@ -57,6 +59,7 @@ export async function installService(flags: Flags): Promise<string> {
   writeLines(DROP_IN, ["[Service]", ...credentials]);
   systemctl("daemon-reload");
   systemctl("enable", UNIT);
+  process.stderr.write(nodeWarning());
   return await restart();
 }
 

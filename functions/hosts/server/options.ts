@@ -12,6 +12,7 @@ import { SYSTEM_SERVER_STATE, USER_SERVER_STATE } from "#model/contract/local-se
 import { parseJsonFile } from "#model/module-file/decode-text.ts";
 import { isRange } from "../../operations/alerts/address-guard.ts";
 import { endpointsOf } from "./endpoints.ts";
+import { readBootId } from "./machine.ts";
 import { CONSOLE_FOLDER, type FirstCluster, type ServeOptions } from "./serve.ts";
 
 export const HELP = `usage: mirrorfarm server [options]          run the control plane in the foreground
@@ -145,6 +146,7 @@ export function serveOptionsOf(flags: Flags): ServeOptions {
     allowLoopback: flags["allow-loopback"] ?? false,
     alertAllow: alertRangesOf(flags),
     version: Package.parse(JSON.parse(readFileSync(packageFile, "utf8"))).version,
+    bootId: readBootId(),
     cluster: firstCluster(flags),
   };
 }

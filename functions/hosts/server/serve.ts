@@ -43,6 +43,7 @@ import { advertisedHost, type Endpoints, isWildcard } from "./endpoints.ts";
 import { startFleetWork } from "./fleet-work.ts";
 import { healthRoutes } from "./health.ts";
 import { addressOf, hostPortText, listenHttp, listenHttps } from "./listeners.ts";
+import { machineRoutes } from "./machine.ts";
 import { hashPackages, packageRoutes } from "./packages.ts";
 import { ServerLoad } from "./server-load.ts";
 import { openStateFolder } from "./state-folder.ts";
@@ -62,6 +63,7 @@ export interface ServeOptions extends Endpoints {
   readonly allowLoopback: boolean;
   readonly alertAllow?: ApiDeps["alertAllow"];
   readonly version: string;
+  readonly bootId?: string | undefined;
   /** Password hashing cost. Only tests lower it. */
   readonly passwordCost?: PasswordCost;
   /** A cluster to create at the first start. */
@@ -105,6 +107,7 @@ export async function serve(options: ServeOptions): Promise<Served> {
   const load = new ServerLoad(capacity, stderrLogger);
   const cp = openControlPlane({
     load,
+    bootId: options.bootId,
     longPollsMax: () => load.longPollsMax,
     clock: systemClock,
     timers: systemTimers,
@@ -231,7 +234,8 @@ async function openListeners(
   const tls = { issued, presented: issued, timers: cp.timers, logger: cp.logger };
   const health = healthRoutes(cp.records);
   const downloads = packageRoutes(options.packageFolder ?? "", deps.packages ?? []);
-  const agentListener = await listenHttps(withRoutes(agentApp, health, downloads), options.agents, {
+  const agentRoutes = withRoutes(agentApp, machineRoutes(cp.bootId), health, downloads);
+  const agentListener = await listenHttps(agentRoutes, options.agents, {
     ...tls,
     connections: load.agents,
   });

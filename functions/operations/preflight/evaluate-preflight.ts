@@ -8,10 +8,12 @@ import type { PreflightFinding, PreflightOutcome } from "#model/contract/diagnos
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/status/snapshot.ts";
 import { hasCode, hasTrait } from "#model/problems/problem.ts";
 import { utcText } from "#model/shared/utc-text.ts";
+import { CHECK_SERVICE } from "#model/states/check-service.ts";
 import { copyDoubt, DOUBT_TEXTS, doubtRemedy } from "#model/states/copy-doubt.ts";
 import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { problemsOf } from "#model/states/problems.ts";
 import { versionText } from "#model/states/reported-health.ts";
+import { jobAdvice } from "#model/states/safe-advice.ts";
 import { areChangingInTurn } from "#model/states/versions-in-turn.ts";
 import { probeFindings, switchoverFindings, versionFindings } from "./application-findings.ts";
 import { evidenceFindings } from "./start-evidence.ts";
@@ -81,13 +83,14 @@ const unknown = (subject: string, text: string): PreflightFinding => ({
 
 /** `hasCause`: another finding is red and explains why the module is not Protected. */
 function serviceFinding(module: ModuleView, hasCause: boolean): PreflightFinding {
-  const { id, health, why, maintenance, starting } = module;
+  const { id, health, why, maintenance, starting, job } = module;
+  const isUnserved = health === "Down" || module.mayBeDown === true;
   const subject = "service";
   if (maintenance !== null) {
     const text = `in maintenance until ${utcText(maintenance.untilMs)}: automatic failover is disabled`;
     const command = `mirrorfarm module maintenance off ${id}`;
-    if (health !== "Down" || module.configuration.mode !== "mirror")
-      return red(subject, text, command);
+    if (!isUnserved || module.configuration.mode !== "mirror")
+      return red(subject, text, job === undefined ? command : jobAdvice(job));
     const cause = [maintenance.by, maintenance.reason.slice(0, 500)].filter(Boolean).join(": ");
     const remedy = `bring the primary back, or allow a failover to the other copy with \`${command}\``;
     return red(subject, `${text} (${cause})`, remedy);
@@ -96,12 +99,20 @@ function serviceFinding(module: ModuleView, hasCause: boolean): PreflightFinding
   if (health === "Failing over" || starting === true) {
     return red(subject, why, "wait until the service is up");
   }
-  if (health === "Unknown") return red(subject, why, "run mirrorfarm --local status on each node");
-  if (health === "Stopped" || health === "Down") {
-    const remedy = hasProblems(module) ? FIX_PROBLEMS : `mirrorfarm module start ${id}`;
-    return red(subject, why, forceRemedy(module) ?? remedy);
-  }
+  if (health === "Stopped" || isUnserved) return red(subject, why, outageRemedy(module));
+  if (health === "Unknown") return red(subject, why, ASK_NODES);
   return hasCause ? green(subject, why) : { subject, outcome: "red", text: why };
+}
+
+function outageRemedy(module: ModuleView): string {
+  const { id, job, nodes, mayBeDown } = module;
+  if (job !== undefined) return jobAdvice(job);
+  const force = forceRemedy(module);
+  if (force !== null) return force;
+  if (hasProblems(module)) return FIX_PROBLEMS;
+  if (nodes.some(({ silent, report }) => !silent && report?.state === "STOP"))
+    return `mirrorfarm module start ${id}`;
+  return mayBeDown ? ASK_NODES : FIX_CAUSE;
 }
 
 /** For a node that waits for an unreachable peer, which a start cannot change. */
@@ -112,9 +123,11 @@ function forceRemedy({ id, nodes }: ModuleView): string | null {
       !silent && (report?.quorum?.voteLent || report?.quorum?.stranded?.lacksWitness === false),
   );
   if (lost === undefined || waiting?.report?.state !== "WAIT") return null;
-  return `start ${lost.nodeId}; if you cannot, power it off and run: mirrorfarm module force-primary ${id} --to ${waiting.nodeId}`;
+  return `reconnect or start ${lost.nodeId}, which loses no data. If you cannot, ${CHECK_SERVICE}; only if it is down, power ${lost.nodeId} off and run: mirrorfarm module force-primary ${id} --to ${waiting.nodeId}`;
 }
 
+const ASK_NODES = "run mirrorfarm --local status on each node";
+const FIX_CAUSE = "remove the cause that the reason names";
 const FIX_PROBLEMS = "fix the reported problems first";
 
 const hasProblems = ({ nodes }: ModuleView): boolean =>
@@ -135,7 +148,10 @@ function copyFinding(
     const doubt = copyDoubt(module.nodes);
     if (doubt === "unverified")
       return { ...unknown(subject, DOUBT_TEXTS[doubt]), remedy: doubtRemedy(doubt, module.id) };
-    if (doubt === null) return green(subject, "in sync, and ready to take over");
+    const isManual =
+      module.maintenance !== null || report.preflight?.some((one) => one.subject === "failover");
+    if (doubt === null)
+      return green(subject, isManual ? "in sync" : "in sync, and ready to take over");
     const repair = doubtRemedy(doubt, module.id);
     return red(
       subject,
@@ -143,11 +159,13 @@ function copyFinding(
       repair,
     );
   }
+  if (module.job !== undefined)
+    return red(subject, `not in sync (${report.state})`, jobAdvice(module.job));
   if (hasProblems(module)) return red(subject, `not in sync (${report.state})`, FIX_PROBLEMS);
   const isResyncing = report.replication?.resync != null || report.readiness === "Transient";
-  const remedy = isResyncing
-    ? "wait for the resync to finish"
-    : `check the reason, or run: mirrorfarm module start ${module.id} --node ${nodeId}`;
+  const isStopped = report.state === "STOP";
+  const action = isStopped ? `mirrorfarm module start ${module.id} --node ${nodeId}` : FIX_CAUSE;
+  const remedy = isResyncing ? "wait for the resync to finish" : action;
   return red(subject, `${report.state}: ${report.why}`, forceRemedy(module) ?? remedy);
 }
 
@@ -212,19 +230,19 @@ const linkFindings = (
 ): readonly PreflightFinding[] =>
   links
     .filter(({ peer }) => source.module.nodes.some(({ nodeId }) => nodeId === peer))
-    .map(({ peer, network, up, lastHeardMs }) => {
+    .map(({ peer, network, up, lastHeardMs, isBlocked }) => {
       const subject = `heartbeats of ${peer} on ${id} (${network})`;
       if (silent) return unknown(subject, `${id} is not reporting`);
       if (up) return green(subject, "received");
       const peerNode = source.nodes.find((node) => node.id === peer);
-      if (peerNode === undefined || peerNode.silent) {
+      if (peerNode?.silent !== false && !isBlocked) {
         const remedy = `check that ${peer} and its agent are running`;
         return red(subject, `not received, and ${peer} is not reporting either`, remedy);
       }
       if (problemsOf(source.module.nodes).some(hasTrait("breaksPeerLink"))) {
         return red(subject, "not received: the peer link is down", FIX_PROBLEMS);
       }
-      const ports = lastHeardMs === null ? "TCP 7401 and UDP 7402" : "UDP 7402";
+      const ports = lastHeardMs === null && !isBlocked ? "TCP 7401 and UDP 7402" : "UDP 7402";
       const remedy = `check the network and firewall between ${peer} and ${id} (${ports} by default)`;
       return red(subject, `not received, although ${peer} is running`, remedy);
     });
@@ -232,7 +250,8 @@ const linkFindings = (
 /** The results of a node's own script and disk checks. */
 function localFindings({ nodeId, report, silent }: ModuleOnNode): readonly PreflightFinding[] {
   if (silent || report?.preflight === undefined) {
-    return [unknown(`scripts and disks on ${nodeId}`, `${nodeId} has not run its checks yet`)];
+    const cause = silent ? "is not reporting" : "has not run its checks yet";
+    return [unknown(`scripts and disks on ${nodeId}`, `${nodeId} ${cause}`)];
   }
   return report.preflight.map((finding) => ({
     ...finding,

@@ -24,6 +24,8 @@ import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { newerCopyText } from "#model/states/newer-copy.ts";
 import { problemsIn, problemsOf, withoutSymptoms } from "#model/states/problems.ts";
 import { reportedHealth } from "#model/states/reported-health.ts";
+import { withSafeAdvice } from "#model/states/safe-advice.ts";
+import { isSimulatedNode, sharedMachineProblem } from "#model/states/shared-machine.ts";
 import { areChangingInTurn } from "#model/states/versions-in-turn.ts";
 import { disksOf } from "#model/usage/usage-text.ts";
 import type {
@@ -48,6 +50,8 @@ export interface ViewSource {
   readonly wanted: ReadonlyMap<string, boolean>;
   readonly operations: readonly Operation[];
   readonly lastFailovers: ReadonlyMap<string, FailoverSummary>;
+  /** Of a self-hosted server's machine. */
+  readonly bootId?: string | undefined;
   readonly nowMs: number;
 }
 /** `Omit`, distributed over a union. */
@@ -131,9 +135,12 @@ function modulePart(
 ): Omit<ModuleView, "revision" | "part"> {
   const witness = source.witness.get(configuration.id) ?? null;
   const reported = configuration.nodes.map((nodeId) => moduleOnNode(source, configuration, nodeId));
-  const nodes = withProbeProblems(withoutSymptoms(markSuperseded(witness, reported)));
+  const nodes = withSafeAdvice(
+    withProbeProblems(withoutSymptoms(markSuperseded(witness, reported))),
+    (nodeId) => source.reports.get(nodeId)?.report.links ?? [],
+  );
   const maintenance = maintenanceOf(configuration.id, source.reports, source.nowMs);
-  const address = source.addresses.get(configuration.id) ?? NO_ADDRESS;
+  const address = currentAddress(source.addresses.get(configuration.id) ?? NO_ADDRESS, reported);
   const lastFailover = source.lastFailovers.get(configuration.id) ?? null;
   const { why, ...health } = reportedHealth({
     mode: configuration.mode,
@@ -147,7 +154,8 @@ function modulePart(
     lastFailover,
   });
   const advice =
-    health.health === "Down" && newerCopyText(configuration.id, witness?.primary ?? null, nodes);
+    (health.health === "Down" || health.mayBeDown) &&
+    newerCopyText(configuration.id, witness?.primary ?? null, nodes);
   const since = nodes.map((node) => sinceMs(source, node));
   const backup = source.cluster.backups?.find(({ moduleId }) => moduleId === configuration.id);
   const backupReports = nodes.flatMap(({ nodeId, report }) =>
@@ -203,6 +211,8 @@ function moduleOnNode(source: ViewSource, entry: ModuleEntry, nodeId: string): M
   const vip = { moduleId, address: report?.vips[0]?.address };
   const arp = current && cloudArpProblem(source.cluster.settings, vip, nodeId, current);
   if (arp) problems.push(arp);
+  if (mode === "mirror" && current !== null && hostsControlPlane(source, nodeId))
+    problems.push(sharedMachineProblem(nodeId));
   // The files stay on a node that has stopped reporting.
   problems.push(...lostWritesProblems(nodeId, report));
   return {
@@ -226,6 +236,19 @@ function moduleOnNode(source: ViewSource, entry: ModuleEntry, nodeId: string): M
           )
         : null,
   };
+}
+
+function hostsControlPlane({ bootId, reports, cluster }: ViewSource, nodeId: string): boolean {
+  if (bootId === undefined || reports.get(nodeId)?.report.bootId !== bootId) return false;
+  return !isSimulatedNode(cluster.settings.nodes.find(({ id }) => id === nodeId)?.addresses ?? {});
+}
+
+/** These drivers only repeat the primary's report, so their confirmation expires with it. */
+function currentAddress(address: AddressView, nodes: readonly ModuleOnNode[]): AddressView {
+  const holder = nodes.find(({ nodeId }) => nodeId === address.wantedNode);
+  const isRepeated = address.state === "confirmed" && ["arp", "none"].includes(address.driver);
+  if (!isRepeated || holder?.silent !== true) return address;
+  return { ...address, state: "unknown", text: `${holder.nodeId} has not reported recently` };
 }
 
 /** Without a recorded start or stop request, a running module counts as started. */

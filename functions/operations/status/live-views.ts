@@ -4,6 +4,7 @@
  * operation, or the cluster's settings) gets a new revision. Clients request newer revisions, so a
  * slow client skips outdated states instead of queueing them.
  */
+
 import type { Change, ClusterSnapshot, ClusterSummary } from "#model/contract/status/snapshot.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE } from "../../state/records.ts";
@@ -12,6 +13,7 @@ import type { Arbiter } from "../../witness/arbiter/step.ts";
 import type { FailoverHistory } from "../../witness/failovers/failover-records.ts";
 import { buildParts, keyOf, type Part, type ViewSource } from "./build-view.ts";
 import { summarize } from "./cluster-summary.ts";
+import { withRunningJob } from "./running-job.ts";
 
 /** Without any signal, a view is at most this old. */
 const VIEW_AGE_MS_MAX = 1_000;
@@ -90,7 +92,7 @@ export class LiveViews {
     const source = await this.#read(clusterId);
     if (source === null) return false;
     const parts = new Map<string, CachedPart>();
-    for (const part of buildParts(source)) {
+    for (const part of await withRunningJob(this.#cp, clusterId, buildParts(source))) {
       const text = JSON.stringify(part);
       const previous = view.parts.get(keyOf(part));
       parts.set(keyOf(part), previous?.text === text ? previous : this.#next(part, text));
@@ -152,6 +154,7 @@ export class LiveViews {
         .sort((a, b) => b.createdAtMs - a.createdAtMs),
       witness,
       lastFailovers,
+      bootId: cp.bootId,
       nowMs,
     };
   }

@@ -43,6 +43,7 @@ export async function readStatus(
     incumbents: new Map(),
     operations: [],
     lastFailovers: new Map(),
+    bootId: cp.bootId,
     nowMs: cp.clock.nowMs(),
   }).map((part) => ({ ...part, revision: 0 }));
   return {

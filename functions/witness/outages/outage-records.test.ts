@@ -100,7 +100,9 @@ test.each([
 test("a gap in reports is an outage, unless the node later reports that it kept serving", async () => {
   await send(10, "node1", []);
   nowMs += 60_000;
-  expect(await outages()).toEqual([[60_000, "node1 is not reporting"]]);
+  expect(await outages()).toEqual([
+    [60_000, expect.stringMatching(/^unknown: node1 is not reporting and may be serving/)],
+  ]);
   await send(80, "node1", []);
   expect(await outages()).toEqual([]);
   await send(95, "node1", [[90, "serviceUp"]], "boot-2");

@@ -114,7 +114,7 @@ export async function readAvailability(
       kind: "vanished",
       nodeId,
       atMs,
-      cause: `${nodeId} is not reporting`,
+      cause: `unknown: ${nodeId} is not reporting and may be serving (counted as down until it reports)`,
     });
   }
   return { moduleId: id, ...availabilityOf({ ...history, periods }, cp.clock.nowMs()) };

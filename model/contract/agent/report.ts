@@ -237,6 +237,8 @@ export const ModuleReport = z.object({
   /** Mirrors only: files that resyncs have set aside on this node. */
   aside: z.optional(AsideFacts),
   backup: z.optional(BackupFacts),
+  /** Mirrors only: the job that sent the last stop, while the module stays stopped. Since 0.6.0. */
+  stoppedByJob: z.optional(Id),
   /** Present during `replication hold`. */
   heldUntilMs: z.optional(UnixMs),
   /** Mirrors only: the timer profile in use. Absent if the agent cannot change it while running. */
@@ -269,6 +271,8 @@ export const HeartbeatLink = z.object({
   roundTripMs: z.nullable(z.number().check(z.nonnegative())),
   lossRatio: z.number().check(z.minimum(0), z.maximum(1)),
   lastHeardMs: z.nullable(Count),
+  /** No heartbeats arrive, although the peer answers on the TLS link. Since 0.6.0. */
+  isBlocked: z.optional(z.boolean()),
 });
 export type HeartbeatLink = z.infer<typeof HeartbeatLink>;
 

@@ -111,6 +111,10 @@ export const ModuleView = z.object({
   health: Health,
   /** With Recovering: the module is starting, and no node serves yet. */
   starting: z.optional(z.boolean()),
+  /** With Unknown: no reporting node serves, but an unreachable one may. Since 0.6.0. */
+  mayBeDown: z.optional(z.boolean()),
+  /** The running job that is changing the module; absent while it is healthy. Since 0.6.0. */
+  job: z.optional(z.object({ id: Id, title: Sentence })),
   /** Explains `health` in one sentence. */
   why: Sentence,
   sinceMs: UnixMs,

@@ -85,6 +85,8 @@ function explainFollowing(s: NodeState, nowMs: BootMs): string {
   if (isWitnessUnreachable(s, nowMs)) {
     return `in sync with ${peer}, but a failover needs the control plane`;
   }
+  if (!s.config.hasFailover) return `in sync with ${peer}, but failover is off`;
+  if (maintenanceOf(s) !== null) return `in sync with ${peer}`;
   return `in sync with ${peer}, ready to take over`;
 }
 

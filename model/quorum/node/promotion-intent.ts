@@ -68,12 +68,21 @@ function unrestrictedIntent(s: NodeState, nowMs: BootMs): PromotionIntent {
   if (s.durable.outdated) {
     const purpose = freshStart(s, nowMs);
     if (purpose !== null) return { kind: "lead", purpose, reason: "named as the good copy" };
-    return wait(outdatedText(s));
+    return wait(outdatedText(s, nowMs));
   }
   return s.durable.primary === s.config.self ? asLastPrimary(s, nowMs) : asSecondary(s, nowMs);
 }
 
-function outdatedText(s: NodeState): string {
+/** The peer can serve its copy, so no force is advised. Null if it is unreachable or unfit. */
+function awaitedPeerText(s: NodeState, nowMs: BootMs): string | null {
+  const peer = livePeer(s, lastPrimary(s), nowMs);
+  if (peer === null || peer.outdated || peer.fault !== null || peer.primary !== peer.nodeId)
+    return null;
+  const advice = peer.isStartWanted ? "" : "; start the module there";
+  return `this copy may lack acknowledged writes: waiting for ${peer.nodeId}${advice}`;
+}
+
+function outdatedText(s: NodeState, nowMs: BootMs): string {
   const peer = lastPrimary(s);
   if (isInherited(s.durable)) {
     return `this machine has the last primary's data disk: it serves unless ${peer} takes over`;
@@ -92,8 +101,9 @@ function outdatedText(s: NodeState): string {
     );
   }
   return (
+    awaitedPeerText(s, nowMs) ??
     `this copy may lack acknowledged writes: waiting for ${peer}; ` +
-    "if that node is permanently lost, force-primary promotes this copy and reports the possible data loss"
+      "if that node is permanently lost, force-primary promotes this copy and reports the possible data loss"
   );
 }
 
@@ -194,6 +204,8 @@ function afterUncleanBoot(s: NodeState, nowMs: BootMs): PromotionIntent {
 function asSecondary(s: NodeState, nowMs: BootMs): PromotionIntent {
   const last = lastPrimary(s);
   if (s.durable.lentVote !== undefined) {
+    const awaited = awaitedPeerText(s, nowMs);
+    if (awaited !== null) return wait(awaited);
     return wait(
       `the tie-breaker gave this node's vote to ${last}, which may have continued alone: waiting for it; ` +
         "if that node is down, force-primary promotes this copy",

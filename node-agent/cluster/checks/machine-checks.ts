@@ -1,11 +1,14 @@
 /** Whether this machine can be a node. These checks need no identity, so they precede the join. */
 
+import { createHash } from "node:crypto";
 import { closeSync, existsSync, openSync } from "node:fs";
+import type { IncomingHttpHeaders } from "node:http";
 import { request } from "node:https";
 import { release } from "node:os";
 import { CLOCK_SKEW_MS_MAX } from "#model/contract/access/signature.ts";
 import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
 import { MINIMUM_VERSIONS } from "#model/shared/minimum-versions.ts";
+import { MACHINE_HEADER, sharedMachineProblem } from "#model/states/shared-machine.ts";
 import { runProgramSync } from "../../platform/exec-file.ts";
 import { host } from "../../platform/host.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
@@ -117,8 +120,12 @@ export function checkClock(offsetMs: number): Check {
 
 async function checkControlPlane(url: string): Promise<Check[]> {
   try {
-    const serverMs = await readServerTime(url);
-    return [passed(`control plane ${url}`), checkClock(Date.now() - serverMs)];
+    const headers = await readServerHeaders(url);
+    return [
+      passed(`control plane ${url}`),
+      checkClock(Date.now() - Date.parse(headers.date ?? "")),
+      ...checkSeparateMachine(headers),
+    ];
   } catch (error) {
     return [
       failed(
@@ -129,13 +136,21 @@ async function checkControlPlane(url: string): Promise<Check[]> {
   }
 }
 
-function readServerTime(url: string): Promise<number> {
+/** Only a warning, because a farm needs no third vote. */
+function checkSeparateMachine(headers: IncomingHttpHeaders): Check[] {
+  const digest = createHash("sha256").update(host.bootId()).digest("hex");
+  if (headers[MACHINE_HEADER] !== digest) return [];
+  const { text, remedy = "" } = sharedMachineProblem("this node");
+  return [warning(text, remedy)];
+}
+
+function readServerHeaders(url: string): Promise<IncomingHttpHeaders> {
   return new Promise((resolve, reject) => {
-    // A wrong clock fails certificate validation. The request has no secret, and the time is only reported.
+    // A wrong clock fails certificate validation. The request has no secret, and the response is only reported.
     const agent = new ProxyAwareAgent({ rejectUnauthorized: false });
     const options = { agent, signal: AbortSignal.timeout(REQUEST_MS_MAX) };
     request(new URL(enrolmentApi.installer.path, url), options, (response) => {
-      resolve(Date.parse(response.headers.date ?? ""));
+      resolve(response.headers);
       response.destroy();
     })
       .on("error", reject)

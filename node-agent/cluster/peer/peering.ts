@@ -54,6 +54,8 @@ export type PeeringOptions = {
   nowBootMs(): BootMs;
 };
 
+/** Longer than the link to a dead peer stays up. */
+const BLOCKED_AFTER_MS = 6_000;
 const TOPIC = "replication";
 const Announcement = z.object({
   ports: z.record(z.string(), z.unknown()),
@@ -87,6 +89,7 @@ export class Peering {
   #timers: TimerAgreement | null = null;
   #peerTimers: PeerTimers = null;
   #linkStates = "";
+  #sessionUpMs = 0;
   #onLinksChanged: (() => void) | null = null;
 
   constructor(options: PeeringOptions) {
@@ -98,6 +101,7 @@ export class Peering {
     this.passwords = new PasswordExchange(link);
     this.calls = new PeerCalls(link);
     link.onSessionUp((keys) => {
+      this.#sessionUpMs = options.nowBootMs();
       this.#setPeerVersions({});
       this.#applyKeys(keys);
       this.#announce();
@@ -193,13 +197,15 @@ export class Peering {
 
   /** Heartbeat networks, for reports. */
   links(): readonly HeartbeatLink[] {
-    const { peerId, nowBootMs } = this.#options;
+    const { peerId, nowBootMs, link } = this.#options;
     const { detectAfterMs } = this.#timers ? TIMER_PROFILES[this.#timers.active] : this.#options;
     const nowMs = nowBootMs();
     return (this.#view?.networks ?? []).map((network) => {
       const lastHeartbeatMs = network.lastHeardBootMs;
       const sinceHeartbeatMs =
         lastHeartbeatMs === null ? null : Math.max(0, Math.round(nowMs - lastHeartbeatMs));
+      const awaitedMs = nowMs - Math.max(lastHeartbeatMs ?? 0, this.#sessionUpMs);
+      const isBlocked = link.isUp && awaitedMs > Math.max(BLOCKED_AFTER_MS, detectAfterMs);
       return {
         peer: peerId,
         network: network.name,
@@ -207,6 +213,7 @@ export class Peering {
         roundTripMs: network.roundTripMs,
         lossRatio: network.lossRatio,
         lastHeardMs: sinceHeartbeatMs,
+        ...(isBlocked ? { isBlocked } : {}),
       };
     });
   }
@@ -219,7 +226,7 @@ export class Peering {
   #checkLinks(): void {
     if (this.#onLinksChanged === null) return;
     const states = this.links()
-      .map(({ up }) => up)
+      .map(({ up, isBlocked }) => (isBlocked ? "blocked" : up))
       .join();
     if (states !== this.#linkStates) this.#onLinksChanged();
     this.#linkStates = states;

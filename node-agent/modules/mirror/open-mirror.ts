@@ -121,6 +121,7 @@ export function openMirror(
     clock: ports.clock,
     timers: ports.timers,
     heartbeats: ports.heartbeats,
+    links: () => peering.links(),
     witness: ports.witness,
     bootId: ports.bootId,
     // New each time the module is opened, even by the same agent: request ids begin with it, and

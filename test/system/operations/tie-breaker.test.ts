@@ -31,7 +31,7 @@ describe("the tie-breaker", { timeout: 400_000 }, () => {
     await site.powerOff("node1");
     await site.lab.network.heal();
     const view = await site.waitForView("shop", ({ why }) => why.includes("force-primary"));
-    expect(view.health).toBe("Down");
+    expect(view.health).toBe("Unknown");
     const remedy = "module force-primary shop --to node2";
     expect((await site.tryCli("doctor")).stdout).toContain(remedy);
     await site.cli(`${remedy} --yes --confirm shop`);

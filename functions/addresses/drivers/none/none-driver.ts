@@ -17,7 +17,11 @@ export const noneDriver = (cp: ControlPlane): AddressDriver => ({
         ? `${desired.nodeId} has not reported recently`
         : notServingReason(desired, primary);
     if (obstacle !== null) return { kind: "unknown", address: null, text: obstacle };
-    return { kind: "agrees", address: null, text: `${desired.nodeId} answers health checks` };
+    return {
+      kind: "agrees",
+      address: null,
+      text: `${desired.nodeId} reports that it serves; the load balancer is not checked`,
+    };
   },
   step: async () => ({ kind: "wait", text: "this driver does not move addresses" }),
 });

@@ -3,6 +3,7 @@ import type { DurableState } from "#model/quorum/durable-state.ts";
 import { MAINTENANCE_MS_DEFAULT } from "#model/quorum/maintenance.ts";
 import { untilText } from "#model/quorum/node/maintenance.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
+import { jobOfReason } from "#model/states/safe-advice.ts";
 import { done, failed, type Outcome, refused, unknown } from "../../../platform/reports/outcome.ts";
 import type { AsideStore } from "../../../storage/aside/aside-store.ts";
 import { runCheckerCommand } from "../../lifecycle/checker-commands.ts";
@@ -79,7 +80,7 @@ async function dispatch(command: NodeCommand, mirror: CommandTarget): Promise<Ou
       return await startWithChoice(command, mirror, limitMs);
     case "stop":
       mirror.aside?.stopDiscarding();
-      return await stop(mirror, limitMs);
+      return await stop(mirror, limitMs, command.reason);
     case "restart":
       return await restart(mirror, limitMs);
     case "switchover":
@@ -162,9 +163,10 @@ function outcomeDuringShutdown({ kind }: NodeCommand, { module }: CommandTarget)
   return done(`${shutdownText}: the module starts when the agent runs again`);
 }
 
-async function stop(mirror: CommandTarget, limitMs: number): Promise<Outcome> {
+async function stop(mirror: CommandTarget, limitMs: number, reason?: string): Promise<Outcome> {
   const { module } = mirror;
   module.control.command({ kind: "stop" });
+  module.stoppingJob = jobOfReason(reason);
   module.service.acceptCommand();
   module.service.application.acknowledge();
   const isStopped = await mirror.until(() => mirror.isFullyStopped, limitMs);

@@ -7,6 +7,7 @@ import type { NodeConfig, NodeEffect, NodeEvent } from "#model/quorum/types.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { isServing } from "#model/states/lifecycle.ts";
+import { areHeartbeatsBlocked, type JobName, safeReason } from "#model/states/safe-advice.ts";
 import type { HeartbeatView } from "../../../cluster/peer/heartbeats.ts";
 import type { EmitEvent } from "../../../platform/reports/module-event.ts";
 import { ProblemList } from "../../../platform/reports/problem-list.ts";
@@ -56,6 +57,8 @@ export class MirrorModule {
   readonly #fence: Fence;
   readonly #gate = new MountGate();
   readonly #log: EmitEvent = (kind, severity, text) => this.#options.emit({ kind, severity, text });
+  /** The job that sent the last stop, until the module is started again. */
+  stoppingJob: JobName | null = null;
   #isPeerCopyInDoubt = false;
   #reason = "begins";
   #notice: MachineNotice | null = null;
@@ -170,7 +173,7 @@ export class MirrorModule {
   }
 
   get why(): string {
-    return this.#reason;
+    return safeReason(this.#reason, this.#options.links?.() ?? []);
   }
 
   get durable(): DurableState {
@@ -182,7 +185,7 @@ export class MirrorModule {
   }
 
   get stranded(): QuorumLoop["stranded"] {
-    return this.#loop.stranded;
+    return areHeartbeatsBlocked(this.#options.links?.() ?? []) ? null : this.#loop.stranded;
   }
 
   get waitCause(): QuorumLoop["waitCause"] {
@@ -293,6 +296,7 @@ export class MirrorModule {
     this.#fence.checkInheritedLease();
     this.#fence.releaseGuardHold(this.#options.clock.bootMs());
     this.#admitResync();
+    if (this.stoppingJob !== null && this.durable.isStartWanted) this.stoppingJob = null;
     if (reason !== this.#reason) {
       this.#reason = reason;
       this.#options.onChanged();

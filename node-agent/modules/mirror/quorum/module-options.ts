@@ -1,3 +1,4 @@
+import type { HeartbeatLink } from "#model/contract/agent/report.ts";
 import type { Finding } from "#model/directories/identity.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import type { NodeConfig } from "#model/quorum/types.ts";
@@ -28,6 +29,8 @@ export type MirrorModuleOptions = {
   readonly bootId: string;
   readonly incarnation: string;
   readonly lifeCycle: Pick<LifeCycleWord, "read" | "write">;
+  /** The heartbeat networks to the peer. Only advice depends on them. */
+  links?(): readonly HeartbeatLink[];
   isRevoked?(): boolean;
   tieBreakerAfterMs?(): number | undefined;
   sign(text: string): string;

@@ -56,13 +56,16 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     awaitsFirstResults: module.service.checks.awaitsFirstResults,
   });
   const { leaseRemainingMs, leaseVoters, heldUntilMs } = inputs;
+  const job = view.state === "STOP" ? module.stoppingJob : null;
+  const why = job === null ? module.why : `stopped by a job: ${job.title} (${job.id})`;
   return {
     moduleId: inputs.moduleId,
     mode: "mirror",
     state: view.state,
     scriptsEnded: !module.isFenced && !view.runsScripts && view.state === view.target,
     readiness: module.isFenced ? "NotReady" : module.service.application.readiness(readiness),
-    why: sentence(heldUntilMs === null ? module.why : heldText(heldUntilMs)),
+    why: sentence(heldUntilMs === null ? why : heldText(heldUntilMs)),
+    ...(job === null ? {} : { stoppedByJob: job.id }),
     sinceMs: inputs.sinceMs,
     quorum: {
       epoch: durable.epoch,

@@ -75,7 +75,9 @@ export function planBalancer(
   ];
   if (problems.length > 0) return [needsOperator(id, [...new Set(problems)].join("; "))];
   const nodes = [...interfaces.keys()].join(", ");
-  return [{ id, state: "agrees", text: `${id} follows the health probes of ${nodes}` }];
+  return [
+    { id, state: "agrees", text: `${id} is configured to follow the health probes of ${nodes}` },
+  ];
 }
 
 export const rulesOf = (

@@ -41,7 +41,7 @@ export function planGcpBalancer(
     const warning = observed.dropsWhenUnhealthy
       ? ""
       : "; all nodes receive traffic when none is healthy: mark one backend --failover and set --drop-traffic-if-unhealthy";
-    return [agrees(id, `${id} sends to ${nodeId}${warning}`, obstacles)];
+    return [agrees(id, `${id} reports only ${nodeId} healthy${warning}`, obstacles)];
   }
   const text = isHealthy(nodeId)
     ? `${id} also reports ${stray.join(", ")} healthy: its health check must use the agent's probe`
@@ -84,7 +84,7 @@ export function planGcpFarmBalancer(
   ].join("; ");
   if (text !== "") return [{ id, state: "differs", text, problem: { kind: "wait", text } }];
   if (serving.length > 0) {
-    return [{ id, state: "agrees", text: `${id} sends to ${namesOf(serving)}` }];
+    return [{ id, state: "agrees", text: `${id} reports ${namesOf(serving)} healthy` }];
   }
   return [{ id, state: "unknown", text: "no node reports that it is serving" }];
 }

@@ -148,6 +148,21 @@ test("the backup alert waits for the end of a restore", async () => {
   expect(await finding()).toMatchObject({ isActive: true });
 });
 
+test("status and doctor name a running restore, and advise no start", async () => {
+  const { agents, site, restore } = await setUp();
+  const job = await agents.until(await restore(), () => site.stopped.size === 2);
+  const view = await readView(agents.deps, "prod", "shop");
+  expect(view).toMatchObject({
+    job: { id: job.id },
+    why: expect.stringContaining("Restore of shop"),
+  });
+  const doctor = JSON.stringify(await agents.deps.preflights.check("prod", "shop"));
+  expect(doctor).toContain(`mirrorfarm job ${job.id}`);
+  expect(doctor).not.toContain("module start");
+  await agents.until(job);
+  expect(await readView(agents.deps, "prod", "shop")).not.toHaveProperty("job");
+});
+
 test("the module is started again if swapping in the restored data fails", async () => {
   const { agents, site, restore, discarded } = await setUp();
   site.orderResults["swap node1"] = "failed";

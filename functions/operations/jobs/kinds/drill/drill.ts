@@ -3,7 +3,9 @@
 import type { Preflight } from "#model/contract/diagnostics/preflight.ts";
 import type { DrillRequest, Job, JobStep, JobTask } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { err, ok } from "#model/shared/result.ts";
+import { problemsOf } from "#model/states/problems.ts";
 import type { Preflights } from "../../../preflight/preflights.ts";
 import { type JobDeps, readView } from "../../engine/job-deps.ts";
 import { type JobKind, type JobPlan, moduleLabels } from "../../engine/job-kind.ts";
@@ -59,7 +61,13 @@ function drillTasks(
     const text = `a drill needs a mirror module; ${id} is a ${configuration.mode} module`;
     return refuse(text, "to test a farm, use mirrorfarm node drain");
   }
-  const blocker = readiness.findings.find(({ outcome }) => outcome === "red");
+  // A drill powers no machine off, so it is safe with a control plane on a node.
+  const harmless = problemsOf(view.nodes)
+    .filter(hasCode("controlPlaneOnNode"))
+    .map(({ text }) => text);
+  const blocker = readiness.findings.find(
+    ({ outcome, text }) => outcome === "red" && !harmless.includes(text),
+  );
   const doctor = `run mirrorfarm doctor ${id}`;
   if (blocker !== undefined) {
     return refuse(
