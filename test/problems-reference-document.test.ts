@@ -1,9 +1,11 @@
 /** Checks the commands in the table of problems and in the help's examples, and generates docs/reference/problems.md from it. */
+
 import { expect, test } from "vitest";
 import { redactor } from "#model/diagnostics/redact.ts";
 import { PROBLEMS } from "#model/problems/table.ts";
 import { buildProgram } from "../command/command-tree.ts";
 import { EXAMPLES } from "../command/help/layout.ts";
+import { PROGRAMS } from "../command/programs.ts";
 import { processTerminal } from "../command/shared/terminal.ts";
 
 const ROWS = Object.entries(PROBLEMS).map(([key, row]) => ({
@@ -27,6 +29,8 @@ test.each([...COMMANDS, ...EXAMPLE_COMMANDS])("the CLI parses %s", async (comman
     environment: {},
     readInput: async () => "",
   });
+  // The launcher starts these before the client parses anything.
+  for (const { name } of PROGRAMS) program.command(name).action(() => undefined);
   const parsed = new Error("parsed");
   program.hook("preAction", () => Promise.reject(parsed));
   const [, ...args] = command.split(" ").map((word) => SAMPLES[word] ?? word);

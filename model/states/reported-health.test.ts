@@ -7,6 +7,7 @@ import { isLostByPeer, markSuperseded } from "./freshness.ts";
 import { healthLabel } from "./module-health.ts";
 import { problemsIn, problemsOf, withoutSymptoms } from "./problems.ts";
 import { type HealthEvidence, localHealth, reportedHealth } from "./reported-health.ts";
+import { safeReason } from "./safe-advice.ts";
 
 const WITNESS = { epoch: 1, primary: "node1", inSync: ["node1", "node2"] };
 const TAKEN_OVER = { epoch: 2, primary: "node2", inSync: ["node2"] };
@@ -298,4 +299,20 @@ describe("an unreachable node", () => {
       "Unprotected: node1 is primary, but node2 is unreachable.",
     );
   });
+});
+
+test("a node advises a force only if its peer does not answer, and after a check from a client", () => {
+  const link = {
+    peer: "node1",
+    network: "lan",
+    up: false,
+    lossRatio: 1,
+    roundTripMs: null,
+    lastHeardMs: null,
+  };
+  const why = "waiting for node1, or for force-primary";
+  expect(safeReason(why, [link])).toBe(`${why}; before a force, check the service from a client`);
+  expect(safeReason(why, [{ ...link, isBlocked: true }])).toMatch(
+    /^no heartbeats.*\(UDP 7402 by default\)$/,
+  );
 });

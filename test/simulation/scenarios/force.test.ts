@@ -32,6 +32,15 @@ describe("a force in favour of an outdated copy", () => {
     return w;
   }
 
+  test("is not advised while the node with the newer copy is only stopped", async () => {
+    const w = await Scenario.alone();
+    w.a.command({ kind: "stop" });
+    await w.runFor(10_000);
+    await w.b.boot();
+    await w.runFor(10_000);
+    expect(w.b.reason).toMatch(/waiting for a; start the module there$/);
+  });
+
   test("starts a new history above every known epoch, and sets the other copy's files aside", async () => {
     const w = await outdated();
     await w.runUntil("b suggests force", () => w.b.reason.includes("force-primary"), 5000);

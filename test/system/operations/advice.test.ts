@@ -17,7 +17,6 @@ async function expectEverywhere(cause: RegExp, forbidden: RegExp): Promise<void>
   for (const command of ["status", "doctor", "--local status", "--local doctor"]) {
     const read = () => output(command.startsWith("--local") ? "node2" : "control", command);
     await eventually(read).toMatch(cause);
-    console.log(await read()); // SHOW
     expect(await read()).not.toMatch(forbidden);
   }
 }
@@ -57,6 +56,7 @@ test("a running restore is named, and no start is advised", async () => {
   // The primary stops last, so its script holds the restore while node2 is stopped.
   await site.protect("app", { scripts: { stop_prim: "until [ -e /srv/go ]; do sleep 0.1; done" } });
   await site.onNodes("mkdir /srv/base; echo restored >/srv/base/file");
+  await site.on("node2", "touch /srv/go");
   const restore = site.tryCli("backup restore app --from-directory /srv/base --yes --confirm app");
   try {
     await site.waitForView("app", ({ nodes }) => nodes[1]?.report?.state === "STOP");
