@@ -311,8 +311,10 @@ test("a node advises a force only if its peer does not answer, and after a check
     lastHeardMs: null,
   };
   const why = "waiting for node1, or for force-primary";
-  expect(safeReason(why, [link])).toBe(`${why}; before a force, check the service from a client`);
-  expect(safeReason(why, [{ ...link, isBlocked: true }])).toMatch(
+  expect(safeReason(why, () => [link])).toBe(
+    `${why}; before a force, check the service from a client`,
+  );
+  expect(safeReason(why, () => [{ ...link, isBlocked: true }])).toMatch(
     /^no heartbeats.*\(UDP 7402 by default\)$/,
   );
 });

@@ -6,7 +6,8 @@
 import type { HeartbeatLink, ModuleReport } from "../contract/agent/report.ts";
 import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleOnNode, ModuleView } from "../contract/status/snapshot.ts";
-import { hasCode, type ModuleAndNode, newProblem } from "../problems/problem.ts";
+import { hasCode, type ModuleAndNode, newProblem, truncateRemedy } from "../problems/problem.ts";
+import { REASON_CHARS_MAX } from "../shared/one-sentence.ts";
 import { CHECK_SERVICE } from "./check-service.ts";
 import { isServing } from "./lifecycle.ts";
 
@@ -30,13 +31,15 @@ function reasonWithRunningPeer(why: string, links: readonly HeartbeatLink[]): st
   return `no heartbeats from ${first.peer}, although it is running: check the network and firewall between the nodes (${ports} by default)`;
 }
 
-/** For the node itself. `links` are those to its peer. */
-export function safeReason(why: string, links: readonly HeartbeatLink[]): string {
+/** For the node itself. `readLinks` returns those to its peer. */
+export function safeReason(why: string, readLinks: () => readonly HeartbeatLink[]): string {
+  if (!CHOOSES_COPY.test(why)) return why;
+  const links = readLinks();
   if (areHeartbeatsBlocked(links)) return reasonWithRunningPeer(why, links);
   const mayPeerServe = links.length > 0 && !links.some(({ up }) => up);
-  return mayPeerServe && why.includes("force-primary")
-    ? `${why}; before a force, ${CHECK_SERVICE}`
-    : why;
+  if (!mayPeerServe || !why.includes("force-primary")) return why;
+  const caution = `; before a force, ${CHECK_SERVICE}`;
+  return truncateRemedy(why, REASON_CHARS_MAX - caution.length) + caution;
 }
 
 /** For the control plane, which has the reports of both nodes. */

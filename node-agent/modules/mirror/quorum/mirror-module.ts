@@ -173,7 +173,7 @@ export class MirrorModule {
   }
 
   get why(): string {
-    return safeReason(this.#reason, this.#options.links?.() ?? []);
+    return safeReason(this.#reason, () => this.#options.links?.() ?? []);
   }
 
   get durable(): DurableState {
