@@ -5,7 +5,7 @@ import {
   PlanRequest,
   type ProtectionPlan,
 } from "#model/contract/protect/protect.ts";
-import { inspectionApi, PLAN_MS_MAX } from "#model/contract/routes/inspection.ts";
+import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { protectApi } from "#model/contract/routes/job.ts";
 import { planConsequences, syncModeOf } from "#model/jobs/protect-text.ts";
 import { type AddressOptions, parseAddressOptions } from "../cloud/address/options.ts";
@@ -65,7 +65,7 @@ export async function protect(
   const wanted = parseAddressOptions(options, options.cloudAddress === true);
   const api = session.api();
   terminal.err(`Inspecting ${units.join(", ")}`);
-  let plan = await api.call(inspectionApi.plan, { body: request }, PLAN_MS_MAX);
+  let plan = await api.call(inspectionApi.plan, { body: request });
   if (request.sync !== undefined && plan.replication === undefined)
     throw new CliError(
       EXIT.conflict,
@@ -98,7 +98,7 @@ export async function protect(
   if (wanted.routedAddress !== undefined)
     plan = { ...plan, values: { ...plan.values, vip: wanted.routedAddress } };
   const runJob = async (endpoint?: Endpoint): Promise<void> => {
-    const started = await api.call(protectApi.start, { body: { plan, timeoutMs } }, PLAN_MS_MAX);
+    const started = await api.call(protectApi.start, { body: { plan, timeoutMs } });
     const job = await follow(session, started, options);
     const hasFailed = job.state !== "done" && job.state !== "running";
     print(job, hasFailed ? undefined : endpoint);
@@ -172,7 +172,7 @@ async function follow(session: Session, job: ReceivedJob, { wait }: Options): Pr
 
 /** Succeeds if the rollback is complete. */
 async function cancel(session: Session, id: string, options: Options): Promise<void> {
-  const cancelled = await session.api().call(protectApi.cancel, { id }, PLAN_MS_MAX);
+  const cancelled = await session.api().call(protectApi.cancel, { id });
   const job = await follow(session, cancelled, options);
   const steps = job.tasks.flatMap((task) => task.steps);
   if (job.state === "done" || steps.some(({ isUndo, state }) => isUndo && state === "failed"))

@@ -17,10 +17,12 @@ import {
   type ResponseOf,
   responseSchema,
 } from "#model/contract/routes/request.ts";
+import { RESUME_HEADER, RESUME_PAUSE_MS } from "#model/contract/routes/resume.ts";
 import type { JsonRoute, ParamsOf, RouteDeclaration } from "#model/contract/routes/route.ts";
 import type { ClusterSnapshot, ModuleView } from "#model/contract/status/snapshot.ts";
+import { REQUEST_MS_MAX, RESUME_MS_MAX } from "#model/shared/time-limits.ts";
 import type { Context } from "./context.ts";
-import { CliError, EXIT } from "./exit.ts";
+import { CliError, EXIT, InProgress } from "./exit.ts";
 import {
   callHttp,
   callJson,
@@ -28,8 +30,8 @@ import {
   type HttpRequest,
   type HttpResponse,
 } from "./http-json.ts";
+import { pause } from "./pause.ts";
 
-const CALL_MS_MAX = 10_000;
 const TRANSFER_MS_MAX = 60_000;
 /** Clusters that an error message names. */
 const NAMED_MAX = 10;
@@ -43,9 +45,15 @@ type CliInput<R extends RouteDeclaration> = Omit<ParamsOf<R>, "c"> & {
 export class Api {
   readonly #endpoint: Endpoint;
   readonly #signal: AbortSignal;
+  readonly #onProgress: ((text: string) => void) | undefined;
   #cluster: string | null;
 
-  constructor({ url, secret, ca, cluster }: Context, signal: AbortSignal) {
+  constructor(
+    { url, secret, ca, cluster }: Context,
+    signal: AbortSignal,
+    onProgress?: (text: string) => void,
+  ) {
+    this.#onProgress = onProgress;
     this.#endpoint = { kind: "http", url, secret, ca };
     this.#cluster = cluster;
     this.#signal = signal;
@@ -78,9 +86,19 @@ export class Api {
     route: R,
     ...rest: [...InputArgument<CliInput<R>>, timeoutMs?: number]
   ): Promise<ResponseOf<R>>;
-  async call(route: JsonRoute, input?: object, timeoutMs = CALL_MS_MAX): Promise<unknown> {
+  async call(route: JsonRoute, input?: object, timeoutMs = REQUEST_MS_MAX): Promise<unknown> {
     const request = this.#jsonRequest(await this.#build(route, input));
-    return this.#receive(route, { ...request, timeoutMs });
+    if (!route.isResumable) return this.#receive(route, { ...request, timeoutMs });
+    const headers = { ...request.headers, [RESUME_HEADER]: randomBytes(16).toString("hex") };
+    for (const startMs = performance.now(); ; await pause(RESUME_PAUSE_MS, this.#signal)) {
+      try {
+        return await this.#receive(route, { ...request, headers, timeoutMs });
+      } catch (error) {
+        const waitedMs = performance.now() - startMs;
+        if (!(error instanceof InProgress) || waitedMs > RESUME_MS_MAX) throw error;
+        this.#onProgress?.(`${error.message} (${Math.round(waitedMs / 1000)} s)`);
+      }
+    }
   }
 
   /** Like `call`, for a route whose response is not JSON. */
@@ -169,6 +187,6 @@ export class Api {
       ...(json === undefined ? {} : { "content-type": "application/json" }),
     };
     const body = json === undefined ? {} : { body: JSON.stringify(json) };
-    return { method, path, headers, timeoutMs: CALL_MS_MAX, signal: this.#signal, ...body };
+    return { method, path, headers, timeoutMs: REQUEST_MS_MAX, signal: this.#signal, ...body };
   }
 }

@@ -56,6 +56,9 @@ export class GatewayError extends CliError {
   }
 }
 
+/** A node is still working on a resumable request. */
+export class InProgress extends CliError {}
+
 const STATUS_OF_CODE: Readonly<Record<string, number>> = {
   badRequest: EXIT.usage,
   notSignedIn: EXIT.notAllowed,
@@ -70,6 +73,8 @@ const STATUS_OF_CODE: Readonly<Record<string, number>> = {
 };
 
 export function fromApiError({ code, message, remedy, requestId, details }: ApiError): CliError {
+  if (code === "inProgress")
+    return new InProgress(EXIT.stillRunning, escapeControls(message), "check the node's load");
   // The message usually repeats the first detail.
   const isRepeated = details?.[0] !== undefined && message.startsWith(details[0].slice(0, 200));
   const lines =

@@ -73,8 +73,8 @@ export class Session {
     // A server that is being reinstalled has no context file for a moment.
     if (cluster === undefined && this.#api !== null) return this.#api;
     const context = readContext(this.environment, cluster ?? this.#options.cluster ?? null);
-    if (cluster !== undefined) return new Api(context, this.terminal.signal);
-    this.#api = new Api(context, this.terminal.signal);
+    if (cluster !== undefined) return new Api(context, this.terminal.signal, this.terminal.err);
+    this.#api = new Api(context, this.terminal.signal, this.terminal.err);
     return this.#api;
   }
 

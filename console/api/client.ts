@@ -14,9 +14,11 @@ import {
   type RouteInput,
   responseSchema,
 } from "#model/contract/routes/request.ts";
+import { RESUME_HEADER, RESUME_PAUSE_MS } from "#model/contract/routes/resume.ts";
 import type { JsonRoute } from "#model/contract/routes/route.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { REQUEST_MS_MAX, RESUME_MS_MAX } from "#model/shared/time-limits.ts";
 
 export type ApiProblem =
   /** No complete response arrived. Without a `cause`, the control plane or the network is down. */
@@ -38,9 +40,8 @@ type Outcome<R extends JsonRoute> = Result<ResponseOf<R>, ApiProblem>;
 
 export type Fetch = (path: string, init?: RequestInit) => Promise<Response>;
 
-const RESPONSE_MS_MAX = 15_000;
-/** A channel test waits up to 15 s for its receiver. */
-const POST_MS_MAX = 25_000;
+/** Pages repeat their reads, and show meanwhile that the control plane does not respond. */
+const READ_MS_MAX = 15_000;
 
 export class ApiClient {
   readonly #fetch: Fetch;
@@ -59,12 +60,33 @@ export class ApiClient {
     route: R,
     { method, path, body }: ApiRequest,
     headers: Readonly<Record<string, string>> = {},
+    onProgress?: (text: string) => void,
   ): Promise<Outcome<R>> {
     const json = {
       headers: { "content-type": "application/json", ...headers },
       body: JSON.stringify(body),
     };
-    return this.#request(route, path, { method, ...(body === undefined ? {} : json) });
+    const init = { method, ...(body === undefined ? {} : json) };
+    return route.isResumable
+      ? this.#resume(route, path, init, onProgress)
+      : this.#request(route, path, init);
+  }
+
+  async #resume<R extends JsonRoute>(
+    route: R,
+    path: string,
+    init: RequestInit & { readonly headers?: Readonly<Record<string, string>> },
+    onProgress?: (text: string) => void,
+  ): Promise<Outcome<R>> {
+    const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
+    const headers = { ...init.headers, [RESUME_HEADER]: key };
+    for (const endMs = performance.now() + RESUME_MS_MAX; ; ) {
+      const outcome = await this.#request(route, path, { ...init, headers });
+      if (outcome.ok || outcome.error.kind !== "refused") return outcome;
+      if (outcome.error.code !== "inProgress" || performance.now() > endMs) return outcome;
+      onProgress?.(outcome.error.message);
+      await new Promise((resolve) => setTimeout(resolve, RESUME_PAUSE_MS));
+    }
   }
 
   sendBytes<R extends JsonRoute & { readonly body: readonly string[] }>(
@@ -105,7 +127,7 @@ export class ApiClient {
     route: R,
     path: string,
     init: RequestInit,
-    timeoutMs = init.method === "POST" ? POST_MS_MAX : RESPONSE_MS_MAX,
+    timeoutMs = init.method === "GET" && !route.isResumable ? READ_MS_MAX : REQUEST_MS_MAX,
   ): Promise<Outcome<R>> {
     let text: string;
     try {

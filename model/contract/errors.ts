@@ -30,6 +30,8 @@ export const ERROR_STATUS = {
   otherRelease: 409,
   /** A safety check refused the request. */
   refused: 409,
+  /** A node is still working: repeat the request with the same key (routes/resume.ts). */
+  inProgress: 409,
   tooLarge: 413,
   wrongType: 415,
   tooMany: 429,

@@ -1,4 +1,5 @@
 /** Runs short-lived programs. Long-lived children, and those that need other stdio, use `spawn`. */
+
 import {
   type ExecFileException,
   type ExecFileOptions,
@@ -7,12 +8,13 @@ import {
   type SpawnSyncReturns,
   spawnSync,
 } from "node:child_process";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 
 /** The default of `maxBuffer`: a program that writes more to stdout or stderr is killed. */
 const OUTPUT_BYTES_MAX = 2 ** 20;
 
-/** Milliseconds until the program is killed. */
-type Timeout = { readonly timeout: number };
+/** After a stall of this process, timers run before the exit of a punctual program is read. */
+const EXIT_READ_MS = 50;
 
 type ProgramResult = {
   /** Null if the exit code is 0. */
@@ -22,23 +24,39 @@ type ProgramResult = {
 };
 
 export class ProgramTimeout extends Error {
+  readonly killed = true;
+
   constructor(program: string) {
     super(`${program} timed out`);
   }
 }
 
-/** Runs a program with empty input. Never rejects. */
+/**
+ * Runs a program with empty input. Never rejects. Pass a short `timeout` only if a lease, a fence or
+ * failure detection waits for the result.
+ */
 export function runProgram(
   program: string,
   args: readonly string[],
-  options: ExecFileOptions & Timeout,
+  { timeout = PROGRAM_MS_MAX, ...options }: ExecFileOptions = {},
 ): Promise<ProgramResult> {
   const settings = { maxBuffer: OUTPUT_BYTES_MAX, ...options, encoding: "utf8" } as const;
   return new Promise((resolve) => {
     try {
-      const child = execFile(program, args, settings, (error, stdout, stderr) =>
-        resolve({ error, stdout, stderr }),
-      );
+      let expired: ProgramTimeout | undefined;
+      const child = execFile(program, args, settings, (error, stdout, stderr) => {
+        clearTimeout(timer);
+        resolve({ error: expired ?? error, stdout, stderr });
+      });
+      // Node's own timeout reports success, with part of the output, if the program exits with 0.
+      let timer = setTimeout(() => {
+        timer = setTimeout(() => {
+          expired = new ProgramTimeout(program);
+          child.stdout?.destroy();
+          child.stderr?.destroy();
+          child.kill(options.killSignal);
+        }, EXIT_READ_MS);
+      }, timeout);
       child.stdin?.end();
     } catch (cause) {
       // Node throws some errors, such as ENOMEM from fork, instead of passing them to the callback.
@@ -46,6 +64,13 @@ export function runProgram(
       resolve({ error, stdout: "", stderr: "" });
     }
   });
+}
+
+/** For a program whose failure is an answer, such as "not found". Rejects if it was cut short. */
+export async function runToEnd(...call: Parameters<typeof runProgram>): Promise<ProgramResult> {
+  const result = await runProgram(...call);
+  if (result.error?.killed || result.error?.signal) throw result.error;
+  return result;
 }
 
 /** Returns the program's stdout, and rejects if the program fails. */
@@ -59,7 +84,7 @@ export async function programOutput(...call: Parameters<typeof runProgram>): Pro
 export function runProgramSync(
   program: string,
   args: readonly string[],
-  options: SpawnSyncOptions & Timeout,
+  options: SpawnSyncOptions & { readonly timeout: number },
 ): SpawnSyncReturns<string> {
   return spawnSync(program, args, { maxBuffer: OUTPUT_BYTES_MAX, ...options, encoding: "utf8" });
 }

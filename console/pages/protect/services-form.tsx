@@ -8,6 +8,7 @@ import Header from "@cloudscape-design/components/header";
 import Input from "@cloudscape-design/components/input";
 import RadioGroup from "@cloudscape-design/components/radio-group";
 import SpaceBetween from "@cloudscape-design/components/space-between";
+import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Textarea from "@cloudscape-design/components/textarea";
 import type { ReactNode } from "react";
 import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
@@ -119,6 +120,9 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
             </FormField>
           </ColumnLayout>
         </Container>
+        {request.progress !== null && (
+          <StatusIndicator type="loading">{request.progress}</StatusIndicator>
+        )}
         <ProblemAlert problem={request.problem} />
       </SpaceBetween>
     </Form>

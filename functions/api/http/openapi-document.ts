@@ -60,8 +60,16 @@ const idempotencyHeader = (required: boolean, toJson: ToJsonSchema): object => (
   schema: toJson(Id, "input"),
 });
 
+const resumeHeader = (toJson: ToJsonSchema): object => ({
+  name: "Resume-Key",
+  in: "header",
+  required: false,
+  description: "Unique for each request. After the error inProgress, repeat it with the same key.",
+  schema: toJson(Id, "input"),
+});
+
 function describe(entry: Route, toJson: ToJsonSchema): Operation {
-  const { params, query, idempotencyKey, body, response } = entry.describe(toJson);
+  const { params, query, idempotencyKey, isResumable, body, response } = entry.describe(toJson);
   return {
     operationId: `${entry.method.toLowerCase()}${entry.path.replace(/[^A-Za-z0-9]+/g, "_")}`,
     summary: entry.summary,
@@ -74,6 +82,7 @@ function describe(entry: Route, toJson: ToJsonSchema): Operation {
       ...(idempotencyKey === null
         ? []
         : [idempotencyHeader(idempotencyKey === "required", toJson)]),
+      ...(isResumable ? [resumeHeader(toJson)] : []),
     ],
     ...(body === null ? {} : { requestBody: body }),
     responses: {

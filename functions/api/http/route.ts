@@ -6,6 +6,7 @@
 import * as z from "zod/mini";
 import { ClusterName, Id, ModuleName, NodeName } from "#model/contract/common.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { RESUME_HEADER } from "#model/contract/routes/resume.ts";
 import {
   type Method,
   Nothing,
@@ -57,6 +58,8 @@ interface Call<P, Q, B> {
   readonly header: (name: string) => string | undefined;
   /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
+  /** Set if the client repeats the request while a node works on it. */
+  readonly resumeKey?: string | undefined;
 }
 
 interface Handler<P, Q, B, A> {
@@ -100,6 +103,7 @@ interface RouteDescription {
   readonly params: object;
   readonly query: object;
   readonly idempotencyKey: "required" | "optional" | null;
+  readonly isResumable: boolean;
   readonly body: object | null;
   readonly response: { readonly status: number; readonly content: object };
 }
@@ -151,6 +155,7 @@ function buildRoute<R extends RouteDeclaration, A>(
       params: toJson(params, "input"),
       query: toJson(query, "input"),
       idempotencyKey: declaration.idempotencyKey ?? null,
+      isResumable: declaration.isResumable === true,
       body: describeBody(declaration, toJson),
       response: { status, content: describeResponse(declaration, toJson) },
     }),
@@ -176,12 +181,16 @@ function buildRoute<R extends RouteDeclaration, A>(
       if (unknown.length > 0 && isStrict(call.header("prefer"))) {
         return err(unknownFieldsFailure(unknown));
       }
+      const resumeKey = declaration.isResumable && call.header(RESUME_HEADER);
+      if (!z.optional(Id).safeParse(resumeKey).success)
+        return err(failure("badRequest", "invalid Resume-Key: use 1 to 80 letters and digits"));
       // The declaration's schemas have just validated the types that the handler expects.
       const checked = {
         ...call,
         params: checkedParams.data,
         query: checkedQuery.data,
         body,
+        resumeKey,
       } as Call<ParamsOf<R>, QueryOf<R>, BodyOf<R>>;
       const handled = await audited(audit, change ?? null, checked, () => handler.handle(checked));
       if (!handled.ok) return handled;

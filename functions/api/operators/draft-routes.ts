@@ -82,9 +82,11 @@ const validationRoute = (deps: ApiDeps): Route =>
     role: "admin",
     summary: "Validates a draft and returns its problems with line and column. Stores nothing.",
     change: null,
-    async handle({ params: { c, m }, body }) {
+    async handle({ params: { c, m }, body, resumeKey }) {
       const cluster = await findCluster(deps, c);
-      return cluster.ok ? validateDraft(targetOf(deps, cluster.value, m), body) : cluster;
+      return cluster.ok
+        ? validateDraft({ ...targetOf(deps, cluster.value, m), resumeKey }, body)
+        : cluster;
     },
   });
 
@@ -111,10 +113,14 @@ const installRoute = (deps: ApiDeps): Route =>
         return (found.ok && storedVersions(targetOf(deps, found.value, m))[0]) || null;
       },
     },
-    async handle({ params: { c, m }, body, caller }) {
+    async handle({ params: { c, m }, body, resumeKey, caller }) {
       const cluster = await findCluster(deps, c);
       if (!cluster.ok) return cluster;
-      const response = await installDraft(targetOf(deps, cluster.value, m), body, actorOf(caller));
+      const response = await installDraft(
+        { ...targetOf(deps, cluster.value, m), resumeKey },
+        body,
+        actorOf(caller),
+      );
       if (response.ok) await deps.addressChecks.request(c, m);
       return response;
     },

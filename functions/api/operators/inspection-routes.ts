@@ -13,10 +13,13 @@ export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
     route(inspectionApi.services, {
       role: "viewer",
       summary: "Lists the systemd services that run on a node, with their ports.",
-      async handle({ params: { c, n }, query, signal }) {
+      async handle({ params: { c, n }, query, signal, resumeKey }) {
         const cluster = await findCluster(deps, c);
         if (!cluster.ok) return cluster;
-        const found = await listServices({ cp, validateModule, cluster: cluster.value, signal }, n);
+        const found = await listServices(
+          { cp, validateModule, cluster: cluster.value, signal, resumeKey },
+          n,
+        );
         if (!found.ok) return found;
         const { items, next } = pageOf(found.value.services, query, ({ unit }) => unit);
         return ok({ services: items, next });
@@ -24,12 +27,13 @@ export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
     }),
     route(inspectionApi.plan, {
       role: "admin",
-      summary: "Inspects running units and plans a mirror module for them. Takes up to 28 s.",
+      summary:
+        "Inspects running units and plans a mirror module for them. One request takes up to 28 s.",
       change: null,
-      async handle({ params: { c }, body, signal }) {
+      async handle({ params: { c }, body, signal, resumeKey }) {
         const cluster = await findCluster(deps, c);
         if (!cluster.ok) return cluster;
-        return computePlan({ cp, validateModule, cluster: cluster.value, signal }, body);
+        return computePlan({ cp, validateModule, cluster: cluster.value, signal, resumeKey }, body);
       },
     }),
   ];

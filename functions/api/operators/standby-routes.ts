@@ -18,11 +18,11 @@ export const standbyRoutes = (deps: ApiDeps): readonly Route[] => [
       command: ({ params: { c, m }, body: { at } }) =>
         line(c, "rehearse", m, ...(at === undefined ? [] : ["--at", timeText(at.atMs)])),
     },
-    async handle({ params: { c, m }, body, signal }) {
+    async handle({ params: { c, m }, body, signal, resumeKey }) {
       const found = await findModule(deps, c, m);
       if (!found.ok) return found;
       return await startRehearsal(
-        { ...deps, ...found.value, signal, view: await readView(deps, c, m) },
+        { ...deps, ...found.value, signal, resumeKey, view: await readView(deps, c, m) },
         body,
       );
     },
@@ -37,11 +37,11 @@ export const standbyRoutes = (deps: ApiDeps): readonly Route[] => [
           ? null
           : line(c, "module", "sync", m, ...(node === undefined ? [] : ["--node", node])),
     },
-    async handle({ params: { c, m }, body, signal }) {
+    async handle({ params: { c, m }, body, signal, resumeKey }) {
       const found = await findModule(deps, c, m);
       if (!found.ok) return found;
       return await startSync(
-        { ...deps, ...found.value, signal, view: await readView(deps, c, m) },
+        { ...deps, ...found.value, signal, resumeKey, view: await readView(deps, c, m) },
         body,
       );
     },
@@ -49,10 +49,10 @@ export const standbyRoutes = (deps: ApiDeps): readonly Route[] => [
   route(standbyApi.run, {
     role: "operator",
     summary: "Reads the progress of a rehearsal or a sync from its node.",
-    async handle({ params: { c, n, id }, signal }) {
+    async handle({ params: { c, n, id }, signal, resumeKey }) {
       const cluster = await findCluster(deps, c);
       return cluster.ok
-        ? await readRun({ ...deps, cluster: cluster.value, signal }, n, id)
+        ? await readRun({ ...deps, cluster: cluster.value, signal, resumeKey }, n, id)
         : cluster;
     },
   }),

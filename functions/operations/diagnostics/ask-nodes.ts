@@ -1,17 +1,21 @@
 /** Queries nodes concurrently. A node that does not respond is listed as missing. */
+
 import { gunzipSync } from "node:zlib";
 import type * as z from "zod/mini";
+import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import {
   ANSWER_TEXT_BYTES_MAX,
+  INSPECTIONS,
   type MissingNode,
   type NodeRequest,
 } from "#model/contract/agent/node-queries.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { isReportStale } from "../../witness/reports.ts";
 import { queryAndWait } from "./query-mailbox.ts";
 
-/** Below the 10 s that the CLI waits for a response. */
+/** Below the 10 s that a CLI of 0.5.0 waits for a response. */
 const WAIT_MS = 7_000;
 
 export interface NodeQueryOptions<T> {
@@ -25,15 +29,18 @@ export interface NodeQueryOptions<T> {
   readonly localCommand?: string;
   readonly waitMs?: number;
   readonly signal: AbortSignal;
+  readonly resumeKey?: string | undefined;
 }
 export interface NodeAnswer<T> {
   readonly nodeId: string;
   readonly offsetMs: number;
   readonly value: T;
 }
+/** `isWorking`: a query with the same `resumeKey` will get the answer. */
+type Unanswered = MissingNode & { readonly isWorking?: true };
 export interface NodeAnswers<T> {
   readonly answers: readonly NodeAnswer<T>[];
-  readonly missing: MissingNode[];
+  readonly missing: Unanswered[];
 }
 
 export async function askNodes<T>(
@@ -51,8 +58,8 @@ export async function askNode<T>(
   cp: ControlPlane,
   query: Omit<NodeQueryOptions<T>, "nodeIds">,
   nodeId: string,
-): Promise<Result<NodeAnswer<T>, MissingNode>> {
-  const { clusterId, localCommand, waitMs = WAIT_MS, signal } = query;
+): Promise<Result<NodeAnswer<T>, Unanswered>> {
+  const { clusterId, localCommand, signal } = query;
   const missing = (reason: MissingNode["reason"], text: string) =>
     err({ nodeId, reason, text: `${nodeId} ${text}`.slice(0, 1000) });
   const fallback = localCommand === undefined ? "" : `: run ${localCommand} on that node`;
@@ -62,9 +69,17 @@ export async function askNode<T>(
     return missing("unreachable", `is unreachable${fallback}`);
   const { offsetMs, report } = record;
   const question = query.question(nodeId, offsetMs);
-  const response = await queryAndWait(cp, { clusterId, nodeId }, question, waitMs, signal);
+  const resumeKey = agentSupports(report, "resume") ? query.resumeKey : undefined;
+  const waitMs = resumeKey === undefined ? (query.waitMs ?? WAIT_MS) : WAIT_MS;
+  const node = { clusterId, nodeId };
+  const response = await queryAndWait(cp, node, question, waitMs, signal, resumeKey);
   if (!response.ok) return missing("failed", `was not asked: ${response.error.message}`);
   const answer = response.value;
+  if (answer === null && resumeKey !== undefined) {
+    const activity = INSPECTIONS[question.kind];
+    const text = `${nodeId} ${activity ? `is still ${activity}` : "has not answered yet"}`;
+    return err({ nodeId, reason: "timedOut", text, isWorking: true });
+  }
   if (answer === null) {
     return missing("timedOut", `did not answer within ${waitMs / 1000} s${fallback}`);
   }
@@ -77,6 +92,12 @@ export async function askNode<T>(
   if (!parsed.success) return missing("failed", "sent a malformed answer");
   return ok({ nodeId, offsetMs, value: parsed.data });
 }
+
+/** The failure of a request that cannot do without the node's answer. */
+export const unansweredFailure = ({ reason, text, isWorking }: Unanswered): ApiFailure =>
+  isWorking
+    ? failure("inProgress", text, "repeat the request with the same Resume-Key")
+    : failure("refused", text, reason === "failed" ? "" : "check mirrorfarm status, and try again");
 
 function unpack(content: string): unknown {
   try {

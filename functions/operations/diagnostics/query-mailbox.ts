@@ -42,6 +42,7 @@ export async function postQuery(
   node: NodeKey,
   question: NodeRequest,
   waitMs: number,
+  resumeKey?: string,
 ): Promise<Result<{ id: string; key: string; expiresAtMs: number }, ApiFailure>> {
   const { clusterId, nodeId } = node;
   const id = cp.random.id("q");
@@ -52,7 +53,8 @@ export async function postQuery(
       return err(failure("tooMany", `${pending.length} queries are already waiting: try again`));
     }
     const count = (current?.count ?? 0) + 1;
-    return ok({ count, pending: [...pending, { id, question, slot: count % SLOTS, expiresAtMs }] });
+    const query = { id, question, ...(resumeKey && { resumeKey }) };
+    return ok({ count, pending: [...pending, { ...query, slot: count % SLOTS, expiresAtMs }] });
   });
   if (!posted.ok) return posted;
   cp.signals.notify(nodeTopic(clusterId, nodeId));
@@ -67,8 +69,9 @@ export async function queryAndWait(
   question: NodeRequest,
   waitMs: number,
   signal: AbortSignal,
+  resumeKey?: string,
 ): Promise<Result<QueryAnswer | null, ApiFailure>> {
-  const posted = await postQuery(cp, node, question, waitMs);
+  const posted = await postQuery(cp, node, question, waitMs, resumeKey);
   if (!posted.ok) return posted;
   const { clusterId } = node;
   const { id, key, expiresAtMs } = posted.value;

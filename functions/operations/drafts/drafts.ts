@@ -134,7 +134,7 @@ function malformedValue(files: ModuleFiles, { values = {} }: ModuleDraft): ApiFa
 
 /**
  * Validates the draft, and installs it unless `actor` is null. Fails only for a malformed base or
- * value; other problems are returned in `outcome`.
+ * value, or a slow node; other problems are returned in `outcome`.
  */
 async function attempt(
   target: DraftTarget,
@@ -153,7 +153,9 @@ async function attempt(
     ...(isNew ? newModuleValues(parameters) : []),
     ...(await inheritedValues(target, draft.base)),
   ]);
-  const discovery = await discover(target, draft, parameters, inherited);
+  const discovered = await discover(target, draft, parameters, inherited);
+  if (!discovered.ok) return discovered;
+  const discovery = discovered.value;
   const refuse = (files: ModuleFiles, text: string): Result<Attempt, ApiFailure> =>
     ok({ files, discovery, outcome: err(invalid(text)) });
   const values = { ...draft.values, ...discovery?.values };

@@ -2,14 +2,14 @@ import type * as z from "zod/mini";
 import type { Question } from "#model/contract/agent/node-queries.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
-import { askNode } from "../diagnostics/ask-nodes.ts";
+import { askNode, unansweredFailure } from "../diagnostics/ask-nodes.ts";
 import type { InspectionTarget } from "./installed-modules.ts";
 
 /** Unlike a query for logs, an inspection is useless without every answer. */
 export async function requireAnswer<T>(
-  { cp, cluster, signal }: InspectionTarget,
+  { cp, cluster, signal, resumeKey }: InspectionTarget,
   nodeId: string,
-  query: { question: Question; answer: z.ZodMiniType<T>; waitMs: number },
+  query: { question: Question; answer: z.ZodMiniType<T>; waitMs?: number },
 ): Promise<Result<T, ApiFailure>> {
   const { id: clusterId, nodes } = cluster.settings;
   if (!nodes.some(({ id }) => id === nodeId)) {
@@ -18,16 +18,13 @@ export async function requireAnswer<T>(
   }
   const answer = await askNode(
     cp,
-    { ...query, clusterId, question: () => query.question, signal },
+    { ...query, clusterId, question: () => query.question, signal, resumeKey },
     nodeId,
   );
   if (answer.ok) return ok(answer.value.value);
-  const { reason, text } = answer.error;
-  if (reason === "unsupported") {
+  if (answer.error.reason === "unsupported") {
     const message = `the agent of ${nodeId} is too old to inspect services`;
     return err(failure("otherRelease", message, "upgrade Mirrorfarm on both nodes first"));
   }
-  return err(
-    failure("refused", text, reason === "failed" ? "" : "check mirrorfarm status, and try again"),
-  );
+  return err(unansweredFailure(answer.error));
 }

@@ -21,7 +21,7 @@ import { templates, validateDraft } from "../drafts/drafts.ts";
 import { requireAnswer } from "./ask-node.ts";
 import { type InspectionTarget, installedModules } from "./installed-modules.ts";
 
-/** The nodes' share of the request's time. */
+/** The nodes' share of the time of a request that cannot be resumed. */
 const ANSWERS_MS_MAX = PLAN_MS_MAX - 2_000;
 /** Reserved for each of the two surveys. */
 const SURVEY_MS_MIN = 4_000;

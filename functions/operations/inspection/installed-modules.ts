@@ -9,6 +9,7 @@ export interface InspectionTarget {
   readonly validateModule: ValidateModule;
   readonly cluster: ClusterRecord;
   readonly signal: AbortSignal;
+  readonly resumeKey?: string | undefined;
 }
 
 /** Every module of the cluster, with the units and paths that it has on any of the given nodes. */

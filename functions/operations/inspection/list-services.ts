@@ -4,9 +4,6 @@ import { ok, type Result } from "#model/shared/result.ts";
 import { requireAnswer } from "./ask-node.ts";
 import { type InspectionTarget, installedModules } from "./installed-modules.ts";
 
-/** Below the 10 s that clients wait for a response. */
-const WAIT_MS = 7_000;
-
 export async function listServices(
   target: InspectionTarget,
   nodeId: string,
@@ -15,7 +12,6 @@ export async function listServices(
     requireAnswer(target, nodeId, {
       question: { kind: "services" },
       answer: NodeServices,
-      waitMs: WAIT_MS,
     }),
     installedModules(target, [nodeId]),
   ]);

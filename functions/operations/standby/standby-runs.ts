@@ -1,4 +1,5 @@
 /** Starts a rehearsal or a sync on a mirror's other node, and reads its progress. */
+import { hash } from "node:crypto";
 import * as z from "zod/mini";
 import type { NodeRequest } from "#model/contract/agent/node-queries.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
@@ -13,17 +14,17 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { scopeOf } from "#model/standby/manifest-scope.ts";
 import { storedConfig } from "../configuration/configure.ts";
-import { askNode } from "../diagnostics/ask-nodes.ts";
+import { askNode, unansweredFailure } from "../diagnostics/ask-nodes.ts";
 import type { InspectionTarget } from "../inspection/installed-modules.ts";
 
 type Target = InspectionTarget & { readonly module: ModuleEntry; readonly view: ModuleView | null };
 type Outcome<T> = Promise<Result<T, ApiFailure>>;
 
-/** A sync asks two nodes, and clients wait 10 s for the response. */
+/** A sync asks two nodes, and a CLI of 0.5.0 waits 10 s for the response. */
 const ANSWER_MS_MAX = 4_500;
 
 async function ask<T>(
-  { cp, cluster, signal }: InspectionTarget,
+  { cp, cluster, signal, resumeKey }: InspectionTarget,
   nodeId: string,
   request: NodeRequest,
   answer: z.ZodMiniType<T>,
@@ -33,13 +34,22 @@ async function ask<T>(
     question: () => request,
     answer,
     signal,
+    resumeKey,
     waitMs: ANSWER_MS_MAX,
   };
   const response = await askNode(cp, query, nodeId);
   if (response.ok) return ok(response.value.value);
   const { reason, text } = response.error;
-  return err(failure(reason === "unsupported" ? "otherRelease" : "refused", text));
+  return err(
+    reason === "unsupported" ? failure("otherRelease", text) : unansweredFailure(response.error),
+  );
 }
+
+/** A repeated request must not start a second run. */
+const runIdOf = ({ cp, module, resumeKey }: Target, request: object): string =>
+  resumeKey === undefined
+    ? cp.random.id("run")
+    : `run_${hash("sha256", JSON.stringify([resumeKey, module.id, request])).slice(0, 20)}`;
 
 async function start(target: Target, nodeId: string, order: NodeRequest): Outcome<StartedRun> {
   const started = await ask(target, nodeId, order, NodeRun);
@@ -66,7 +76,7 @@ export async function startRehearsal(
 ): Outcome<StartedRun> {
   const pair = pairOf(target);
   if (!pair.ok) return pair;
-  const runId = target.cp.random.id("run");
+  const runId = runIdOf(target, { at });
   return await start(target, pair.value.standby, {
     kind: "rehearse",
     runId,
@@ -110,7 +120,7 @@ export async function startSync(
   const action = dryRun ? "compare" : "apply";
   return await start(target, peerId, {
     kind: "syncManifest",
-    runId: cp.random.id("run"),
+    runId: runIdOf(target, { action }),
     moduleId,
     peerId: primary,
     action,

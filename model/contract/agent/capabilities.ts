@@ -38,6 +38,8 @@ const AGENT = {
   rehearsal: () => false,
   /** Offers an application's manifest, and brings its node to another's. */
   manifest: () => false,
+  /** Continues an inspection for a query with the same `resumeKey`. */
+  resume: () => false,
 } satisfies Record<string, (report: Report) => boolean>;
 export type AgentCapability = keyof typeof AGENT;
 
@@ -48,6 +50,7 @@ export const AGENT_CAPABILITIES: readonly AgentCapability[] = [
   "identity",
   "singleFiles",
   "repair",
+  "resume",
 ];
 
 export const agentSupports = (report: Report, capability: AgentCapability): boolean =>

@@ -65,11 +65,24 @@ export type NodeOrder = z.infer<typeof NodeOrder>;
 export const NodeRequest = z.discriminatedUnion("kind", [Question, NodeOrder]);
 export type NodeRequest = z.infer<typeof NodeRequest>;
 
+/** The questions that take as long as the node's load requires, and what the node does for each. */
+export const INSPECTIONS: Readonly<Partial<Record<NodeRequest["kind"], string>>> = {
+  services: "listing its services",
+  inspection: "inspecting the application",
+  survey: "checking paths, accounts and packages",
+  installation: "searching for the application's settings",
+};
+
 /**
  * `question` is the wire name of any `NodeRequest`. It is parsed later, so that an unknown kind
  * cannot invalidate the commands beside it.
  */
-export const NodeQuery = z.object({ id: Id, question: z.unknown() });
+export const NodeQuery = z.object({
+  id: Id,
+  question: z.unknown(),
+  /** Queries with the same key and question share one inspection (routes/resume.ts). */
+  resumeKey: z.optional(Id),
+});
 export type NodeQuery = z.infer<typeof NodeQuery>;
 export const NodeQueries = z.array(NodeQuery).check(z.maxLength(QUERIES_PENDING_MAX));
 

@@ -2,17 +2,19 @@ import { PageQuery, paged } from "../paging.ts";
 import { PlanRequest, ProtectionPlan, ServiceList } from "../protect/protect.ts";
 import { declareRoute } from "./route.ts";
 
-/** Clients must wait this long for a plan. API Gateway ends a request after 29 s. */
+/** The longest that one request for a plan takes. API Gateway ends a request after 29 s. */
 export const PLAN_MS_MAX = 28_000;
 
 export const inspectionApi = {
   services: declareRoute("GET", "/v1/clusters/:c/nodes/:n/services", {
     query: PageQuery,
     response: paged(ServiceList),
+    isResumable: true,
   }),
   /** Changes nothing. Fails if a node does not answer, or if no node has the units. */
   plan: declareRoute("POST", "/v1/clusters/:c/protection-plan", {
     body: PlanRequest,
     response: ProtectionPlan,
+    isResumable: true,
   }),
 };

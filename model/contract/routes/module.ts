@@ -70,11 +70,13 @@ export const moduleApi = {
     body: ModuleDraft,
     bodyBytesMax: 2 * SOURCE_BYTES_MAX,
     response: DraftValidation,
+    isResumable: true,
   }),
   installDraft: declareRoute("POST", "/v1/clusters/:c/modules/:m/versions", {
     body: ModuleDraft,
     bodyBytesMax: 2 * SOURCE_BYTES_MAX,
     response: InstalledDraft,
+    isResumable: true,
     status: 201,
   }),
 };

@@ -21,6 +21,8 @@ interface RouteSchemas {
   readonly status?: 200 | 201 | 202;
   /** For the OpenAPI document: the handler reads an `Idempotency-Key` header. */
   readonly idempotencyKey?: "required" | "optional";
+  /** The handler waits for a node, and clients repeat the request until it has answered (resume.ts). */
+  readonly isResumable?: true;
 }
 
 export interface RouteDeclaration extends RouteSchemas {

@@ -7,11 +7,16 @@ export const standbyApi = {
     body: RehearsalRequest,
     response: StartedRun,
     status: 202,
+    isResumable: true,
   }),
   sync: declareRoute("POST", "/v1/clusters/:c/modules/:m/sync", {
     body: SyncRequest,
     response: StartedRun,
     status: 202,
+    isResumable: true,
   }),
-  run: declareRoute("GET", "/v1/clusters/:c/nodes/:n/runs/:id", { response: NodeRun }),
+  run: declareRoute("GET", "/v1/clusters/:c/nodes/:n/runs/:id", {
+    response: NodeRun,
+    isResumable: true,
+  }),
 };

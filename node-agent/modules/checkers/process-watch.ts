@@ -1,5 +1,6 @@
 import type { ProcConfig } from "#model/module/config.ts";
 import { compilePosixRegex } from "#model/module/posix-regex.ts";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { host } from "../../platform/host.ts";
 import type { Systemd } from "../../platform/systemd/unit-control.ts";
 import { unitName } from "../processes/unit-facts.ts";
@@ -71,7 +72,8 @@ export async function checkProcesses(
 
 async function checkService(name: string, systemd: Systemd | null): Promise<CheckResult> {
   if (systemd === null) return unknown("systemd is not running");
-  const isActive = await systemd.isActive(unitName(name));
+  // systemd answers in order, so a repeated call would not detect a failure sooner.
+  const isActive = await systemd.isActive(unitName(name), { timeout: PROGRAM_MS_MAX });
   if (isActive === null) return unknown("systemctl did not respond");
   return isActive ? up("active") : down("not active");
 }

@@ -3,14 +3,13 @@ import { existsSync } from "node:fs";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { readProcess } from "../../platform/proc/process-table.ts";
-import { journalctl } from "../../platform/systemd/tools.ts";
+import { journalctl, URGENT } from "../../platform/systemd/tools.ts";
 import { isOneshot, isRunning, type ReadUnits, type UnitFacts } from "../processes/unit-facts.ts";
 import type { ClaimedUnit } from "../processes/unit-list.ts";
 import { unitProcessIds } from "../processes/unit-processes.ts";
 import { containerOf } from "../processes/unit-scopes.ts";
 import { type CheckResult, down, unknown, up } from "./checker.ts";
 
-const CALL_MS_MAX = 5_000;
 /** Containers that start this soon after the first one are the application; later ones are its jobs. */
 const CONTAINER_START_MS = 60_000;
 /** After a start, a unit may rely on its `Restart=` to wait for another unit, as it does at a boot. */
@@ -189,7 +188,7 @@ export async function startedContainers(units: readonly UnitFacts[]): Promise<re
   if (runs.length === 0 || !existsSync("/run/libpod")) return [];
   const events = ["PODMAN_TYPE=container", "PODMAN_EVENT=start", ...runs];
   const args = ["--boot", "--output=export", "--output-fields=PODMAN_ID", ...events];
-  const { stdout } = await journalctl.run(args);
+  const { stdout } = await journalctl.run(args, URGENT);
   const starts = [...stdout.matchAll(/^__MONOTONIC_TIMESTAMP=(\d+)$.*?^PODMAN_ID=(\w+)$/gms)];
   return starts
     .filter(([, micros]) => (Number(micros) - Number(starts[0]?.[1])) / 1_000 < CONTAINER_START_MS)
@@ -202,9 +201,7 @@ export async function inspectContainer(scope: string): Promise<ContainerExit | n
   const format =
     "{{.Name}} {{.State.Status}} {{.State.ExitCode}} {{.HostConfig.RestartPolicy.Name}}";
   const args = ["inspect", "--format", format, container.id];
-  const { error, stdout, stderr } = await runProgram(container.engine, args, {
-    timeout: CALL_MS_MAX,
-  });
+  const { error, stdout, stderr } = await runProgram(container.engine, args, URGENT);
   if (error !== null && /no such/i.test(stderr)) return null;
   const [name = "", status, code, policy = ""] = stdout.trim().split(" ");
   const isDaemon = ["always", "unless-stopped"].includes(policy);

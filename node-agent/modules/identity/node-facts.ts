@@ -14,7 +14,6 @@ import { denialsOf, parseCallGroups, relaxedOptions } from "./relaxed-sandbox.ts
 import { sandboxScript } from "./sandbox-script.ts";
 import { ServiceSettings } from "./service-settings.ts";
 
-export const SYSTEMCTL_MS_MAX = 60_000;
 const TEXT_BYTES_MAX = 256 * 1024;
 /** The path that systemd searches for a command without a directory. */
 const PROGRAM_DIRECTORIES = ["/usr/local", "/usr", "/"].flatMap((prefix) => [
@@ -75,11 +74,10 @@ export async function readHostNameContext(
 ): Promise<HostNameContext> {
   const missing = TOOLS.find((tool) => findProgram(tool) === tool);
   if (missing !== undefined) throw new Error(`the program ${missing} is not installed`);
-  const limit = { timeout: SYSTEMCTL_MS_MAX };
   const [version, groups] = await Promise.all([
-    systemctl.output(["--version"], limit),
+    systemctl.output(["--version"]),
     // Only a sandboxed service depends on this.
-    systemdAnalyze.output(["syscall-filter"], limit).catch((error: Error) => error),
+    systemdAnalyze.output(["syscall-filter"]).catch((error: Error) => error),
   ]);
   const path = [...ownMappings()].find((file) => /\/ld-[^/\s]+$/.test(file.path))?.path ?? "";
   // Without a merged /usr, libraries are in two directories.

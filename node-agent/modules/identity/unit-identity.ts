@@ -29,13 +29,7 @@ import { unitProcessIds } from "../processes/unit-processes.ts";
 import { hostNameSettings } from "./host-name-settings.ts";
 import { hostsWithName } from "./hosts-file.ts";
 import { identityDirectory } from "./identity-directory.ts";
-import {
-  readHostNameContext,
-  readNodeNames,
-  readText,
-  SYSTEMCTL_MS_MAX,
-  weakenedOptions,
-} from "./node-facts.ts";
+import { readHostNameContext, readNodeNames, readText, weakenedOptions } from "./node-facts.ts";
 import { ServiceSettings } from "./service-settings.ts";
 import { digestOf, GATE_FILE, gateScript, gateSettings } from "./start-gate.ts";
 
@@ -165,7 +159,7 @@ export class UnitIdentity {
       mkdirSync(dirname(path), { recursive: true });
       replaceFile(path, text, { mode: 0o644 });
     }
-    if (this.#needsReload) await systemctl.output(["daemon-reload"], { timeout: SYSTEMCTL_MS_MAX });
+    if (this.#needsReload) await systemctl.output(["daemon-reload"]);
     this.#needsReload = false;
     for (const [unit, digest] of this.#digests) this.#writeInPlace(`${unit}.sha256`, digest);
     if (name !== null) return await this.#restoreHostsMounts();
@@ -252,9 +246,7 @@ export class UnitIdentity {
       if (!hasName || !isSameFile(`${root}/etc/hosts`, "/etc/hosts")) continue;
       // Not nsenter, which would run a program from the application's file system as root.
       const options = [`--namespace=${id}`, "--internal-only", "--no-mtab", "--options=bind,ro"];
-      await programOutput("mount", [...options, `${this.#directory}/hosts`, "/etc/hosts"], {
-        timeout: SYSTEMCTL_MS_MAX,
-      });
+      await programOutput("mount", [...options, `${this.#directory}/hosts`, "/etc/hosts"]);
     }
   }
 }

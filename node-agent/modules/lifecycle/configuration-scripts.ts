@@ -5,6 +5,7 @@ import { writeUserConfig } from "#model/module/write/write-user-config.ts";
 import type { LoadedModule } from "#model/module-file/load-module.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import {
   type InstalledModule,
   removeUnpacked,
@@ -24,7 +25,6 @@ import { directoriesOf, type ModulePorts } from "./module-ports.ts";
 
 type Unpacked = Pick<InstalledModule, "moduleId" | "config" | "folder">;
 
-const DEFAULT_TIMEOUT_MS = 120_000;
 /** These scripts are not part of the application, so a stop or a fence must not kill them. */
 const UNCONTAINED = { wrap: (command: readonly string[]) => command, environment: {} };
 
@@ -131,8 +131,8 @@ export class ConfigurationScripts {
 
 /** `confcheck` changes nothing. The other scripts may, so the module's timeouts extend their time. */
 function timeoutOf(script: string, { config: { user } }: Unpacked): number {
-  if (script === "confcheck" || user === null) return DEFAULT_TIMEOUT_MS;
-  return Math.max(DEFAULT_TIMEOUT_MS, user.startTimeoutMs ?? 0, user.niceStopTimeoutMs);
+  if (script === "confcheck" || user === null) return PROGRAM_MS_MAX;
+  return Math.max(PROGRAM_MS_MAX, user.startTimeoutMs ?? 0, user.niceStopTimeoutMs);
 }
 
 function writeGeneratedFiles({ config, folder }: Unpacked): void {

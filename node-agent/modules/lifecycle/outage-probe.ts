@@ -1,5 +1,6 @@
 import { isDeliberateRestart, type UnitActivity } from "#model/checking/planned-outage.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
+import { URGENT } from "../../platform/systemd/tools.ts";
 import { showUnit } from "../../platform/systemd/unit-properties.ts";
 import { activeMarkers } from "../processes/package-transactions.ts";
 import type { OutageProbe } from "./planned-outages.ts";
@@ -24,9 +25,13 @@ export const systemOutageProbe = (
   },
 });
 
-/** A unit that cannot be read counts as inactive. */
+/** A failed check waits for this. A unit that cannot be read in time does not excuse the failure. */
 async function readActivity(unit: string): Promise<UnitActivity> {
-  const value = await showUnit(unit, ["ActiveState", "SubState", "Job", "NRestarts", ...TIMES]);
+  const value = await showUnit(
+    unit,
+    ["ActiveState", "SubState", "Job", "NRestarts", ...TIMES],
+    URGENT,
+  );
   const state = value("ActiveState");
   // NRestarts keeps the count of earlier crashes until the deliberate start has begun.
   const wasAutoRestarted = Number(value("NRestarts")) > 0 && state !== "deactivating";

@@ -1,9 +1,7 @@
 import type { ModuleConfig } from "#model/module/config.ts";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
 import { unitsOf } from "./fence.ts";
-
-/** systemd's default `TimeoutStopSec=`. */
-const STOP_MS_MIN = 90_000;
 
 /**
  * Stops the units that a new version adds, which may be running as plain services. Opening the
@@ -12,6 +10,6 @@ const STOP_MS_MIN = 90_000;
 export async function stopAddedUnits(previous: ModuleConfig, next: ModuleConfig): Promise<void> {
   const added = unitsOf(next).filter((unit) => !unitsOf(previous).includes(unit));
   if (added.length === 0) return;
-  const timeout = Math.max(STOP_MS_MIN, next.user?.niceStopTimeoutMs ?? 0);
+  const timeout = Math.max(PROGRAM_MS_MAX, next.user?.niceStopTimeoutMs ?? 0);
   await systemctl.run(["stop", "--", ...added], { timeout });
 }

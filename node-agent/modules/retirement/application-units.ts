@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
-import { runProgram } from "../../platform/exec-file.ts";
+import { runProgram, runToEnd } from "../../platform/exec-file.ts";
 import { resolveSafely } from "../../platform/safe-path.ts";
 import { hasSystemd, systemctl } from "../../platform/systemd/tools.ts";
 import { unitsOf } from "../processes/fence.ts";
@@ -11,8 +11,6 @@ import { findRelatedUnits } from "../processes/related-units.ts";
 import { dependenciesOf, isRunning } from "../processes/unit-facts.ts";
 import { unitsInScripts } from "../scripts/script-units.ts";
 import { RetiredUnits } from "./retired-units.ts";
-
-const CALL = { timeout: 30_000 };
 
 /** The units that the module's checkers and start scripts name. */
 export function namedUnits(config: ModuleConfig, binDirectory: string): readonly string[] {
@@ -67,7 +65,7 @@ async function stoppedContainers(
 ): Promise<readonly { id: string; policy: string }[]> {
   const directories = await mountPrefixes(replicatedPaths(config));
   const run = async (...args: string[]): Promise<string[]> =>
-    (await runProgram(engine, args, CALL)).stdout.split("\n").filter(Boolean);
+    (await runToEnd(engine, args)).stdout.split("\n").filter(Boolean);
   const ids = directories.length === 0 ? [] : await run("ps", "--all", "--quiet");
   if (ids.length === 0) return [];
   const format =
@@ -98,7 +96,7 @@ export async function clearDockerPolicies(config: ModuleConfig): Promise<readonl
   const notices: string[] = [];
   for (const { id, policy } of all.filter((one) => !["", "no"].includes(one.policy))) {
     const name = id.slice(0, 12);
-    const { error } = await runProgram("docker", ["update", "--restart=no", id], CALL);
+    const { error } = await runProgram("docker", ["update", "--restart=no", id]);
     notices.push(
       error === null
         ? `Docker no longer starts a container of this old copy. To undo this, run: docker update --restart=${policy} ${name}`
@@ -110,7 +108,7 @@ export async function clearDockerPolicies(config: ModuleConfig): Promise<readonl
 
 /** Fails without a running systemd, which then reads the drop-ins at boot. */
 export async function reloadUnits(): Promise<void> {
-  await systemctl.run(["daemon-reload"], CALL);
+  await systemctl.run(["daemon-reload"]);
 }
 
 /** Call it after `prestart`, whose claims then hold the units back on a node that does not serve. */

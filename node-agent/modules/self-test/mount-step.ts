@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, openSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { ProgramTimeout } from "../../platform/exec-file.ts";
 import { O_PATH } from "../../platform/linux/file.ts";
 import { POLLIN, PollSet } from "../../platform/linux/poll.ts";
@@ -14,7 +15,7 @@ import { FuseServer } from "../../storage/fuse/server/server.ts";
 import { unmountOwn } from "../../storage/fuse/unmount.ts";
 
 const CLIENT = join(import.meta.dirname, "mount-client-main.ts");
-const RUN_MS_MAX = 45_000;
+const RUN_MS_MAX = PROGRAM_MS_MAX / 2;
 const POLL_MS = 10;
 const REQUESTS_PER_TURN = 64;
 

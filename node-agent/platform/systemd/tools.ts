@@ -1,11 +1,16 @@
 /** Runs systemd's command-line tools. */
+
 import { existsSync } from "node:fs";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { ProgramTimeout, runProgram, runProgramSync } from "../exec-file.ts";
 
-const DEFAULTS = { cwd: "/", timeout: 5_000, maxBuffer: 32 * 2 ** 20 };
+const DEFAULTS = { cwd: "/", maxBuffer: 32 * 2 ** 20 };
 const ERROR_LENGTH_MAX = 300;
 
-type ToolLimits = { readonly timeout?: number; readonly maxBuffer?: number };
+export type ToolLimits = { readonly timeout?: number; readonly maxBuffer?: number };
+
+/** For a call that a fence or failure detection waits for. */
+export const URGENT: ToolLimits = { timeout: 5_000 };
 
 /** sd_booted(3). */
 export const hasSystemd = (): boolean => existsSync("/run/systemd/system");
@@ -19,7 +24,9 @@ export class SystemdTool {
 
   /** Never rejects. */
   run(args: readonly string[], limits: ToolLimits = {}): ReturnType<typeof runProgram> {
-    return runProgram(this.#program, args, { ...DEFAULTS, ...limits });
+    // The tools would give up on a busy systemd after 25 s, with an ordinary exit code.
+    const env = { ...process.env, SYSTEMD_BUS_TIMEOUT: `${2 * PROGRAM_MS_MAX}ms` };
+    return runProgram(this.#program, args, { ...DEFAULTS, env, ...limits });
   }
 
   /** Returns the standard output, or rejects with the tool's error text in one line. */

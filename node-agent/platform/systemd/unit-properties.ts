@@ -1,8 +1,5 @@
 /** Reads the properties of units with `systemctl show`. */
-import { systemctl } from "./tools.ts";
-
-/** The control plane waits at most 18 s for the result of an inspection. */
-const SHOW_MS_MAX = 15_000;
+import { systemctl, type ToolLimits } from "./tools.ts";
 
 /** The values of a property, which may occur several times. Empty values are left out. */
 export type UnitSettings = (property: string) => readonly string[];
@@ -11,13 +8,14 @@ export type UnitSettings = (property: string) => readonly string[];
 export async function showUnits(
   units: readonly string[],
   properties: readonly string[],
-  timeout = SHOW_MS_MAX,
+  limits: ToolLimits = {},
 ): Promise<UnitSettings[]> {
   // Without a unit, systemctl shows the manager.
   if (units.length === 0) return [];
-  const output = await systemctl.output(["show", `--property=${properties}`, "--", ...units], {
-    timeout,
-  });
+  const output = await systemctl.output(
+    ["show", `--property=${properties}`, "--", ...units],
+    limits,
+  );
   return output.split("\n\n").map(parseUnitSettings);
 }
 
@@ -25,8 +23,9 @@ export async function showUnits(
 export async function showUnit(
   unit: string,
   properties: readonly string[],
+  limits: ToolLimits = {},
 ): Promise<(property: string) => string> {
-  const [settings] = await showUnits([unit], properties, 5_000).catch(() => []);
+  const [settings] = await showUnits([unit], properties, limits).catch(() => []);
   return (property) => settings?.(property)[0] ?? "";
 }
 

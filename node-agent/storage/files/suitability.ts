@@ -1,4 +1,5 @@
 /** Finds the files that cannot be replicated on their own, because a copy of them would be unsafe. */
+
 import { type FileHandle, realpath, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -6,6 +7,7 @@ import { isNodeFile } from "#model/directories/single-file.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { getxattr } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { isOpenForWriting, scanDescriptors } from "../../platform/proc/descriptors.ts";
@@ -27,7 +29,6 @@ import {
 const SQLITE_HEADER = "SQLite format 3\0";
 /** A program that saves a file closes it sooner. */
 const OPEN_MS_MAX = 2_000;
-const SCAN_MS_MAX = 5_000;
 
 export const describeFileError = (path: string, error: unknown): string =>
   error instanceof UnsuitableFile
@@ -55,11 +56,11 @@ export async function requireNoWriter(path: string): Promise<void> {
 
 /** Compares names only, because stat(2) on a descriptor of a fenced mount would block. */
 async function findWriters(path: string, candidates: readonly number[]): Promise<number[]> {
-  const deadline = AbortSignal.timeout(SCAN_MS_MAX);
+  const deadline = AbortSignal.timeout(PROGRAM_MS_MAX);
   const writers: number[] = [];
   for (const id of candidates) {
     for await (const { link, target } of scanDescriptors(id)) {
-      if (deadline.aborted) return writers;
+      if (deadline.aborted) throw new Error("the search for its writers timed out");
       if (target === path && isOpenForWriting(link)) writers.push(id);
     }
   }

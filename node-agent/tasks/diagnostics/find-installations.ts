@@ -7,7 +7,7 @@ import {
   INSTALLATIONS_MAX,
   type Installation,
 } from "#model/contract/protect/installations.ts";
-import { programOutput } from "../../platform/exec-file.ts";
+import { ProgramTimeout, programOutput } from "../../platform/exec-file.ts";
 import { readRegularFile } from "../../platform/safe-path.ts";
 import { itemsOf, showUnits } from "../../platform/systemd/unit-properties.ts";
 
@@ -34,13 +34,12 @@ type Application = {
 };
 
 const CONFIG_BYTES_MAX = 16 * 1024 * 1024;
-const COMMAND_MS_MAX = 5_000;
 const AS_POSTGRES = ["--reuid=postgres", "--regid=postgres", "--init-groups"];
 
 const LOCAL_MACHINE: InspectedMachine = {
   root: "/",
   show: showUnits,
-  run: (command, args) => programOutput(command, args, { cwd: "/", timeout: COMMAND_MS_MAX }),
+  run: (command, args) => programOutput(command, args, { cwd: "/" }),
 };
 
 const APPLICATIONS: Record<DiscoverableTemplate, Application> = {
@@ -82,7 +81,7 @@ async function loadedUnits(machine: InspectedMachine, names: readonly string[]):
   const properties = ["Id", "LoadState", "ActiveState", "ExecStart", "Environment", "User"];
   const services = names.map((name) => `${name}.service`);
   const units = new Map<string, Unit>();
-  for (const settings of await machine.show(services, properties, COMMAND_MS_MAX)) {
+  for (const settings of await machine.show(services, properties)) {
     const value = (property: string): string => settings(property)[0] ?? "";
     if (value("LoadState") !== "loaded") continue;
     const name = basename(value("Id"), ".service");
@@ -137,7 +136,7 @@ async function inspectPostgresql(
   const postgres = (...args: string[]): Promise<string | null> =>
     machine.run("setpriv", [...AS_POSTGRES, ...env, `${programs}/postgres`, ...args]).then(
       (output) => output.trim(),
-      () => null,
+      (error: unknown) => (error instanceof ProgramTimeout ? Promise.reject(error) : null),
     );
   const version = (await postgres("--version"))?.match(/\d+/u)?.[0];
   const data = (await postgres("-D", configuration, "-C", "data_directory")) ?? pgdata;

@@ -1,4 +1,4 @@
-import { runProgram } from "../../platform/exec-file.ts";
+import { runToEnd } from "../../platform/exec-file.ts";
 import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import type { PackageDatabase } from "./package-database.ts";
 import { linesOf, query } from "./tools.ts";
@@ -47,6 +47,5 @@ export const DPKG: PackageDatabase = {
   },
 
   isOlder: async (version, other) =>
-    (await runProgram("dpkg", ["--compare-versions", version, "lt", other], { timeout: 5_000 }))
-      .error === null,
+    (await runToEnd("dpkg", ["--compare-versions", version, "lt", other])).error === null,
 };

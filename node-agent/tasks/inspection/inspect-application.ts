@@ -15,6 +15,7 @@ import { isFixedId } from "#model/protect/plan-accounts.ts";
 import { selectPaths } from "#model/protect/select-paths.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { DOCKER_CLIENT } from "../../modules/processes/unit-refusal.ts";
+import { ProgramTimeout } from "../../platform/exec-file.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import type { UnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { findInstallations } from "../diagnostics/find-installations.ts";
@@ -82,6 +83,7 @@ export async function examineApplication(
   const gaps: string[] = [];
   const optional = <T>(work: Promise<T[]>): Promise<T[]> =>
     work.catch((error) => {
+      if (error instanceof ProgramTimeout) throw error;
       gaps.push(describeError(error).slice(0, 500));
       return [];
     });

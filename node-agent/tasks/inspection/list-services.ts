@@ -11,12 +11,11 @@ import { listNodeProcesses, processesOf } from "./process-list.ts";
 import { linesOf } from "./tools.ts";
 
 const LIST = ["list-units", "--type=service", "--state=active", "--plain", "--no-legend", "--full"];
-const LIST_MS_MAX = 15_000;
 const PORTS_MAX = 64;
 
 export async function listServices(): Promise<NodeService[]> {
   const [listing, sockets, processes] = await Promise.all([
-    systemctl.output(LIST, { timeout: LIST_MS_MAX }),
+    systemctl.output(LIST),
     listSockets(),
     listNodeProcesses(),
   ]);

@@ -17,6 +17,7 @@ type Tree = Pick<SurveyedPath, "hasContent" | "bytes" | "isMeasured" | "uids" | 
 
 type Budget = { readonly endMs: number; readonly entriesMin: number };
 
+/** Limits only the measurement of sizes, which reports when it is incomplete. */
 const SURVEY_MS_MAX = 2_500;
 /** Shared among the paths, and read even after the time is over: a sample of the owners. */
 const ENTRIES_MIN = 6_000;
@@ -29,7 +30,6 @@ export async function surveyPaths(
 ): Promise<SurveyedPath[]> {
   const endMs = performance.now() + SURVEY_MS_MAX;
   const mounts = readMounts();
-  const written = writtenFiles(others, mounts, endMs);
   const surveyed: Omit<SurveyedPath, "writers">[] = [];
   for (const [index, { path, hasOwners }] of paths.entries()) {
     const shareMs = (endMs - performance.now()) / (paths.length - index);
@@ -39,7 +39,7 @@ export async function surveyPaths(
     });
     surveyed.push(hasOwners ? found : { ...found, uids: [], gids: [] });
   }
-  const files = await written;
+  const files = await writtenFiles(others, mounts);
   return surveyed.map((found) => {
     const units = files.filter(({ path }) => isInside(path, found.path)).map(({ unit }) => unit);
     return { ...found, writers: [...new Set(units)].slice(0, SURVEY_ITEMS_MAX) };
@@ -49,17 +49,9 @@ export async function surveyPaths(
 async function writtenFiles(
   processes: readonly NodeProcess[],
   mounts: readonly Mount[],
-  endMs: number,
 ): Promise<{ path: string; unit: string }[]> {
   const files: { path: string; unit: string }[] = [];
-  // The first process of each unit comes first, in case the time runs out.
-  const groups = [...Map.groupBy(processes, ({ unit }) => unit).values()];
-  const ordered = [
-    ...groups.flatMap((all) => all.slice(0, 1)),
-    ...groups.flatMap((all) => all.slice(1)),
-  ];
-  for (const { id, unit } of ordered) {
-    if (performance.now() > endMs) break;
+  for (const { id, unit } of processes) {
     for (const { path, use } of await openFilesOf(id, mounts)) {
       if (use === "written" && classifyPath(path).kind !== "runtime") files.push({ path, unit });
     }

@@ -1,7 +1,6 @@
-import { runProgram } from "../../platform/exec-file.ts";
+import { runToEnd } from "../../platform/exec-file.ts";
 
-/** The control plane waits at most 18 s for an answer. */
-const OPTIONS = { cwd: "/", timeout: 15_000, maxBuffer: 32 * 2 ** 20 };
+const OPTIONS = { cwd: "/", maxBuffer: 32 * 2 ** 20 };
 
 /** Runs a program that only reads. Rejects unless it exits with 0 or one of `allowedCodes`. */
 export async function query(
@@ -9,9 +8,9 @@ export async function query(
   args: readonly string[],
   allowedCodes: readonly (number | string)[] = [],
 ): Promise<string> {
-  const { error, stdout, stderr } = await runProgram(program, args, OPTIONS);
+  const { error, stdout, stderr } = await runToEnd(program, args, OPTIONS);
   if (error === null || allowedCodes.includes(error.code ?? "")) return stdout;
-  const reason = error.killed ? "timed out" : stderr.trim() || error.message;
+  const reason = stderr.trim() || error.message;
   throw new Error(`${program} failed: ${reason.slice(0, 300)}`);
 }
 

@@ -22,7 +22,6 @@ import type { Handlers, NodeTask } from "../node-task.ts";
 const SCRIPT = "/usr/lib/mirrorfarm/patch-node";
 const UNIT = "mirrorfarm-patch.service";
 const POLL_MS = 500;
-const CALL_MS_MAX = 20_000;
 const ERROR_LINES = 3;
 
 const Started = z.object({ runId: z.string(), bootId: z.string() });
@@ -108,7 +107,7 @@ export class NodePatcher implements NodeTask {
       `--setenv=RELEASE=${version}`,
       `--setenv=PACKAGES=${packageSpecs.join(" ")}`,
     ];
-    await systemdRun.output([...args, SCRIPT, action], { timeout: CALL_MS_MAX });
+    await systemdRun.output([...args, SCRIPT, action]);
   }
 
   async #awaitResult({ runId, bootId }: Started): Promise<void> {

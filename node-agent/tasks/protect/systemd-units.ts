@@ -9,8 +9,6 @@ import { reloadUnits } from "../../modules/retirement/application-units.ts";
 import { RetiredUnits } from "../../modules/retirement/retired-units.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
 
-const JOB_MS_MAX = 10 * 60_000;
-
 /** Each method rejects with a message for the operator. */
 export type Units = {
   /** Those of `units` that run now, and that could be started again. */
@@ -27,7 +25,7 @@ export type Units = {
 
 async function runJob(verb: string, units: readonly string[]): Promise<string | null> {
   if (units.length === 0) return null;
-  const { error, stderr } = await systemctl.run([verb, "--", ...units], { timeout: JOB_MS_MAX });
+  const { error, stderr } = await systemctl.run([verb, "--", ...units]);
   return error === null ? null : stderr.trim().replaceAll("\n", " ") || error.message;
 }
 

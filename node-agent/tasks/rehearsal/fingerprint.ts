@@ -37,6 +37,6 @@ export async function fingerprintOf(
     (path) => path.startsWith("/opt/") || classifyPath(path).kind === "configuration",
   );
   const args = ["-c", SCRIPT, "sh", ...replicated, "--", ...ownPaths];
-  const { error, stdout } = await runProgram("sh", args, { cwd: "/", timeout: 60_000 });
+  const { error, stdout } = await runProgram("sh", args, { cwd: "/" });
   return error === null ? `${installed.sha256} ${stdout.slice(0, 32)}` : null;
 }

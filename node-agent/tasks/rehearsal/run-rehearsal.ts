@@ -24,7 +24,6 @@ import {
 
 const PROGRAM = join(import.meta.dirname, "copy-main.ts");
 const POLL_MS = 100;
-const CALL = { timeout: 30_000 };
 /** The runner ends a slow start by itself. This covers a copy that hangs. */
 const BOOT_MS_MAX = 15 * 60_000;
 
@@ -38,7 +37,7 @@ export type RehearsalWatch = {
 export const skipped = (text: string): Verdict => ({ state: "skipped", text });
 
 const availableMemory = (): number => readMemory()?.availableBytes ?? 0;
-const stopCopy = (): Promise<unknown> => systemctl.run(["stop", REHEARSAL_UNIT], CALL);
+const stopCopy = (): Promise<unknown> => systemctl.run(["stop", REHEARSAL_UNIT]);
 
 export async function runRehearsal(
   mirror: HostedMirror,
@@ -86,7 +85,7 @@ async function startCopy(
   await writeFile(PLAN_FILE, serialize(plan), { mode: 0o600 });
   const properties = unitProperties(limits).map((property) => `--property=${property}`);
   const unit = [`--unit=${REHEARSAL_UNIT}`, `--description=Rehearsal of ${plan.moduleId}`];
-  await systemdRun.output([...unit, "--collect", ...properties, process.execPath, PROGRAM], CALL);
+  await systemdRun.output([...unit, "--collect", ...properties, process.execPath, PROGRAM]);
 }
 
 async function awaitVerdict(mirror: HostedMirror, watch: RehearsalWatch): Promise<Verdict> {

@@ -6,6 +6,7 @@ import { servicePortsOf } from "#model/health/probe-plan.ts";
 import type { CheckConfig } from "#model/module/config.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { durationText } from "#model/shared/quantity-text.ts";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { isAwaitingRestart, retryMsOf } from "../../modules/checkers/unit-watch.ts";
 import { Service } from "../../modules/lifecycle/service.ts";
 import { machineParts } from "../../modules/lifecycle/service-parts.ts";
@@ -17,7 +18,6 @@ import { listSockets } from "../inspection/listeners.ts";
 import type { RehearsalPlan, Verdict } from "./rehearsal-plan.ts";
 
 const POLL_MS = 100;
-const BOOT_MS_MAX = 120_000;
 const START_MS_DEFAULT = 10 * 60_000;
 /** A daemon may report its start, and fail just after it. */
 const STEADY_MS = 2_000;
@@ -53,10 +53,8 @@ export function openService(plan: RehearsalPlan): Service {
 }
 
 export async function awaitBoot(): Promise<void> {
-  for (const endMs = performance.now() + BOOT_MS_MAX; performance.now() < endMs; ) {
-    const { stdout } = await systemctl.run(["is-system-running", "--wait"], {
-      timeout: BOOT_MS_MAX,
-    });
+  for (const endMs = performance.now() + PROGRAM_MS_MAX; performance.now() < endMs; ) {
+    const { stdout } = await systemctl.run(["is-system-running", "--wait"]);
     if (/^(?:running|degraded)/u.test(stdout)) return;
     await sleep(POLL_MS);
   }

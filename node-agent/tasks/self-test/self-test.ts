@@ -4,6 +4,7 @@ import { readFile, stat, writeFile } from "node:fs/promises";
 import { release, version } from "node:os";
 import { join } from "node:path";
 import * as z from "zod/mini";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { PROGRAM_FOLDERS, withSystemPath } from "../../cluster/checks/machine-checks.ts";
 import { resultOfError, SelfTestResult, STEPS } from "../../modules/self-test/results.ts";
 import { ProgramTimeout, runProgram } from "../../platform/exec-file.ts";
@@ -12,7 +13,6 @@ import { hasSystemd } from "../../platform/systemd/tools.ts";
 
 const PROGRAM = join(import.meta.dirname, "../../modules/self-test/self-test-main.ts");
 const RECORD_FILE = "self-test.json";
-const RUN_MS_MAX = 120_000;
 
 const SelfTestRecord = z.object({
   fingerprint: z.string(),
@@ -57,7 +57,11 @@ export async function runSelfTest(stateDirectory: string): Promise<SelfTestRecor
 }
 
 async function runSelfTestProgram(stateDirectory: string): Promise<string> {
-  const options = { timeout: RUN_MS_MAX, env: withSystemPath(), killSignal: "SIGKILL" } as const;
+  const options = {
+    timeout: PROGRAM_MS_MAX,
+    env: withSystemPath(),
+    killSignal: "SIGKILL",
+  } as const;
   const { error, stdout, stderr } = await runProgram(
     process.execPath,
     [PROGRAM, stateDirectory],

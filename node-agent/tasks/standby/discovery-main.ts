@@ -2,6 +2,7 @@
  * Inspects the application of a `ManifestScope`, and prints its `Discovery`. This is a process of its
  * own, because it reads the replicated directories, which block their readers while a node is fenced.
  */
+
 import { lstat, readdir } from "node:fs/promises";
 import { ManifestScope } from "#model/contract/protect/standby.ts";
 import { describeError } from "#model/shared/describe-error.ts";
@@ -10,7 +11,8 @@ import { readMounts } from "../../platform/proc/mounts.ts";
 import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import { imageIds } from "../inspection/container-images.ts";
 import { examineApplication } from "../inspection/inspect-application.ts";
-import { listUnits } from "./unit-states.ts";
+import { listEnabledUnits } from "./unit-files.ts";
+import { listActiveUnits } from "./unit-states.ts";
 
 const ENTRIES_MAX = 500;
 
@@ -47,8 +49,8 @@ async function discover({ units, replicated }: ManifestScope): Promise<Discovery
   ];
   const [ids, enabled, running] = await Promise.all([
     imageIds(images),
-    listUnits("enabled"),
-    listUnits("active"),
+    listEnabledUnits(),
+    listActiveUnits(),
   ]);
   return {
     ...{

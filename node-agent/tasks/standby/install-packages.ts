@@ -3,7 +3,7 @@ import { mkdir, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { NeededPackage } from "#model/contract/protect/standby.ts";
 import { listText } from "#model/protect/findings.ts";
-import { runProgram } from "../../platform/exec-file.ts";
+import { runToEnd } from "../../platform/exec-file.ts";
 import { systemdRun } from "../../platform/systemd/tools.ts";
 import { packageDatabase } from "../inspection/package-database.ts";
 import { INSTALLERS, type Installer } from "./installers.ts";
@@ -50,8 +50,8 @@ async function notOffered(
   { listOffers: [program, ...args], offer }: Installer,
   packages: readonly NeededPackage[],
 ): Promise<NeededPackage[]> {
-  const options = { timeout: 120_000, maxBuffer: 2 ** 24 };
-  const { stdout } = await runProgram(
+  const options = { maxBuffer: 2 ** 24 };
+  const { stdout } = await runToEnd(
     program,
     [...args, ...packages.map(({ name }) => name)],
     options,

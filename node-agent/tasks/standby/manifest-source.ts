@@ -1,10 +1,12 @@
 /** Keeps the manifest of an application that runs on this node, and reads the content that it lists. */
+
 import { spawn } from "node:child_process";
 import { hash } from "node:crypto";
 import { once } from "node:events";
 import { lstat } from "node:fs/promises";
 import { join } from "node:path";
 import type { ManifestScope, NeededPath } from "#model/contract/protect/standby.ts";
+import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
 import { Discovery, type Manifest, neededPaths } from "#model/standby/manifest.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
@@ -15,7 +17,7 @@ import { LocalAccounts } from "./local-accounts.ts";
 import type { Content } from "./peer-requests.ts";
 
 const DISCOVERY = join(import.meta.dirname, "discovery-main.ts");
-const DISCOVERY_LIMITS = { cwd: "/", timeout: 5 * 60_000, maxBuffer: 32 * 2 ** 20 };
+const DISCOVERY_LIMITS = { cwd: "/", timeout: WORK_MS_MAX, maxBuffer: 32 * 2 ** 20 };
 const HOUR_MS = 3_600_000;
 /** These change when a unit is edited, started or reloaded. */
 const UNIT_CHANGES = "--property=InvocationID,ExecReload,DropInPaths,FragmentPath";

@@ -27,7 +27,7 @@ import type { PeerJobs } from "./peer-requests.ts";
 import { StandbyRecords } from "./standby-record.ts";
 
 const FINDER = join(import.meta.dirname, "cron-main.ts");
-const FINDER_LIMITS = { cwd: "/", timeout: 60_000, maxBuffer: 32 * 2 ** 20 };
+const FINDER_LIMITS = { cwd: "/", maxBuffer: 32 * 2 ** 20 };
 /** The scripts that unchanged jobs call are read again this often. */
 const SCRIPTS_MS = 10 * 60_000;
 const NOT_SHELL =
@@ -268,7 +268,7 @@ export class ModuleJobs {
     if (stamp === this.#found?.stamp) return this.#found.jobs;
     const args = [FINDER, JSON.stringify(terms)];
     const { error, stdout } = await runProgram(process.execPath, args, FINDER_LIMITS);
-    if (error !== null) throw new Error("the node's crontabs could not be read within a minute");
+    if (error !== null) throw new Error("the node's crontabs could not be read");
     this.#found = { stamp, jobs: JSON.parse(stdout) };
     return this.#found.jobs;
   }

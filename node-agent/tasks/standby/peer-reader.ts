@@ -1,7 +1,9 @@
 /** Reads one module's manifest and content from the node that runs the application. */
+
 import { hash, randomUUID } from "node:crypto";
 import { text as textOf } from "node:stream/consumers";
 import * as z from "zod/mini";
+import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
 import { Manifest } from "#model/standby/manifest.ts";
 import { PeerUnavailable } from "../../cluster/peer/peer-calls.ts";
 import type { Peering } from "../../cluster/peer/peering.ts";
@@ -13,8 +15,6 @@ import {
   type PeerRequest,
 } from "./peer-requests.ts";
 
-/** The peer may have to inspect the application, and to read all of its programs. */
-const OPEN_MS_MAX = 10 * 60_000;
 const READ_MS_MAX = 2 * 60_000;
 const PATHS_LENGTH_MAX = 500;
 
@@ -31,7 +31,7 @@ export class PeerReader {
   async *stream(content: Content): AsyncGenerator<Buffer> {
     let request: PeerRequest = { kind: "open", moduleId: this.#moduleId, content };
     for (;;) {
-      const limitMs: number = request.kind === "open" ? OPEN_MS_MAX : READ_MS_MAX;
+      const limitMs: number = request.kind === "open" ? WORK_MS_MAX : READ_MS_MAX;
       const chunk: Chunk = Chunk.parse(
         await this.peering.calls.call(randomUUID(), request, AbortSignal.timeout(limitMs)),
       );

@@ -1,4 +1,5 @@
 /** Compares this node with its peer's manifest, and brings it to that manifest. */
+
 import { join } from "node:path";
 import { listText } from "#model/protect/findings.ts";
 import {
@@ -22,7 +23,8 @@ import { LocalAccounts } from "./local-accounts.ts";
 import type { PeerReader } from "./peer-reader.ts";
 import { ReplacedFiles } from "./replaced-files.ts";
 import type { StandbyRecords } from "./standby-record.ts";
-import { alignNewUnits, holdNewUnits, listUnits, type Placement } from "./unit-states.ts";
+import { listUnitFiles } from "./unit-files.ts";
+import { alignNewUnits, holdNewUnits, type Placement } from "./unit-states.ts";
 
 export type SyncNode = {
   readonly stateDirectory: string;
@@ -117,7 +119,7 @@ export class StandbySync {
       jobTerms: manifest.jobTerms,
     });
     if (first.length === 0) return { state: "done", text: "Nothing had to change" };
-    const [ports, unitsBefore] = [this.#packagePorts(manifest), await listUnits("all")];
+    const [ports, unitsBefore] = [this.#packagePorts(manifest), await listUnitFiles()];
     onProgress("Downloading packages.");
     const packages = await downloadPackages(packagesOf(first), ports);
     await this.#installAccounts(first);
@@ -192,7 +194,7 @@ export class StandbySync {
         if ((await installEntry(one.entry, ports)) && (type === "file" || type === "link"))
           installed.add(path);
         if (path.startsWith("/etc/tmpfiles.d/"))
-          await runProgram("systemd-tmpfiles", ["--create", path], { timeout: 60_000 });
+          await runProgram("systemd-tmpfiles", ["--create", path]);
       }
     } finally {
       await records.update(this.#moduleId, { installed: [...installed] });

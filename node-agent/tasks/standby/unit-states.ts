@@ -1,4 +1,5 @@
 /** Gives the units that a sync has added the states that they have on the other node. */
+
 import { mkdir, rm, rmdir } from "node:fs/promises";
 import type { Manifest } from "#model/standby/manifest.ts";
 import { permitPath } from "../../modules/processes/unit-list.ts";
@@ -6,18 +7,12 @@ import { RetiredUnits } from "../../modules/retirement/retired-units.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
 import { linesOf } from "../inspection/tools.ts";
+import { listEnabledUnits, listUnitFiles } from "./unit-files.ts";
 
-const CALL = { timeout: 120_000 };
-const LISTS = {
-  all: ["list-unit-files"],
-  enabled: ["list-unit-files", "--state=enabled"],
-  active: ["list-units", "--state=active", "--plain"],
-};
+const LIST_ACTIVE = ["list-units", "--state=active", "--plain", "--no-legend", "--full"];
 
-export const listUnits = async (which: keyof typeof LISTS): Promise<string[]> =>
-  linesOf((await systemctl.run([...LISTS[which], "--no-legend", "--full"], CALL)).stdout).map(
-    (line) => line.trim().split(" ")[0] ?? "",
-  );
+export const listActiveUnits = async (): Promise<string[]> =>
+  linesOf(await systemctl.output(LIST_ACTIVE)).map((line) => line.trim().split(" ")[0] ?? "");
 
 /** Where the module is installed. */
 export type Placement = "here" | "elsewhere" | "nowhere";
@@ -65,12 +60,12 @@ export async function alignNewUnits(
   { enabledUnits }: Manifest,
   before: readonly string[],
 ): Promise<void> {
-  await systemctl.output(["daemon-reload"], CALL);
-  const added = (await listUnits("all")).filter(
+  await systemctl.output(["daemon-reload"]);
+  const added = (await listUnitFiles()).filter(
     (unit) => !before.includes(unit) && !unit.includes("@."),
   );
   if (before.length === 0 || added.length === 0) return;
-  const enabled = (await listUnits("enabled")).filter((unit) => added.includes(unit));
+  const enabled = (await listEnabledUnits()).filter((unit) => added.includes(unit));
   const wanted = enabledUnits.filter(({ unit }) => added.includes(unit));
   const changes = {
     disable: enabled.filter((unit) => !wanted.some((one) => one.unit === unit)),
@@ -79,6 +74,8 @@ export async function alignNewUnits(
     start: wanted.filter(({ isRunning, isOwn }) => isRunning && !isOwn).map(({ unit }) => unit),
   };
   for (const [verb, units] of Object.entries(changes)) {
-    if (units.length > 0) await systemctl.run([verb, "--no-block", "--", ...units], CALL);
+    if (units.length === 0) continue;
+    const { error } = await systemctl.run([verb, "--no-block", "--", ...units]);
+    if (error?.killed) throw error;
   }
 }

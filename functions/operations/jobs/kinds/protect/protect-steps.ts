@@ -3,6 +3,7 @@
 import type { JobStep } from "#model/contract/jobs/jobs.ts";
 import type { ProtectSettings } from "#model/contract/protect/protect-job.ts";
 import { hasCode, hasTrait } from "#model/problems/problem.ts";
+import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { installDraft } from "../../../drafts/drafts.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";
@@ -32,7 +33,6 @@ import { draftOf, installerOf, isOverdue, ownModule, pollOrder, settingsOf } fro
 import { REHEARSAL_STEP } from "./rehearsal-step.ts";
 
 const MINUTE_MS = 60_000;
-const CALL_MS_MAX = 3 * MINUTE_MS;
 /** Changing an id searches every local file system. */
 const ACCOUNTS_MS_MAX = 30 * MINUTE_MS;
 /** Longer than the templates' `start_timeout`, whose error is more precise. */
@@ -183,11 +183,11 @@ function checkResync(context: StepContext): Verdict {
 }
 
 export const PROTECT_STEPS = {
-  record: orderStep(CALL_MS_MAX, "record"),
+  record: orderStep(WORK_MS_MAX, "record"),
   accounts: orderStep(ACCOUNTS_MS_MAX, "prepare"),
   obtain: syncStep("download"),
   provision: syncStep("apply"),
-  create: clusterStep(CALL_MS_MAX, checkCreate, install),
+  create: clusterStep(WORK_MS_MAX, checkCreate, install),
   handover: moduleStep(START_MS_MAX, checkHandover),
   resume: moduleStep(START_MS_MAX, checkResume),
   protected: moduleStep(RESYNC_MS_MAX, checkResync),
