@@ -73,8 +73,9 @@ as_account() (
 )
 
 # Runs a program as the first unit's user. Use it for every file, setting and program that the application can change.
+# The script's own time limit applies, unless a checker sets `lookup_seconds`.
 as_application() (
-  identity=$(timeout 5 systemctl show --property=User,Group,SupplementaryGroups,AmbientCapabilities "${SERVICES%%,*}" 2> /dev/null) ||
+  identity=$(timeout "${lookup_seconds:-0}" systemctl show --property=User,Group,SupplementaryGroups,AmbientCapabilities "${SERVICES%%,*}" 2> /dev/null) ||
     [ -n "$default_account" ] || fail "systemd does not report the user of $SERVICES"
   unit_account=$(print_line "$identity" | sed -n 's/^User=//p')
   # `nginx -t` binds its ports.
@@ -329,11 +330,11 @@ remove_stale_containers() {
     stop=$(systemctl show --property=ExecStop --value "$unit")
     case $stop in *podman[-\ ]compose*\ down*) ;; *) continue ;; esac
     directory=$(systemctl show --property=WorkingDirectory --value "$unit")
-    timeout 30 podman ps --all --format '{{.ID}} {{index .Labels "com.docker.compose.project.working_dir"}}' |
+    timeout 300 podman ps --all --format '{{.ID}} {{index .Labels "com.docker.compose.project.working_dir"}}' |
       while read -r id project; do
         [ -n "$project" ] || continue
         case $stop in *" $project/"*) ;; *) [ "$project" -ef "${directory#!}" ] || continue ;; esac
-        timeout 30 podman rm --depend "$id" 2> /dev/null || timeout 30 podman rm "$id" || true
+        timeout 300 podman rm --depend "$id" 2> /dev/null || timeout 300 podman rm "$id" || true
       done
   done
 }
@@ -354,7 +355,7 @@ start_units() {
   if finds_units; then
     update_claims
     # A fence kills the monitor with its container, and Podman then lists the container as running.
-    [ ! -d /run/libpod ] || timeout 30 podman ps --all --sync > /dev/null 2>&1 || true
+    [ ! -d /run/libpod ] || timeout 300 podman ps --all --sync > /dev/null 2>&1 || true
     if command -v podman > /dev/null; then remove_stale_containers; fi
     remove_stale_bridges
     claimed_units | xargs -r -d '\n' systemctl reset-failed 2> /dev/null || true

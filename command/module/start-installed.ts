@@ -3,6 +3,7 @@ import type { Operation } from "#model/contract/agent/commands.ts";
 import type { ModuleUploadAnswer } from "#model/contract/cluster/configuration.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { hasCode } from "#model/problems/problem.ts";
+import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { followOperation } from "../shared/follow-operation.ts";
 import { durationOption } from "../shared/options.ts";
@@ -11,6 +12,8 @@ import type { Session } from "../shared/session.ts";
 import { DISCARD_HELP } from "./action-commands.ts";
 
 const POLL_MS = 300;
+const PROGRESS_MS = 10_000;
+const DEFAULT_TIMEOUT_MS = 120_000;
 
 export type StartOptions = {
   readonly start?: boolean;
@@ -31,7 +34,12 @@ export const withStartOptions = (command: Command): Command =>
       ).implies({ start: true }),
     )
     .option("--discard <node>", `with --data-from: ${DISCARD_HELP}`)
-    .option("--timeout <time>", "with --start: maximum time to wait", durationOption, 120_000);
+    .option(
+      "--timeout <time>",
+      "with --start: maximum time to wait",
+      durationOption,
+      DEFAULT_TIMEOUT_MS,
+    );
 
 /** Without `--data-from`, a version that adds a path with files on the secondary would not start. */
 export async function applyCommand(session: Session, moduleId: string): Promise<string> {
@@ -62,22 +70,29 @@ export async function startInstalled(
   const api = session.api();
   const deadlineMs = terminal.nowMs() + timeout;
   const retry = `then run mirrorfarm module start ${id}${dataFrom ? ` --data-from ${dataFrom}` : ""}${discard ? ` --discard ${discard}` : ""}`;
-  await waitUntilLoaded(session, { id, uploadedAtMs }, deadlineMs, retry);
+  const isPatient = timeout === DEFAULT_TIMEOUT_MS;
+  await waitUntilLoaded(session, { id, uploadedAtMs }, deadlineMs, retry, isPatient);
   const aside = discard === undefined ? undefined : { discard };
   onStart?.();
   const operation = await api.command(id, { kind: "start", dataFrom, aside });
-  return followOperation(api, operation, terminal, Math.max(0, deadlineMs - terminal.nowMs()));
+  const leftMs = isPatient ? timeout : Math.max(0, deadlineMs - terminal.nowMs());
+  return followOperation(api, operation, terminal, leftMs);
 }
 
-/** `retry` is appended to the remedy of any error, to tell the user how to continue. */
+/**
+ * `retry` is appended to the remedy of any error, to tell the user how to continue. `isPatient`: the
+ * deadline applies only to unreachable nodes, because a busy one may need minutes for its checks.
+ */
 export async function waitUntilLoaded(
   session: Session,
   { id, uploadedAtMs }: { readonly id: string; readonly uploadedAtMs: number },
   deadlineMs: number,
   retry: string,
+  isPatient = true,
 ): Promise<void> {
   const { terminal } = session;
   const api = session.api();
+  let printedAtMs = terminal.nowMs();
   for (;;) {
     const { nodes } = await api.module(id);
     for (const { nodeId, problems = [] } of nodes) {
@@ -90,9 +105,8 @@ export async function waitUntilLoaded(
       .filter((node) => node.report === null || node.version?.pending)
       .map(({ nodeId }) => nodeId);
     if (waiting.length === 0) break;
-    const absent = (await api.snapshot()).nodes.find(
-      (node) => !node.enrolled && waiting.includes(node.id),
-    );
+    const pending = (await api.snapshot()).nodes.filter((node) => waiting.includes(node.id));
+    const absent = pending.find(({ enrolled }) => !enrolled);
     if (absent !== undefined) {
       throw new CliError(
         EXIT.conflict,
@@ -100,12 +114,17 @@ export async function waitUntilLoaded(
         `join it, ${retry}`,
       );
     }
-    if (terminal.nowMs() >= deadlineMs) {
+    const isLoading = isPatient && pending.every(({ silent }) => !silent);
+    if (terminal.nowMs() >= deadlineMs + (isLoading ? WORK_MS_MAX : 0)) {
       throw new CliError(
         EXIT.stillRunning,
         `${id} not started: not loaded on ${waiting.join(", ")}`,
         `check mirrorfarm status, ${retry}`,
       );
+    }
+    if (terminal.nowMs() - printedAtMs >= PROGRESS_MS) {
+      printedAtMs = terminal.nowMs();
+      terminal.err(`waiting for ${waiting.join(", ")} to load ${id}`);
     }
     await pause(POLL_MS, terminal.signal);
   }

@@ -1,5 +1,6 @@
 import { createServer } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
+import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { Api } from "./api.ts";
 import { type FailedAttempt, retryDelayMs } from "./retry.ts";
@@ -49,4 +50,22 @@ test("lasting throttling is reported as an overload", async () => {
   const url = `http://127.0.0.1:${await listenOnLoopback(server)}`;
   const api = new Api({ url, secret: "s", cluster: null }, new AbortController().signal);
   await expect(api.send("GET", "/v1/clusters", undefined)).rejects.toThrow("overloaded");
+});
+
+test("a request that is in progress is repeated with its key, and the next call has another", async () => {
+  const [keys, progress]: [unknown[], string[]] = [[], []];
+  const server = createServer((request, response) => {
+    const busy = { code: "inProgress", message: "node1 is busy", remedy: "", requestId: "r" };
+    if (keys.push(request.headers["resume-key"]) === 1)
+      response.writeHead(409).end(JSON.stringify(busy));
+    else response.end(JSON.stringify({ services: [], next: null }));
+  });
+  onTestFinished(() => void server.close());
+  const url = `http://127.0.0.1:${await listenOnLoopback(server)}`;
+  const { signal } = new AbortController();
+  const api = new Api({ url, secret: "s", cluster: "prod" }, signal, (text) => progress.push(text));
+  expect(await api.call(inspectionApi.services, { n: "node1" })).toMatchObject({ services: [] });
+  await api.call(inspectionApi.services, { n: "node1" });
+  expect(keys.map((key) => key === keys[0])).toEqual([true, true, false]);
+  expect(progress).toEqual([expect.stringContaining("node1 is busy")]);
 });

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
+import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { until } from "#model/testing/until.ts";
 import { FakeControlPlane } from "../testing/fake-control-plane.ts";
 import { NOW_MS, snapshotOf } from "../testing/scenarios.ts";
@@ -218,4 +219,20 @@ describe("a request that gets no complete response", () => {
     const response = await new ApiClient(async () => respond()).call(clusterApi.list);
     expect(response.ok || describeProblem(response.error)).toContain(text);
   });
+});
+
+test("a request that is in progress is repeated with its key until the node has answered", async () => {
+  const [keys, progress]: [unknown[], string[]] = [[], []];
+  const busy = { code: "inProgress", message: "node1 is busy", remedy: "", requestId: "r" };
+  const api = new ApiClient(async (_, init) =>
+    keys.push(new Headers(init?.headers).get("resume-key")) === 1
+      ? Response.json(busy, { status: 409 })
+      : Response.json({ services: [], next: null }),
+  );
+  const request = { method: "GET", path: "/" } as const;
+  const outcome = await api.send(inspectionApi.services, request, {}, (text) =>
+    progress.push(text),
+  );
+  expect([outcome.ok, progress]).toEqual([true, ["node1 is busy"]]);
+  expect(keys).toEqual([expect.any(String), keys[0]]);
 });

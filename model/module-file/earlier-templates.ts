@@ -70,6 +70,22 @@ const RELEASES: readonly Release[] = [
       sqlserver: "468e3ad58793acbb",
     },
   },
+  {
+    release: "0.5.0",
+    common: "149fd01c8677ef25",
+    templates: {
+      mirror: "a8e803bc851fecdb",
+      farm: "9a856be22f000906",
+      postgresql: "18481bde2970c4a9",
+      mariadb: "5937e26fd483a376",
+      redis: "984029436c66c929",
+      apache: "393eaa5a1dc6ca21",
+      nginx: "213d974a4d203a45",
+      podman: "2539342a43e490fa",
+      qemu: "a9a591cc3169f3fc",
+      sqlserver: "3cacb718aa31925d",
+    },
+  },
 ];
 
 /** Covers a module's files without its values. */

@@ -86,6 +86,7 @@ export class Agent {
         async (response) => (await client.answerQuery(response)).ok,
       ),
       flushReport: () => this.#reporter.flush(),
+      isConfigured: (id) => this.configuredModules.includes(id),
       refusalReason: (id) => this.problems.all.find(({ moduleId }) => moduleId === id)?.text,
       find: (id) =>
         this.modules.has(id) ? { command: (command) => this.#hosted.run(command) } : null,

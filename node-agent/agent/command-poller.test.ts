@@ -82,6 +82,7 @@ function follow(...results: typeof polls): void {
       },
     },
     signal,
+    isConfigured: (id) => id === "slow",
     find: () => {
       lookups += 1;
       return isInstalled ? { command: (received) => runCommand(received, target()) } : null;
@@ -151,4 +152,15 @@ test("a command that throws is reported as failed, and the next command still ru
     .toMatchObject([{ id: "a", outcome: "failed", text: "broken on purpose" }]);
   polls.push([command("b", { moduleId: "other" })]);
   await expect.poll(() => acknowledged.map(({ id }) => id)).toEqual(["a", "b"]);
+});
+
+test("a start waits for a slow installation, until a later command arrives", async () => {
+  isInstalled = false;
+  const slow = { moduleId: "slow", remainingMs: 1 };
+  follow([command("a", { ...slow, kind: "start" })]);
+  await expect.poll(() => acknowledged).toMatchObject([{ id: "a", outcome: "running" }]);
+  const before = lookups;
+  await expect.poll(() => lookups).toBeGreaterThan(before + 3);
+  polls.push([command("b", slow)]);
+  await expect.poll(() => acknowledged.filter(({ id }) => id === "a").length).toBe(2);
 });

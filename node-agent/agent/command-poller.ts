@@ -17,6 +17,8 @@ export type CommandPollerOptions = {
   readonly queries?: Pick<QueryDispatcher, "known" | "take"> | undefined;
   /** Null if the module is not open on this node. */
   find(moduleId: ModuleId): CommandTarget | null;
+  /** Whether the node's configuration has the module. */
+  isConfigured?(moduleId: ModuleId): boolean;
   /** Why this node has refused the module's configuration, if it has. */
   refusalReason?(moduleId: ModuleId): string | undefined;
   /** Sends a report, so that status shows a command's effect by the time the command returns. */
@@ -31,7 +33,7 @@ export type CommandPollerOptions = {
 const POLL_WAIT_MS = 20_000;
 const ACKNOWLEDGE_RETRY_MS = 1_000;
 const ACKNOWLEDGE_TRIES_MAX = 10;
-/** How long a command waits for a module that is being installed. */
+/** How long a command waits for its module. A start waits as long as the installation takes. */
 const INSTALL_MS_MAX = 30_000;
 /** The wait after a refused configuration, because a corrected one may be about to arrive. */
 const REFUSED_MS_MAX = 5_000;
@@ -46,6 +48,7 @@ const RUNNING_AFTER_MS = 20_000;
  */
 export class CommandPoller {
   readonly #options: CommandPollerOptions;
+  readonly #latestCommands = new Map<ModuleId, string>();
   readonly #knownCommands = new Map<string, Promise<void>>();
 
   constructor(options: CommandPollerOptions) {
@@ -126,12 +129,24 @@ export class CommandPoller {
   async #awaitModule(command: NodeCommand): Promise<CommandTarget | null> {
     const { find, signal, sleep } = this.#options;
     let endMs = performance.now() + Math.min(command.remainingMs, INSTALL_MS_MAX);
+    const mayExtend = command.kind === "start" && command.remainingMs > 0;
+    let isExtended = false;
+    this.#latestCommands.set(command.moduleId, command.id);
     for (;;) {
       const module = find(command.moduleId);
       if (module !== null) return module;
       const isRefused = this.#options.refusalReason?.(command.moduleId) !== undefined;
       if (isRefused) endMs = Math.min(endMs, performance.now() + REFUSED_MS_MAX);
-      if (performance.now() > endMs || signal.aborted) return null;
+      // A later command, such as a stop, must not be overtaken.
+      const isLatest = this.#latestCommands.get(command.moduleId) === command.id;
+      if (signal.aborted || (isExtended && !isLatest)) return null;
+      if (performance.now() > endMs) {
+        const isInstalling = !isRefused && this.#options.isConfigured?.(command.moduleId);
+        if (!mayExtend || isExtended || !isInstalling) return null;
+        [isExtended, endMs] = [true, endMs + STEP_MS_MAX];
+        const text = "waiting for the module's installation";
+        void this.#options.client.acknowledge([{ id: command.id, outcome: "running", text }]);
+      }
       await sleep(INSTALL_POLL_MS, signal);
     }
   }

@@ -45,6 +45,8 @@ const INSTALL_FAILED = "installFailed";
 /** A command can arrive before the configuration that contains its version. */
 const CONFIGURATION_POLLS_MAX = 300;
 const CONFIGURATION_POLL_MS = 100;
+/** A hung directory service must not block commands. The lookup continues, and earlier users keep their access. */
+const USERS_WAIT_MS = 10_000;
 
 /** Keeps each module of this node on the version that the cluster has agreed on. */
 export class VersionSwitcher {
@@ -94,7 +96,7 @@ export class VersionSwitcher {
     const installed = hosted.get(moduleId)?.installed;
     if (installed !== undefined && (kind === "start" || kind === "restart"))
       this.#userAccessUpdate = this.#userAccessUpdate.then(() =>
-        this.#options.scripts.admitUsers(installed),
+        Promise.race([this.#options.scripts.admitUsers(installed), sleep(USERS_WAIT_MS, signal)]),
       );
     await this.#userAccessUpdate;
     await this.#switching.get(moduleId);

@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { lstat, opendir } from "node:fs/promises";
 import { join } from "node:path";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { type Account, OWNERS_MAX } from "./account.ts";
 import { runProgram } from "./exec-file.ts";
 
@@ -18,13 +19,20 @@ export interface Accounts {
 
 const PATHS_MAX = 500;
 const ENTRIES_PER_DIRECTORY_MAX = 100;
-const LOOKUP_MS_MAX = 5_000;
 /** getent(1): one or more keys were not found. */
 const NOT_FOUND = 2;
 
-export const systemAccounts: Accounts = { ownersOf, resolve };
+const accountsWithin = (timeout: number): Accounts => ({
+  ownersOf: ownersOf.bind(null, timeout),
+  resolve: resolve.bind(null, timeout),
+});
+
+export const systemAccounts = accountsWithin(PROGRAM_MS_MAX);
+/** For a periodic check, which reports a hung directory service and tries again. */
+export const polledAccounts = accountsWithin(5_000);
 
 async function ownersOf(
+  timeout: number,
   directories: readonly string[],
   mayDescend: () => boolean,
 ): Promise<Account[]> {
@@ -50,7 +58,10 @@ async function ownersOf(
       .filter((id) => id !== 0)
       .slice(0, OWNERS_MAX)
       .map(String);
-  const owners = [...(await resolve("uid", keys(uids))), ...(await resolve("gid", keys(gids)))];
+  const owners = [
+    ...(await resolve(timeout, "uid", keys(uids))),
+    ...(await resolve(timeout, "gid", keys(gids))),
+  ];
   return owners.filter(({ id }) => !isDynamic(id));
 }
 
@@ -65,10 +76,14 @@ async function list(directory: string, limit: number): Promise<string[]> {
   return paths;
 }
 
-async function resolve(kind: Account["kind"], keys: readonly string[]): Promise<Account[]> {
+async function resolve(
+  timeout: number,
+  kind: Account["kind"],
+  keys: readonly string[],
+): Promise<Account[]> {
   if (keys.length === 0) return [];
   const args = ["--", kind === "uid" ? "passwd" : "group", ...keys];
-  const { error, stdout } = await runProgram("getent", args, { timeout: LOOKUP_MS_MAX });
+  const { error, stdout } = await runProgram("getent", args, { timeout });
   if (error !== null && error.code !== NOT_FOUND) throw error;
   return stdout.split("\n").flatMap((line) => {
     const [name = "", , id] = line.split(":");

@@ -4,7 +4,6 @@ import { basename, dirname, join } from "node:path";
 import { waitFor } from "./command.ts";
 import { CGROUP_ROOT, removeGroups } from "./control-groups.ts";
 import { readIfThere } from "./read-if-there.ts";
-import type { VirtualMachine } from "./virtual-machine.ts";
 
 const PERIOD_US = 100_000;
 const RELEASE_MS_MAX = 30_000;
@@ -12,18 +11,20 @@ const V1_FILES = { cpu: "cpu.cfs_quota_us", memory: "memory.limit_in_bytes" };
 /** Like a VM's CPUs, the quota must not depend on the host's other work. */
 const CPU_WEIGHT = { v1: "20480", v2: "2000", v2Default: "100" };
 
+/** A machine, or any other group directly below `CGROUP_ROOT`. */
+type Group = { readonly cgroup: string };
 export type Release = () => Promise<unknown>;
 
-export const confineCpu = (machine: VirtualMachine, cores: number): Release =>
+export const confineCpu = (machine: Group, cores: number): Release =>
   confine(machine, "cpu", Math.round(cores * PERIOD_US));
 
 /** Leaves the machine this much more than it uses now. */
-export function confineMemory(machine: VirtualMachine, freeBytes: number): Release {
+export function confineMemory(machine: Group, freeBytes: number): Release {
   const usedBytes = Number(readIfThere(join(machine.cgroup, "memory.current")));
   return confine(machine, "memory", usedBytes + freeBytes);
 }
 
-function confine(machine: VirtualMachine, controller: "cpu" | "memory", limit: number): Release {
+function confine(machine: Group, controller: "cpu" | "memory", limit: number): Release {
   const cgroups = readFileSync("/proc/self/cgroup", "utf8");
   const v1Path = new RegExp(`[:,]${controller}(?:,\\w+)*:(.*)`).exec(cgroups)?.[1];
   if (v1Path === undefined) {

@@ -6,7 +6,7 @@ import { Survey, type SurveyQuestion } from "#model/contract/protect/inspection.
 import type { ModuleConfig } from "#model/module/config.ts";
 import { settingOf } from "#model/module/variables.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
-import { askNode } from "../diagnostics/ask-nodes.ts";
+import { askNode, unansweredFailure } from "../diagnostics/ask-nodes.ts";
 
 const SURVEY_MS_MAX = 5_000;
 
@@ -37,16 +37,17 @@ export async function releaseRefusal(
     );
   const able = reports.filter(({ value }) => agentSupports(value.report, "singleFiles"));
   if (refusal !== null || able[0] === undefined || able.length === reports.length) return refusal;
-  return refuseFile(await findFile(cp, clusterId, able[0].id, config), "replicate its directory");
+  const file = await findFile(cp, clusterId, able[0].id, config);
+  return typeof file === "object" ? file : refuseFile(file, "replicate its directory");
 }
 
-/** Only a node knows which replicated paths are files. Undefined also if it does not answer. */
+/** Only a node knows which replicated paths are files. Undefined also if it is unreachable. */
 async function findFile(
   cp: ControlPlane,
   clusterId: string,
   nodeId: string,
   config: ModuleConfig,
-): Promise<string | undefined> {
+): Promise<string | ApiFailure | undefined> {
   const replicated = config.mode === "mirror" ? (config.rfs?.replicated ?? []) : [];
   if (replicated.length === 0) return undefined;
   const question = (): SurveyQuestion => ({
@@ -57,6 +58,8 @@ async function findFile(
   const { signal } = new AbortController();
   const query = { clusterId, question, answer: Survey, waitMs: SURVEY_MS_MAX, signal };
   const response = await askNode(cp, query, nodeId);
+  if (!response.ok && response.error.reason === "timedOut")
+    return unansweredFailure(response.error);
   return response.ok
     ? response.value.value.paths.find(({ type }) => type === "file")?.path
     : undefined;

@@ -99,6 +99,8 @@ before_start() { limit_recovery || echo "cannot apply recovery_target" >&2; }
 
 # `ping` also succeeds if the server answers "access denied". MariaDB 10.3 has only mysqladmin.
 is_ready() {
+  # A busy systemd must not fail this check, and any account can send a ping.
+  lookup_seconds=5
   status=0
   reply=$(as_application "$(command -v mariadb-admin || echo mysqladmin)" --connect-timeout=10 ping 2>&1) || status=$?
   case $reply in

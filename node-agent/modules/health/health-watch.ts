@@ -2,6 +2,7 @@
  * Runs a module's health watches: service probes, `startcheck` and the switchover on a failed
  * probe.
  */
+
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ModuleReport, ProbeSwitchoverFacts } from "#model/contract/agent/report.ts";
@@ -14,6 +15,7 @@ import { settingText } from "#model/module/variables.ts";
 import { TEMPLATE_PATH } from "#model/module-file/templates.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { err } from "#model/shared/result.ts";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { host } from "../../platform/host.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
@@ -35,8 +37,6 @@ const OWN_POLL_MS = 250;
 const PEER_POLL_MS = 500;
 const CLIENTS_POLL_MS = 500;
 const START_CHECK_POLL_MS = 1_000;
-/** A slow machine must not pass for one on which the application would not start. */
-const START_CHECK_MS_MAX = 120_000;
 const AFTER_ERROR_MS = 10_000;
 
 type HealthWatchOptions = Pick<ServiceWatchOptions, "nodeId" | "module" | "emit" | "onChanged"> & {
@@ -113,7 +113,7 @@ export class HealthWatch {
     const script = host.findScript(join(context.cwd, "startcheck"));
     const exec = script.kind === "found" ? script.path : "startcheck";
     const { check } = commandChecker(
-      { exec, arg: null, intervalMs: 0, timeoutMs: START_CHECK_MS_MAX, failures: 1 },
+      { exec, arg: null, intervalMs: 0, timeoutMs: PROGRAM_MS_MAX, failures: 1 },
       context,
     );
     this.#startCheck = new StartCheck({

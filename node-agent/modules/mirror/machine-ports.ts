@@ -5,7 +5,7 @@ import type { Finding } from "#model/directories/identity.ts";
 import type { ModuleId, NodeId, UnixMs } from "#model/shared/ids.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
-import { type Accounts, systemAccounts } from "../../platform/accounts.ts";
+import { type Accounts, polledAccounts } from "../../platform/accounts.ts";
 import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
@@ -155,7 +155,7 @@ export const thisMachine: MirrorMachine = {
   isSingleFile,
   openSingleFiles: (options) => new SingleFiles(options),
   openAside: (folder, onChanged) => new AsideStore(folder, onChanged),
-  accounts: systemAccounts,
+  accounts: polledAccounts,
   ping: (addr) =>
     pingChecker({ addr, intervalMs: 0, timeoutMs: 1_000 }).check(new AbortController().signal),
   hourOf: (atMs) => new Date(atMs).getHours(),

@@ -65,7 +65,11 @@ export const MACHINE_FAULTS: readonly DependencyFault[] = [
   },
   { name: "D-Bus stopped", ...stopped("dbus.socket dbus.service"), statusMessage: null },
   { name: "D-Bus stalled", ...stalled("dbus"), statusMessage: null },
-  { name: "account lookups hanging", ...replaced("getent", "exec sleep 60"), statusMessage: null },
+  {
+    name: "account lookups hanging",
+    ...replaced("getent", "exec timeout 60 sleep 61"),
+    statusMessage: null,
+  },
   {
     name: "network tools hanging",
     ...replaced("nft ss ip", "exec sleep 60"),
