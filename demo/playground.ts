@@ -3,10 +3,14 @@
  * proxy that stands in for the virtual IP, and clients. This process owns the parts that must
  * survive injected faults: the relay between the nodes, the proxy, the clients and the page.
  */
+
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { hasCode } from "#model/problems/problem.ts";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { readMounts } from "../node-agent/platform/proc/mounts.ts";
 import type { PlaygroundModule } from "./applications.ts";
 import { Balancer } from "./balancer.ts";
@@ -26,7 +30,9 @@ const CLUSTER = "playground";
 const PORTS = { link: 7401, heartbeat: 7402, replication: 7410, probe: 9010 } as const;
 const REPLICATION_PORTS = [0, 1, 2, 3].map((n) => PORTS.replication + n);
 
-const JOIN_MS_MAX = 30_000;
+const POLL_MS = 250;
+const PROGRESS_MS = 10_000;
+const LAST_STEP_MS_MAX = 30_000;
 
 /** The farm module (a stateless web site on both nodes) that runs beside the replicated module. */
 const FARM = { name: "web", port: 8088 } as const;
@@ -70,6 +76,7 @@ export class Playground {
   /** An environment entry that identifies all child processes. Entries in /proc end with NUL. */
   readonly #processMarker: string;
   #starting: Promise<void> = Promise.resolve();
+  #currentStep = { text: "starting", atMs: performance.now() };
   #isStarted = false;
   #isStopping = false;
   #operator: OperatorClient | null = null;
@@ -141,7 +148,13 @@ export class Playground {
 
   /** Throws a user-facing error if startup fails or is interrupted. */
   async start(): Promise<void> {
-    this.#starting = this.#start();
+    const progress = setInterval(() => {
+      const { text, atMs } = this.#currentStep;
+      const tookMs = performance.now() - atMs;
+      if (tookMs >= PROGRESS_MS)
+        this.#options.log(`still ${text} (${Math.round(tookMs / 1000)} s)`);
+    }, PROGRESS_MS);
+    this.#starting = this.#start().finally(() => clearInterval(progress));
     await this.#starting;
     this.#isStarted = true;
   }
@@ -186,7 +199,9 @@ export class Playground {
   /** A cancellation point between startup steps. */
   #step(text?: string): void {
     if (this.#isStopping) throw new Error("stopped during startup");
-    if (text !== undefined) this.#options.log(text);
+    if (text === undefined) return;
+    this.#currentStep = { text, atMs: performance.now() };
+    this.#options.log(text);
   }
 
   #requiredPorts(): readonly RequiredPort[] {
@@ -248,7 +263,11 @@ export class Playground {
     };
     this.#consoleUrl = ready.url;
     const secret = readFileSync(ready.secretFile, "utf8").trim();
-    this.#operator = new OperatorClient(fetchTransport(ready.apiUrl, 5_000), secret, CLUSTER);
+    this.#operator = new OperatorClient(
+      fetchTransport(ready.apiUrl, PROGRAM_MS_MAX),
+      secret,
+      CLUSTER,
+    );
   }
 
   async #startCloud(): Promise<void> {
@@ -324,8 +343,11 @@ export class Playground {
   /** Stops everything gracefully, and leaves only the folder. */
   async stop(): Promise<void> {
     this.#isStopping = true;
-    // Wait for the current startup step, which has a timeout, so that its process is stopped too.
-    await this.#starting.catch(() => undefined);
+    // Wait for the current startup step, so that its process is stopped too.
+    await Promise.race([
+      this.#starting.catch(() => undefined),
+      sleep(LAST_STEP_MS_MAX, null, { ref: false }),
+    ]);
     this.#monitor?.close();
     this.#balancer?.close();
     await this.#load?.stop();
@@ -393,7 +415,7 @@ export class Playground {
       ],
       logFile: join(this.#options.folder, `${node.name}.log`),
     });
-    const code = await joined.result(JOIN_MS_MAX);
+    const code = await joined.result(PROGRAM_MS_MAX);
     if (code !== 0) throw new Error(`${node.name} cannot join; see ${node.folder}.log`);
   }
 
@@ -401,8 +423,29 @@ export class Playground {
     const { module, folder } = this.#options;
     const uploaded = await this.#operator?.upload(module.name, await module.pack(folder));
     if (uploaded?.ok !== true) throw new Error(`cannot install the module: ${uploaded?.text}`);
+    await this.#awaitLoaded(module.name);
     const started = await this.#operator?.command(module.name, { kind: "start" });
     if (started?.ok !== true) throw new Error(`cannot start the module: ${started?.text}`);
+  }
+
+  /** A start would expire while the agents of a busy machine are still loading. */
+  async #awaitLoaded(moduleId: string): Promise<void> {
+    for (const endMs = performance.now() + PROGRAM_MS_MAX; performance.now() < endMs; ) {
+      this.#step();
+      const snapshot = await this.#operator?.snapshot();
+      if (snapshot?.ok !== true) throw new Error(`cannot read the status: ${snapshot?.text}`);
+      const { nodes = [] } = snapshot.value.modules.find(({ id }) => id === moduleId) ?? {};
+      // The status then explains a node that has exited or has rejected the module.
+      const isSettled = nodes.every(
+        ({ nodeId, receivedAtMs, report, problems = [] }) =>
+          !this.isNodeRunning(nodeId) ||
+          ((receivedAtMs ?? 0) > this.startedAtMs(nodeId) && report !== null) ||
+          problems.some(hasCode("installFailed")),
+      );
+      if (nodes.length > 0 && isSettled) return;
+      await sleep(POLL_MS);
+    }
+    throw new Error(`timed out waiting for the nodes to load ${moduleId}`);
   }
 
   /** A farm has no address to move: its balancer probes each node. */
@@ -413,6 +456,7 @@ export class Playground {
     const archive = await packModule(join(MODULES_FOLDER, FARM.name));
     const uploaded = await this.#operator?.upload(FARM.name, archive);
     if (uploaded?.ok !== true) throw new Error(`cannot install the farm module: ${uploaded?.text}`);
+    await this.#awaitLoaded(FARM.name);
     const started = await this.#operator?.command(FARM.name, { kind: "start" });
     if (started?.ok !== true) throw new Error(`cannot start the farm module: ${started?.text}`);
     const balanced = { moduleId: FARM.name, nodes: this.nodes, targetPort: FARM.port };

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { openSync } from "node:fs";
+import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { environmentOf, listProcesses, signal } from "../node-agent/platform/proc/process-table.ts";
 
 export type StartOptions = {
@@ -9,8 +10,6 @@ export type StartOptions = {
   /** Collects standard output until its first full line. */
   readonly readsFirstLine?: boolean;
 };
-
-const FIRST_LINE_MS_MAX = 30_000;
 
 export class ManagedProcess {
   readonly #child: ChildProcess;
@@ -40,7 +39,7 @@ export class ManagedProcess {
         line.reject(
           new Error(`timed out waiting for output from ${command}; see ${options.logFile}`),
         ),
-      FIRST_LINE_MS_MAX,
+      PROGRAM_MS_MAX,
     );
     let text = "";
     this.#child.stdout?.setEncoding("utf8").on("data", (part: string) => {

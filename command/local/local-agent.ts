@@ -4,6 +4,7 @@ import { type CommandRequest, CommandResult } from "#model/contract/agent/comman
 import { NodeReport } from "#model/contract/agent/report.ts";
 import { ClusterName, NodeName } from "#model/contract/common.ts";
 import { LocalRehearsal, type LocalRehearsalRequest } from "#model/contract/protect/standby.ts";
+import { REQUEST_MS_MAX } from "#model/shared/time-limits.ts";
 import { Check } from "../../node-agent/cluster/checks/check.ts";
 import { host } from "../../node-agent/platform/host.ts";
 import { callJson, type Endpoint } from "../shared/http-json.ts";
@@ -17,7 +18,6 @@ import type { Session } from "../shared/session.ts";
 
 /** The socket in the agent's state directory, mode 0600. */
 export const SOCKET_NAME = "agent.sock";
-const CALL_MS_MAX = 10_000;
 const COMMAND_MS_MAX = 120_000;
 
 /** This node's current report. */
@@ -41,17 +41,17 @@ export class LocalAgent {
   }
 
   status(): Promise<LocalStatus> {
-    const request = { method: "GET", path: "/v1/status", timeoutMs: CALL_MS_MAX };
+    const request = { method: "GET", path: "/v1/status", timeoutMs: REQUEST_MS_MAX };
     return callJson(this.#endpoint, { ...request, signal: this.#signal }, LocalStatus);
   }
 
   checkPorts(): Promise<Check[]> {
-    const request = { method: "GET", path: "/v1/ports", timeoutMs: CALL_MS_MAX };
+    const request = { method: "GET", path: "/v1/ports", timeoutMs: REQUEST_MS_MAX };
     return callJson(this.#endpoint, { ...request, signal: this.#signal }, z.array(Check));
   }
 
   async reloadIdentity(): Promise<void> {
-    const request = { method: "POST", path: "/v1/identity/reload", timeoutMs: CALL_MS_MAX };
+    const request = { method: "POST", path: "/v1/identity/reload", timeoutMs: REQUEST_MS_MAX };
     await callJson(this.#endpoint, { ...request, signal: this.#signal }, z.unknown());
   }
 

@@ -1,6 +1,8 @@
 import { gzipSync } from "node:zlib";
 import { expect, test, vi } from "vitest";
 import { NodeCommands } from "#model/contract/agent/commands.ts";
+import { Signals } from "../../state/signals.ts";
+import { systemClock } from "../../state/system-ports.ts";
 import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";
@@ -24,7 +26,8 @@ async function exchange(
   { key, capabilities = ["resume"], answer }: Exchange,
 ): Promise<{ json: unknown; resumeKey: string | undefined }> {
   await node.call("POST", "/v1/nodes/self/report", { ...report("STOP"), capabilities });
-  const { apiUrl, cp } = server.served;
+  const { apiUrl } = server.served;
+  using notify = vi.spyOn(Signals.prototype, "notify");
   const response = call("POST", `${apiUrl}/v1/clusters/prod/${path}`, {
     body: JSON.stringify(body),
     headers: {
@@ -41,9 +44,10 @@ async function exchange(
     await node.call("POST", "/v1/nodes/self/answers", { id, ...answer });
     return { json: (await response).json, resumeKey };
   }
-  const laterMs = cp.clock.nowMs() + 30_000;
-  const clock = vi.spyOn(cp.clock, "nowMs").mockReturnValue(laterMs);
-  cp.signals.notify("answers/prod/node1");
+  const laterMs = systemClock.nowMs() + 30_000;
+  const clock = vi.spyOn(systemClock, "nowMs").mockReturnValue(laterMs);
+  for (const signals of new Set(notify.mock.contexts))
+    if (signals instanceof Signals) signals.notify("answers/prod/node1");
   const { json } = await response.finally(() => clock.mockRestore());
   return { json, resumeKey };
 }
