@@ -17,7 +17,7 @@ export const moveRoutes = (deps: ApiDeps): readonly Route[] => [
         dryRun ? null : line(c, "module", "move", m, "--from", from, "--to", to),
       readState: async (_request, job) => job && { job: job.id },
     },
-    async handle({ params: { c, m }, body, caller, header, requestId, signal }) {
+    async handle({ params: { c, m }, body, caller, header, requestId, signal, resumeKey }) {
       const found = await findModule(deps, c, m);
       if (!found.ok) return found;
       const { from, to, dryRun = false } = body;
@@ -26,7 +26,7 @@ export const moveRoutes = (deps: ApiDeps): readonly Route[] => [
         key: header("idempotency-key") ?? requestId,
         dryRun,
       };
-      return await startMove(deps, { ...found.value, from, to, signal }, jobRequest);
+      return await startMove(deps, { ...found.value, from, to, signal, resumeKey }, jobRequest);
     },
   }),
   route(jobApi.listMoves, {

@@ -24,10 +24,10 @@ import type { ClusterRecord } from "../../state/records.ts";
 import { isReportStale } from "../../witness/reports.ts";
 import { cloudArpRefusal } from "../configuration/cloud-arp-refusal.ts";
 import { storedConfig, type ValidateModule } from "../configuration/configure.ts";
-import { askNode } from "../diagnostics/ask-nodes.ts";
+import { askNode, unansweredFailure } from "../diagnostics/ask-nodes.ts";
 import type { Preflights } from "./preflights.ts";
 
-/** Includes `confcheck`. The queries to both nodes must fit in the console's 25 s timeout. */
+/** Includes `confcheck`. For a request that cannot be resumed, which must hold both queries. */
 const TARGET_MS_MAX = 15_000;
 
 export interface MoveDeps {
@@ -42,6 +42,7 @@ export interface MoveCandidate extends Move {
   readonly view: ModuleView;
   readonly remaining: string;
   readonly signal: AbortSignal;
+  readonly resumeKey?: string | undefined;
 }
 
 /** `notes` are for the operator. With `manifest`, the move first installs the application. */
@@ -79,7 +80,8 @@ export async function movePreflight(
     deps.preflights.checkStandby(cluster.settings, module.id, [remaining, to], to),
   ]);
   const red = findings.filter(({ outcome }) => outcome === "red").map(({ text }) => text);
-  if (!checked.ok) return refuse([...checked.error, ...red]);
+  if (!checked.ok)
+    return Array.isArray(checked.error) ? refuse([...checked.error, ...red]) : err(checked.error);
   if (red.length > 0) return refuse(red);
   const notes = [...checked.value, ...preferenceNotes(config.value, move)];
   if (lost !== undefined) {
@@ -147,12 +149,12 @@ async function moduleConflicts(
   return conflicts;
 }
 
-/** Queries the remaining node and the target. Returns notes, or obstacles as the error. */
+/** Queries the remaining node and the target. Returns notes. The error is obstacles or `inProgress`. */
 export async function queryBothNodes(
   cp: ControlPlane,
-  { cluster: { settings }, module, remaining, to, signal }: Omit<MoveCandidate, "view">,
+  { cluster: { settings }, module, remaining, to, signal, resumeKey }: Omit<MoveCandidate, "view">,
   isBeforeSync: boolean,
-): Promise<Result<string[], string[]>> {
+): Promise<Result<string[], string[] | ApiFailure>> {
   const { id: clusterId, timers } = settings;
   const { modules = [] } = (await cp.reports.read(clusterId, remaining))?.value.report ?? {};
   const address = modules.find(({ moduleId }) => moduleId === module.id)?.vips[0]?.address;
@@ -161,10 +163,13 @@ export async function queryBothNodes(
   const measure = () => ({ kind: "moveSource", moduleId: module.id, peer: to }) as const;
   const measured = await askNode(
     cp,
-    { clusterId, signal, question: measure, answer: CopyFacts },
+    { clusterId, signal, resumeKey, question: measure, answer: CopyFacts },
     remaining,
   );
-  if (!measured.ok) return err([measured.error.text]);
+  if (!measured.ok)
+    return err(
+      measured.error.isWorking ? unansweredFailure(measured.error) : [measured.error.text],
+    );
   const source = measured.value.value;
   const isAddressRouted = addressDriverOf(settings, module.id).driver !== "arp";
   const check = () =>
@@ -179,10 +184,11 @@ export async function queryBothNodes(
     }) as const;
   const checked = await askNode(
     cp,
-    { clusterId, signal, question: check, answer: TargetFacts, waitMs: TARGET_MS_MAX },
+    { clusterId, signal, resumeKey, question: check, answer: TargetFacts, waitMs: TARGET_MS_MAX },
     to,
   );
-  if (!checked.ok) return err([checked.error.text]);
+  if (!checked.ok)
+    return err(checked.error.isWorking ? unansweredFailure(checked.error) : [checked.error.text]);
   const { occupied, blockedPorts } = checked.value.value;
   // An agent before 0.5.0 neither probes nor answers a probe of its heartbeat port.
   const unreachable =

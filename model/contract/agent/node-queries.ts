@@ -71,6 +71,8 @@ export const INSPECTIONS: Readonly<Partial<Record<NodeRequest["kind"], string>>>
   inspection: "inspecting the application",
   survey: "checking paths, accounts and packages",
   installation: "searching for the application's settings",
+  moveSource: "measuring its copy",
+  moveTarget: "checking the module",
 };
 
 /**

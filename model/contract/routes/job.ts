@@ -51,6 +51,7 @@ export const jobApi = {
   }),
   move: declareRoute("POST", "/v1/clusters/:c/modules/:m/moves", {
     body: MoveRequest,
+    isResumable: true,
     ...STARTS_JOB,
   }),
   listMoves: declareRoute("GET", "/v1/clusters/:c/moves", {

@@ -1,11 +1,13 @@
 // @module-tag extra
 /** `npm start`, with a fifth of a core for the whole playground. */
+
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { shopApplication } from "../../../demo/shop-client.ts";
 import type { Shown } from "../../../demo/supervisor.ts";
 import { waitFor } from "../../lab/command.ts";
 import { confineCpu } from "../../lab/confine.ts";
@@ -68,11 +70,21 @@ test(
         serving(shown) !== undefined &&
         shown.nodes.some(({ replication }) => replication === "in sync"),
     );
+    const shop = shopApplication(before.address);
+    const client = shop.createClient();
+    onTestFinished(() => client.close());
+    const order = async (): Promise<string | null> => {
+      const id = crypto.randomUUID();
+      return (await client.write(id)) === "acknowledged" ? id : null;
+    };
+    const first = await waitFor("an order", order, STATE_MS_MAX, POLL_MS);
     child.stdin.write(`kill ${serving(before)}\n`);
     const survivor = serving(before) === "node1" ? "node2" : "node1";
-    const after = await until("the failover", (shown) => serving(shown) === survivor);
-    const counted = await until("new orders", ({ load }) => (load?.found ?? 0) > orders(after));
-    expect(counted.load?.lost).toBe(0);
+    await until("the failover", (shown) => serving(shown) === survivor);
+    const second = await waitFor("an order after the failover", order, STATE_MS_MAX, POLL_MS);
+    const stored = await waitFor("the list of orders", shop.storedIds, STATE_MS_MAX, POLL_MS);
+    expect([stored.has(first), stored.has(second)]).toEqual([true, true]);
+    expect(stored.size).toBeGreaterThanOrEqual(orders(before) + 2);
   },
   3 * STATE_MS_MAX,
 );

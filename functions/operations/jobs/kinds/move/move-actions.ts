@@ -18,6 +18,7 @@ type ModuleMove = Move & {
   readonly clusterId: string;
   readonly moduleId: string;
   readonly manifest?: ManifestScope | undefined;
+  readonly resumeKey?: string;
 };
 type Outcome = Promise<Result<unknown, ApiFailure>>;
 
@@ -25,7 +26,7 @@ const retryLater = (text: string): Result<never, ApiFailure> => err(failure("sta
 
 async function checkTarget(
   cp: ControlPlane,
-  { clusterId, moduleId, from, to }: ModuleMove,
+  { clusterId, moduleId, from, to, resumeKey }: ModuleMove,
 ): Outcome {
   const cluster = (await cp.clusters.read(EVERYWHERE, clusterId))?.value;
   const module = cluster?.modules.find(({ id }) => id === moduleId);
@@ -33,8 +34,14 @@ async function checkTarget(
   if (cluster === undefined || module === undefined || remaining === undefined)
     return retryLater(`${clusterId} has changed`);
   const { signal } = new AbortController();
-  const checked = await queryBothNodes(cp, { cluster, module, from, to, remaining, signal }, false);
-  return checked.ok ? checked : err(failure("refused", checked.error.join("; ").slice(0, 900)));
+  const checked = await queryBothNodes(
+    cp,
+    { cluster, module, from, to, remaining, signal, resumeKey },
+    false,
+  );
+  if (checked.ok) return checked;
+  if (!Array.isArray(checked.error)) return retryLater(checked.error.message);
+  return err(failure("refused", checked.error.join("; ").slice(0, 900)));
 }
 
 async function prepare(cp: ControlPlane, move: ModuleMove): Outcome {

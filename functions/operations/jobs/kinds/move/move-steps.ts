@@ -4,6 +4,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { hasCode, hasTrait } from "#model/problems/problem.ts";
 import { isOnlyCopy } from "#model/quorum/members.ts";
 import { assert } from "#model/shared/assert.ts";
+import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
 import { resyncOf } from "#model/states/resync-text.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { afterRejectedAction, endWith, releaseClaim } from "../../engine/decide-task.ts";
@@ -87,12 +88,19 @@ const rule = (
     assert(job.move !== undefined, "a move names its nodes");
     return check({ ...context, ...job.move, remaining: remainingNode(view, job.move) });
   },
-  async act({ cp }, { job: { move }, clusterId, moduleId }) {
+  async act({ cp }, { job: { move }, clusterId, moduleId, runId }) {
     assert(move !== undefined && action !== undefined, "a move names its nodes and its action");
-    const result = await MOVE_ACTIONS[action](cp, { ...move, clusterId, moduleId });
+    const result = await MOVE_ACTIONS[action](cp, {
+      ...move,
+      clusterId,
+      moduleId,
+      resumeKey: runId,
+    });
     if (!result.ok && result.error.code !== "stale")
       return afterRejectedAction("failed", result.error);
-    return action === "prepare" ? endWith(done(`${move.to} awaits a full resync`)) : releaseClaim;
+    return result.ok && action === "prepare"
+      ? endWith(done(`${move.to} awaits a full resync`))
+      : releaseClaim;
   },
 });
 
@@ -204,7 +212,7 @@ const provision: StepRule = {
 
 export const MOVE_STEPS = {
   provision,
-  prepare: rule(CHANGE_MS_MAX, () => ACT, "prepare"),
+  prepare: rule(WORK_MS_MAX, () => ACT, "prepare"),
   retire: rule(APPLICATION_MS_MAX, checkRetire),
   pair: rule(CHANGE_MS_MAX, checkPair, "begin"),
   assign: rule(CHANGE_MS_MAX, checkAssign, "commit"),
