@@ -5,6 +5,7 @@ import type { ModuleFiles } from "#model/module-file/module-files.ts";
 import { sourceOf } from "#model/module-file/module-parameters.ts";
 import type { ChangedSource } from "#model/module-file/module-paths.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { Result } from "#model/shared/result.ts";
 import { isServing } from "#model/states/lifecycle.ts";
@@ -93,8 +94,9 @@ async function rollBack(
   try {
     const { nodes } = await api.module(id);
     const serving = nodes.find(({ report }) => report !== null && isServing(report.state));
+    const isHeldBack = serving?.problems?.some(hasCode("dataNotReady")) === true;
     // The application has started with the new version, so only the other node has failed.
-    if (serving?.version?.running === failedVersion) return;
+    if (serving?.version?.running === failedVersion && !isHeldBack) return;
     terminal.err(`rolling back to version ${version}`);
     await followOperation(
       api,

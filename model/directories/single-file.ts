@@ -4,7 +4,7 @@
  */
 import { isWithin } from "./identity.ts";
 
-/** Every change copies the whole file. */
+/** Every change copies the whole file, so a larger one is copied only at a start, stop or backup. */
 export const FILE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** A hash of a file's content, owner and mode; null if the file does not exist. */
@@ -35,17 +35,20 @@ export const isOwnVersion = (record: FileRecord | null, stored: Digest): boolean
 
 /** The store has nothing newer than this node's file, whatever has happened to that file. */
 export const isFileCurrent = (record: FileRecord | null, stored: Digest): boolean =>
-  record?.role !== "standby" && isOwnVersion(record, stored);
+  record === null ? stored === null : record.role !== "standby" && isOwnVersion(record, stored);
 
-/** A store that a restore or a resync has filled is not overwritten. */
+/**
+ * A store that a restore or a resync has filled is not overwritten. One that the module has no
+ * record of is left over from another module, and gives way to the node's file.
+ */
 export const maySeed = (
   record: FileRecord | null,
   stored: Digest,
-  wasReplicated: boolean,
+  { wasReplicated, hasFile }: { readonly wasReplicated: boolean; readonly hasFile: boolean },
 ): boolean =>
   wasReplicated
     ? stored === null && record === null
-    : stored === null || isOwnVersion(record, stored);
+    : stored === null || (record === null ? hasFile : isOwnVersion(record, stored));
 
 export function decideFileAction(
   role: FileRole,

@@ -127,6 +127,9 @@ export const PROBLEMS = {
     "`mirrorfarm module start {moduleId} --node {nodeId}` ends the restore and resyncs this node",
   ),
   checkingCopy: failover(""),
+  dataNotReady: service(
+    "fix the cause; the start is retried automatically. If you changed the path yourself, run `mirrorfarm module stop {moduleId}` and `mirrorfarm module start {moduleId}`",
+  ),
   fileNotReplicated: failover(""),
   fileOverdue: failover(""),
   fileKeptOpen: failover(""),

@@ -191,8 +191,17 @@ export function checkDisks(
 ): Finding[] {
   const findings: Finding[] = [];
   for (const role of ["primary", "standby"] as const) {
-    for (const { path, writers, mounts: inside } of surveys[role].paths) {
+    for (const { path, writers, mounts: inside, unsuitability } of surveys[role].paths) {
       const node = nodes[role];
+      if (unsuitability !== undefined) {
+        findings.push(
+          blocker(
+            "path-refused",
+            `${path} on ${node} ${unsuitability}, so it cannot be replicated as a single file`,
+            "stop the application, move the file with any journal to a directory of the application's own, and configure the new path",
+          ),
+        );
+      }
       if (writers.length > 0) {
         findings.push(
           blocker(

@@ -190,6 +190,8 @@ export const SurveyedPath = z.object({
   mounts: items(AbsolutePath),
   /** Units, other than those of the question, that have a file there open for writing. */
   writers: items(Text),
+  /** Why a file cannot be replicated on its own. Continues a sentence about its path. */
+  unsuitability: z.optional(Text),
 });
 export type SurveyedPath = z.infer<typeof SurveyedPath>;
 

@@ -122,11 +122,10 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     return this.#mirror.paths.trees;
   }
 
-  /** Makes these paths single files, if the module has never run and has only empty directories there. */
+  /** Makes these paths single files, if the module is stopped and has only empty directories there. */
   expectFiles(paths: readonly string[]): void {
     const indexes = paths.map((path) => this.#mirror.trees.indexOf(path)).filter((at) => at >= 0);
-    if (indexes.length > 0 && this.module.durable.epoch === 0)
-      this.#mirror.files?.onPeerFiles(indexes);
+    if (indexes.length > 0) this.#mirror.files?.onPeerFiles(indexes);
   }
 
   /** Brings the replicated directories of a primary up to date with what the application wrote. */

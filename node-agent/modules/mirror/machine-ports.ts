@@ -44,6 +44,7 @@ import type { CheckResult } from "../checkers/checker.ts";
 import type { ModuleMachine } from "../lifecycle/module-ports.ts";
 import { machineParts } from "../lifecycle/service-parts.ts";
 import { openContainment } from "../processes/open-containment.ts";
+import { DataGate } from "./data/data-gate.ts";
 import { SingleFiles, type SingleFilesOptions } from "./data/single-files.ts";
 import { writeBack } from "./data/write-back.ts";
 import { type LocalPreflightOptions, localPreflight } from "./status/local-preflight.ts";
@@ -88,7 +89,7 @@ export interface MirrorMachine extends ModuleMachine {
   discardRepairRound?(folder: string): void;
   /** These two are absent on a simulated machine, which replicates only directories. */
   readonly isSingleFile?: typeof isSingleFile;
-  openSingleFiles?(options: SingleFilesOptions): SingleFiles;
+  openSingleFiles?(options: SingleFilesOptions): { files: SingleFiles; gate: DataGate };
   /** Absent on a machine that sets no files aside. */
   openAside?(folder: string, onChanged: () => void): AsideStore;
   /** Absent on a simulated machine, whose files have no owners. */
@@ -153,7 +154,10 @@ export const thisMachine: MirrorMachine = {
   runRepair,
   discardRepairRound: (folder) => new RoundFiles(folder).clear(),
   isSingleFile,
-  openSingleFiles: (options) => new SingleFiles(options),
+  openSingleFiles: (options) => {
+    const files = new SingleFiles(options);
+    return { files, gate: new DataGate(options, files) };
+  },
   openAside: (folder, onChanged) => new AsideStore(folder, onChanged),
   accounts: polledAccounts,
   ping: (addr) =>

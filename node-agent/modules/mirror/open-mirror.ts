@@ -9,6 +9,7 @@
 
 import { join } from "node:path";
 import { addressMoverOf, type ClusterSettings } from "#model/contract/cluster/configuration.ts";
+import type { Finding } from "#model/directories/identity.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { checkTimers, TIMER_PROFILES, timersFromHeart } from "#model/quorum/timers.ts";
@@ -137,8 +138,8 @@ export function openMirror(
     onChanged: host.onChanged,
     inspectData: () => machine.inspectData(trees),
     checkDirectories: async () => {
-      if (files !== undefined) await files.beforeCheck();
-      return await machine.directories.check(directories);
+      const check = (): Promise<readonly Finding[]> => machine.directories.check(directories);
+      return await (gate?.prepare(check) ?? check());
     },
     adoptDirectories: () => machine.directories.adopt(directories),
     clearDeadMounts: () => machine.clearDeadMounts?.(trees),
@@ -147,11 +148,15 @@ export function openMirror(
         newEngine: ports.newEngine,
         takeOver: async (open) => (await survivor?.takeOver(open)) ?? null,
         sync: () => machine.syncData(trees),
+        beforeMount: () => gate?.beforeMount(),
         writeBack: machine.writeBack,
         cell,
         onEngineEvent: host.onEngineEvent,
         onEvent: (event) => {
           if (event.kind === "opened") peering.listens(moduleId, event.port);
+          if (event.kind === "resyncAsked" || event.kind === "attachedAsSecondary")
+            gate?.forgetSources();
+          if (event.kind === "serving" || event.kind === "servingEnded") gate?.reset();
           onEvent(event);
         },
         open: {
@@ -177,8 +182,9 @@ export function openMirror(
       new Service({
         ...hooks,
         beforeServing: async () =>
-          (await hooks.beforeServing()) && ((await files?.beforeServing()) ?? true),
+          (await hooks.beforeServing()) && ((await gate?.beforeServing()) ?? true),
         afterServing: async () => {
+          gate?.reset();
           await hooks.afterServing?.();
           await files?.afterServing();
         },
@@ -186,17 +192,18 @@ export function openMirror(
         save: (record) => lifeCycle.write(record),
       }),
   });
-  const files = machine.openSingleFiles?.({
-    moduleId,
-    folder,
-    paths,
-    mounted: settingOf(config, "MOUNTED_FILES"),
-    problems: module.problems,
-    copyState: () => copyStateOf(module),
-    isHalfWritten: () => machine.isHalfWritten(folder),
-    onFileFound: host.onFileFound,
-    emit,
-  });
+  const { files, gate } =
+    machine.openSingleFiles?.({
+      moduleId,
+      folder,
+      paths,
+      mounted: settingOf(config, "MOUNTED_FILES"),
+      problems: module.problems,
+      copyState: () => copyStateOf(module),
+      isHalfWritten: () => machine.isHalfWritten(folder),
+      onFileFound: host.onFileFound,
+      emit,
+    }) ?? {};
   return ok({ module, peer: quorum.value.peers[0], cell, trees, paths, files, containment });
 }
 

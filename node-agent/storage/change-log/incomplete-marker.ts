@@ -31,6 +31,11 @@ export function joinedMarker(stateDirectory: string): IncompleteMarker {
   return markerFile(stateDirectory, JOINED);
 }
 
+/** This copy has new or restored paths, with which the application has not started yet. */
+export function unservedMarker(stateDirectory: string): IncompleteMarker {
+  return markerFile(stateDirectory, "copy-unserved");
+}
+
 /** A farm or light module was started on the machine that this one replaces, or on other nodes. */
 export function inheritedStartMarker(stateDirectory: string): IncompleteMarker {
   return markerFile(stateDirectory, "start-inherited");

@@ -135,6 +135,8 @@ async function factsOf(
 }
 
 async function mountedAtBoot(path: string): Promise<string[]> {
-  const fstab = await readFile("/etc/fstab", "utf8").catch(() => "");
+  const fstab = await readFile("/etc/fstab", "utf8").catch((error: NodeJS.ErrnoException) =>
+    error.code === "ENOENT" ? "" : Promise.reject(error),
+  );
   return fstabMountPoints(fstab, await realpath(path).catch(() => path));
 }

@@ -5,6 +5,7 @@ import { readMounts } from "../../platform/proc/mounts.ts";
 import { incompleteMarker } from "../change-log/incomplete-marker.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { unmountOwn } from "../fuse/unmount.ts";
+import { recordedFiles } from "./file-records.ts";
 import { MountedFile } from "./mounted-file.ts";
 
 /** Call it when no agent runs: one that was killed has left its mounts. */
@@ -15,6 +16,36 @@ export function unmountStores(folder: string, paths: readonly string[]): void {
   }
 }
 
+async function catchUp(
+  folder: string,
+  path: string,
+  notify: (text: string) => void,
+): Promise<void> {
+  const file = new MountedFile({
+    ...{ folder, path, role: () => null },
+    onSetAside: () => notify(`the previous ${path} is in ${folder}/aside`),
+    isStoreAtRest: () => !incompleteMarker(folder).isSet(),
+  });
+  await file.sync("stop");
+}
+
+/** Updates the files that a version no longer lists. The application may still use them. */
+export async function copyBackDropped(
+  folder: string,
+  kept: readonly string[],
+  notify: (text: string) => void,
+): Promise<void> {
+  for (const { path } of recordedFiles(folder)) {
+    // Another module may replicate the file by now.
+    if (kept.includes(path) || findOwnMount(readMounts(), storeOf(folder, path)) !== null) continue;
+    await catchUp(folder, path, notify).catch((error: unknown) => {
+      throw new Error(
+        `cannot update ${path} from ${storeOf(folder, path)}: ${describeError(error)}`,
+      );
+    });
+  }
+}
+
 /** Returns the notices for the operator. `folder` is the module's. */
 export async function copyBack(folder: string, paths: readonly string[]): Promise<string[]> {
   const notices: string[] = [];
@@ -22,12 +53,7 @@ export async function copyBack(folder: string, paths: readonly string[]): Promis
     const store = storeOf(folder, path);
     try {
       if (findOwnMount(readMounts(), store) !== null) throw new Error("its store is still mounted");
-      const file = new MountedFile({
-        ...{ folder, path, role: () => null },
-        onSetAside: () => notices.push(`the previous ${path} is in ${folder}/aside`),
-        isStoreAtRest: () => !incompleteMarker(folder).isSet(),
-      });
-      await file.sync("stop");
+      await catchUp(folder, path, (text) => notices.push(text));
     } catch (error) {
       notices.push(
         `${path} may be outdated: ${describeError(error)}; its last content is in ${store}, or set aside`,

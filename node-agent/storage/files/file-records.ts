@@ -1,13 +1,14 @@
 /** The locations of a single file's store and record in the state directory. */
 import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
-import { open } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { open, realpath } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import * as z from "zod/mini";
 import { type FileRecord, isOwnVersion } from "#model/directories/single-file.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 import { fileOfStore, storeOf } from "../../platform/file-stores.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
+import { mountPointOf } from "../directories/facts.ts";
 import { forgetDirectory } from "../directories/records.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { ANY_SIZE, nullIfMissing, readVersion } from "./file-version.ts";
@@ -45,24 +46,42 @@ export function createStore(folder: string, path: string): void {
   mkdirSync(storeOf(folder, path), { recursive: true, mode: 0o700 });
 }
 
-/** After a restore, the store wins even if it holds the version that the file was changed from. */
+/** The mount point of the disk that the path leads to now, even if its directory is missing. */
+export async function diskOf(path: string): Promise<string> {
+  for (let parent = dirname(path); ; parent = dirname(parent)) {
+    const resolved = await realpath(parent).catch(() => null);
+    if (resolved !== null) return mountPointOf(resolved);
+  }
+}
+
+/**
+ * After a restore, the store wins even if it holds the version that the file was changed from.
+ * On a new machine, this record is also the only evidence that the path is a file.
+ */
 export async function preferStore(folder: string, directory: string): Promise<void> {
   const path = fileOfStore(folder, directory);
-  const record = path === null ? null : readFileRecord(folder, path);
-  if (record !== null) await writeFileRecord(folder, { ...record, role: "standby" });
+  if (path === null) return;
+  const record = readFileRecord(folder, path) ?? {
+    path,
+    mountPoint: await diskOf(path),
+    agreed: null,
+  };
+  await writeFileRecord(folder, { ...record, role: "standby" });
 }
+
+export const recordedFiles = (folder: string): StoredFileRecord[] =>
+  readdirSync(folder).flatMap((name) => (RECORD_NAME.test(name) && read(join(folder, name))) || []);
 
 /** Deletes the stores and records of the module's other files. The files themselves stay. */
 export async function forgetFilesExcept(folder: string, kept: readonly string[]): Promise<void> {
-  for (const name of readdirSync(folder).filter((one) => RECORD_NAME.test(one))) {
-    const record = read(join(folder, name));
-    if (record === null || kept.includes(record.path)) continue;
+  for (const record of recordedFiles(folder)) {
+    if (kept.includes(record.path)) continue;
     const store = storeOf(folder, record.path);
     // Otherwise a version that lists the file again would find its store replaced on both nodes.
     forgetDirectory(folder, store);
     // Another module may replicate the file by now.
     if (findOwnMount(readMounts(), store) === null) await deleteStore(folder, record);
-    rmSync(join(folder, name));
+    rmSync(recordPath(folder, record.path));
   }
 }
 

@@ -1,9 +1,10 @@
 /** Reads and atomically replaces a file. Asynchronous, because the agent also uses it on mounts. */
 import { createHash } from "node:crypto";
 import { type BigIntStats, constants } from "node:fs";
-import { type FileHandle, lstat, mkdir, open, readdir, rename, rm } from "node:fs/promises";
+import { type FileHandle, lstat, mkdir, open, readdir, rename, rm, statfs } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { type Digest, FILE_BYTES_MAX } from "#model/directories/single-file.ts";
+import { bytesText } from "#model/shared/quantity-text.ts";
 import { getxattr, setxattr } from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
@@ -94,6 +95,11 @@ async function createDirectory(
   await parent.sync();
 }
 
+export function requireSize(bytes: number, bytesMax: number): void {
+  if (bytes > bytesMax)
+    throw new UnsuitableFile(`is larger than ${bytesMax / 2 ** 20} MiB`, { isTooCostly: true });
+}
+
 /** Null if the file does not exist. Never returns content that was written to during the read. */
 export async function readVersion(
   directory: FileHandle | null,
@@ -106,8 +112,7 @@ export async function readVersion(
     const stats = await statOf(path);
     if (stats === null) return null;
     if (!stats.isFile()) throw new UnsuitableFile("is not a regular file");
-    if (stats.size > bytesMax)
-      throw new UnsuitableFile(`is larger than ${bytesMax / 2 ** 20} MiB`, { isTooCostly: true });
+    requireSize(Number(stats.size), bytesMax);
     await using file = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK).catch(nullIfMissing);
     if (file === null) continue;
     const content = Buffer.alloc(Math.min(Number(stats.size), FILE_BYTES_MAX));
@@ -177,6 +182,12 @@ async function create(
   { content, stats, source }: FileVersion,
   labelFrom: string | null,
 ): Promise<void> {
+  if (source !== undefined) {
+    // Each retry would otherwise fill a disk that other programs need.
+    const { bfree, bsize } = await statfs(dirname(path));
+    if (stats.size > bfree * bsize)
+      throw new Error(`no space is left for a copy of ${bytesText(Number(stats.size))}`);
+  }
   await using file = await open(path, "wx", 0o600);
   await file.writeFile(content);
   if (source !== undefined) {

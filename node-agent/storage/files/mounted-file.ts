@@ -69,11 +69,13 @@ export class MountedFile {
     if (occasion === "start" && this.#options.role() === "primary") return await this.#start();
     if (this.#options.isStoreAtRest()) this.#isBehind ??= await this.#hasMissedWrites();
     const role = this.#role();
-    const hasPublished = await this.#copy.sync(occasion !== "poll").catch((error: unknown) => {
-      // A standby skips a large or busy file, because a start takes it from the store.
-      if (error instanceof UnsuitableFile && error.isTooCostly && this.#isFollowing) return null;
-      throw error;
-    });
+    const hasPublished = await this.#copy
+      .sync(occasion !== "poll", occasion === "stop")
+      .catch((error: unknown) => {
+        // A standby skips a large or busy file, because a start takes it from the store.
+        if (error instanceof UnsuitableFile && error.isTooCostly && this.#isFollowing) return null;
+        throw error;
+      });
     if (hasPublished === null) this.#isBehind = true;
     else if (role !== null && role !== "seed" && this.#copy.isCurrent) this.#isBehind = false;
     if (this.#mountError !== null) throw this.#mountError;
@@ -115,6 +117,7 @@ export class MountedFile {
       return false;
     });
     if (!this.#isMounted && this.#copy.isCurrent) await this.#mount();
+    if (this.#mountError !== null) throw this.#mountError;
     return hasPublished && !this.#isMounted;
   }
 

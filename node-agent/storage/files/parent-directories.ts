@@ -5,7 +5,14 @@
 import { type FileHandle, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import * as z from "zod/mini";
-import { type FileVersion, readVersion, writeVersion } from "./file-version.ts";
+import {
+  ANY_SIZE,
+  type FileVersion,
+  pathIn,
+  readVersion,
+  statOf,
+  writeVersion,
+} from "./file-version.ts";
 
 const NAME = ".mirrorfarm-parents";
 
@@ -13,10 +20,15 @@ const Parents = z.record(z.string(), z.object({ uid: z.int(), gid: z.int(), mode
 /** By path. */
 export type Parents = z.infer<typeof Parents>;
 
+/** A file has been copied to this store at some time. */
+export const hasParents = async (store: FileHandle): Promise<boolean> =>
+  (await statOf(pathIn(store, NAME))) !== null;
+
 export async function readParents(store: FileHandle): Promise<Parents> {
-  const stored = await readVersion(store, NAME);
+  const stored = await readVersion(store, NAME, ANY_SIZE);
   try {
-    return Parents.parse(JSON.parse(String(stored?.content)));
+    // Release 0.5.0 has appended the end of a large file to the list.
+    return Parents.parse(JSON.parse(String(stored?.content).replace(/("mode":\d+\}\}).*/s, "$1")));
   } catch {
     return {};
   }
@@ -34,7 +46,7 @@ export async function writeParents(
     parents[parent] = { uid, gid, mode: mode & 0o7777 };
   }
   const content = Buffer.from(JSON.stringify(parents));
-  const stored = await readVersion(store, NAME);
+  const stored = await readVersion(store, NAME, ANY_SIZE);
   if (stored?.content.equals(content) !== true)
-    await writeVersion(store, NAME, { ...version, content });
+    await writeVersion(store, NAME, { content, stats: version.stats, digest: "" });
 }

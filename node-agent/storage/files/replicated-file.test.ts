@@ -12,6 +12,7 @@ import { forgetFilesExcept, readFileRecord, writeFileRecord } from "./file-recor
 import { isSingleFile } from "./is-single-file.ts";
 import { ReplicatedFile } from "./replicated-file.ts";
 import { ReplicatedPaths } from "./replicated-paths.ts";
+import { findUnsuitability } from "./suitability.ts";
 
 let root: string;
 let folder: string;
@@ -201,3 +202,71 @@ test.runIf(process.getuid?.() === 0).each([
     expect(versions()).toEqual(expected);
   },
 );
+
+test.each([
+  ["was never filled", "rm state/modules/app/file-*"],
+  ["was lost", "true"],
+])("a primary keeps its file if the store %s", async (_, script) => {
+  await sync("primary");
+  shell(`${script}; find state/files -type f -delete`);
+  await sync("primary");
+  expect(versions()).toEqual(["first", "first"]);
+});
+
+test("a store that another module has left does not replace the file", async () => {
+  shell("rm state/modules/app/file-*; echo live >etc/conf");
+  await sync("seed");
+  await sync("primary");
+  expect(versions()).toEqual(["live", "live", "first"]);
+});
+
+test("a file above the size limit is skipped by a poll, and reaches the standby after a stop", async () => {
+  shell("truncate -s 33M etc/conf; chmod 750 etc");
+  await expect(sync("primary", { isUrgent: false })).rejects.toThrow("is larger than 16 MiB");
+  await sync("primary");
+  const parents = "$(dirname $S)/.mirrorfarm-parents";
+  expect(Number(shell(`wc -c <${parents}`))).toBeLessThan(4096);
+  // As release 0.5.0 has written it.
+  shell(`truncate -s 17M ${parents}; rm -r etc`);
+  await sync("standby");
+  expect(shell("cmp etc/conf $S && stat -c %a etc")).toBe("750");
+});
+
+test.each([
+  ["printf 'SQLite format 3\\0' >etc/conf; truncate -s 20M etc/conf", "", "is a database"],
+  ["echo pages >etc/conf-wal", "", "is a database"],
+  ["echo pages >etc/conf-journal", "", "is a database"],
+  ["printf 'SQLite format 3\\0' >etc/conf; touch etc/conf-wal", "-wal", "is the journal"],
+])("after `%s`, conf%s is refused", async (script, suffix, text) => {
+  shell(script);
+  expect(await findUnsuitability(path + suffix)).toContain(text);
+});
+
+test("a restore on a new machine records that the path is a file", async () => {
+  shell(`mkdir backup; cp --parents ${path} backup; rm -r etc state/files state/modules/app/*`);
+  const rig = new RestoreRig(folder, storeOf(folder, path));
+  await rig.restore(rig.fromDirectory(join(root, "backup")));
+  expect(isSingleFile({ folder, path, isDeclared: false, isFileOnPeer: false })).toBe(true);
+  await sync("seed");
+  await sync("primary");
+  expect(versions()).toEqual(["first", "first"]);
+});
+
+test.each([
+  ["directory", "but this node replicates the directory"],
+  ["file", "is not a regular file: move it away"],
+])("a file is not restored over a directory that is replicated as a %s", async (kind, text) => {
+  shell(`mkdir backup; cp --parents ${path} backup; rm etc/conf; mkdir -p etc/conf/kept`);
+  const rig = new RestoreRig(folder, kind === "file" ? storeOf(folder, path) : path);
+  await expect(rig.stage(rig.fromDirectory(join(root, "backup")))).rejects.toThrow(text);
+});
+
+test("a restore whose result differs from its source is rolled back", async () => {
+  shell("mkdir backup data; echo new | tee backup/a backup/b; echo old >data/c");
+  const rig = new RestoreRig(folder, join(root, "data"));
+  rig.onStep = (kind) => void (kind === "replace" && shell("truncate -cs 1 data/a"));
+  await expect(rig.restore(rig.fromDirectory(join(root, "backup")))).rejects.toThrow(
+    "data/a differs from its source. The files are as they were",
+  );
+  expect(shell("cat data/*")).toBe("old");
+});

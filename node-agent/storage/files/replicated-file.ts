@@ -1,9 +1,10 @@
 /** Makes one single file and its store equal. model/directories/single-file.ts has the rules. */
 import { constants } from "node:fs";
-import { type FileHandle, open, realpath, stat } from "node:fs/promises";
+import { type FileHandle, open, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import {
   decideFileAction,
+  FILE_BYTES_MAX,
   type FileRecord,
   type FileRole,
   isFileCurrent,
@@ -12,10 +13,11 @@ import {
 import { areEqual } from "#model/shared/equal.ts";
 import { storeOf } from "../../platform/file-stores.ts";
 import { storedSets } from "../aside/aside-sets.ts";
-import { diskMountPoints, mountPointOf } from "../directories/facts.ts";
+import { diskMountPoints } from "../directories/facts.ts";
 import { readDirectoryRecords } from "../directories/records.ts";
 import {
   createStore,
+  diskOf,
   readFileRecord,
   type StoredFileRecord,
   writeFileRecord,
@@ -28,11 +30,12 @@ import {
   openDirectory,
   pathIn,
   readVersion,
+  requireSize,
   signatureOf,
   statOf,
   writeVersion,
 } from "./file-version.ts";
-import { readParents, writeParents } from "./parent-directories.ts";
+import { hasParents, readParents, writeParents } from "./parent-directories.ts";
 import { setAside } from "./set-aside.ts";
 import { requireSuitable } from "./suitability.ts";
 
@@ -50,7 +53,7 @@ export type ReplicatedFileOptions = {
   /** The node's current role; null while its store must not be used. */
   role(): FileRole | null;
   onSetAside(mayHoldLostWrites: boolean): void;
-  /** For the stored version. Without this, both versions have the limit `FILE_BYTES_MAX`. */
+  /** For the stored version. Without this, a primary's poll skips a file above `FILE_BYTES_MAX`. */
   bytesMax?(): number;
   /** @default the store is on another device than its parent */
   readonly isMounted?: (store: FileHandle) => Promise<boolean>;
@@ -65,6 +68,8 @@ export class ReplicatedFile {
   readonly path: string;
   /** After `sync`, even a failed one: the application would not start with an outdated file. */
   isCurrent = false;
+  /** The file's size at the last `sync`. */
+  bytes = 0;
   readonly #options: ReplicatedFileOptions;
   readonly #name: string;
   readonly #store: string;
@@ -83,8 +88,9 @@ export class ReplicatedFile {
   /**
    * One call at a time. Resolves with whether it has published a change. With `isUrgent`, it reads
    * both versions even if they look unchanged, and publishes an empty or missing file at once.
+   * `isAtRest`: the application has stopped, so that even a database can be copied.
    */
-  async sync(isUrgent: boolean): Promise<boolean> {
+  async sync(isUrgent: boolean, isAtRest = false): Promise<boolean> {
     const role = this.#options.role();
     if (isUrgent) this.isCurrent = false;
     if (role === null) return false;
@@ -98,19 +104,18 @@ export class ReplicatedFile {
     // A write beneath the mount would not be replicated.
     if (role === "primary" && !(await (this.#options.isMounted ?? isOtherDevice)(store)))
       throw new Error(`${this.#store} is not mounted`);
+    if (role === "seed" && (await isOtherDevice(store)))
+      throw new Error(`${this.#store} is still mounted`);
     const bytesMax = this.#options.bytesMax?.();
-    const stored = await readVersion(store, this.#name, bytesMax);
-    if (role === "seed" && !this.#maySeed(stored)) return false;
-    // Without its disk, or below another one, the file looks deleted or edited. Neither is a change.
+    if (!isUrgent && role === "primary" && bytesMax === undefined)
+      requireSize(this.bytes, FILE_BYTES_MAX);
+    const stored = await readVersion(store, this.#name, bytesMax ?? ANY_SIZE);
     const absentMount = this.#absentMount();
-    const record = this.#record?.mountPoint === (await this.#mountPoint()) ? this.#record : null;
+    const record = await this.#validRecord(role, store, stored);
     this.isCurrent = isFileCurrent(record, digestOf(stored));
+    if (role === "seed" && !(await this.#maySeed(stored))) return false;
     await using directory = await openDirectory(dirname(this.path));
-    const local = await readVersion(
-      directory,
-      this.#name,
-      bytesMax === undefined ? undefined : ANY_SIZE,
-    );
+    const local = await readVersion(directory, this.#name, ANY_SIZE);
     if (absentMount !== null && local === null)
       throw new Error(`nothing is mounted at ${absentMount}`);
     // A resync may have begun to change the store.
@@ -118,6 +123,7 @@ export class ReplicatedFile {
     const action = decideFileAction(role, record, digestOf(local), digestOf(stored));
     if (action === "publish") {
       if (!isUrgent && this.#isBeingRewritten(local)) return false;
+      if (local !== null) await requireSuitable(directory, this.#name, isAtRest);
       await this.#publish(role, directory, store, { local, stored });
     } else if (action !== "none") {
       if (action === "setAside" && local !== null) await this.#setAside(role, local);
@@ -134,21 +140,29 @@ export class ReplicatedFile {
   /** Null if a later change might not alter it. */
   async #fingerprint(role: FileRole): Promise<string | null> {
     const both = [await statOf(this.path), await statOf(join(this.#store, this.#name))];
+    this.bytes = Number(both[0]?.size ?? 0);
     const isRacy = both.some((one) => one && Math.abs(Date.now() - Number(one.ctimeMs)) < RACY_MS);
     return isRacy ? null : [role, ...both.map(signatureOf)].join();
   }
 
-  #maySeed(stored: FileVersion | null): boolean {
-    const wasReplicated = readDirectoryRecords(this.#options.folder)?.[this.#store] !== undefined;
-    return maySeed(this.#record, digestOf(stored), wasReplicated);
+  /** Null if the record describes another file or another store. */
+  async #validRecord(
+    role: FileRole,
+    store: FileHandle,
+    stored: FileVersion | null,
+  ): Promise<FileRecord | null> {
+    const record = this.#record;
+    // Without its disk, or below another one, the file looks deleted or edited. Neither is a change.
+    if (record?.mountPoint !== (await diskOf(this.path))) return null;
+    // A lost store is no replicated deletion, which leaves the list of parents.
+    const mayBeLost = stored === null && role !== "standby" && record.role === "primary";
+    return mayBeLost && !(await hasParents(store)) ? null : record;
   }
 
-  /** Of the disk that the path leads to now, even if its directory is missing. */
-  async #mountPoint(): Promise<string> {
-    for (let parent = dirname(this.path); ; parent = dirname(parent)) {
-      const resolved = await realpath(parent).catch(() => null);
-      if (resolved !== null) return mountPointOf(resolved);
-    }
+  async #maySeed(stored: FileVersion | null): Promise<boolean> {
+    const wasReplicated = readDirectoryRecords(this.#options.folder)?.[this.#store] !== undefined;
+    const hasFile = (await statOf(this.path)) !== null;
+    return maySeed(this.#record, digestOf(stored), { wasReplicated, hasFile });
   }
 
   /** The mount point of the file's disk, if nothing is mounted there. */
@@ -169,7 +183,8 @@ export class ReplicatedFile {
     store: FileHandle,
     { local, stored }: Versions,
   ): Promise<void> {
-    if (directory !== null && local !== null) requireSuitable(directory, this.#name, local);
+    if (this.#record === null && stored !== null)
+      await setAside(this.#options.folder, this.path, stored, false);
     // Otherwise a power cut could bring back an older file, which would look like a new edit.
     const preparations = [
       flushFile(directory, this.#name),
@@ -183,7 +198,7 @@ export class ReplicatedFile {
   }
 
   async #save(next: FileRecord): Promise<void> {
-    const record = { ...next, path: this.path, mountPoint: await this.#mountPoint() };
+    const record = { ...next, path: this.path, mountPoint: await diskOf(this.path) };
     if (areEqual(record, this.#record)) return;
     // A record must not name a version that a power cut could still take from the file.
     if (next.pending === undefined) {

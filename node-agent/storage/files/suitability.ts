@@ -1,6 +1,6 @@
 /** Finds the files that cannot be replicated on their own, because a copy of them would be unsafe. */
-
-import { type FileHandle, realpath, stat } from "node:fs/promises";
+import { constants } from "node:fs";
+import { type FileHandle, open, realpath, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isNodeFile } from "#model/directories/single-file.ts";
@@ -18,7 +18,7 @@ import { findOwnMount } from "../fuse/mount-table.ts";
 import { TREES_MAX } from "../stream/operation-codec.ts";
 import { isFileMounted } from "./file-mount.ts";
 import {
-  type FileVersion,
+  nullIfMissing,
   openDirectory,
   pathIn,
   readVersion,
@@ -26,6 +26,9 @@ import {
   UnsuitableFile,
 } from "./file-version.ts";
 
+const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants;
+const NAME_MAX = 255;
+const DATABASE = "is a database with a separate journal";
 const SQLITE_HEADER = "SQLite format 3\0";
 /** A program that saves a file closes it sooner. */
 const OPEN_MS_MAX = 2_000;
@@ -35,12 +38,51 @@ export const describeFileError = (path: string, error: unknown): string =>
     ? `${path} ${error.message}, so it cannot be replicated as a single file: replicate a directory that contains it`
     : `cannot replicate ${path}: ${describeError(error)}`;
 
-export function requireSuitable(directory: FileHandle, name: string, file: FileVersion): void {
-  if (file.content.toString("latin1", 0, SQLITE_HEADER.length) === SQLITE_HEADER)
-    throw new UnsuitableFile("is a database with a separate journal");
+/** Reads only the header, so the result depends neither on the file's size nor on its writers. */
+async function isDatabase(path: string): Promise<boolean> {
+  if ((await statOf(path))?.isFile() !== true) return false;
+  await using file = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK).catch(nullIfMissing);
+  const header = Buffer.alloc(SQLITE_HEADER.length);
+  await file?.read(header, 0, header.length, 0);
+  return header.toString("latin1") === SQLITE_HEADER;
+}
+
+export async function requireNoDatabase(path: string): Promise<void> {
+  if (await isDatabase(path)) throw new UnsuitableFile(DATABASE);
+}
+
+/** `isAtRest`: no process uses the file, so a database is complete unless its journal has data. */
+export async function requireSuitable(
+  directory: FileHandle | null,
+  name: string,
+  isAtRest = false,
+): Promise<void> {
+  if (directory === null) return;
+  const path = pathIn(directory, name);
+  if (!isAtRest) await requireNoDatabase(path);
+  // A new or encrypted database has no header.
+  for (const journal of [`${name}-wal`, `${name}-journal`]) {
+    const stats =
+      Buffer.byteLength(journal) > NAME_MAX ? null : await statOf(pathIn(directory, journal));
+    if (stats?.isFile() === true && stats.size > 0) throw new UnsuitableFile(DATABASE);
+  }
+  const database = /^(.+)-(?:wal|shm|journal)$/s.exec(name)?.[1];
+  if (database !== undefined && (await isDatabase(pathIn(directory, database))))
+    throw new UnsuitableFile("is the journal of a database");
   // Without the ACL, its mask would become the permissions of the group.
-  if (getxattr(cString(pathIn(directory, name)), cString("system.posix_acl_access"), null, 0) > 0)
+  if (getxattr(cString(path), cString("system.posix_acl_access"), null, 0) > 0)
     throw new UnsuitableFile("has an access control list");
+}
+
+/** Why no module can replicate the file on its own. An installation reports any other error. */
+export async function findUnsuitability(path: string): Promise<string | undefined> {
+  try {
+    await using directory = await openDirectory(dirname(path));
+    await requireSuitable(directory, basename(path));
+    return undefined;
+  } catch (error) {
+    return error instanceof UnsuitableFile ? error.message : undefined;
+  }
 }
 
 /** A process that keeps a file open relies on the order of its writes and on fsync. */
@@ -84,15 +126,13 @@ export async function checkSingleFiles(config: ModuleConfig): Promise<string | n
       if ((await statOf(path))?.isSymbolicLink() === true)
         return `${path} is a symlink: replicate ${await resolveSafely(path)} instead`;
       await using directory = await openDirectory(dirname(path));
-      const isMounted = settingOf(config, "MOUNTED_FILES").includes(path);
+      const stats = await statOf(path);
+      if (stats?.isFile() === false) throw new UnsuitableFile("is not a regular file");
+      await requireSuitable(directory, basename(path));
       // A mounted file may be large, and the running application may be writing to it.
-      const file = await readVersion(directory, basename(path)).catch((error: unknown) => {
-        if (isMounted && error instanceof UnsuitableFile && error.isTooCostly) return null;
-        throw error;
-      });
-      if (directory === null || file === null) continue;
-      requireSuitable(directory, basename(path), file);
-      if (!isMounted) await requireNoWriter(path);
+      if (stats === null || settingOf(config, "MOUNTED_FILES").includes(path)) continue;
+      await readVersion(directory, basename(path));
+      await requireNoWriter(path);
     } catch (error) {
       return describeFileError(path, error);
     }

@@ -11,6 +11,7 @@ import { bytesOf, checkCall, showPath, treeAt } from "../tree/tree.ts";
 import { withDirectory } from "../tree/with-directory.ts";
 import { UndoSet } from "../undo/undo-set.ts";
 import { UndoWriter } from "../undo/undo-writer.ts";
+import { requireRestored } from "./check-restored.ts";
 import { revert, StepApplier } from "./delta-apply.ts";
 import { exportTree } from "./delta-export.ts";
 import { type Extraction, extractReplayed } from "./delta-extract.ts";
@@ -158,6 +159,7 @@ async function runOnFolders(task: FolderTask, onBytes: OnBytes): Promise<DeltaRe
             unsupported ??= join(directory.path, showPath(bytesOf(applier.unsupported)));
         }
       });
+      requireRestored(folder);
     }
     return { bases: [...new Set(lists.flatMap(({ list }) => list.bases))], unsupported };
   } catch (error) {

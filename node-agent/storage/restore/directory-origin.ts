@@ -10,9 +10,11 @@ type Found = Omit<OriginPath, "bytes">;
 
 async function findIn(source: string, known: Found): Promise<Found[]> {
   const file = join(source, known.path);
-  if (known.kind === "store" && (await lstat(file).catch(() => null))?.isFile())
+  if ((await exists(file)) && (await lstat(file)).isFile())
     return [{ ...known, kind: "file", storedAt: await resolveSafely(dirname(file)) }];
   const folder = join(source, known.storedAt);
+  if (!(await exists(folder)) && (await exists(file)))
+    throw new Error(`${file} is not a regular file, but ${known.path} is replicated as one`);
   return (await exists(folder)) ? [{ ...known, storedAt: await resolveSafely(folder) }] : [];
 }
 

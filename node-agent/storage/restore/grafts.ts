@@ -8,7 +8,7 @@ import { areNested } from "#model/backup/match-paths.ts";
 import { S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
 import { isWithin } from "../fuse/mount-table.ts";
 import { childOf, nameIn, parentOf, typeOf } from "../tree/entries.ts";
-import { pathKey } from "../tree/tree.ts";
+import { bytesOf, pathKey, showPath } from "../tree/tree.ts";
 import type { OriginPath } from "./origin.ts";
 import type { Entry } from "./tree-list.ts";
 
@@ -36,7 +36,7 @@ export function graftOf(saved: Known, present: Known): Graft | undefined {
   return fits ? { from: below(saved), to: below(present), isFile } : undefined;
 }
 
-/** A graft whose `from` is missing, or of the wrong type, changes nothing. */
+/** A graft whose `from` is missing changes nothing. */
 export function* graftedEntries<G extends Graft>(
   grafts: readonly G[],
   entriesOf: (graft: G) => Iterable<Entry>,
@@ -56,7 +56,10 @@ export function* graftedEntries<G extends Graft>(
     for (const entry of entriesOf(graft)) {
       if (!isWithin(`/${entry.path}`, `/${from}`)) continue;
       if (entry.path === from) {
-        if (typeOf(entry.meta) !== (isFile ? S_IFREG : S_IFDIR)) break;
+        if (typeOf(entry.meta) !== (isFile ? S_IFREG : S_IFDIR))
+          throw new Error(
+            `${showPath(bytesOf(from))} is not a ${isFile ? "regular file" : "directory"} in the source, as it is on this node: restore with --to and then with --from-directory`,
+          );
         if (to === "") listed.add("");
         else yield* partial(parentOf(to));
       }

@@ -13,6 +13,7 @@ import {
   fullWantedMarker,
   incompleteMarker,
   restoreJournalPath,
+  unservedMarker,
 } from "../change-log/incomplete-marker.ts";
 import { invalidateRollbackLog } from "../change-log/rollback-state.ts";
 import { flushDirectory } from "../directories/records.ts";
@@ -291,6 +292,7 @@ export async function finish(
   const { jobId, setId, paths, bases, previousSetId = "", leavesNoSet } = journal;
   await using handles = new AsyncDisposableStack();
   for (const path of paths) await preferStore(folder, path);
+  unservedMarker(folder).set();
   if (leavesNoSet) {
     for (const one of await openDirectories(paths, handles)) await removeTree(workingFolder(one));
     // An undo of this job must find the files from before the first attempt.

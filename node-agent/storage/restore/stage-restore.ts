@@ -9,6 +9,7 @@ import { bytesText } from "#model/shared/quantity-text.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 import { bootId } from "../../platform/proc/machine.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
+import { requireSameKinds } from "./check-restored.ts";
 import type { Bases, TreeSource } from "./delta-source.ts";
 import type { DeltaResult } from "./delta-tasks.ts";
 import { knownPath, type Origin, type WorkingDirectory } from "./origin.ts";
@@ -115,6 +116,11 @@ export async function stageRestore(
   origin: Origin,
   options: StageOptions,
 ): Promise<Staged> {
+  await requireSameKinds(
+    target.folder,
+    target.trees.map(({ path }) => path),
+    origin.paths,
+  );
   const paths = coveredPaths(target, origin);
   if (paths.length === 0) {
     throw new Error(

@@ -3,10 +3,13 @@ import { dirname } from "node:path";
 import type { BackupOrder } from "#model/contract/jobs/backups.ts";
 import type { ConfigurationScripts } from "../../modules/lifecycle/configuration-scripts.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
+import { restoreJournalPath } from "../../storage/change-log/incomplete-marker.ts";
 import { checkDirectories } from "../../storage/directories/check.ts";
+import { readDirectoryRecords } from "../../storage/directories/records.ts";
 import { runInChild } from "../../storage/restore/delta-process.ts";
 import { directoryOrigin } from "../../storage/restore/directory-origin.ts";
 import type { Progress } from "../../storage/restore/origin.ts";
+import { exists } from "../../storage/restore/restore-disk.ts";
 import type { RestoreTarget } from "../../storage/restore/working-folders.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { requireOutside, restoreToDirectory } from "./fetch-files.ts";
@@ -60,7 +63,7 @@ function jobOf({ order, mirror, restores, repository, archive }: RestoreOrder): 
       if (expires) await restores.hold(required(own), backupId, logIds);
     };
   const hold = from !== undefined || (expires && ignoresHolds) ? undefined : holdIn(repository);
-  const origin: RestoreJob["origin"] = async () => {
+  const findOrigin: RestoreJob["origin"] = async () => {
     if (restore.fromDirectory !== undefined) {
       const paths = mirror.trees.map(({ path }) => path);
       requireOutside(restore.fromDirectory, paths);
@@ -68,14 +71,19 @@ function jobOf({ order, mirror, restores, repository, archive }: RestoreOrder): 
     }
     const own = required(repository);
     const source = await findSource(own, restore);
-    // On new machines, nothing else shows that a path is a single file.
-    mirror.expectFiles(
-      source.backup.paths.flatMap(({ path, kind }) => (kind === "store" ? path : [])),
-    );
     return await backupOrigin(
       { repository: own, folder, isForeign: from !== undefined, hold },
       source,
     );
+  };
+  const origin: RestoreJob["origin"] = async () => {
+    const found = await findOrigin();
+    // On new machines, only the source shows that a path is a single file.
+    const files = found.paths.flatMap(({ path, kind }) => (kind === "directory" ? [] : path));
+    // A dry run leaves a directory alone that has been replicated.
+    const kept = restore.isCheck ? readDirectoryRecords(folder) : null;
+    mirror.expectFiles(files.filter((path) => kept?.[path] === undefined));
+    return found;
   };
   const archived =
     archive &&
@@ -98,6 +106,22 @@ function jobOf({ order, mirror, restores, repository, archive }: RestoreOrder): 
   };
 }
 
+/** Otherwise the files would go to the root disk, where the data disk later covers them. */
+async function requireDisks(call: RestoreOrder): Promise<void> {
+  const { data } = call.mirror.module;
+  const { folder, trees } = targetOf(call);
+  // An unfinished restore has passed this check, and fails every later one.
+  if (!data.isClosed || (await exists(restoreJournalPath(folder)))) return;
+  // The other findings, such as a missing <tocheck> file, are what a restore repairs.
+  const findings = await checkDirectories({
+    moduleId: call.order.moduleId,
+    stateDirectory: folder,
+    trees: trees.map((tree) => ({ ...tree, toCheck: [] })),
+  }).catch((error: unknown) => (data.isClosed ? Promise.reject(error) : []));
+  const missing = findings.find(({ kind }) => kind === "missing");
+  if (missing !== undefined) throw new Error(missing.text);
+}
+
 export async function fetchOrder(call: RestoreOrder): Promise<string> {
   const { order, mirror, restores, onProgress } = call;
   const { restore = {} } = order;
@@ -118,16 +142,7 @@ export async function fetchOrder(call: RestoreOrder): Promise<string> {
       isCheck,
     });
   }
-  if (mirror.module.data.isClosed) {
-    // The other findings, such as a missing <tocheck> file, are what a restore repairs.
-    const findings = await checkDirectories({
-      moduleId: order.moduleId,
-      stateDirectory: folder,
-      trees,
-    }).catch(() => []);
-    const missing = findings.find(({ kind }) => kind === "missing");
-    if (missing !== undefined) throw new Error(missing.text);
-  }
+  await requireDisks(call);
   return await restores[isCheck ? "check" : "stage"](target, jobOf(call));
 }
 
@@ -150,6 +165,8 @@ export async function swapOrder(
   // prestart mounts the disks, and stops an application that the module has never controlled.
   await scripts.run(installed, "prestart", ["STOP", "WAIT", "start"]);
   try {
+    // prestart may fail because of the data that is to be replaced, so only its effect counts.
+    await requireDisks(call);
     return await restores.swap({ ...targetOf(call), isStopped }, jobOf(call));
   } finally {
     if (isStopped()) await scripts.run(installed, "poststop", ["WAIT", "STOP", "stop"]);

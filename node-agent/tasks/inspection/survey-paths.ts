@@ -9,6 +9,7 @@ import {
 import { isInside } from "#model/module/directory.ts";
 import { classifyPath, isRemoteFileSystem, prefixesOf } from "#model/protect/classify-path.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
+import { findUnsuitability } from "../../storage/files/suitability.ts";
 import { mountOf } from "./host-paths.ts";
 import { openFilesOf } from "./open-files.ts";
 import type { NodeProcess } from "./process-list.ts";
@@ -88,6 +89,7 @@ async function surveyPath(
     path,
     type: stats.isFile() ? "file" : "directory",
     ...space,
+    ...(stats.isFile() && { unsuitability: await findUnsuitability(path) }),
     ...(await measure(path, below, budget)),
     mounts: below.slice(0, SURVEY_ITEMS_MAX),
   };

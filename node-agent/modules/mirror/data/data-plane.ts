@@ -37,6 +37,8 @@ export type DataPlaneOptions = {
   takeOver(open: OpenOptions): Promise<TakenOverEngine | null>;
   /** Flushes this node's copy to disk; false if that failed or timed out. */
   sync(): Promise<boolean>;
+  /** The last chance to read the directories beneath their mounts. */
+  beforeMount?(): Promise<void> | undefined;
   /** See write-back.ts. */
   readonly writeBack?: ((paths: readonly string[]) => Promise<void>) | undefined;
   readonly open: OpenOptions;
@@ -320,6 +322,8 @@ export class DataPlane {
   async #ensureOpen(): Promise<ReplicationEngine | null> {
     if (this.#engine !== null) return this.#engine;
     await this.#previousCloses;
+    const beforeMount = this.#options.beforeMount?.();
+    if (beforeMount !== undefined) await beforeMount;
     if (this.#isEnded) return null;
     const engine = this.#options.newEngine();
     engine.onEvent((event) => this.#onEngineEvent(engine, event));

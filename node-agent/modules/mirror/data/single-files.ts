@@ -1,19 +1,23 @@
 import { type FSWatcher, watch } from "node:fs";
-import { basename, dirname } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { basename, dirname, join } from "node:path";
 import type { FileRole } from "#model/directories/single-file.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { storeOf } from "../../../platform/file-stores.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
-import { copyBack } from "../../../storage/files/copy-back.ts";
+import { readDirectoryRecords } from "../../../storage/directories/records.ts";
+import { copyBack, copyBackDropped } from "../../../storage/files/copy-back.ts";
 import { findFileMounts, unmountAll } from "../../../storage/files/file-mount.ts";
 import { forgetFilesExcept } from "../../../storage/files/file-records.ts";
 import { MountedFile, type Occasion } from "../../../storage/files/mounted-file.ts";
 import { ReplicatedFile } from "../../../storage/files/replicated-file.ts";
 import type { ReplicatedPaths } from "../../../storage/files/replicated-paths.ts";
-import { describeFileError, requireNoWriter } from "../../../storage/files/suitability.ts";
+import {
+  describeFileError,
+  requireNoDatabase,
+  requireNoWriter,
+} from "../../../storage/files/suitability.ts";
 
 const POLL_MS = 1_000;
 /** Lets a program finish the calls with which it saves a file. */
@@ -22,6 +26,11 @@ const DEBOUNCE_MS = 20;
 const OVERDUE_POLLS = 3;
 /** A fenced mount or a hung disk must not block a stop. */
 const WAIT_MS_MAX = 10_000;
+/** A stop waits longer for the copy of a large file. */
+const COPY_BYTES_PER_MS_MIN = 2_000;
+/** No lease and no stop waits for the first copy. */
+const SEED_MS_MAX = 3_600_000;
+const DATABASE_CHECK_MS = 5_000;
 const WRITER_CHECK_MS = 60_000;
 const NOT_REPLICATED = "fileNotReplicated";
 const OVERDUE = "fileOverdue";
@@ -44,6 +53,9 @@ export type SingleFilesOptions = {
   emit(event: ModuleEvent): void;
 };
 
+/** By the file's path. */
+type Errors = ReadonlyMap<string, string>;
+
 function syncFile(
   folder: string,
   file: ReplicatedFile | MountedFile,
@@ -52,7 +64,7 @@ function syncFile(
   if (file instanceof MountedFile) return file.sync(occasion);
   // An agent that was killed may have left the mount of an earlier version.
   if (occasion !== "poll") unmountAll(findFileMounts(file.path, storeOf(folder, file.path)));
-  return file.sync(occasion !== "poll");
+  return file.sync(occasion !== "poll", occasion === "stop");
 }
 
 /**
@@ -65,12 +77,13 @@ export class SingleFiles {
   readonly #watchers = new Map<string, FSWatcher>();
   /** Changed since the last check for processes that keep them open. */
   readonly #changed = new Set<string>();
-  /** The stores of an earlier version's files are deleted. */
-  readonly #forgotten: Promise<void>;
+  /** The stores of an earlier version's files are deleted, or else the reason why they are needed. */
+  #forgotten: Promise<string | null>;
+  readonly #databaseCheckDueMs = new Map<string, number>();
   #peerFiles: readonly number[] = [];
   #poll: NodeJS.Timeout | undefined;
   #debounce: NodeJS.Timeout | undefined;
-  #running: Promise<void> | null = null;
+  #running: Promise<Errors> | null = null;
   /** The file that is being synchronized, and the polls since that began. */
   #current: { readonly path: string; polls: number } | null = null;
   #isSeeding = false;
@@ -82,7 +95,7 @@ export class SingleFiles {
   constructor(options: SingleFilesOptions) {
     this.#options = options;
     this.#addFiles();
-    this.#forgotten = this.#forgetExcept([...this.#files.keys()]);
+    this.#forgotten = this.#forgetDropped();
   }
 
   onPeerFiles(indexes: readonly number[]): void {
@@ -90,20 +103,34 @@ export class SingleFiles {
     if (indexes.some((index) => !this.#options.paths.files.has(index))) this.#findFiles();
   }
 
-  /** Call after `prestart`, which may have mounted a disk. Fills new stores with this node's files. */
-  async beforeCheck(): Promise<void> {
-    await this.#forgotten;
+  /**
+   * Call after `prestart`, which may have mounted a disk. Fills new stores with this node's files.
+   * Resolves with the reason why the node must not take a role, or null.
+   */
+  async beforeCheck(): Promise<string | null> {
+    if ((await this.#forgotten) !== null) this.#forgotten = this.#forgetDropped();
+    const error = await this.#forgotten;
+    if (error !== null) return error;
     this.#findFiles();
-    await this.#syncNow("flush", true);
+    const { folder } = this.#options;
+    const records = readDirectoryRecords(folder);
+    const added = [...this.#files.keys()].filter((path) => !records?.[storeOf(folder, path)]);
+    const errors = await this.#syncNow("flush", true, added.length > 0 ? SEED_MS_MAX : WAIT_MS_MAX);
+    const causes = added.flatMap((path) =>
+      errors === null ? `the copy of ${path} has timed out` : (errors.get(path) ?? []),
+    );
+    return causes.join("; ") || null;
   }
 
-  /** Resolves with false, after a pause, if a file is still outdated. */
-  async beforeServing(): Promise<boolean> {
-    if (this.#files.size === 0) return true;
-    const isDone = await this.#syncNow("start");
-    if (isDone && [...this.#files.values()].every(({ isCurrent }) => isCurrent)) return true;
-    await sleep(POLL_MS);
-    return false;
+  /** After `beforeCheck`: the location of the version with which the application must start. */
+  sourceOf(path: string): string {
+    return this.#files.get(path)?.isCurrent === true ? path : this.#inStore(path);
+  }
+
+  /** The caller limits the wait. */
+  async beforeServing(): Promise<{ areCurrent: boolean; errors: readonly string[] }> {
+    const errors = [...(await this.#sync("start", false)).values()];
+    return { areCurrent: [...this.#files.values()].every(({ isCurrent }) => isCurrent), errors };
   }
 
   /** Call when the application has stopped. Never rejects. */
@@ -132,6 +159,22 @@ export class SingleFiles {
     for (const text of await copyBack(folder, mounted))
       emit({ kind: "decided", severity: "E", text });
     await this.#forgetExcept([]);
+  }
+
+  #inStore(path: string): string {
+    return join(storeOf(this.#options.folder, path), basename(path));
+  }
+
+  async #forgetDropped(): Promise<string | null> {
+    const { folder, emit } = this.#options;
+    const kept = [...this.#files.keys()];
+    try {
+      await copyBackDropped(folder, kept, (text) => emit({ kind: "decided", severity: "E", text }));
+    } catch (error) {
+      return describeError(error);
+    }
+    await this.#forgetExcept(kept);
+    return null;
   }
 
   async #forgetExcept(kept: readonly string[]): Promise<void> {
@@ -194,44 +237,66 @@ export class SingleFiles {
     }, delayMs).unref();
   }
 
-  /** Resolves with false if it takes too long. */
-  async #syncNow(occasion: Occasion, isSeeding = false): Promise<boolean> {
-    if (this.#files.size === 0) return true;
-    const synced = this.#sync(occasion, isSeeding).then(() => true);
-    return await Promise.race([synced, sleep(WAIT_MS_MAX, false, { ref: false })]);
+  /** Resolves with null if it takes too long. */
+  async #syncNow(
+    occasion: Occasion,
+    isSeeding = false,
+    limitMs = WAIT_MS_MAX,
+  ): Promise<Errors | null> {
+    if (this.#files.size === 0) return new Map();
+    const synced = this.#sync(occasion, isSeeding);
+    const wait = async (ms: number): Promise<Errors | null> => {
+      const timeout = Promise.withResolvers<null>();
+      using _timer = setTimeout(() => timeout.resolve(null), ms).unref();
+      return await Promise.race([synced, timeout.promise]);
+    };
+    const errors = await wait(limitMs);
+    const copied = [...this.#files.values()].filter((file) => file instanceof ReplicatedFile);
+    const bytes = copied.reduce((sum, file) => sum + file.bytes, 0);
+    return errors ?? (await wait(bytes / COPY_BYTES_PER_MS_MIN));
   }
 
   /** One file at a time, so that a mount that does not answer occupies only one thread. */
-  async #sync(occasion: Occasion, isSeeding: boolean): Promise<void> {
+  async #sync(occasion: Occasion, isSeeding: boolean): Promise<Errors> {
     while (this.#running !== null) await this.#running;
     this.#isSeeding = isSeeding;
     this.#running = this.#syncEach(occasion).finally(() => {
       this.#isSeeding = false;
       this.#running = null;
     });
-    await this.#running;
+    return await this.#running;
   }
 
-  async #syncEach(occasion: Occasion): Promise<void> {
+  async #syncEach(occasion: Occasion): Promise<Errors> {
     const state = this.#options.copyState();
     const role = this.#role();
     this.#updateWatchers();
-    const errors: string[] = [];
+    const errors = new Map<string, string>();
     for (const file of this.#files.values()) {
       this.#current = { path: file.path, polls: 0 };
       try {
         if (await syncFile(this.#options.folder, file, occasion)) this.#changed.add(file.path);
+        if (occasion === "poll" && this.#role() === "primary") await this.#checkDatabase(file.path);
       } catch (error) {
-        errors.push(describeFileError(file.path, error));
+        errors.set(file.path, describeFileError(file.path, error));
       }
     }
     this.#current = null;
     this.#report(OVERDUE, []);
     if (state !== "busy") this.#wasStandby = state === "standby";
     // A call also fails when a change of role removes the mount.
-    if (role !== null && state === this.#options.copyState()) this.#report(NOT_REPLICATED, errors);
+    if (role !== null && state === this.#options.copyState())
+      this.#report(NOT_REPLICATED, [...errors.values()]);
     if (role === "primary") void this.#checkWriters();
     else this.#report(KEPT_OPEN, []);
+    return errors;
+  }
+
+  /** A file can become a database through its mount, and the journal beside it is not replicated. */
+  async #checkDatabase(path: string): Promise<void> {
+    if (performance.now() < (this.#databaseCheckDueMs.get(path) ?? 0)) return;
+    await requireNoDatabase(this.#inStore(path));
+    this.#databaseCheckDueMs.set(path, performance.now() + DATABASE_CHECK_MS);
   }
 
   /** The installation cannot check this for an application that is not running yet. */
