@@ -38,6 +38,6 @@ test("a copy that does not finish makes the module Unprotected until it has", as
   await vi.advanceTimersByTimeAsync(5_000);
   expect(problems.all).toMatchObject([{ impact: "failover", text: expect.stringContaining(path) }]);
   copy.resolve(false);
-  await vi.advanceTimersByTimeAsync(0);
+  await files.flush();
   expect(problems.all).toEqual([]);
 });
