@@ -247,8 +247,8 @@ export class SingleFiles {
     const synced = this.#sync(occasion, isSeeding);
     const wait = async (ms: number): Promise<Errors | null> => {
       const timeout = Promise.withResolvers<null>();
-      using _timer = setTimeout(() => timeout.resolve(null), ms).unref();
-      return await Promise.race([synced, timeout.promise]);
+      const timer = setTimeout(() => timeout.resolve(null), ms).unref();
+      return await Promise.race([synced, timeout.promise]).finally(() => clearTimeout(timer));
     };
     const errors = await wait(limitMs);
     const copied = [...this.#files.values()].filter((file) => file instanceof ReplicatedFile);
