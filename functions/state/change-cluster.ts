@@ -50,12 +50,18 @@ export async function changeCluster(
     if (current !== null && decided.value === current) return ok(current);
     return ok({ ...decided.value, version: Math.max(current?.version ?? 0, highestReported) + 1 });
   });
-  if (!changed.ok) return changed;
-  cp.signals.notify(clusterTopic(clusterId));
-  for (const node of changed.value.settings.nodes) {
-    cp.signals.notify(nodeTopic(clusterId, node.id));
-  }
+  if (changed.ok) notifyCluster(cp, clusterId, changed.value);
   return changed;
+}
+
+/** Ends the long polls of the cluster's nodes and consoles. */
+export function notifyCluster(
+  cp: ControlPlane,
+  clusterId: string,
+  { settings }: ClusterRecord,
+): void {
+  cp.signals.notify(clusterTopic(clusterId));
+  for (const node of settings.nodes) cp.signals.notify(nodeTopic(clusterId, node.id));
 }
 
 export async function declareNode(

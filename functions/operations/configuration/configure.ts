@@ -26,6 +26,7 @@ import {
   changeCluster,
   changeClusterIfDifferent,
   type Draft,
+  notifyCluster,
   settingsProblem,
 } from "../../state/change-cluster.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
@@ -314,6 +315,8 @@ async function storeVersion(
   const known = (await cp.clusters.read(EVERYWHERE, clusterId))?.value ?? null;
   const repeated = known && (await repeatedVersion(cp, known, upload, isStopped));
   if (known !== null && repeated !== null) {
+    // The first attempt may have stored the version and then failed, before it woke any node.
+    if (!dryRun) notifyCluster(cp, clusterId, known);
     const pending = !known.modules.includes(repeated);
     const warnings = warningsOf(validated, known.settings);
     return ok({ module: repeated, warnings, stored: !dryRun, pending, isUnchanged: true });
