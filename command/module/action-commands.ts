@@ -12,7 +12,11 @@ import { durationOption } from "../shared/options.ts";
 import { pause } from "../shared/pause.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
-import { forceConsequence, localForceConsequence } from "./force-consequence.ts";
+import {
+  divergenceConsequence,
+  forceConsequence,
+  localForceConsequence,
+} from "./force-consequence.ts";
 
 const POLL_MS = 300;
 export const DISCARD_HELP =
@@ -164,6 +168,7 @@ export async function act(
   if (kind === "full-resync") {
     const consequence = [
       `${node} leaves the in-sync set and cannot take over until the full resync completes.`,
+      ...divergenceConsequence(view, node ?? ""),
     ];
     await confirmDanger(terminal, moduleId, consequence, confirmationOf(options));
   }

@@ -1,4 +1,5 @@
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { localPossibleLoss } from "#model/quorum/possible-loss.ts";
 import { newerCopyText, stillServingText } from "#model/states/newer-copy.ts";
 import type { LocalStatus } from "../local/local-agent.ts";
@@ -6,6 +7,9 @@ import { age, plain } from "../shared/terminal.ts";
 
 /** Describes the possible data loss of `force-primary`, for the confirmation prompt. */
 export function forceConsequence(view: ModuleView, node: string, nowMs: number): readonly string[] {
+  const peer = view.nodes.find(({ nodeId, silent }) => nodeId !== node && !silent);
+  const choice = peer === undefined ? [] : divergenceConsequence(view, peer.nodeId);
+  if (choice.length > 0) return [`This promotes ${node} to primary of ${view.id}.`, ...choice];
   const lines = [`This promotes ${node} to primary of ${view.id} even if its data is out of date.`];
   const loss = view.nodes.find(({ nodeId }) => nodeId === node)?.possibleLoss ?? null;
   lines.push(
@@ -25,6 +29,17 @@ export function forceConsequence(view: ModuleView, node: string, nowMs: number):
   if (newer !== null) lines.push(plain(newer));
   const warning = stillServingText(node, view.nodes);
   return warning === null ? lines : [...lines, warning];
+}
+
+/** Empty unless the node reports that the copies have diverged. */
+export function divergenceConsequence(view: ModuleView, givenUp: string): readonly string[] {
+  const { report } = view.nodes.find(({ nodeId }) => nodeId === givenUp) ?? {};
+  const problem = report?.problems?.find(hasCode("diverged"));
+  if (problem === undefined) return [];
+  return [
+    `${view.id}: ${plain(problem.text)}.`,
+    `This gives up the history of ${givenUp}. Its differing files are set aside.`,
+  ];
 }
 
 /** The `--local` variant, which can use only this node's report. */
@@ -47,6 +62,7 @@ export function localLossText(status: LocalStatus, moduleId: string): string {
           historyId: quorum.copyHistoryId ?? null,
           outdated: quorum.outdated,
           isUnclean: quorum.unclean ?? false,
+          hasLentVote: quorum.voteLent,
           copy: found?.replication?.copy,
           sync: found?.replication?.sync,
           isHalfWritten: found?.replication?.halfWritten ?? false,

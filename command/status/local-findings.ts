@@ -10,6 +10,7 @@ import { problemsIn } from "#model/states/problems.ts";
 import { localHealth } from "#model/states/reported-health.ts";
 import type { LocalStatus } from "../local/local-agent.ts";
 import { localLossText } from "../module/force-consequence.ts";
+import { withLocalChoice } from "./local-choice.ts";
 
 type Recovery = { readonly warnings: readonly string[]; readonly command: string };
 
@@ -85,7 +86,7 @@ export function localPreflight(status: LocalStatus, moduleId: string, localCli: 
     { subject: "other nodes and cloud", outcome: "unknown", text: "not checked with --local" },
     ...problems.map((problem) =>
       problemFinding({
-        ...problem,
+        ...withLocalChoice(problem, localCli),
         nodeId,
         ...(hasTrait("failsLocalDoctor")(problem) ? { failsDoctor: true } : {}),
       }),

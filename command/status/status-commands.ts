@@ -16,6 +16,7 @@ import type { Session } from "../shared/session.ts";
 import { parseDuration, plain, table, timeText } from "../shared/terminal.ts";
 import { limitOption, severityOption } from "./event-options.ts";
 import { fleetStatus, withFleetFilters } from "./fleet-status.ts";
+import { withLocalChoice } from "./local-choice.ts";
 import { recoveryOf } from "./local-findings.ts";
 import { healthExit, NODE_HEADER, nodeRow, problemLine, renderStatus } from "./render-status.ts";
 import { usageTable } from "./render-usage.ts";
@@ -93,7 +94,8 @@ async function localStatus(session: Session, options: { exitCode?: boolean }): P
     }
     const problems = problemsIn({ ...status.report, problems: [] }, moduleId);
     problems.push(...lostWritesProblems(status.nodeId, module, session.localCli));
-    for (const problem of problems) terminal.out(problemLine(moduleId, problem));
+    for (const problem of problems)
+      terminal.out(problemLine(moduleId, withLocalChoice(problem, session.localCli)));
   }
   for (const module of status.report.modules) {
     const recovery = recoveryOf(status, module, session.localCli);

@@ -151,6 +151,13 @@ export const PROBLEMS = {
     "check both disks and the network, and whether the application writes faster than the secondary can follow",
     ...RESYNC,
   ),
+  diverged: failover(
+    "keep the history of {peerId} with `mirrorfarm replication resync {moduleId} --full --node {nodeId}`, or that of {nodeId} with `mirrorfarm module force-primary {moduleId} --to {nodeId}`; the other history's differing files are set aside",
+    "blocksResync",
+  ),
+  "diverged: no primary": failover(
+    "start or reconnect {peerId} to compare both histories. If that node does not serve, keep its history with `mirrorfarm module force-primary {moduleId} --to {peerId}`, or that of {nodeId} with `mirrorfarm module force-primary {moduleId} --to {nodeId}`",
+  ),
   asideFull: failover(
     "free some space, or list the sets with `mirrorfarm replication aside ls {moduleId} --node {nodeId}` and delete one that you do not need with `mirrorfarm replication aside purge {moduleId} --node {nodeId} --set SET`; the resync is retried every minute. To overwrite this node's files without a copy, run `mirrorfarm module start {moduleId} --discard {nodeId}`",
   ),

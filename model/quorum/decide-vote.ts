@@ -248,7 +248,8 @@ function decideForce(context: VoteContext, request: ForceRequest): VoteDecision 
       `epoch ${begun} already exists: check the status, then repeat force-primary`,
     );
   }
-  const live = refuseIfLeaseHeld(context, previous);
+  // A refusal would leave two primaries, whereas the new record deposes the lease holder.
+  const live = request.isServing ? null : refuseIfLeaseHeld(context, previous);
   if (live !== null) return live;
   const next: WitnessRecord = {
     ...previous,

@@ -1,4 +1,5 @@
 import type { Epoch, ModuleId, NodeId, UnixMs } from "../shared/ids.ts";
+import type { ChosenHistory, DivergedCopy } from "./divergence.ts";
 import type { Maintenance } from "./maintenance.ts";
 import type { PairDecision, PairVote, Release } from "./pair.ts";
 
@@ -12,6 +13,8 @@ export const WITNESS = "(witness)";
 export type StandingVote = {
   readonly from: NodeId | typeof WITNESS | "person";
   readonly epoch: Epoch;
+  /** Taken from a lent vote, so the peer does not know that it is outdated. Since 0.6.0. */
+  readonly isLent?: true;
 };
 
 /** A forced promotion that the witness has not recorded yet. */
@@ -64,6 +67,11 @@ export type DurableState = {
   /** Secondary: the primary holds this node's vote, and may have continued alone. Since 0.5.0. */
   readonly lentVote?: { readonly id: string; readonly epoch: Epoch };
   readonly forced: Forced | null;
+  /** Since 0.6.0, like the next two. */
+  readonly chosen?: ChosenHistory;
+  readonly diverged?: DivergedCopy;
+  /** This node became primary without having heard its peer, which may know that it was restored. */
+  readonly mayHaveForked?: true;
   /** /proc/sys/kernel/random/boot_id when this state was written. */
   readonly bootId: string;
   /**

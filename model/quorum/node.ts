@@ -5,6 +5,7 @@ import { changeTimers } from "./node/change-timers.ts";
 import { command } from "./node/command.ts";
 import { effectiveState, takeCopyStatus } from "./node/copy.ts";
 import { noteCopyAge } from "./node/copy-age.ts";
+import { stepDivergence } from "./node/diverged-copy.ts";
 import { effectsBetween } from "./node/effects.ts";
 import { explain } from "./node/explain.ts";
 import { isConfirmedSince, livePeer, primaryPeer, viewOf } from "./node/facts.ts";
@@ -12,6 +13,7 @@ import { flushed, flushFailed, releaseSigned, stepReleased } from "./node/handov
 import { stepLeading } from "./node/lead.ts";
 import { learnFromPeer } from "./node/learn.ts";
 import { dataClosed, stepSteppingDown, stepStopped, stepStopping } from "./node/leave.ts";
+import { countLoneWrites } from "./node/lone-writes.ts";
 import { expireMaintenance, learnMaintenance, takeBlocker } from "./node/maintenance.ts";
 import { outputsOf } from "./node/outputs.ts";
 import { stepPairing, termsSigned } from "./node/pair-vote.ts";
@@ -124,6 +126,8 @@ function settle(s: NodeState, nowMs: BootMs): NodeState {
 }
 
 function step(s: NodeState, nowMs: BootMs): NodeState {
+  const current = stepDivergence(s);
+  if (current !== s) return current;
   const marked = stepWatermarks(s, nowMs);
   if (marked !== s) return marked;
   const lent = stepLending(s, nowMs);
@@ -302,7 +306,7 @@ function observeData(s: NodeState, e: DataEvent, nowMs: BootMs): NodeState {
     case "flushFailed":
       return flushFailed(s, e.peer, e.cause);
     case "filesChanged":
-      return patchWatermarks(s, { hasChanges: true });
+      return patchWatermarks(countLoneWrites(s, e, nowMs), { hasChanges: true });
     case "watermarksSaved":
       return patchWatermarks(s, { saved: e.watermarks });
     case "dataFaulted":

@@ -1,4 +1,5 @@
 import type { Epoch, ModuleId, NodeId } from "../shared/ids.ts";
+import type { LoneWrites } from "./divergence.ts";
 import type { PublishedMaintenance } from "./maintenance.ts";
 import type { PairDecision, PairVote, Release } from "./pair.ts";
 import type { Watermark } from "./watermarks.ts";
@@ -95,6 +96,12 @@ export type PeerState = {
   readonly probe?: PublishedProbe | undefined;
   /** The tie-breaker (node/tie-breaker.ts). Since 0.5.0. */
   readonly loan?: VoteLoan | undefined;
+  /** Present while the sender has a `ChosenHistory`. Since 0.6.0, like the next two. */
+  readonly replaces?: string | null | undefined;
+  /** The sender accepts no resync until an operator has chosen a history. */
+  readonly isDiverged?: true | undefined;
+  /** Present while either node is diverged. */
+  readonly lone?: LoneWrites | undefined;
 };
 
 /** The primary requests and returns the vote, and the secondary lends it. */

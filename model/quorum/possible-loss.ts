@@ -143,11 +143,7 @@ function recordedLoss({ node, record, alone }: LossFacts, own: ReportedCopy): Po
         `${node} crashed and lost any writes not flushed to disk: possible data loss is unknown.`,
       );
     }
-    if (own.hasLentVote === true) {
-      return unknownBecause(
-        `${node} was in sync at last contact, but the tie-breaker allowed the primary to continue without it`,
-      );
-    }
+    if (own.hasLentVote === true) return lentVoteLoss(node);
     if (own.isUnreachable === true) {
       return unknown(
         `${node} was in sync at its last report but is now unreachable: possible data loss is unknown.`,
@@ -177,6 +173,11 @@ function recordedLoss({ node, record, alone }: LossFacts, own: ReportedCopy): Po
     own,
   );
 }
+
+const lentVoteLoss = (node: NodeId): PossibleLoss =>
+  unknownBecause(
+    `${node} was in sync at last contact, but the tie-breaker allowed the primary to continue without it. No lease limits that vote, so the primary may still be serving`,
+  );
 
 const unfinishedResyncLoss = (node: NodeId): PossibleLoss =>
   unknown(
@@ -244,6 +245,7 @@ function lossFromLocalState(node: NodeId, own: ReportedCopy): PossibleLoss {
       `${node} may lack acknowledged writes; the time it was last in sync is unknown.`,
     );
   }
+  if (own.hasLentVote === true) return lentVoteLoss(node);
   const heard = `${node} was in sync at last contact`;
   return unknown(
     `${heard}, but another node may have continued without it: possible data loss is unknown.`,

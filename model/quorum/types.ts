@@ -52,6 +52,8 @@ export type Command =
       readonly reason: string;
       readonly withoutWitness: boolean;
     }
+  /** Lets a resync overwrite a diverged copy. Other nodes ignore it. */
+  | { readonly kind: "giveUpHistory"; readonly by: string }
   /** Suspends automatic actions for `forMs`. `id` is the same on both nodes. */
   | {
       readonly kind: "maintenanceOn";
@@ -144,7 +146,11 @@ export type NodeEvent =
   | { readonly kind: "peerFlushed"; readonly peer: NodeId }
   | { readonly kind: "flushFailed"; readonly peer: NodeId; readonly cause: string }
   /** Primary: the application has changed or flushed files since the last such event. */
-  | { readonly kind: "filesChanged" }
+  | {
+      readonly kind: "filesChanged";
+      /** The changes among them that were made without the peer; omitted if there are none. */
+      readonly alone?: { readonly changes: number; readonly bytes: number };
+    }
   /** Answers `saveWatermarks`, once they are on stable storage. */
   | { readonly kind: "watermarksSaved"; readonly watermarks: Watermarks }
   /** The control plane or the peer has reported this node's key as revoked. */
@@ -242,7 +248,7 @@ export type NodeEffect =
   | ({ readonly kind: "report" } & Report);
 
 export type CommandFailure = {
-  readonly command: "switchover" | "force-primary";
+  readonly command: "switchover" | "force-primary" | "resync";
   readonly outcome: "refused" | "aborted";
 };
 

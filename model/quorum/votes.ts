@@ -78,6 +78,8 @@ export type ForceRequest = RequestHead & {
   readonly historyId: string;
   readonly by: string;
   readonly reason: string;
+  /** The requester was forced without the witness, and is primary already. Since 0.6.0. */
+  readonly isServing?: true | undefined;
 };
 
 export type VoteRequest =

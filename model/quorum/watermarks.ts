@@ -3,7 +3,9 @@
  * voters can. Each node raises a durable counter as its copy changes, and publishes a value only
  * after saving it. If any voter knows a higher value than the node itself, the node was restored.
  */
+
 import type { Epoch, NodeId } from "../shared/ids.ts";
+import type { LoneWrites } from "./divergence.ts";
 
 /** A tuple, because heartbeats are short of space. Ordered by epoch, then by count. */
 export type Watermark = readonly [epoch: Epoch, count: number];
@@ -12,6 +14,8 @@ export type Watermark = readonly [epoch: Epoch, count: number];
 export type Watermarks = {
   readonly historyId: string | null;
   readonly nodes: readonly { readonly nodeId: NodeId; readonly mark: Watermark }[];
+  /** Only in a node's own file (node/lone-writes.ts). Since 0.6.0. */
+  readonly lone?: LoneWrites | undefined;
 };
 
 export const NO_WATERMARKS: Watermarks = { historyId: null, nodes: [] };

@@ -1,7 +1,7 @@
 import type { NodeReport } from "../contract/agent/report.ts";
 import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleOnNode } from "../contract/status/snapshot.ts";
-import { hasTrait, newProblem } from "../problems/problem.ts";
+import { hasCode, hasTrait, newProblem } from "../problems/problem.ts";
 import type { NodeId } from "../shared/ids.ts";
 import { isRunning } from "./lifecycle.ts";
 import { areHeartbeatsBlocked } from "./safe-advice.ts";
@@ -53,9 +53,16 @@ export function withoutSymptoms(nodes: readonly ModuleOnNode[]): ModuleOnNode[] 
     (isPeerDown && hasTrait("symptomOfPeerDown")(problem)) ||
     (isPeerStopped && hasTrait("symptomOfPeerStop")(problem)) ||
     (isLinkDown && hasTrait("symptomOfLinkDown")(problem));
+  // Both nodes report a divergence, each for its own local status.
+  const isDivergence = hasCode("diverged");
+  const divergence = nodes.flatMap(({ problems = [] }) => problems).find(isDivergence);
+  const isRepeated = (problem: NodeProblem): boolean =>
+    isDivergence(problem) && problem !== divergence;
   return nodes.map((node) => ({
     ...node,
-    problems: (node.problems ?? []).filter((problem) => !isSymptom(problem)),
+    problems: (node.problems ?? []).filter(
+      (problem) => !isSymptom(problem) && !isRepeated(problem),
+    ),
   }));
 }
 

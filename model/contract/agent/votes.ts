@@ -61,6 +61,7 @@ export const ReleaseSchema: z.ZodMiniType<Release> = z.object({
 
 export const WatermarkSchema = z.tuple([Epoch, Count]);
 
+export const LoneWritesSchema = z.tuple([Count, Count, UnixMs, UnixMs]);
 export const WatermarksSchema = z.object({
   historyId: NullableId,
   nodes: z.array(z.object({ nodeId: NodeName, mark: WatermarkSchema })).check(z.maxLength(32)),
@@ -107,6 +108,7 @@ export const VoteRequestSchema: z.ZodMiniType<VoteRequest> = z.discriminatedUnio
     historyId: Id,
     by: z.string().check(z.maxLength(100)),
     reason: Sentence,
+    isServing: z.optional(z.literal(true)),
   }),
 ]);
 

@@ -72,7 +72,14 @@ function bootWatermarks(
 ): Pick<NodeState, "watermarks"> {
   if (saved === undefined) return {};
   return {
-    watermarks: { known: saved, saved, hasChanges: false, raisedMs: nowMs, raisedFor: null },
+    watermarks: {
+      known: saved,
+      saved,
+      lone: saved.lone,
+      hasChanges: false,
+      raisedMs: nowMs,
+      raisedFor: null,
+    },
   };
 }
 
@@ -94,7 +101,7 @@ function bootDurable(
   // A restored disk may hold a vote that has since ended. The witness reissues a valid one.
   const standingVotes = durable.standingVotes.filter(({ from }) => isSameBoot || from !== WITNESS);
   return {
-    ...durable,
+    ...withChoiceOfForce(durable),
     standingVotes,
     bootId: e.bootId,
     maintenance: carryOver(durable.maintenance, isSameBoot, nowMs, e.nowUnixMs ?? null, isPrimary),
@@ -104,6 +111,16 @@ function bootDurable(
     isStoppedCleanly: !isStartWanted && (durable.isStoppedCleanly || !isSameBoot),
     // Durable before the first lease of this length is granted.
     longestPromiseMs: Math.max(durable.longestPromiseMs, config.timers.peerLeaseMs),
+  };
+}
+
+/** An agent before 0.6.0 saved only the force. */
+function withChoiceOfForce(durable: DurableState): DurableState {
+  const { forced, chosen } = durable;
+  if (forced === null || chosen?.historyId === forced.historyId) return durable;
+  return {
+    ...durable,
+    chosen: { historyId: forced.historyId, epoch: forced.epoch, replaces: null },
   };
 }
 

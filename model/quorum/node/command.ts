@@ -2,6 +2,7 @@ import { assertNever } from "../../shared/assert.ts";
 import type { BootMs } from "../../shared/ids.ts";
 import { localPossibleLoss } from "../possible-loss.ts";
 import type { Command } from "../types.ts";
+import { giveUpHistory, isDiverged } from "./diverged-copy.ts";
 import { livePeers } from "./facts.ts";
 import { firstHandoverStep, successorOf } from "./lead.ts";
 import { beginMaintenance, endMaintenance } from "./maintenance.ts";
@@ -33,6 +34,8 @@ export function command(s: NodeState, c: Command, nowMs: BootMs): NodeState {
       return giveUp(s, nowMs);
     case "forcePrimary":
       return forcePrimary(s, c, nowMs);
+    case "giveUpHistory":
+      return giveUpHistory(s, c.by, nowMs);
     case "maintenanceOn":
       return beginMaintenance(s, c, nowMs);
     case "maintenanceOff":
@@ -78,7 +81,8 @@ function forcePrimary(
     return refuse(`the epoch has changed to ${s.durable.epoch}: check the status and try again`);
   }
   const leading = livePeers(s, nowMs).find((peer) => peer.role === "leading");
-  if (leading !== undefined) return refuse(`${leading.nodeId} is primary`);
+  if (leading !== undefined && !(isDiverged(s) && leading.hearsPeer))
+    return refuse(`${leading.nodeId} is primary`);
   if (s.copy?.kind === "unusable") return refuse(s.copy.reason);
   if (isFencedPrimary(s)) {
     return refuse(
@@ -97,6 +101,7 @@ function forcePrimary(
       const { text } = localPossibleLoss(s.config.self, {
         ...s.durable,
         historyId: s.durable.copyHistoryId,
+        hasLentVote: s.durable.lentVote !== undefined,
       });
       const forced = `${by} forced this node to be primary: ${reason}`;
       const reported = report(started, "critical", `${forced}. ${text}`);

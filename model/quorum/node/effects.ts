@@ -97,7 +97,8 @@ function pushPermissions(
   if (untilMs !== null && untilMs !== previous?.witnessLeaseUntilMs) {
     effects.push({ kind: "setWitnessLease", untilMs });
   }
-  if (next.isStandingVoteHeld && previous?.isStandingVoteHeld !== true) {
+  const isNewEpoch = next.requestedLeaseEpoch !== previous?.requestedLeaseEpoch;
+  if (next.isStandingVoteHeld && (previous?.isStandingVoteHeld !== true || isNewEpoch)) {
     effects.push({ kind: "setStandingVote", isHeld: true });
   }
   if (next.isDraining && previous?.isDraining !== true) effects.push({ kind: "drainReceiver" });

@@ -119,6 +119,9 @@ function explainLeading(s: NodeState, role: LeadingRole, nowMs: BootMs): string 
   const { self, peers } = s.config;
   const inSyncPeers = inSync.filter((id) => id !== self);
   if (inSyncPeers.length > 0) return `primary, in sync with ${inSyncPeers.join(", ")}`;
+  if (connectedPeer(s, peers[0], nowMs)?.isDiverged) {
+    return `primary, alone: ${peers[0]} has diverged, and an operator must choose a history`;
+  }
   const resyncing = peers.filter((id) => secondaryOf(role, id).resync !== null);
   return resyncing.length === 0
     ? `primary, alone: ${peers.join(", ")} is out of sync`

@@ -76,9 +76,13 @@ export function primaryToFollow(s: NodeState, nowMs: BootMs): PeerState | null {
 export const sinceHeartbeatMs = (s: NodeState, id: NodeId, nowMs: BootMs): number =>
   nowMs - Math.max(lastHeard(s, id) ?? s.startedMs, s.timeoutsCountFromMs);
 
-/** The module is started on the peer, the peer is not leaving, and its disk works. */
+/** The module is started on the peer, the peer is neither leaving nor diverged, and its disk works. */
 export const isAvailable = (peer: PeerState): boolean =>
-  peer.isStartWanted && !peer.isLeaving && peer.fault === null && peer.role !== "stopped";
+  peer.isStartWanted &&
+  !peer.isLeaving &&
+  peer.fault === null &&
+  peer.role !== "stopped" &&
+  !peer.isDiverged;
 
 /** The primary, although still available, has released its epoch to this node. */
 export function isByHandover(s: NodeState): boolean {
@@ -204,6 +208,16 @@ export const awaitsRestoreCheck = (s: NodeState): boolean =>
   s.durable.standingVotes.length > 0 &&
   s.witness.record === null &&
   s.config.peers.every((id) => viewOf(s, id).state === null);
+
+/** The recorded in-sync set, of whichever epoch, includes this node. */
+export const isListedByWitness = ({ witness, config }: NodeState): boolean =>
+  witness.record?.known?.inSync.includes(config.self) === true;
+
+/** The peer renews its lease at the witness. This trusts the wall clock, so no vote depends on it. */
+export function seemsLeasedToPeer(s: NodeState, nowMs: BootMs): boolean {
+  const lease = s.witness.record?.known?.grant;
+  return lease?.holder === s.config.peers[0] && lease.expiresAtMs > nowMs + (s.unixAheadMs ?? 0);
+}
 
 /** The receiver has applied every operation and accepts no more. */
 export const isDrained = (s: NodeState): boolean =>

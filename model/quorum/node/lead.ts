@@ -1,7 +1,8 @@
 import type { BootMs, NodeId } from "../../shared/ids.ts";
-import { hasOpenVote, highestVotedEpoch } from "../durable-state.ts";
+import { hasOpenVote, highestVotedEpoch, type StandingVote } from "../durable-state.ts";
 import type { PeerState } from "../peer-state.ts";
 import { stallThresholds } from "../timers.ts";
+import { outlastsForce } from "./diverged-copy.ts";
 import {
   canHandOverAsPair,
   connectedPeer,
@@ -15,6 +16,7 @@ import {
   isRequired,
   isWitnessUnreachable,
   livePeer,
+  livePeers,
   mustShrink,
   openVoteFloor,
   viewOf,
@@ -91,13 +93,18 @@ function useLentVote(s: NodeState, role: LeadingRole, id: NodeId, nowMs: BootMs)
   if (role.handover?.step === "signing" || hasOpenVote(s.durable)) return s;
   if (isPeerLeaseFresh(s, id, role.epoch, nowMs) && !mustShrink(s, role, id)) return s;
   const text = `continuing without ${id}: the tie-breaker gave this node its vote`;
-  return report(withStandingVote(s, role, id), "event", text);
+  return report(withStandingVote(s, role, id, { isLent: true }), "event", text);
 }
 
-function withStandingVote(s: NodeState, role: LeadingRole, id: NodeId): NodeState {
+function withStandingVote(
+  s: NodeState,
+  role: LeadingRole,
+  id: NodeId,
+  origin: Pick<StandingVote, "isLent"> = {},
+): NodeState {
   const others = s.durable.standingVotes.filter((v) => v.from !== id);
   const voted = patchDurable(s, {
-    standingVotes: [...others, { from: id, epoch: role.epoch }],
+    standingVotes: [...others, { from: id, epoch: role.epoch, ...origin }],
     inSync: s.durable.inSync.filter((n) => n !== id),
     joining: s.durable.joining === id ? null : s.durable.joining,
   });
@@ -125,10 +132,11 @@ function detectPeerDetached(s: NodeState, role: LeadingRole, id: NodeId, nowMs: 
 
 /**
  * An election did not complete, and the witness is reachable again. A node that voted in it cannot
- * act in a lower epoch, so this primary requests a higher one.
+ * act in a lower epoch, so this primary requests a higher one. The same holds for an interrupted force.
  */
 function supersedeOpenVote(s: NodeState, _role: LeadingRole, nowMs: BootMs): NodeState {
-  const floor = openVoteFloor(s, nowMs);
+  const forces = livePeers(s, nowMs).filter((peer) => outlastsForce(s, peer));
+  const floor = Math.max(openVoteFloor(s, nowMs), ...forces.map(({ epoch }) => epoch));
   const hasRequested = s.durable.asked > floor;
   if (floor <= s.durable.epoch || hasRequested || isWitnessUnreachable(s, nowMs)) return s;
   if (s.durable.forced !== null) return s;

@@ -3,6 +3,8 @@ import type { DurableState } from "../durable-state.ts";
 import type { PairDecision } from "../pair.ts";
 import type { PeerState } from "../peer-state.ts";
 import type { WitnessRecord } from "../record.ts";
+import { overrulePeer, overruleRecord } from "./chosen-history.ts";
+import { noteChoice, outlastsForce, preserveCopy } from "./diverged-copy.ts";
 import { isByHandover, viewOf } from "./facts.ts";
 import { type NodeState, patch, patchDurable, report, withRole } from "./state.ts";
 import { isPeerRestored } from "./watermark-facts.ts";
@@ -23,6 +25,8 @@ type EpochInfo = {
 /** `s.peers` must already hold the peer's state. */
 export function learnFromPeer(s: NodeState, peer: PeerState, nowMs: BootMs): NodeState {
   if (peer.primary === null) return s;
+  const overruling = overrulePeer(s, peer, nowMs);
+  if (overruling !== s || outlastsForce(s, peer)) return overruling;
   // This node has requested the epoch that the peer was forced into, so the witness decides.
   if (peer.isForcedUnheard && peer.epoch === s.durable.asked) return s;
   if (peer.epoch > s.durable.epoch) return learnEpoch(s, peer, nowMs);
@@ -38,11 +42,15 @@ export function learnFromPeer(s: NodeState, peer: PeerState, nowMs: BootMs): Nod
 
 /** Applies the witness's record, whichever answer carried it. */
 export function learnFromRecord(s: NodeState, record: WitnessRecord, nowMs: BootMs): NodeState {
+  const overruling = overruleRecord(s, record, nowMs);
+  if (overruling !== s) return overruling;
   if (record.primary === null || record.isRecovering) return s;
   // Voters that had lost their state may have given the same number to another primary.
   const isDifferent =
     record.historyId !== s.durable.historyId || record.primary !== s.durable.primary;
   const isOtherHistory = record.epoch === s.durable.epoch && record.epoch > 0 && isDifferent;
+  // The witness granted this node's promotion, whose answer was lost before the force.
+  if (isOtherHistory && s.durable.forced !== null && record.primary === s.config.self) return s;
   if (record.epoch > s.durable.epoch || isOtherHistory) {
     return learnEpoch(s, { ...record, pairDecision: null }, nowMs);
   }
@@ -57,12 +65,16 @@ export function learnFromRecord(s: NodeState, record: WitnessRecord, nowMs: Boot
 function learnEpoch(s: NodeState, info: EpochInfo, nowMs: BootMs): NodeState {
   const { durable } = s;
   const wasLeading = s.role.kind === "leading" || s.role.kind === "released";
-  const learned = patchDurable(s, {
+  const outdated = !isCopyComplete(durable, info, s.config.self);
+  const marked = outdated
+    ? preserveCopy(s, info.historyId)
+    : noteChoice(s, info.historyId, info.epoch);
+  const learned = patchDurable(marked, {
     epoch: info.epoch,
     historyId: info.historyId,
     primary: info.primary,
     inSync: info.inSync,
-    outdated: !isCopyComplete(durable, info, s.config.self),
+    outdated,
     joining: null,
     asked: durable.asked > info.epoch ? durable.asked : 0,
     pairVote: (durable.pairVote?.terms.epoch ?? 0) > info.epoch ? durable.pairVote : null,

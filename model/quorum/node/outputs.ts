@@ -3,6 +3,7 @@ import { hasOpenVote } from "../durable-state.ts";
 import { pairTermsText, releaseText } from "../pair.ts";
 import type { PeerState } from "../peer-state.ts";
 import type { TargetState } from "../types.ts";
+import { isDiverged } from "./diverged-copy.ts";
 import { explain } from "./explain.ts";
 import { hasAnyStandingVote, isRequired, primaryPeer, requiredPeers } from "./facts.ts";
 import { mayRelease } from "./handover.ts";
@@ -122,7 +123,7 @@ function dataOf(s: NodeState): DataOutput {
   }
   if (role.kind === "following") return { kind: "follow", epoch: role.epoch };
   // A leaving secondary keeps receiving until the primary no longer requires it.
-  const isLeaving = role.kind === "stopping" && role.step === "leaving";
+  const isLeaving = role.kind === "stopping" && role.step === "leaving" && !isDiverged(s);
   const mayMount = s.copy === null || s.outputs?.data.kind === "follow";
   if (isLeaving && mayMount && primaryPeer(s) !== null && !hasOpenVote(durable)) {
     return { kind: "follow", epoch: durable.epoch };

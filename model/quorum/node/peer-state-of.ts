@@ -1,6 +1,7 @@
 import type { BootMs, NodeId } from "../../shared/ids.ts";
 import type { PeerState, PublishedRole } from "../peer-state.ts";
 import { isCopyInvalid } from "./copy.ts";
+import { publishedHistory } from "./diverged-copy.ts";
 import { hasStandingVote, isWitnessUnreachable, livePeer, viewOf } from "./facts.ts";
 import { type NodeState, secondaryOf } from "./state.ts";
 import { publishedLoan } from "./tie-breaker.ts";
@@ -45,6 +46,7 @@ export function peerStateOf(s: NodeState, to: NodeId, nowMs: BootMs): PeerState 
     ...(s.copy?.kind === "added" ? { addedData: s.copy.data } : {}),
     ...publishedMaintenance(s),
     ...publishedLoan(s),
+    ...publishedHistory(s),
     ...publishedWatermarks(s, to),
     ...(durable.forced === null ? {} : { isForcedUnheard: true }),
     ...(s.notice === null ? {} : { notice: s.notice }),

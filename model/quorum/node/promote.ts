@@ -1,7 +1,9 @@
 import type { BootMs, Epoch, NodeId } from "../../shared/ids.ts";
-import { highestVotedEpoch } from "../durable-state.ts";
+import { type Forced, highestVotedEpoch } from "../durable-state.ts";
 import { copyOfPrimary } from "./copy.ts";
+import { isDiverged, noteChoice, noteUnheardPeer } from "./diverged-copy.ts";
 import {
+  connectedPeers,
   isByHandover,
   isWitnessUnreachable,
   livePeers,
@@ -92,10 +94,18 @@ function raiseForForce(s: NodeState, toEpoch: Epoch): Epoch {
   return Math.max(toEpoch, recorded + 1, ...known.map((epoch) => epoch + 1));
 }
 
+/** The force of a diverged copy waits for no lease: its next heartbeat deposes the peer. */
+const deposesPeer = (s: NodeState, nowMs: BootMs): boolean =>
+  isDiverged(s) && connectedPeers(s, nowMs).length > 0;
+
 function isStillWanted(s: NodeState, purpose: Purpose, nowMs: BootMs): boolean {
   if (purpose.kind !== "force") return promotionIntent(s, nowMs).kind === "lead";
   const hasLivePrimary = livePeers(s, nowMs).some((peer) => peer.role === "leading");
-  return !hasLivePrimary && s.durable.isStartWanted && s.copy?.kind !== "unusable";
+  return (
+    (!hasLivePrimary || deposesPeer(s, nowMs)) &&
+    s.durable.isStartWanted &&
+    s.copy?.kind !== "unusable"
+  );
 }
 
 function mayRequestNow(s: NodeState, purpose: Purpose, nowMs: BootMs): boolean {
@@ -125,20 +135,20 @@ function stepRequesting(s: NodeState, purpose: Purpose, nowMs: BootMs): NodeStat
   if (purpose.kind === "force" && s.durable.asked <= begun)
     return patchDurable(s, { asked: begun + 1 });
   if (purpose.kind !== "force") return s;
-  if (!purpose.withoutWitness || !isWitnessUnreachable(s, nowMs)) return skipLostEpochs(s);
-  // The operator vouches for the peer, and is the second voter until the witness records it.
-  const forced = { ...purpose, epoch: s.durable.asked };
-  const { historyId, by, reason, epoch } = forced;
-  const leading = becomePrimary(s, { epoch, historyId, inSync: [s.config.self] }, nowMs);
-  const marked = patchDurable(leading, {
-    forced: { historyId, epoch, by, reason },
-    standingVotes: [{ from: "person", epoch }],
-  });
-  return report(
-    marked,
-    "critical",
-    `${by} forced this node to be primary without the witness: ${reason}`,
-  );
+  const isVouchedFor = purpose.withoutWitness && isWitnessUnreachable(s, nowMs);
+  if (!isVouchedFor && !deposesPeer(s, nowMs)) return skipLostEpochs(s);
+  const { historyId, by, reason } = purpose;
+  const leading = leadByForce(s, { historyId, epoch: s.durable.asked, by, reason }, nowMs);
+  const how = isVouchedFor ? "without the witness" : `in place of ${s.config.peers[0]}`;
+  return report(leading, "critical", `${by} forced this node to be primary ${how}: ${reason}`);
+}
+
+/** The operator is the second voter until the witness records the force. */
+export function leadByForce(s: NodeState, forced: Forced, nowMs: BootMs): NodeState {
+  const { epoch, historyId } = forced;
+  const unleased = patch(s, { witness: { ...s.witness, leaseUntilMs: null } });
+  const leading = becomePrimary(unleased, { epoch, historyId, inSync: [s.config.self] }, nowMs);
+  return patchDurable(leading, { forced, standingVotes: [{ from: "person", epoch }] });
 }
 
 type NewEpoch = {
@@ -152,7 +162,8 @@ export function becomePrimary(s: NodeState, e: NewEpoch, nowMs: BootMs): NodeSta
   const isSameEpoch = s.durable.epoch === e.epoch;
   const isHandedOver = isSameEpoch ? s.durable.previousPrimary === null : isByHandover(s);
   const before = isHandedOver ? null : s.durable.primary;
-  const saved = patchDurable(patch(s, { copy: copyOfPrimary(s, nowMs) }), {
+  const chosen = noteChoice(noteUnheardPeer(s), e.historyId, e.epoch);
+  const saved = patchDurable(patch(chosen, { copy: copyOfPrimary(s, nowMs) }), {
     epoch: e.epoch,
     historyId: e.historyId,
     copyHistoryId: e.historyId,

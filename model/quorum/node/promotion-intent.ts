@@ -2,9 +2,11 @@ import type { BootMs } from "../../shared/ids.ts";
 import { isInherited } from "../durable-state.ts";
 import { hasLentVote, type PeerState } from "../peer-state.ts";
 import { copyObstacle, freshStart } from "./copy.ts";
+import { isDiverged, resumedForce } from "./diverged-copy.ts";
 import {
   diskFailedText,
   isAvailable,
+  isListedByWitness,
   isPeerCutFromWitness,
   isRequired,
   isWitnessUnreachable,
@@ -13,6 +15,7 @@ import {
   livePeers,
   openVoteFloor,
   recordedSet,
+  seemsLeasedToPeer,
   sinceHeartbeatMs,
   viewOf,
 } from "./facts.ts";
@@ -68,7 +71,7 @@ function unrestrictedIntent(s: NodeState, nowMs: BootMs): PromotionIntent {
   if (s.durable.outdated) {
     const purpose = freshStart(s, nowMs);
     if (purpose !== null) return { kind: "lead", purpose, reason: "named as the good copy" };
-    return wait(outdatedText(s, nowMs));
+    return isDiverged(s) ? asDiverged(s, nowMs) : wait(outdatedText(s, nowMs));
   }
   return s.durable.primary === s.config.self ? asLastPrimary(s, nowMs) : asSecondary(s, nowMs);
 }
@@ -80,6 +83,20 @@ function awaitedPeerText(s: NodeState, nowMs: BootMs): string | null {
     return null;
   const advice = peer.isStartWanted ? "" : "; start the module there";
   return `this copy may lack acknowledged writes: waiting for ${peer.nodeId}${advice}`;
+}
+
+function asDiverged(s: NodeState, nowMs: BootMs): PromotionIntent {
+  const purpose = isInMaintenance(s) ? null : resumedForce(s, nowMs);
+  if (purpose !== null) return { kind: "lead", purpose, reason: "an operator chose this copy" };
+  return wait("diverged: this copy is preserved until an operator chooses a history");
+}
+
+/** The operator vouched for the peer only at the time of the force. */
+function hasPeerReturned(s: NodeState, nowMs: BootMs): boolean {
+  if (s.durable.forced === null) return false;
+  const [peer] = livePeers(s, nowMs);
+  if (peer !== undefined) return peer.role === "leading";
+  return seemsLeasedToPeer(s, nowMs) && !isListedByWitness(s);
 }
 
 function outdatedText(s: NodeState, nowMs: BootMs): string {
@@ -153,6 +170,11 @@ const first = (because: "person" | "bothEmpty", reason: string): PromotionIntent
 });
 
 function asLastPrimary(s: NodeState, nowMs: BootMs): PromotionIntent {
+  if (hasPeerReturned(s, nowMs)) {
+    return wait(
+      `this node was forced, but ${s.config.peers[0]} is primary again: waiting for it and the control plane`,
+    );
+  }
   const released = s.durable.released;
   if (released !== null) {
     const peer = livePeer(s, released.to, nowMs);

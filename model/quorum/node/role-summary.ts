@@ -43,7 +43,9 @@ export type RejoinStep = "connecting" | "resyncing";
 export function rejoinStepOf(s: NodeState, nowMs: BootMs): RejoinStep | null {
   const { role } = s;
   if (role.kind !== "leading" || role.handover !== null || !s.config.hasFailover) return null;
-  const started = livePeers(s, nowMs).filter((peer) => peer.isStartWanted && peer.fault === null);
+  const started = livePeers(s, nowMs).filter(
+    (peer) => peer.isStartWanted && peer.fault === null && !peer.isDiverged,
+  );
   if (started.length === 0 || successorOf(s, role, nowMs) !== null) return null;
   const isResyncing = started.some(({ nodeId }) => secondaryOf(role, nodeId).resync !== null);
   return isResyncing ? "resyncing" : "connecting";

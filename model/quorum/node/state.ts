@@ -1,6 +1,7 @@
 import { assert } from "../../shared/assert.ts";
 import type { BootMs, Epoch, NodeId } from "../../shared/ids.ts";
 import type { CopyStatus } from "../copy-status.ts";
+import type { LoneWrites } from "../divergence.ts";
 import type { DurableState } from "../durable-state.ts";
 import type { PairTerms, Release } from "../pair.ts";
 import type { MachineNotice, PeerState } from "../peer-state.ts";
@@ -91,6 +92,8 @@ export type WatermarkView = {
   readonly saved: Watermarks;
   /** Primary: files have changed since `raisedMs`. */
   readonly hasChanges: boolean;
+  /** The running count, which `known` takes over with each raise. */
+  readonly lone?: LoneWrites | undefined;
   readonly raisedMs: BootMs;
   /** Primary: the epoch, members and handover at `raisedMs`. A change raises the watermark. */
   readonly raisedFor: string | null;

@@ -5,6 +5,7 @@ import {
   hasAnyStandingVote,
   isWitnessUnreachable,
   livePeers,
+  seemsLeasedToPeer,
   sinceHeartbeatMs,
 } from "./facts.ts";
 import { isInMaintenance } from "./maintenance.ts";
@@ -45,8 +46,6 @@ function awaitsLostPeer(s: NodeState, nowMs: BootMs): boolean {
   const { peers, timers } = s.config;
   const isLost = sinceHeartbeatMs(s, peers[0], nowMs) >= timers.peerLeaseMs + timers.bootWaitMs;
   if (!isLost || nowMs < s.bootWaitUntilMs) return false;
-  // A peer that renews its lease is serving. The wall clock is good enough for advice.
-  const lease = s.witness.record?.known?.grant;
-  if (lease?.holder === peers[0] && lease.expiresAtMs > nowMs + (s.unixAheadMs ?? 0)) return false;
+  if (seemsLeasedToPeer(s, nowMs)) return false;
   return promotionIntent(s, nowMs).kind === "wait";
 }

@@ -1,10 +1,12 @@
 import type { BootMs } from "../../shared/ids.ts";
 import type { PeerState } from "../peer-state.ts";
 import { mayReceive } from "./copy.ts";
+import { isDiverged } from "./diverged-copy.ts";
 import {
   awaitsRestoreCheck,
   hasAnyStandingVote,
   hasQuorum,
+  isListedByWitness,
   lastPrimary,
   livePeer,
   primaryToFollow,
@@ -31,7 +33,7 @@ export function stepWaiting(s: NodeState, nowMs: BootMs): NodeState {
     return withRole(s, { kind: "stopping", step: "leaving", goal: "stop", sinceMs: nowMs });
   }
   if (isKeptFromLeading(s, nowMs) || !mayReceive(s)) return s;
-  if (primaryToFollow(s, nowMs) !== null) {
+  if (primaryToFollow(s, nowMs) !== null && !isDiverged(s)) {
     // `bootWait` must not delay a failover once a primary has been found.
     const bootWaitUntilMs = Math.min(s.bootWaitUntilMs, nowMs);
     return withRole(patch(s, { bootWaitUntilMs }), { kind: "following", epoch: s.durable.epoch });
@@ -78,10 +80,14 @@ function stepResuming(s: NodeState, nowMs: BootMs): NodeState {
     (v) => v.epoch === epoch && v.from === "person",
   );
   const waitUntilMs = isByOperator ? s.startedMs + s.config.timers.bootWaitMs : s.bootWaitUntilMs;
-  const mustWait = !isKnown && (isByOperator || !s.isSameBoot);
+  const mustWait = !isKnown && (isByOperator ? !isForceUncontested(s, nowMs) : !s.isSameBoot);
   if (hasAnyStandingVote(s, epoch) && mustWait && nowMs < waitUntilMs) return s;
   return becomePrimary(s, { epoch, historyId, inSync }, nowMs);
 }
+
+/** The peer has accepted the force, or the witness has not let it continue alone. */
+const isForceUncontested = (s: NodeState, nowMs: BootMs): boolean =>
+  livePeer(s, s.config.peers[0], nowMs)?.historyId === s.durable.historyId || isListedByWitness(s);
 
 /** A secondary follows its primary until that is lost, or until it must leave itself. */
 export function stepFollowing(s: NodeState, nowMs: BootMs): NodeState {

@@ -56,7 +56,8 @@ export function publishedWatermarks(s: NodeState, to: NodeId): Pick<PeerState, "
 
 export function reportedWatermarks(s: NodeState): Pick<VoteRequest, "watermarks" | "reached"> {
   if (s.watermarks === undefined) return {};
-  return { watermarks: s.watermarks.saved, reached: knownWatermark(s, s.config.self) };
+  const { historyId, nodes } = s.watermarks.saved;
+  return { watermarks: { historyId, nodes }, reached: knownWatermark(s, s.config.self) };
 }
 
 /** Compares with the last value sent, because a witness before 0.3.0 records no watermarks. */

@@ -3,9 +3,11 @@
  * The primary increments it and an attached secondary
  * copies it, so after a resync a restored node is no longer below any value that a voter recorded.
  */
+
 import type { BootMs } from "../../shared/ids.ts";
 import { highest, inHistory, isBelow, type Watermark, withWatermark } from "../watermarks.ts";
 import { isRequired, requiredPeers, viewOf } from "./facts.ts";
+import { saveLoneWrites } from "./lone-writes.ts";
 import {
   type NodeState,
   patch,
@@ -33,7 +35,11 @@ export function stepWatermarks(before: NodeState, nowMs: BootMs): NodeState {
   const situation = `${role.epoch} ${requiredPeers(s, role)} ${s.durable.inSync} ${role.handover !== null}`;
   const isDue = hasChanges && nowMs - raisedMs >= RAISE_EVERY_MS;
   if (!isDue && situation === raisedFor) return s;
-  return patchWatermarks(raise(s), { hasChanges: false, raisedMs: nowMs, raisedFor: situation });
+  return patchWatermarks(saveLoneWrites(raise(s)), {
+    hasChanges: false,
+    raisedMs: nowMs,
+    raisedFor: situation,
+  });
 }
 
 function recordWatermark(s: NodeState, id: string, mark: Watermark): NodeState {

@@ -52,6 +52,7 @@ export type WitnessIntent =
       readonly historyId: string;
       readonly by: string;
       readonly reason: string;
+      readonly isServing?: true;
     };
 
 const WAITING_READ_MS = 2000;
@@ -165,7 +166,7 @@ function primaryIntent(s: NodeState, role: LeadingRole, nowMs: BootMs): WitnessI
   if (s.durable.forced !== null) {
     const { historyId, by, reason } = s.durable.forced;
     const toEpoch = Math.max(s.durable.forced.epoch, s.durable.asked);
-    return { kind: "force", toEpoch, historyId, by, reason };
+    return { kind: "force", toEpoch, historyId, by, reason, isServing: true };
   }
   if (hasOpenVote(s.durable)) {
     // This node can no longer act in this epoch. It needs a higher one, or a pair decision.
@@ -260,7 +261,9 @@ function isLost(s: NodeState, role: LeadingRole, id: NodeId, nowMs: BootMs): boo
 function needsWitnessLease(s: NodeState, role: LeadingRole, nowMs: BootMs): boolean {
   // A primary that runs alone by its outdated peer's vote must not depend on that peer.
   if (requiredPeers(s, role).length === 0 && !holdsWitnessVote(s, role.epoch)) return true;
-  if (hasStandingVote(s, s.config.peers[0], role.epoch)) return false;
+  // A lender does not know that it is outdated, and advises a force.
+  const isOnLoan = s.durable.standingVotes.some(({ isLent }) => isLent);
+  if (hasStandingVote(s, s.config.peers[0], role.epoch) && !isOnLoan) return false;
   if (isLeaseFresh(s, role.epoch, nowMs)) return false;
   const until = s.witness.leaseUntilMs;
   const witnessLeaseMs = s.witness.leaseMs ?? s.config.timers.witnessLeaseMs;

@@ -308,14 +308,12 @@ function onRefused(s: NodeState, answer: Refused, nowMs: BootMs): NodeState {
   const backingOff = patch(s, { witness: { ...s.witness, notBeforeMs } });
   if (s.role.kind === "leading" && s.durable.forced !== null && answer.refusal === "deposed") {
     // A witness that had lost its store has recorded the force from this node's own report.
+    const { record } = answer;
     const isRecorded =
-      answer.record?.historyId === s.durable.historyId && !answer.record.isRecovering;
+      record?.historyId === s.durable.historyId &&
+      record.epoch === s.durable.epoch &&
+      !record.isRecovering;
     if (isRecorded) return patchDurable(s, { forced: null, standingVotes: [] });
-    const because = "the witness has recorded a primary other than the forced one";
-    return withRole(patchDurable(backingOff, { outdated: true }), {
-      kind: "steppingDown",
-      because,
-    });
   }
   if (s.role.kind === "leading") return patchDurable(backingOff, { asked: 0 });
   if (s.role.kind !== "candidate" || s.role.step !== "requesting") return backingOff;

@@ -1,10 +1,13 @@
 import { dirname, join } from "node:path";
-import { WatermarksSchema } from "#model/contract/agent/votes.ts";
+import * as z from "zod/mini";
+import { LoneWritesSchema, WatermarksSchema } from "#model/contract/agent/votes.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import { NO_WATERMARKS, type Watermarks } from "#model/quorum/watermarks.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { StateFile } from "../../storage/state/state-file.ts";
 import { isDurableState } from "./is-durable-state.ts";
+
+const SavedLoneWrites = z.object({ lone: LoneWritesSchema });
 
 /** The result of reading a module's quorum file; see `started` in model/quorum/types.ts. */
 export type QuorumFileRead = {
@@ -55,7 +58,8 @@ export class QuorumStore {
   readWatermarks(): Watermarks {
     const found = this.#watermarks.read();
     if (found.kind !== "read") return NO_WATERMARKS;
-    return WatermarksSchema.safeParse(found.value).data ?? NO_WATERMARKS;
+    const watermarks = WatermarksSchema.safeParse(found.value).data ?? NO_WATERMARKS;
+    return { ...watermarks, ...SavedLoneWrites.safeParse(found.value).data };
   }
 
   writeWatermarks(watermarks: Watermarks): Promise<void> {

@@ -1,5 +1,6 @@
 import * as z from "zod/mini";
 import {
+  LoneWritesSchema,
   PairDecisionSchema,
   PairVoteSchema,
   ReleaseSchema,
@@ -79,6 +80,9 @@ const PeerStateSchema: z.ZodMiniType<PeerState> = z.object({
     }),
   ),
   loan: z.optional(z.object({ step: z.enum(["requested", "lent", "returned"]), id: Id })),
+  replaces: z.optional(z.nullable(Id)),
+  isDiverged: z.optional(z.literal(true)),
+  lone: z.optional(LoneWritesSchema),
   notice: z.optional(z.object({ isGoing: z.boolean(), patienceMs: Count })),
 });
 

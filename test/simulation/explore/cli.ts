@@ -19,6 +19,7 @@ const USAGE = `usage: npm run explore -- [options]
                            3 needs 12 GB
   --again                  reset the limits whenever the pair has recovered
   --tie-breaker            turn the tie-breaker on, and start in an outage of the witness
+  --lost-host              start after the loss of a host with the primary and the witness
   --only                   disable the kinds of faults that are not named
   --depth N                stop at N moves
   --states N               stop after N states
@@ -52,6 +53,7 @@ const seconds = (): number => Math.round((performance.now() - startedMs) / 100) 
 const done = await explore({
   hasSharedClock,
   hasTieBreaker,
+  isHostLost: values["lost-host"],
   resetsWhenIdle: values.again,
   budget,
   epochsMax: numberOption("epochs", bounds.epochsMax),
@@ -70,6 +72,7 @@ function report(result: SearchResult): void {
   const replayOptions = {
     hasSharedClock,
     hasTieBreaker,
+    isHostLost: values["lost-host"],
     resetsWhenIdle: values.again,
     budget,
   } as const;
@@ -142,6 +145,7 @@ function readArguments() {
         states: text,
         again: { type: "boolean", default: false },
         "tie-breaker": { type: "boolean", default: false },
+        "lost-host": { type: "boolean", default: false },
         only: { type: "boolean", default: false },
         cells: { type: "boolean", default: false },
         json: { type: "boolean", default: false },

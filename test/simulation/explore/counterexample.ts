@@ -7,17 +7,17 @@ import { durableOf, IDS, type World } from "./explored-world.ts";
 import { lacksWrites } from "./ledger.ts";
 import { eachMove, type Move } from "./moves.ts";
 import { BUDGET_RESET, type SearchOptions, type Violation } from "./search.ts";
-import { inSyncWorld } from "./start.ts";
+import { initialWorld } from "./start.ts";
 
 type ReplayOptions = Pick<
   SearchOptions,
-  "hasSharedClock" | "resetsWhenIdle" | "budget" | "hasTieBreaker"
+  "hasSharedClock" | "resetsWhenIdle" | "budget" | "hasTieBreaker" | "isHostLost"
 >;
 
 export function counterexampleOf(violation: Violation, options: ReplayOptions): readonly string[] {
   if (violation.moves.length === 0) return [`so: ${violation.invariant}`];
   for (const id of IDS) {
-    const lines = replay(inSyncWorld(id, options.hasTieBreaker), violation.moves, options);
+    const lines = replay(initialWorld(id, options), violation.moves, options);
     if (lines !== null) return [...lines, `so: ${violation.invariant}`];
   }
   return violation.moves;

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { shortOrLong } from "#model/testing/length.ts";
 import { DEFAULT_BOUNDS } from "./bounds.ts";
+import { NO_FAULTS } from "./budgets.ts";
 import { counterexampleOf } from "./counterexample.ts";
 import { explore } from "./explore.ts";
 
@@ -75,6 +76,25 @@ describe("exhaustive exploration of a pair and its witness", () => {
       });
       expect({ invariant: violation?.invariant, isComplete }).toEqual({ isComplete: true });
       expect(states).toBeGreaterThan(30_000);
+    },
+    MINUTES_MAX * 60_000,
+  );
+
+  test(
+    "after the loss of the primary with the witness, only an operator gives up a forced history",
+    async () => {
+      const { epochsMax } = DEFAULT_BOUNDS.together;
+      const { violation, isComplete, states } = await explore({
+        isHostLost: true,
+        hasSharedClock: true,
+        resetsWhenIdle: false,
+        epochsMax,
+        budget: { ...NO_FAULTS, faults: shortOrLong(1, 2), forces: 2, crashes: shortOrLong(0, 1) },
+        statesMax: 60_000_000,
+        depthMax: Number.POSITIVE_INFINITY,
+      });
+      expect({ invariant: violation?.invariant, isComplete }).toEqual({ isComplete: true });
+      expect(states).toBeGreaterThan(5000);
     },
     MINUTES_MAX * 60_000,
   );

@@ -27,7 +27,7 @@ import {
 import { NOW_MS, TICK_MS } from "./explored-timers.ts";
 import { roleEventName } from "./role-events.ts";
 import { sortedByKey } from "./sorted-by-key.ts";
-import { checkDurableState, InvariantViolation } from "./violation.ts";
+import { checkDurableState, checkHistory, FIRST_HISTORY, InvariantViolation } from "./violation.ts";
 
 export type Step = {
   readonly node: LiveNode;
@@ -270,7 +270,7 @@ class NodeStep {
       isServiceUp: this.#shell.runsService,
       ...(surviving === null ? {} : { surviving }),
       atBoot: "asBefore",
-      newHistoryId: "first",
+      newHistoryId: FIRST_HISTORY,
     });
   }
 
@@ -278,6 +278,7 @@ class NodeStep {
     const { self } = this.#config;
     this.#roleEvents.push(roleEventName(this.#state?.role.kind ?? "unstarted", event.kind));
     const decision = decideNode(this.#state ?? { config: this.#config }, event, this.#nowMs);
+    checkHistory(this.#state, decision.state);
     this.#state = decision.state;
     // A surviving plane stays fenced until the first decision.
     if (event.kind === "started")

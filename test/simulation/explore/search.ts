@@ -14,10 +14,10 @@ import { eachMove, type Move } from "./moves.ts";
 import { Queue } from "./queue.ts";
 import { RecoveryGraph } from "./recovery-graph.ts";
 import { RowTable, WIDTH } from "./row-table.ts";
-import { inSyncWorld } from "./start.ts";
+import { initialWorld, type StartOptions } from "./start.ts";
 import { InvariantViolation } from "./violation.ts";
 
-export type SearchOptions = {
+export type SearchOptions = StartOptions & {
   /** The search starts from one in-sync pair for each of these primaries. */
   readonly primaries: readonly Id[];
   /** Resets the fault budget whenever the pair is in sync and idle (`--again`). */
@@ -26,8 +26,6 @@ export type SearchOptions = {
   readonly stop?: Int32Array;
   /** All clocks advance together, so leases hold and the single-primary invariant (S1) is checked. */
   readonly hasSharedClock: boolean;
-  /** Turns the tie-breaker on, and starts with both nodes cut from the witness at no cost. */
-  readonly hasTieBreaker?: boolean;
   readonly budget: Budget;
   readonly epochsMax: number;
   readonly statesMax: number;
@@ -85,7 +83,7 @@ export class Search {
   run(): SearchResult {
     try {
       for (const id of this.#options.primaries)
-        this.#add(inSyncWorld(id, this.#options.hasTieBreaker), FULL_BUDGET, -1);
+        this.#add(initialWorld(id, this.#options), FULL_BUDGET, -1);
     } catch (thrown) {
       this.#violation = { invariant: `${violationText(thrown)} (at the first start)`, moves: [] };
     }

@@ -240,4 +240,20 @@ export const PROTOCOL: readonly Mutant[] = [
     replace: 'peerLoanId(s, "requested") === lentVote.id',
     caughtBy: { explore: "--tie-breaker --only --crashes 1" },
   },
+  {
+    id: "M95",
+    description: "a forced primary yields to a higher epoch of the history that it replaced",
+    file: `${NODE}/chosen-history.ts`,
+    find: "otherEpoch < durable.epoch",
+    replace: "true",
+    caughtBy: { explore: "--lost-host --only --forces 1" },
+  },
+  {
+    id: "M96",
+    description: "a deposed primary accepts a resync over writes that no operator gave up",
+    file: `${NODE}/wait.ts`,
+    find: " && !isDiverged(s)",
+    replace: "",
+    caughtBy: { scenario: "diverged-histories" },
+  },
 ];

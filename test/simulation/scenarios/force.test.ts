@@ -97,7 +97,7 @@ describe("a force without the witness", () => {
     );
   });
 
-  test("is overruled if the witness has recorded another primary meanwhile", async () => {
+  test("yields, and keeps its copy, if its agent was down while the peer was forced", async () => {
     const w = await Scenario.inSync();
     w.isolate("b");
     await w.runUntil("alone", () => w.a.acksAlone, 5000);
@@ -112,6 +112,9 @@ describe("a force without the witness", () => {
     await w.runUntil("a serves", () => w.a.isServing(), 30_000);
     w.heal();
     await w.b.boot();
+    await w.runFor(30_000);
+    expect(w.b.durable?.copyHistoryId).toBe("forced-1");
+    w.b.replica.sendCommand("full-resync");
     await w.runUntilInSync(90_000);
     expect(w.record).toMatchObject({ primary: "a", historyId: "other" });
     expect(w.b.durable?.copyHistoryId).toBe("other");

@@ -42,6 +42,14 @@ async function expectRecovery(world: World, primary: SimNode): Promise<void> {
   expect(world.covered).not.toContain(UNDETECTABLE);
 }
 
+async function expectPreservedUntilResync(node: SimNode): Promise<void> {
+  const { world } = node;
+  await world.runFor(30_000);
+  expect(node.shop.hosted?.module.why).toContain("diverged");
+  node.sendCommand("full-resync");
+  await until(world, () => world.isInSync());
+}
+
 async function stopSecondary(world: World): Promise<void> {
   world.b.sendCommand("stop");
   await until(world, () => world.a.shop.quorum?.standingVotes[0]?.from === "b");
@@ -184,7 +192,7 @@ describe("a secondary loses its standing vote while the witness lists it as in s
     await write(world);
     expect(world.covered).toContain(UNDETECTABLE);
     world.net.heal();
-    await until(world, () => world.isInSync());
+    await expectPreservedUntilResync(world.a);
     expect(world.leader()?.id).toBe("b");
   });
 
@@ -235,12 +243,22 @@ describe("known limit: only the dead peer knows of a switchover without the witn
     expect(world.a.shop.application.kills).toBe(kills);
   });
 
+  test("a snapshot that has served is preserved even if it reboots before the peer returns", async () => {
+    const world = await pairInSync();
+    await stopSecondary(world);
+    await write(world);
+    await serveSnapshot(world, snapshot(world.a));
+    world.a.powerCut();
+    world.a.boot();
+    await expectPreservedUntilResync(world.a);
+  });
+
   test("a snapshot of a lone primary resumes its epoch, and yields when the peer returns", async () => {
     const world = await pairInSync();
     await stopSecondary(world);
     await write(world);
     await serveSnapshot(world, snapshot(world.a));
-    await until(world, () => world.isInSync());
+    await expectPreservedUntilResync(world.a);
     expect(world.leader()?.id).toBe("b");
   });
 });

@@ -17,6 +17,8 @@ const IDLE_MS = 21_000;
 const NO_PROGRESS_MS = 120_000;
 /** An operator steps in after no node has been able to serve for this long. */
 const OPERATOR_STEPS_IN_MS = 15_000;
+/** Attempts of `startAll` between two choices, so that a command can take effect. */
+const CHOICE_EVERY = 8;
 const FORCE_MS_MAX = 90_000;
 
 /** Ends all faults, then requires service, a pair in sync and equal copies, in that order. */
@@ -124,10 +126,16 @@ function heal(world: World, onlyNode: SimNode | null): void {
     if (onlyNode !== null && node !== onlyNode) node.powerCut();
     else node.boot();
   }
-  for (const replica of world.replicas()) {
-    if (replica.quorum?.maintenance?.isOver === false) replica.sendCommand("maintenance-off");
-  }
+  endMaintenance(world);
   startAll(world);
+}
+
+/** The final healing retries, because an agent that is restarting loses the command. */
+function endMaintenance(world: World, attempts = 60): void {
+  const replicas = world.replicas().filter(({ isInMaintenance }) => isInMaintenance);
+  for (const replica of replicas) replica.sendCommand("maintenance-off");
+  if (!world.isHealing || attempts === 0 || (replicas.length === 0 && world.isInSync())) return;
+  world.clock.after("calendar", 1000, () => endMaintenance(world, attempts - 1));
 }
 
 /**
@@ -139,9 +147,18 @@ function startAll(world: World, attempts = 60): void {
     if (hosted !== null && !hosted.module.control.isStartWanted) {
       replica.sendCommand("start");
     }
+    if (replica.isDiverged && attempts % CHOICE_EVERY === 1) chooseHistory(replica);
   }
   if (world.isInSync() || attempts === 0) return;
   world.clock.after("calendar", 1000, () => startAll(world, attempts - 1));
+}
+
+/** An operator runs one of the two commands that the status of a diverged copy prints. */
+function chooseHistory(replica: SimReplica): void {
+  const { world } = replica.module;
+  const keepsPeer = replica.peer.acceptsCalls && world.prng.fork(world.newId()).chance(0.5);
+  world.logFault(`an operator keeps the history of ${keepsPeer ? replica.peer.id : replica.id}`);
+  replica.sendCommand(keepsPeer ? "full-resync" : "force-primary");
 }
 
 /** After data loss, an operator forces the best remaining copy to be primary. */

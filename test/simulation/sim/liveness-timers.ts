@@ -56,8 +56,12 @@ export class LivenessTimers {
     this.#serviceSinceMs = Math.max(this.#serviceSinceMs, world.disturbedMs);
     const areBothUp = this.#module
       .both()
-      .every((replica) => replica.isOperational && !replica.isInMaintenance);
-    if (!isHealthy || !areBothUp) this.#syncSinceMs = nowMs;
+      .every(
+        (replica) => (replica.isOperational || replica.awaitsModule) && !replica.isInMaintenance,
+      );
+    // S14 checks that an operator is really needed.
+    const awaitsChoice = this.#module.both().some(({ isDiverged }) => isDiverged);
+    if (!isHealthy || !areBothUp || awaitsChoice) this.#syncSinceMs = nowMs;
     this.#syncSinceMs = Math.max(this.#syncSinceMs, world.disturbedMs);
     if (!this.#canMoveAddress()) this.#addressSinceMs = nowMs;
   }

@@ -10,7 +10,7 @@ export type MajorityDecision = {
 
 /** The peer's standing vote. The witness's vote is read from the witness's record instead. */
 const peerVote = (durable: DurableState | null): StandingVote | undefined =>
-  durable?.standingVotes.find(({ from }) => from !== WITNESS);
+  durable?.standingVotes.find(({ from }) => from !== WITNESS && from !== "person");
 
 /**
  * Observes what a majority has committed for one module. A decision comes from the witness's
@@ -33,9 +33,9 @@ export class Majority {
   onPersist(nodeId: string, previous: DurableState | null, next: DurableState): void {
     const { world } = this.#module;
     if (next.primary === null) return;
-    if (next.forced !== null && previous?.forced === null) {
+    if (next.forced !== null && previous?.forced?.epoch !== next.forced.epoch) {
       // Until the witness records this force, it may give the same epoch to the peer.
-      this.#exempt(nodeId, next.epoch);
+      this.exempt(nodeId, next.epoch);
       this.#module.waiveMissingWrites(nodeId, "all", "forced without the witness");
     }
     const isPairEpoch = next.pairDecision !== null && next.pairDecision.terms.epoch === next.epoch;
@@ -45,6 +45,8 @@ export class Majority {
     if (isPairEpoch && next.epoch > this.last.epoch) {
       const { primary, inSync, epoch } = next.pairDecision?.terms ?? next;
       world.markCovered("decided by the pair");
+      const elected = next.primary === nodeId ? previous : this.#module.view(next.primary).quorum;
+      if (elected?.forced != null) this.#commitForce(next.primary, epoch);
       // The pair may undo a force whose reply was lost. `onRecord` must not count that as a force.
       this.#historyId = next.historyId;
       if ((this.#module.record?.epoch ?? 0) < epoch)
@@ -78,11 +80,8 @@ export class Majority {
         ...(previous?.reports ?? []).map(({ disk }) => disk.epoch),
       ];
       const isReused = epoch === next.epoch && primary !== null && primary !== next.primary;
-      if (isReused && Math.max(...knownEpochs) < epoch) this.#exempt(primary, epoch);
-      this.#module.emit({ ev: "force", node: next.primary, epoch: next.epoch });
-      this.#module.world.markCovered("forced start");
-      this.forcedEpoch = next.epoch;
-      this.#module.waiveMissingWrites(next.primary, "all", "forced");
+      if (isReused && Math.max(...knownEpochs) < epoch) this.exempt(primary, epoch);
+      this.#commitForce(next.primary, next.epoch);
     }
     if (!isForced && next.epoch > this.last.epoch)
       this.checkRestores(next.primary, next.epoch, false);
@@ -100,22 +99,29 @@ export class Majority {
     const { peer } = module.replica(primary);
     for (const vote of peer.quorum?.standingVotes ?? []) {
       if (!isElectedByPair && vote.from !== WITNESS && vote.epoch < epoch)
-        this.#exempt(peer.id, vote.epoch);
+        this.exempt(peer.id, vote.epoch);
     }
     // The snapshot resumes the recorded epoch. Only the unreachable peer remembers the pair's later one.
     const isSuperseded = epoch < this.last.epoch && this.#pairEpochs.has(this.last.epoch);
     if (!isElectedByPair && isSuperseded && epoch === module.record?.epoch)
-      this.#exempt(primary, epoch);
+      this.exempt(primary, epoch);
     // Only the witness has recorded this epoch, and it deposes the pair's primary when it returns.
-    if (isElectedByPair && epoch <= (module.record?.epoch ?? 0)) this.#exempt(primary, epoch);
+    if (isElectedByPair && epoch <= (module.record?.epoch ?? 0)) this.exempt(primary, epoch);
   }
 
   isExempt(nodeId: string, epoch: number): boolean {
     return this.#exemptions.has(`${nodeId} ${epoch}`);
   }
 
-  #exempt(nodeId: string, epoch: number): void {
+  exempt(nodeId: string, epoch: number): void {
     this.#exemptions.add(`${nodeId} ${epoch}`);
+  }
+
+  #commitForce(node: string, epoch: number): void {
+    this.#module.emit({ ev: "force", node, epoch });
+    this.#module.world.markCovered("forced start");
+    this.forcedEpoch = epoch;
+    this.#module.waiveMissingWrites(node, "all", "forced");
   }
 
   #commit(epoch: number, primary: string, inSync: readonly string[]): void {

@@ -86,7 +86,7 @@ export class SimConfiguration {
       "W",
       () => {
         if (controlPlane.faults.isDown) return failsIn(waitMs + SLACK_MS);
-        this.#wait(node.id, knownVersion).then(
+        this.#wait(node.id, knownVersion, waitMs).then(
           (answer) => {
             const arrive = () => node.machine.run(lifetime, "main", () => resolve(ok(answer)));
             if (!net.transmit("W", node.id, arrive, false, () => failsIn(LOST_MS)))
@@ -102,8 +102,11 @@ export class SimConfiguration {
     return promise;
   }
 
-  /** Like the route in functions/api/agents/node-routes.ts, without its timeout. */
-  async #wait(nodeId: string, knownVersion: number): Promise<NodeConfiguration> {
+  /**
+   * Like the route in functions/api/agents/node-routes.ts. Its timeout runs only while the record can
+   * change, because a timer would keep idle time from being skipped.
+   */
+  async #wait(nodeId: string, knownVersion: number, waitMs: number): Promise<NodeConfiguration> {
     const { signals } = this.#cp;
     const topic = nodeTopic(CLUSTER, nodeId);
     for (;;) {
@@ -112,7 +115,8 @@ export class SimConfiguration {
       if (cluster !== null && cluster.value.version !== knownVersion) {
         return configurationOf(cluster.value, nodeId, []);
       }
-      await signals.wait(topic, generation, FOREVER_MS, this.#neverAborted);
+      const limitMs = this.rolledBackModules.size > 0 ? Math.max(waitMs, RETRY_MS) : FOREVER_MS;
+      await signals.wait(topic, generation, limitMs, this.#neverAborted);
     }
   }
 

@@ -276,6 +276,10 @@ export class SimModule implements ModuleView {
     if (count > 0) this.note(`${count} acknowledged writes were lost with their last copy`);
   }
 
+  onDiskReplaced({ id }: SimReplica): void {
+    this.forEachChecker((checker) => checker.onDiskReplaced?.(this.view(id)));
+  }
+
   waiveMissingWrites(nodeId: string, lossScope: "cached" | "all", reason: string): void {
     const count = this.oracle.waive([this.replica(nodeId).disk.tree], lossScope);
     if (count > 0) this.note(`${nodeId} ${reason}: ${count} acknowledged writes are waived`);

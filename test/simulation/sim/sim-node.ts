@@ -110,6 +110,7 @@ export class SimNode {
     this.hasOriginalDisk = false;
     for (const replica of this.replicas) {
       replica.disk.replace();
+      replica.module.onDiskReplaced(replica);
       replica.module.onLoss(replica, "all");
     }
   }
@@ -131,6 +132,7 @@ export class SimNode {
       for (const restore of restores) restore();
       for (const replica of this.replicas) {
         replica.module.restores.onRestored(replica);
+        replica.module.onDiskReplaced(replica);
         // Flushed writes stay required even if no copy has them: serving without them needs an
         // operator.
         replica.module.onLoss(replica, "cached");

@@ -68,11 +68,24 @@ export class SimReplica {
 
   /** The module is started here, and its machine, disk and agent are healthy. */
   get isOperational(): boolean {
+    return this.#isNodeHealthy && this.hosted !== null && this.quorum?.isStartWanted === true;
+  }
+
+  /** The control plane has the module, and this healthy node has yet to receive it. */
+  get awaitsModule(): boolean {
+    const { rolledBackModules } = this.node.world.controlPlane.configuration;
+    return this.#isNodeHealthy && this.hosted === null && rolledBackModules.size === 0;
+  }
+
+  get #isNodeHealthy(): boolean {
     const { machine, faults, agent, hadDiskFault } = this.node;
     if (!machine.isOn || machine.freeze !== null || machine.hung.size > 0) return false;
-    if (agent === null || agent.isLeaving || hadDiskFault || this.hosted === null) return false;
-    if (faults.dataError !== null || faults.stateError !== null || faults.slowMs > 0) return false;
-    return this.quorum?.isStartWanted === true;
+    if (agent === null || agent.isLeaving || hadDiskFault) return false;
+    return faults.dataError === null && faults.stateError === null && faults.slowMs === 0;
+  }
+
+  get isDiverged(): boolean {
+    return this.quorum?.diverged !== undefined;
   }
 
   get isInMaintenance(): boolean {

@@ -88,7 +88,7 @@ async function dispatch(command: NodeCommand, mirror: CommandTarget): Promise<Ou
     case "force-primary":
       return await forcePrimary(command, mirror, limitMs);
     case "full-resync":
-      return await fullResync(mirror, limitMs);
+      return await fullResync(command, mirror, limitMs);
     case "repair":
       return await mirror.repair(command);
     case "hold":
@@ -116,6 +116,8 @@ async function startWithChoice(
   const discardsLocalCopy = command.aside?.discard === module.durable.nodeId;
   if (discardsLocalCopy && !hasCurrentCopy(module)) aside?.startDiscarding();
   else aside?.stopDiscarding();
+  if (discardsLocalCopy && module.durable.diverged !== undefined)
+    module.control.command({ kind: "giveUpHistory", by: command.actor });
   const outcome = await start(command, mirror, limitMs);
   if (discardsLocalCopy && outcome.outcome === "failed") aside?.stopDiscarding();
   return outcome;
@@ -174,12 +176,19 @@ async function stop(mirror: CommandTarget, limitMs: number, reason?: string): Pr
 }
 
 /** Stops gracefully, which notifies the primary, and rejoins with a full comparison. */
-async function fullResync(mirror: CommandTarget, limitMs: number): Promise<Outcome> {
+async function fullResync(
+  { actor }: NodeCommand,
+  mirror: CommandTarget,
+  limitMs: number,
+): Promise<Outcome> {
   const { module } = mirror;
   const { status } = module.copy;
   if (status?.kind === "unusable") return refused(status.reason);
+  const isDiverged = module.durable.diverged !== undefined;
+  const refusal = isDiverged ? module.control.command({ kind: "giveUpHistory", by: actor }) : null;
+  if (refusal !== null) return refused(refusal);
   if (status?.kind === "unconfirmed") module.copy.confirm();
-  else if (module.service.view.state !== "SECOND") {
+  else if (!isDiverged && module.service.view.state !== "SECOND") {
     return refused(`only a secondary can be resynced: the state is ${module.service.view.state}`);
   }
   mirror.requireFullResync();

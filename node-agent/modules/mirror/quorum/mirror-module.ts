@@ -18,6 +18,7 @@ import type { DataPlane, DataPlaneEvent } from "../data/data-plane.ts";
 import { MountGate } from "../data/mount-gate.ts";
 import { ReplicationProblems } from "../data/replication-problems.ts";
 import { CopyCheck } from "./copy-check.ts";
+import { divergenceProblem } from "./divergence-problem.ts";
 import { Fence } from "./fence.ts";
 import { ModuleControl } from "./module-control.ts";
 import type { MirrorModuleOptions } from "./module-options.ts";
@@ -60,6 +61,7 @@ export class MirrorModule {
   /** The job that sent the last stop, until the module is started again. */
   stoppingJob: JobName | null = null;
   #isPeerCopyInDoubt = false;
+  #hasDiverged = false;
   #reason = "begins";
   #notice: MachineNotice | null = null;
 
@@ -99,7 +101,10 @@ export class MirrorModule {
         this.#driver.onEvent(event);
       },
       beforeServing: () => gate.passed(),
-      afterServing: () => this.data.writeBack(),
+      afterServing: () => {
+        void this.#watermarks.poll();
+        return this.data.writeBack();
+      },
       isInMaintenance: () => loop.isInMaintenance,
       hasSuccessor: () => loop.roleSummary.successor !== null && loop.transition === null,
       rejoinStep: () => loop.rejoinStep,
@@ -186,6 +191,10 @@ export class MirrorModule {
 
   get stranded(): QuorumLoop["stranded"] {
     return areHeartbeatsBlocked(this.#options.links?.() ?? []) ? null : this.#loop.stranded;
+  }
+
+  get divergence(): QuorumLoop["divergence"] {
+    return this.#loop.divergence;
   }
 
   get waitCause(): QuorumLoop["waitCause"] {
@@ -297,12 +306,26 @@ export class MirrorModule {
     this.#fence.releaseGuardHold(this.#options.clock.bootMs());
     this.#admitResync();
     if (this.stoppingJob !== null && this.durable.isStartWanted) this.stoppingJob = null;
+    this.#reportDivergence();
     if (reason !== this.#reason) {
       this.#reason = reason;
       this.#options.onChanged();
     }
     this.control.sourceOnly.poll();
     this.copy.poll();
+  }
+
+  #reportDivergence(): void {
+    const { divergence, problems, service } = this;
+    const isNew = !this.#hasDiverged;
+    this.#hasDiverged = divergence !== null;
+    if (divergence === null) {
+      if (!isNew) problems.clear("diverged");
+      return;
+    }
+    problems.set(divergenceProblem(this.#options.moduleId, divergence));
+    // The peer may have answered for the address until it was deposed.
+    if (isNew && isServing(this.target.state) && !service.view.runsScripts) void service.announce();
   }
 
   #run(effect: Exclude<NodeEffect, { kind: "persist" }>): void {
@@ -356,7 +379,8 @@ export class MirrorModule {
 
   /** A resync may overwrite this copy only after it is durably marked as outdated. */
   #admitResync(): void {
-    const { outdated, copyHistoryId, historyId } = this.durable;
+    const { outdated, copyHistoryId, historyId, diverged } = this.durable;
+    if (diverged !== undefined) return;
     // The change logs stay valid across a forced promotion. Only setting the files of another
     // history aside needs a full resync, so a restore's secondary follows by a delta.
     const hasDiverged = copyHistoryId !== historyId && this.#options.isDiscarding?.() !== true;

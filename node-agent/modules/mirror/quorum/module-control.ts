@@ -17,9 +17,12 @@ type ModuleControlOptions = Pick<MirrorModuleOptions, "store" | "clock"> & {
 
 type MaintenanceRequest = Omit<Extract<Command, { kind: "maintenanceOn" }>, "kind" | "nowUnixMs">;
 
-const ACTION_OF: Readonly<
-  Record<Exclude<Command["kind"], "maintenanceOn" | "maintenanceOff" | "giveUp">, ScriptAction>
-> = { start: "start", stop: "stop", switchover: "swap", forcePrimary: "start" };
+const ACTION_OF: Readonly<Partial<Record<Command["kind"], ScriptAction>>> = {
+  start: "start",
+  stop: "stop",
+  switchover: "swap",
+  forcePrimary: "start",
+};
 
 /**
  * Passes commands to the quorum protocol and tracks the module's desired state. The protocol knows
@@ -150,13 +153,7 @@ export class ModuleControl {
   }
 
   #post(command: Command): string | null {
-    if (
-      command.kind !== "maintenanceOn" &&
-      command.kind !== "maintenanceOff" &&
-      command.kind !== "giveUp"
-    ) {
-      this.#action = ACTION_OF[command.kind];
-    }
+    this.#action = ACTION_OF[command.kind] ?? this.#action;
     if (command.kind === "switchover") this.#switchoverError = null;
     const replies: Report[] = [];
     this.#replies = replies;

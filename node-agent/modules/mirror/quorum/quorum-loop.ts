@@ -1,5 +1,7 @@
 import type { Stranded } from "#model/contract/agent/report.ts";
+import type { Divergence } from "#model/quorum/divergence.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
+import { divergenceOf } from "#model/quorum/node/diverged-copy.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
 import { type WaitCause, waitCause } from "#model/quorum/node/promotion-intent.ts";
 import { isNeededAsSource } from "#model/quorum/node/resync-source.ts";
@@ -86,6 +88,10 @@ export class QuorumLoop {
 
   get stranded(): Stranded | null {
     return "durable" in this.#state ? strandedOf(this.#state, this.#options.nowBootMs()) : null;
+  }
+
+  get divergence(): Divergence | null {
+    return "durable" in this.#state ? divergenceOf(this.#state, this.#options.nowBootMs()) : null;
   }
 
   get waitCause(): WaitCause | undefined {

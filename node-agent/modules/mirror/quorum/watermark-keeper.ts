@@ -5,7 +5,10 @@ import type { NodeTimers, Timer } from "../../../platform/clock.ts";
 import type { EmitEvent } from "../../../platform/reports/module-event.ts";
 import type { EngineMetrics } from "../../../storage/engine-port.ts";
 
-type Counters = Pick<EngineMetrics, "operationsSubmitted" | "requestsPending">;
+type Counters = Pick<
+  EngineMetrics,
+  "operationsSubmitted" | "requestsPending" | "changesAlone" | "bytesAlone"
+>;
 
 type WatermarkKeeperOptions = {
   readonly timers: Pick<NodeTimers, "after">;
@@ -28,6 +31,7 @@ export class WatermarkKeeper {
   #timer: Timer | null = null;
   #unsaved: Watermarks | null = null;
   #operations = 0;
+  #alone = { changes: 0, bytes: 0 };
   #hasOpenChanges = false;
   #isSaving = false;
   #isFailing = false;
@@ -42,7 +46,7 @@ export class WatermarkKeeper {
     if (this.#isClosed) return;
     this.#timer = this.#options.timers.after(POLL_MS, () => {
       void this.#flush();
-      void this.#poll().then(() => this.begin());
+      void this.poll().then(() => this.begin());
     });
   }
 
@@ -63,14 +67,27 @@ export class WatermarkKeeper {
     void this.#flush();
   }
 
-  async #poll(): Promise<void> {
+  /** Also call it when the application has stopped, so that its last writes are counted. */
+  async poll(): Promise<void> {
     const counters = await this.#options.counters();
+    if (counters === undefined) this.#alone = { changes: 0, bytes: 0 };
     if (counters == null) return;
     if (counters.operationsSubmitted === this.#operations && !this.#hasOpenChanges) return;
     this.#operations = counters.operationsSubmitted;
     // An fsync that is still running may complete after the next watermark has been saved.
     this.#hasOpenChanges = counters.requestsPending > 0;
-    this.#options.post({ kind: "filesChanged" });
+    const alone = this.#newLoneWrites(counters);
+    this.#options.post({ kind: "filesChanged", ...(alone.changes > 0 ? { alone } : {}) });
+  }
+
+  #newLoneWrites({ changesAlone: changes, bytesAlone: bytes }: Counters): {
+    changes: number;
+    bytes: number;
+  } {
+    const last = this.#alone;
+    this.#alone = { changes, bytes };
+    const wasReset = changes < last.changes || bytes < last.bytes;
+    return wasReset ? this.#alone : { changes: changes - last.changes, bytes: bytes - last.bytes };
   }
 
   async #flush(): Promise<void> {

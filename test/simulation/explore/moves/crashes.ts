@@ -24,12 +24,14 @@ export function crashMoves(driver: Driver, id: Id, node: LiveNode, offer: Offer)
       driver.crash(from, id, { kind: "dead", ...dead, plane, hasLostPower: false }),
     );
   }
-  offer(`${id} loses power`, "crashes", (from) => {
-    const poweredOff = { kind: "dead", ...dead, runsService: false, hasLostPower: true } as const;
-    const next = driver.crash(from, id, poweredOff);
-    const others = peersOf(id).filter((peer) => isInSet(from, peer));
-    return { ...next, ledger: withPowerLoss(next.ledger, id, others) };
-  });
+  offer(`${id} loses power`, "crashes", (from) => losePower(driver, from, id));
+}
+
+export function losePower(driver: Driver, w: World, id: Id): World {
+  const off = { durable: durableOf(w.nodes[id]), runsService: false, plane: null };
+  const next = driver.crash(w, id, { kind: "dead", ...off, hasLostPower: true });
+  const others = peersOf(id).filter((peer) => isInSet(w, peer));
+  return { ...next, ledger: withPowerLoss(next.ledger, id, others) };
 }
 
 const isInSet = (w: World, id: Id): boolean =>

@@ -25,6 +25,16 @@ export function operatorCommands(driver: Driver, id: Id, node: LiveNode, offer: 
   const seenEpoch = durable.epoch;
   const fields = { seenEpoch, historyId: `forced-${id}`, by: "ann", reason: "lost" };
   const force = { kind: "forcePrimary", ...fields } as const;
+  if (durable.diverged !== undefined) {
+    // Status asks for this decision, so it is no fault.
+    offerCommand("keep the peer's history", { kind: "giveUpHistory", by: "ann" }, null);
+    offerCommand(
+      "keep this history",
+      { ...force, historyId: `kept-${id}`, withoutWitness: false },
+      null,
+    );
+    return;
+  }
   offerCommand("force", { ...force, withoutWitness: false }, "forces");
   offerCommand("force without the witness", { ...force, withoutWitness: true }, "forces");
 }

@@ -16,6 +16,7 @@ import { VotesAreDurable } from "./s10-votes.ts";
 import { AccurateOutcomes } from "./s11-outcomes.ts";
 import { NoSecrets } from "./s12-secrets.ts";
 import { RestoresDetectable } from "./s13-watermarks.ts";
+import { OperatorChoosesHistory } from "./s14-histories.ts";
 
 export const allCheckers = (): readonly Checker[] => [
   new OnePrimary(),
@@ -31,6 +32,7 @@ export const allCheckers = (): readonly Checker[] => [
   new AccurateOutcomes(),
   new NoSecrets(),
   new RestoresDetectable(),
+  new OperatorChoosesHistory(),
   new ServiceReturns(),
   new SyncReturns(),
   new BoundedMessageRate(),

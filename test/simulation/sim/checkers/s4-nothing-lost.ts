@@ -10,6 +10,8 @@ export class NothingLost implements Checker {
 
   onEvent(event: TraceEvent, module: ModuleView): void {
     if (event.ev !== "writable" || !event.on) return;
+    // The old primary may acknowledge writes until the force is recorded. S14 covers both histories.
+    if (module.view(event.node).quorum?.forced != null) return;
     const missing = module.oracle.missing(module.view(event.node).tree, event.epoch);
     if (missing === null) return;
     const { op, where } = missing;

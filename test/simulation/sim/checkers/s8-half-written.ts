@@ -23,6 +23,7 @@ export class NoHalfWrittenPrimary implements Checker {
 
   onPersist(node: NodeView, previous: DurableState | null, next: DurableState): void {
     if (next.outdated && previous?.outdated !== true) this.#accepted.delete(node.id);
+    if (next.forced !== null) this.#accepted.add(node.id);
     const joins = previous?.outdated === true && !next.outdated && next.primary !== node.id;
     if (joins && node.isHalfWritten) {
       throw new Violation("S8", `${node.id} counts as complete while its copy is half-written`);

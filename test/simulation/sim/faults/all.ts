@@ -2,6 +2,7 @@ import { announcements } from "./announcements.ts";
 import { clocks } from "./clocks.ts";
 import { disks } from "./disks.ts";
 import type { Fault } from "./fault.ts";
+import { hostLost } from "./lost-host.ts";
 import { machines, replacements } from "./machines.ts";
 import { networks } from "./networks.ts";
 import { addresses, operators } from "./operators.ts";
@@ -22,4 +23,10 @@ export const SWARM: readonly Fault[] = [
 ];
 
 /** All fault kinds. Those outside `SWARM` occur only when they are named. */
-export const FAULTS: readonly Fault[] = [...SWARM, ...announcements, ...regions, ...replacements];
+export const FAULTS: readonly Fault[] = [
+  ...SWARM,
+  ...announcements,
+  ...regions,
+  ...replacements,
+  hostLost,
+];

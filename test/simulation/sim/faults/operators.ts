@@ -9,6 +9,7 @@ import {
   secondaryReplica,
   weightedNode,
 } from "./fault.ts";
+import { hostLost } from "./lost-host.ts";
 import { disturbances } from "./processes.ts";
 
 export const addresses: readonly Fault[] = [
@@ -71,8 +72,9 @@ export const operators: readonly Fault[] = [
   {
     name: "forceInIsolation",
     caseIds: ["C27"],
-    lastsMs: [5000, 30_000],
+    lastsMs: [5000, 60_000],
     begin: (world, prng) => {
+      if (prng.fork("host").chance(0.5)) return hostLost.begin(world, prng);
       const replica = secondaryReplica(world, prng);
       const { node } = replica;
       const remainingMs = prng.pick([1000, 60_000]);

@@ -26,6 +26,7 @@ export class Scenario {
   readonly timers: QuorumTimers;
   /** Every vote that the witness answered, whether or not the reply arrived. */
   readonly votes: { readonly request: VoteRequest; readonly answer: VoteAnswer }[] = [];
+  readonly #clients: readonly Client[];
   #onStep: (() => void) | null = null;
 
   /** Both machines are off and have never run the module. */
@@ -45,9 +46,8 @@ export class Scenario {
       if (outcome.kind === "answered") this.votes.push({ request, answer: outcome.answer });
       return outcome;
     };
-    for (const module of world.modules) {
-      new Client(module).burst(Number.POSITIVE_INFINITY, CALLS_PER_SECOND);
-    }
+    this.#clients = world.modules.map((module) => new Client(module));
+    for (const client of this.#clients) client.burst(Number.POSITIVE_INFINITY, CALLS_PER_SECOND);
   }
 
   /** A pair in sync that has acknowledged writes. By default, a is primary. */
@@ -70,6 +70,10 @@ export class Scenario {
   async start(): Promise<void> {
     for (const node of this.nodes) await node.boot();
     for (const replica of this.world.replicas()) replica.sendCommand("start");
+  }
+
+  stopWriting(): void {
+    for (const client of this.#clients) client.stop();
   }
 
   get nowMs(): number {

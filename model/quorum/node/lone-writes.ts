@@ -1,0 +1,43 @@
+/**
+ * Counts the writes that only this node has. The count is saved with the watermarks, in the
+ * background, so a crash loses its last seconds.
+ */
+import type { BootMs } from "../../shared/ids.ts";
+import { type LoneWrites, NO_LONE_WRITES } from "../divergence.ts";
+import type { NodeEvent } from "../types.ts";
+import { isRequired } from "./facts.ts";
+import { nowUnix } from "./maintenance.ts";
+import { type NodeState, patch } from "./state.ts";
+
+export const hasOnlyCopy = (s: NodeState): boolean =>
+  s.durable.primary === s.config.self && !s.durable.outdated && !isRequired(s, s.config.peers[0]);
+
+export const loneWritesOf = (s: NodeState): LoneWrites => s.watermarks?.lone ?? NO_LONE_WRITES;
+
+export const hasLoneWrites = (s: NodeState): boolean => loneWritesOf(s)[0] > 0;
+
+export function countLoneWrites(
+  s: NodeState,
+  { alone }: Extract<NodeEvent, { kind: "filesChanged" }>,
+  nowMs: BootMs,
+): NodeState {
+  if (s.watermarks === undefined || alone === undefined || !hasOnlyCopy(s)) return s;
+  const atMs = Math.max(0, nowUnix(s, nowMs) ?? 0);
+  const [changes, bytes, fromMs] = s.watermarks.lone ?? [0, 0, atMs];
+  const lone: LoneWrites = [changes + alone.changes, bytes + alone.bytes, fromMs, atMs];
+  const counted = patch(s, { watermarks: { ...s.watermarks, lone } });
+  const isLeaving = s.role.kind !== "leading" || s.role.handover !== null;
+  return changes === 0 || isLeaving ? saveLoneWrites(counted) : counted;
+}
+
+export function saveLoneWrites(s: NodeState): NodeState {
+  const { watermarks } = s;
+  if (watermarks === undefined || watermarks.known.lone === watermarks.lone) return s;
+  const known = { ...watermarks.known, lone: watermarks.lone };
+  return patch(s, { watermarks: { ...watermarks, known } });
+}
+
+export function resetLoneWrites(s: NodeState): NodeState {
+  if (s.watermarks?.lone === undefined || hasOnlyCopy(s)) return s;
+  return saveLoneWrites(patch(s, { watermarks: { ...s.watermarks, lone: undefined } }));
+}

@@ -1,0 +1,230 @@
+import { describe, expect, test } from "vitest";
+import { Scenario } from "../sim/testing/scenario.ts";
+import type { ScenarioNode } from "../sim/testing/scenario-node.ts";
+import { force } from "./force-command.ts";
+
+async function serve(w: Scenario, node: ScenarioNode): Promise<void> {
+  await w.runUntil(`${node.id} serves`, () => node.isServing());
+  await w.runFor(5000);
+}
+
+/** a and the witness have failed, and b serves by force. Both can return without reaching b. */
+async function forced(wasAlone = false): Promise<Scenario> {
+  const w = await Scenario.inSync();
+  w.isolate("b");
+  if (wasAlone) await w.runUntil("alone", () => w.a.acksAlone);
+  w.a.losePower();
+  await w.runFor(8000);
+  w.b.command(force(1, true));
+  await serve(w, w.b);
+  return w;
+}
+
+async function bootAlone(w: Scenario): Promise<void> {
+  await w.a.boot();
+  await serve(w, w.a);
+}
+
+async function expectKept(w: Scenario, node: ScenarioNode): Promise<void> {
+  const { kills } = node;
+  w.heal();
+  await w.runUntilInSync();
+  expect([w.leader(), node.kills]).toEqual([node.id, kills]);
+}
+
+async function expectPreserved(w: Scenario, node: ScenarioNode): Promise<void> {
+  const { disk, peer } = node.replica;
+  await w.runUntil("diverged", () => node.reason.includes("diverged"));
+  const digest = disk.tree.digest();
+  await w.runFor(20_000);
+  node.killAgent();
+  await node.boot();
+  await w.runFor(20_000);
+  expect([disk.tree.digest(), node.isServing(), peer.acceptsCalls]).toEqual([digest, false, true]);
+  for (const { module } of w.nodes) {
+    expect(module.divergence?.preserved.nodeId).toBe(node.id);
+    expect(module.divergence?.preserved.writes?.[0]).toBeGreaterThan(0);
+    expect(module.divergence?.other.writes?.[0]).toBeGreaterThan(0);
+  }
+}
+
+describe("a forced primary keeps serving", () => {
+  test.each([
+    ["its peer", ["a>b", "b>a"]],
+    ["the witness", ["W>b", "b>W"]],
+  ] as const)(
+    "if it first reaches %s, after two lone boots of the old primary",
+    async (_, links) => {
+      const w = await forced();
+      await bootAlone(w);
+      w.a.losePower();
+      await bootAlone(w);
+      expect(w.record?.epoch).toBeGreaterThan(100);
+      w.reconnect(...links);
+      await w.runUntil("a is deposed", () => !w.a.isServing(), 8000);
+      await w.runFor(5000);
+      expect([w.b.isServing(), w.b.kills]).toEqual([true, 0]);
+      await expectKept(w, w.b);
+    },
+  );
+
+  test.each([true, false])(
+    "if the witness was restored (to an empty store: %s)",
+    async (isEmpty) => {
+      const w = await forced();
+      await bootAlone(w);
+      w.world.controlPlane.store.takeBackup();
+      w.world.controlPlane.restoreStore(isEmpty);
+      await w.runFor(5000);
+      await expectKept(w, w.b);
+    },
+  );
+
+  test("after a reboot, if the witness had granted its own promotion unheard", async () => {
+    const w = await Scenario.inSync();
+    await w.runFor(21_000);
+    w.loseReplies(1);
+    w.a.losePower();
+    await w.runUntil("granted", () => w.record?.primary === "b");
+    w.cutWitness();
+    w.b.command(force(1, true));
+    await serve(w, w.b);
+    w.b.losePower();
+    w.heal();
+    await w.b.boot();
+    await serve(w, w.b);
+    expect(w.record?.historyId).toBe("forced-1");
+  });
+
+  test("if it was forced again after a reboot", async () => {
+    const w = await forced();
+    w.b.losePower();
+    await w.b.boot();
+    await w.runFor(5000);
+    w.b.command({ ...force(2, true), historyId: "again" });
+    await serve(w, w.b);
+    await bootAlone(w);
+    await expectKept(w, w.b);
+  });
+});
+
+describe.each([
+  ["began a higher epoch", false],
+  ["resumed a lower epoch", true],
+])("the forced node was down, and the old primary %s", (_, wasAlone) => {
+  test.each([
+    ["off", "full-resync", "a"],
+    ["off", "force-primary", "b"],
+    ["stopped", "force-primary", "b"],
+  ] as const)(
+    "a node that was %s is preserved, until %s keeps the history of %s",
+    async (how, command, kept) => {
+      const w = await forced(wasAlone);
+      if (how === "off") w.b.losePower();
+      else w.b.command({ kind: "stop" });
+      await bootAlone(w);
+      w.heal();
+      await w.runFor(5000);
+      if (how === "off") await w.b.boot();
+      else w.b.command({ kind: "start", dataFrom: null });
+      await expectPreserved(w, w.b);
+      w.b.replica.sendCommand(command);
+      await expectKept(w, w.node(kept));
+    },
+  );
+
+  test("the force still applies if the old primary has written nothing", async () => {
+    const w = await forced(wasAlone);
+    w.b.losePower();
+    w.stopWriting();
+    await bootAlone(w);
+    w.heal();
+    await w.b.boot();
+    await expectKept(w, w.b);
+  });
+});
+
+test("a diverged copy is not given up while the other one is unreachable", async () => {
+  const w = await forced();
+  w.b.losePower();
+  await bootAlone(w);
+  w.a.losePower();
+  w.heal();
+  await w.b.boot();
+  await w.runUntil("diverged", () => w.b.reason.includes("diverged"));
+  w.b.replica.sendCommand("full-resync");
+  await w.runFor(1000);
+  expect(w.b.log).toContain("resync refused: a is unreachable");
+  await w.a.boot();
+  await expectPreserved(w, w.b);
+});
+
+test.each([
+  ["full-resync", "a"],
+  ["force-primary", "b"],
+] as const)(
+  "if both nodes were forced, one serves until %s keeps the history of %s",
+  async (command, kept) => {
+    const w = await forced();
+    w.cutWitness();
+    await w.a.boot();
+    await w.runFor(5000);
+    w.a.command({ ...force(1, true), historyId: "other" });
+    await serve(w, w.a);
+    w.reconnect("a>b", "b>a");
+    await expectPreserved(w, w.b);
+    w.b.replica.sendCommand(command);
+    await w.runFor(10_000);
+    expect(w.leader()).toBe(kept);
+    await expectKept(w, w.node(kept));
+  },
+);
+
+test("a copy named by --data-from at a new witness is not deposed by an older, higher epoch", async () => {
+  const w = await Scenario.inSync();
+  w.a.losePower();
+  await serve(w, w.b);
+  w.b.losePower();
+  w.allowWaiting();
+  w.world.a.replaceDisk();
+  w.world.controlPlane.restoreStore(true);
+  w.world.shop.waiveMissingWrites("a", "all", "is named as the good copy");
+  // Two voters have lost their state, so epoch 1 is used again.
+  w.world.shop.majority.exempt("a", 1);
+  await w.a.boot();
+  w.a.command({ kind: "start", dataFrom: "a" });
+  await serve(w, w.a);
+  await w.b.boot();
+  await expectKept(w, w.a);
+});
+
+describe("a primary serves alone on a lent vote", () => {
+  async function onLoan(): Promise<Scenario> {
+    const w = await Scenario.inSync({ tieBreakerAfterMs: 4000 });
+    w.cutWitness();
+    await w.runUntil("lent", () => w.a.reason.includes("tie-breaker"));
+    w.cutPair();
+    await w.runFor(10_000);
+    w.reconnect("b>W", "W>b");
+    return w;
+  }
+
+  test("the lender's force is refused while the primary reaches the witness", async () => {
+    const w = await onLoan();
+    w.reconnect("a>W", "W>a");
+    await w.runFor(30_000);
+    w.b.command(force(1));
+    await w.runFor(10_000);
+    expect(w.b.log).toContain("a still holds a lease");
+    await expectKept(w, w.a);
+  });
+
+  test("otherwise the force warns, and the primary's copy is preserved", async () => {
+    const w = await onLoan();
+    w.b.command(force(1));
+    await serve(w, w.b);
+    expect(w.b.log).toContain("may still be serving");
+    w.heal();
+    await expectPreserved(w, w.a);
+  });
+});
