@@ -50,8 +50,9 @@ export function preserveCopy(s: NodeState, historyId: string | null): NodeState 
 
 /** Call it before this node adopts an epoch of `historyId` as its primary. */
 export function noteChoice(s: NodeState, historyId: string | null, epoch: number): NodeState {
-  const { chosen, historyId: previous } = s.durable;
-  if (historyId === null || historyId === previous) return s;
+  const { chosen, copyHistoryId, historyId: previous } = s.durable;
+  // A late grant can return this node to the history of its copy, which no operator has chosen.
+  if (historyId === null || historyId === previous || historyId === copyHistoryId) return s;
   // The peer may never have heard of this node's previous force.
   const replaces = chosen?.historyId === previous ? chosen.replaces : previous;
   return patchDurable(s, { chosen: { historyId, epoch, replaces } });

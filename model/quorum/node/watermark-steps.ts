@@ -51,6 +51,8 @@ function recordWatermark(s: NodeState, id: string, mark: Watermark): NodeState {
 function learnWatermark(s: NodeState, id: string): NodeState {
   const { state } = viewOf(s, id);
   if (state?.marks === undefined || state.historyId !== s.durable.historyId) return s;
+  // The previous history may continue until the force is recorded, so its watermarks must stay.
+  if (state.isForcedUnheard) return s;
   return recordWatermark(s, id, state.marks[0]);
 }
 

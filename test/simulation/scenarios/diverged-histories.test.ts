@@ -96,6 +96,22 @@ describe("a forced primary keeps serving", () => {
     expect(w.record?.historyId).toBe("forced-1");
   });
 
+  test("if the old primary's request is granted after that node has heard of the force", async () => {
+    const w = await forced();
+    await w.a.boot();
+    await w.runFor(5000);
+    w.cut("W>a");
+    await w.runUntil("granted", () => (w.record?.epoch ?? 0) > 100);
+    w.reconnect("a>b", "b>a");
+    await w.runUntil("a has heard of the force", () => w.a.durable?.epoch === 2);
+    w.cutPair();
+    w.reconnect("W>a");
+    await serve(w, w.a);
+    w.reconnect("a>b", "b>a");
+    await w.runFor(5000);
+    await expectKept(w, w.b);
+  });
+
   test("if it was forced again after a reboot", async () => {
     const w = await forced();
     w.b.losePower();
