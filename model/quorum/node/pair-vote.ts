@@ -4,6 +4,7 @@ import { hasOpenVote, highestVotedEpoch } from "../durable-state.ts";
 import { areSameTerms, type PairDecision, type PairTerms, pairTermsText } from "../pair.ts";
 import { hasLentVote, highestVotedEpochOf, type PeerState } from "../peer-state.ts";
 import { copyObstacle, effectiveState, isCopyInvalid } from "./copy.ts";
+import { preserveCopy } from "./diverged-copy.ts";
 import {
   canHandOverAsPair,
   connectedPeer,
@@ -179,7 +180,8 @@ function applyDecision(s: NodeState, decision: PairDecision, nowMs: BootMs): Nod
     `elected without the witness: ${primary} is primary of epoch ${epoch}`,
   );
   if (primary === s.config.self) return leadByPair(reported, decision, nowMs);
-  const following = patchDurable(patch(reported, { voteGiven: null, pairing: null }), {
+  const marked = historyId === s.durable.historyId ? reported : preserveCopy(reported, historyId);
+  const following = patchDurable(patch(marked, { voteGiven: null, pairing: null }), {
     epoch,
     historyId,
     primary,

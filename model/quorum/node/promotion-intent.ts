@@ -193,7 +193,11 @@ function asLastPrimary(s: NodeState, nowMs: BootMs): PromotionIntent {
     if (isWitnessUnreachable(s, nowMs)) {
       return wait(`electing a primary with ${s.config.peers[0]}, without the witness`);
     }
-    return promote(s, nowMs, "an election did not complete: starting a new epoch");
+    const reason = "an election did not complete: starting a new epoch";
+    const { forced } = s.durable;
+    if (forced === null) return promote(s, nowMs, reason);
+    // A promotion would continue the recorded history instead of the forced one.
+    return { kind: "lead", purpose: { kind: "force", ...forced, withoutWitness: false }, reason };
   }
   return { kind: "resume", reason: "this node was the last primary" };
 }

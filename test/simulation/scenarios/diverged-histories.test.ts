@@ -107,6 +107,7 @@ describe("a forced primary keeps serving", () => {
     w.cutPair();
     w.reconnect("W>a");
     await serve(w, w.a);
+    expect(w.a.published?.replaces).toBeUndefined();
     w.reconnect("a>b", "b>a");
     await w.runFor(5000);
     await expectKept(w, w.b);

@@ -78,6 +78,14 @@ test.each([
   await expectNoViolation(seed, 1, kinds.split(" "));
 });
 
+test.each([
+  [941_700_102, "a forced node that elects its peer's history preserves its own copy"],
+  [941_700_158, "a forced node keeps its history after an election that did not complete"],
+])("seed %i: %s", async (seed) => {
+  const kinds = "hostLost forceInIsolation witnessSlow lostReplies cutPair";
+  await expectNoViolation(seed, 1, kinds.split(" "));
+});
+
 test.each(representatives())("seed %i breaks no invariant", async (seed) => {
   await expectNoViolation(seed, 1);
 });
