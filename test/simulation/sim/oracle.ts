@@ -104,13 +104,17 @@ export class Oracle {
     });
   }
 
-  /** The first write acknowledged in or before `epoch` that this copy lacks. */
-  missing(tree: SimTree, epoch: number): { readonly op: Op; readonly where: string } | null {
+  /** The first write acknowledged in or before `epoch` that this copy lacks, except those with these ids. */
+  missing(
+    tree: SimTree,
+    epoch: number,
+    except?: ReadonlySet<number>,
+  ): { readonly op: Op; readonly where: string } | null {
     for (const history of this.#histories.values()) {
       if (history.acked.length === 0 || this.#isGone(history.location)) continue;
       const at = this.#position(tree, history.location, false);
       for (const { position, op } of history.acked) {
-        if (position <= at || op.epoch > epoch) continue;
+        if (position <= at || op.epoch > epoch || except?.has(op.id)) continue;
         const values = history.values.slice(-4).join(", ");
         return {
           op,

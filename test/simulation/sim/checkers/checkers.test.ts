@@ -186,6 +186,25 @@ test("S4 rejects a new primary that lacks an acknowledged write", () => {
   expect(thrownBy(checker, () => checker.onEvent({ ...on, node: "b" }, module))).toBe(null);
 });
 
+test.each([
+  ["the old primary after the force", "a", true, null],
+  ["the old primary before the force", "a", false, violationOf("S4")],
+  ["the forced node itself", "b", true, violationOf("S4")],
+])("S4 checks a forced node that lacks a write of %s", (_, node, isForced, expected) => {
+  const { module, a, b } = fakeModule();
+  const forced = durable({
+    forced: { historyId: "forced", epoch: 2, by: "admin", reason: "lost" },
+  });
+  const checker = new NothingLost();
+  const op = write(module.oracle, [a.tree]);
+  if (isForced) b.quorum = forced;
+  module.oracle.acknowledged(op);
+  checker.onEvent({ ev: "ack", node, epoch: 1, op: op.id }, module);
+  b.quorum = forced;
+  const writable = { ev: "writable", node: "b", epoch: 2, on: true } as const;
+  expect(thrownBy(checker, () => checker.onEvent(writable, module))).toEqual(expected);
+});
+
 describe("S5", () => {
   const ack = (op: number, epoch = 1) => ({ ev: "ack", node: "a", epoch, op }) as const;
 

@@ -7,12 +7,20 @@ import { type Checker, type ModuleView, Violation } from "./checker.ts";
  */
 export class NothingLost implements Checker {
   readonly name = "S4";
+  /** Per node, the peer's operations since its unrecorded force. S14 covers that other history. */
+  readonly #sinceForce = new Map<string, Set<number>>();
 
   onEvent(event: TraceEvent, module: ModuleView): void {
+    if (event.ev === "ack") {
+      for (const { id, quorum } of module.nodes) {
+        if (id === event.node || quorum?.forced == null) continue;
+        this.#sinceForce.set(id, (this.#sinceForce.get(id) ?? new Set()).add(event.op));
+      }
+    }
     if (event.ev !== "writable" || !event.on) return;
-    // The old primary may acknowledge writes until the force is recorded. S14 covers both histories.
-    if (module.view(event.node).quorum?.forced != null) return;
-    const missing = module.oracle.missing(module.view(event.node).tree, event.epoch);
+    const { tree, quorum } = module.view(event.node);
+    const except = quorum?.forced == null ? undefined : this.#sinceForce.get(event.node);
+    const missing = module.oracle.missing(tree, event.epoch, except);
     if (missing === null) return;
     const { op, where } = missing;
     const description = `${op.description} (operation ${op.id} of epoch ${op.epoch}): ${where}`;
