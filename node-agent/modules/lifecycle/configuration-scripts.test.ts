@@ -8,9 +8,9 @@ import { TestModule, USER } from "./testing/test-module.ts";
 
 test.each([
   ["config", { startTimeoutMs: 1_800_000 }, 1_800_000],
-  ["deconfig", { niceStopTimeoutMs: 600_000 }, 600_000],
-  ["config", { niceStopTimeoutMs: 1_000 }, 120_000],
-  ["confcheck", { startTimeoutMs: 1_800_000 }, 120_000],
+  ["deconfig", { niceStopTimeoutMs: 900_000 }, 900_000],
+  ["config", { niceStopTimeoutMs: 1_000 }, 600_000],
+  ["confcheck", { startTimeoutMs: 1_800_000 }, 600_000],
 ])("%s with %j is killed after %d ms", async (script, timeouts, limitMs) => {
   const [node, module] = [new IsolatedNode(), new TestModule()];
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
