@@ -62,8 +62,17 @@ export class StandbyWatch {
 
   /** Claims the jobs when the role changes, even while a check waits for the peer. */
   followRole(): void {
-    const { epoch, primary, nodeId } = this.mirror.module.durable;
-    if (epoch > 0 && (primary === nodeId) !== this.#wasPrimary) void this.#claim();
+    const { primary, nodeId } = this.mirror.module.durable;
+    if (this.#knowsRole && (primary === nodeId) !== this.#wasPrimary) void this.#claim();
+  }
+
+  /** Before its first role, a node may know only the primary of an uninstalled module of this name. */
+  get #knowsRole(): boolean {
+    const { installed, module } = this.mirror;
+    const { jobOrigins, peerMachine } = this.#node.records.read(installed.moduleId);
+    const { state } = module.service.view;
+    const hasHadRole = jobOrigins !== undefined || peerMachine !== undefined;
+    return module.durable.epoch > 0 && (hasHadRole || isServing(state) || state === "SECOND");
   }
 
   #claim(): Promise<void> {
@@ -87,7 +96,7 @@ export class StandbyWatch {
     let costMs = 0;
     try {
       if (isServing(module.service.view.state)) this.difference = null;
-      if (module.durable.epoch === 0) return;
+      if (!this.#knowsRole) return;
       await this.#claim();
       this.#jobErrors.copied = await this.jobs.copy(
         peerId,
@@ -131,10 +140,9 @@ export class StandbyWatch {
           { moduleId },
         );
     } finally {
-      const pauseMs =
-        module.durable.epoch === 0
-          ? 0
-          : Math.max(CHECK_MS, Math.min(costMs / CHECK_SHARE, 8 * CHECK_MS));
+      const pauseMs = this.#knowsRole
+        ? Math.max(CHECK_MS, Math.min(costMs / CHECK_SHARE, 8 * CHECK_MS))
+        : 0;
       this.#dueMs = performance.now() + pauseMs;
     }
   }
