@@ -116,16 +116,19 @@ export const withoutHolds = (text: string, moduleId: string): string =>
 export const jobsOfShared = ({ path, text }: SharedJobs): CronJob[] =>
   jobsOf({ path, text, user: null, isScript: SHELL_SCRIPT.test(text) });
 
-/** A held job that the peer has too is the application's, and gets the condition. */
+/** A held job that the peer has too is the application's. It gets the condition, unless it runs at boot. */
 export function withCommonJobs(
   crontab: Crontab,
   peer: readonly SharedJobs[],
   moduleId: string,
+  isPeerBootJob: (job: CronJob) => boolean,
 ): string {
   const theirs = new Set(peer.flatMap(jobsOfShared).map(jobText));
   const lines = crontab.isScript ? [crontab.text] : crontab.text.split("\n");
   for (const { line } of jobsOf(crontab).filter((job) => theirs.has(jobText(job))))
     lines[line] = lines[line]?.replace(holdOf(moduleId), conditionOf(moduleId)) ?? "";
+  for (const { line } of jobsOf(crontab).filter(isPeerBootJob))
+    lines[line] = withoutHolds(lines[line] ?? "", moduleId);
   return lines.join("\n");
 }
 

@@ -12,7 +12,8 @@ export const JobOrigins = z.object({
 });
 export type JobOrigins = z.infer<typeof JobOrigins>;
 
-export type SeenJob = { readonly digest: string; readonly hasCondition: boolean };
+/** `isShared`: the job has the condition, or runs at boot on the primary too. */
+export type SeenJob = { readonly digest: string; readonly isShared: boolean };
 
 /** A new job was written in the role of the previous check, so check at each change of the role. */
 export function nextOrigins(
@@ -21,8 +22,8 @@ export function nextOrigins(
   isPrimary: boolean,
 ): JobOrigins {
   const [ofPrimary, ofStandby] = [new Set(before.ofPrimary), new Set(before.ofStandby)];
-  const isOfPrimary = ({ digest, hasCondition }: SeenJob): boolean =>
-    hasCondition || (!ofStandby.has(digest) && (ofPrimary.has(digest) || before.isPrimary));
+  const isOfPrimary = ({ digest, isShared }: SeenJob): boolean =>
+    isShared || (!ofStandby.has(digest) && (ofPrimary.has(digest) || before.isPrimary));
   return {
     isPrimary,
     ofPrimary: jobs.filter(isOfPrimary).map(({ digest }) => digest),

@@ -17,15 +17,18 @@ const claim = (role: "primary" | "standby", path = "/srv/shop") =>
   `await jobs.claim({ replicated: ["${path}"], ignored: [] }, ${role === "primary"});`;
 const write = (text: string) => `fs.writeFileSync("/etc/cron.d/own", ${JSON.stringify(text)});`;
 
-function newNode() {
+function newNode(replaced: "/etc" | "/etc/cron.d" = "/etc/cron.d") {
   const folder = folderForTest("cron-");
   for (const name of ["cron.d", "standby"]) mkdirSync(`${folder}/${name}`);
   const run = async (...steps: string[]) => {
     const script = `import fs from "node:fs"; import { ModuleJobs } from "./module-jobs.ts";
       import { StandbyRecords } from "./standby-record.ts";
+      import { surveyJobs } from "../inspection/survey-jobs.ts";
       const jobs = new ModuleJobs("shop", new StandbyRecords("${folder}")); ${steps.join("\n")}
-      console.log(JSON.stringify({ offered: (await jobs.offer())?.jobs, problems: await jobs.problems("peer") }));`;
-    const shell = `mount --bind ${folder}/cron.d /etc/cron.d; exec "$0" --input-type=module -e "$1"`;
+      const offer = await jobs.offer();
+      const surveyed = await surveyJobs({ users: [], programs: [], paths: ["/srv/shop"] }, []);
+      console.log(JSON.stringify({ offer, offered: offer?.jobs, surveyed, problems: await jobs.problems("peer") }));`;
+    const shell = `mount --bind ${replaced.replace("/etc", folder)} ${replaced}; exec "$0" --input-type=module -e "$1"`;
     const args = ["-m", "sh", "-ec", shell, process.execPath, script];
     const { stdout } = await promisify(execFile)("unshare", args, { cwd: import.meta.dirname });
     const texts = readdirSync(`${folder}/cron.d`).map((name) =>
@@ -77,6 +80,14 @@ describe.skipIf(!canUnshare)(
         offered: [{ text }],
         problems: [],
       });
+    });
+
+    test("a job with @reboot is held only if the primary lacks it", async () => {
+      const boot = (name: string, prefix = "") => job(name, prefix).replace("daily", "reboot");
+      const { offer } = await newNode().run(write(boot("a")), claim("primary"));
+      const copy = `await jobs.copy("peer", ${JSON.stringify(offer)});`;
+      const steps = [write(boot("a") + boot("b")), claim("standby"), copy, claim("standby")];
+      expect((await newNode().run(...steps)).text).toBe(boot("a") + boot("b", HOLD));
     });
 
     test.each([

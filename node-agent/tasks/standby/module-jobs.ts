@@ -102,13 +102,17 @@ export class ModuleJobs {
   }
 
   async #shared(): Promise<PeerJobs> {
-    const jobs = (await ownCrontabs()).flatMap(
-      (crontab) => cron.sharedPart(crontab, this.#moduleId) ?? [],
-    );
+    const own = await ownCrontabs();
+    const { ofPrimary = [] } = this.#records.read(this.#moduleId).jobOrigins ?? {};
     return {
       machine: hash("sha256", readOrEmpty("/etc/machine-id")).slice(0, 16),
-      jobs,
+      jobs: own.flatMap((crontab) => cron.sharedPart(crontab, this.#moduleId) ?? []),
       holdsOwnJobs: true,
+      bootJobs: own
+        .flatMap(cron.jobsOf)
+        .filter((job) => !cron.isPeriodic(job))
+        .map(jobDigest)
+        .filter((digest) => ofPrimary.includes(digest)),
     };
   }
 
@@ -118,10 +122,12 @@ export class ModuleJobs {
     offered: PeerJobs,
     keep: (edited: cron.Crontab) => Promise<void>,
   ): Promise<string[]> {
-    const { machine } = offered;
+    const { machine, bootJobs = [] } = offered;
     const { jobs, refusedPaths } = await this.#accept(offered);
+    await this.#records.update(this.#moduleId, { peerBootJobs: bootJobs });
+    const isBootJob = (job: cron.CronJob): boolean => bootJobs.includes(jobDigest(job));
     for (const crontab of await ownCrontabs())
-      await rewrite(crontab, cron.withCommonJobs(crontab, jobs, this.#moduleId));
+      await rewrite(crontab, cron.withCommonJobs(crontab, jobs, this.#moduleId, isBootJob));
     const {
       peerMachine = machine,
       commonJobs = [],
@@ -180,6 +186,7 @@ export class ModuleJobs {
       jobOrigins: undefined,
       peerMachine: undefined,
       commonJobs: undefined,
+      peerBootJobs: undefined,
     });
     if (isRetired) return;
     await this.#adoptCopies();
@@ -194,9 +201,12 @@ export class ModuleJobs {
 
   async #recordOrigins(isPrimary: boolean): Promise<JobOrigins> {
     const before = this.#records.read(this.#moduleId).jobOrigins ?? (await this.#begin(isPrimary));
+    const { peerBootJobs = [] } = this.#records.read(this.#moduleId);
     const jobs = (await ownCrontabs()).flatMap(cron.jobsOf).map((job) => ({
       digest: jobDigest(job),
-      hasCondition: job.command.includes(cron.conditionOf(this.#moduleId)),
+      isShared:
+        job.command.includes(cron.conditionOf(this.#moduleId)) ||
+        peerBootJobs.includes(jobDigest(job)),
     }));
     const jobOrigins = nextOrigins(before, jobs, isPrimary);
     await this.#records.update(this.#moduleId, { jobOrigins, claimsJobs: true });

@@ -35,5 +35,7 @@ export const PeerJobs = z.object({
   jobs: z.array(SharedJobs),
   /** The list has none of a standby's own jobs. Since 0.6.0. */
   holdsOwnJobs: z.optional(z.boolean()),
+  /** The digests of the primary's jobs with `@reboot`, which are not copied. Since 0.6.0. */
+  bootJobs: z.optional(z.array(z.string())),
 });
 export type PeerJobs = z.infer<typeof PeerJobs>;

@@ -19,6 +19,8 @@ const StandbyRecord = z.object({
   jobOrigins: z.optional(JobOrigins),
   /** The new jobs that a standby of 0.5.0 has offered, which may be its own. */
   refusedJobs: z.optional(z.array(z.string())),
+  /** The peer's last `bootJobs`. */
+  peerBootJobs: z.optional(z.array(z.string())),
   /** The cron jobs that both nodes have had in their own crontabs. */
   commonJobs: z.optional(z.array(z.string())),
   /** Of the crontabs that were last copied from the peer. */
