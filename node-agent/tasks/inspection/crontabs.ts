@@ -1,6 +1,7 @@
 /** Reads the node's crontabs, and finds an application's jobs in them. */
 import { hash } from "node:crypto";
-import { lstat, readdir } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { lstat, readdir, stat } from "node:fs/promises";
 import { basename } from "node:path";
 import type { JobTerms } from "#model/contract/protect/standby.ts";
 import { absolutePathsIn } from "#model/protect/named-paths.ts";
@@ -24,8 +25,9 @@ export const SCRIPT_FOLDERS = ["hourly", "daily", "weekly", "monthly"].map(
 const USER_FOLDERS = ["/var/spool/cron/crontabs", "/var/spool/cron"];
 const CALLED_MAX = 8;
 const TEXT_BYTES_MAX = 256 * 1024;
-/** run-parts(8) skips backups, such as NAME.dpkg-old. */
-const ACTIVE_NAME = /\/[\w-]+$/u;
+/** Debian's cron and run-parts(8) skip every name with a dot. Those of other systems skip only backups. */
+const DEBIAN_NAME = /^[\w-]+$/u;
+const BACKUP_NAME = /^[.#]|(?:~|,v?|\.(?:rpm(?:save|orig|new)|cfsaved|swp))$/u;
 
 const filesIn = async (folder: string): Promise<string[]> =>
   (await readdir(folder).catch(() => [])).sort().map((name) => `${folder}/${name}`);
@@ -37,13 +39,41 @@ export async function readText(path: string): Promise<string> {
   return bytes.includes(0) || !bytes.equals(Buffer.from(text)) ? "" : text;
 }
 
+/** A symlink has no entry, and a file that cannot be written back has no text. */
 export async function readCrontabs(): Promise<Crontab[]> {
   const crontabs: Crontab[] = [];
+  for (const { path, user, isScript } of await listCrontabs(false))
+    crontabs.push({ path, user, isScript, text: await readText(path) });
+  return crontabs;
+}
+
+/** The crontabs whose jobs `readCrontabs` leaves out, although cron runs them. */
+export async function readUnchangeableCrontabs(): Promise<Crontab[]> {
+  const crontabs: Crontab[] = [];
+  for (const { isLink, ...found } of await listCrontabs(true)) {
+    if (!isLink && (await readText(found.path)) !== "") continue;
+    const bytes = await readRegularFile(found.path, TEXT_BYTES_MAX).catch(() => Buffer.alloc(0));
+    if (!bytes.includes(0)) crontabs.push({ ...found, text: bytes.toString() });
+  }
+  return crontabs;
+}
+
+type Listed = Omit<Crontab, "text"> & { readonly isLink: boolean };
+
+/** A link may lead to a fenced mount, on which a call blocks. */
+async function listCrontabs(followsLinks: boolean): Promise<Listed[]> {
+  const crontabs: Listed[] = [];
+  const isDebian = existsSync("/etc/debian_version");
   const add = async (path: string, user: string | null, isScript: boolean): Promise<void> => {
-    const stats = await lstat(path).catch(() => null);
-    if (stats?.isFile() !== true || (isScript && (stats.mode & 0o100) === 0)) return;
-    if (user !== null || ACTIVE_NAME.test(path))
-      crontabs.push({ path, user, isScript, text: await readText(path) });
+    const name = basename(path);
+    if (user === null && (isDebian ? !DEBIAN_NAME.test(name) : BACKUP_NAME.test(name))) return;
+    const entry = await lstat(path).catch(() => null);
+    const isLink = entry?.isSymbolicLink() === true;
+    const follows =
+      isLink && followsLinks && (await foreignMountOn(path, readMounts())) === undefined;
+    const stats = follows ? await stat(path).catch(() => null) : entry;
+    if (stats?.isFile() === true && (!isScript || (stats.mode & 0o100) !== 0))
+      crontabs.push({ path, user, isScript, isLink });
   };
   for (const path of ["/etc/crontab", ...(await filesIn(SYSTEM_CRONTABS))])
     await add(path, null, false);

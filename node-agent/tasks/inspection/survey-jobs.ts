@@ -3,7 +3,14 @@ import { readdir } from "node:fs/promises";
 import { SURVEY_ITEMS_MAX, type Survey } from "#model/contract/protect/inspection.ts";
 import type { JobTerms } from "#model/contract/protect/standby.ts";
 import { type Crontab, takesCondition } from "#model/standby/cron-jobs.ts";
-import { applicationJobs, isPackaged, jobDigest, readCrontabs, readText } from "./crontabs.ts";
+import {
+  applicationJobs,
+  isPackaged,
+  jobDigest,
+  readCrontabs,
+  readText,
+  readUnchangeableCrontabs,
+} from "./crontabs.ts";
 
 const LOCAL_UNITS = "/etc/systemd/system";
 
@@ -34,8 +41,11 @@ export async function surveyJobs(
   ownUnits: readonly string[],
 ): Promise<NonNullable<Survey["jobs"]>> {
   const jobs: NonNullable<Survey["jobs"]> = [];
-  for (const crontab of [...(await readCrontabs()), ...(await readTimers(ownUnits))])
+  const others = [...(await readUnchangeableCrontabs()), ...(await readTimers(ownUnits))];
+  for (const crontab of [...(await readCrontabs()), ...others]) {
+    const canBeHeld = !others.includes(crontab) && takesCondition(crontab);
     for (const job of await applicationJobs(crontab, terms, isPackaged))
-      jobs.push({ path: crontab.path, digest: jobDigest(job), canBeHeld: takesCondition(crontab) });
+      jobs.push({ path: crontab.path, digest: jobDigest(job), canBeHeld });
+  }
   return jobs.slice(0, SURVEY_ITEMS_MAX);
 }

@@ -91,6 +91,29 @@ describe.skipIf(!canUnshare)(
     });
 
     test.each([
+      ["is a symlink", `fs.renameSync(own, "/etc/a"); fs.symlinkSync("../a", own);`],
+      ["is not in UTF-8", `fs.appendFileSync(own, "# für den Test\\n", "latin1");`],
+    ])("the survey names a crontab that %s, and cannot take a hold", async (_, change) => {
+      const steps = [write(job("a")), `const own = "/etc/cron.d/own"; ${change}`];
+      expect((await newNode("/etc").run(...steps)).surveyed).toMatchObject([
+        { path: "/etc/cron.d/own", canBeHeld: false },
+      ]);
+    });
+
+    test.each([
+      ["own.cron", "redhat-release", HOLD],
+      ["own.rpmsave", "redhat-release", ""],
+      ["own.cron", "debian_version", ""],
+    ])("a standby's crontab %s, beside /etc/%s, gets the prefix %j", async (name, file, prefix) => {
+      const steps = [
+        `fs.writeFileSync("/etc/${file}", "");`,
+        write(job("a")).replace("own", name),
+        claim("standby"),
+      ];
+      expect((await newNode("/etc").run(...steps)).text).toBe(job("a", prefix));
+    });
+
+    test.each([
       ["standby", ""],
       ["primary", HOLD],
     ] as const)("an uninstall on the %s leaves the prefix %j", async (role, prefix) => {
