@@ -6,6 +6,7 @@ import { incompleteMarker } from "../change-log/incomplete-marker.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { unmountOwn } from "../fuse/unmount.ts";
 import { recordedFiles } from "./file-records.ts";
+import { UnsuitableFile } from "./file-version.ts";
 import { MountedFile } from "./mounted-file.ts";
 
 /** Call it when no agent runs: one that was killed has left its mounts. */
@@ -15,6 +16,10 @@ export function unmountStores(folder: string, paths: readonly string[]): void {
     if (left !== null) unmountOwn(left, "abort");
   }
 }
+
+/** An operator has put something else at the path, so no outdated file is left to start with. */
+const isReplaced = (error: unknown): error is UnsuitableFile =>
+  error instanceof UnsuitableFile && !error.isTooCostly;
 
 async function catchUp(
   folder: string,
@@ -39,6 +44,8 @@ export async function copyBackDropped(
     // Another module may replicate the file by now.
     if (kept.includes(path) || findOwnMount(readMounts(), storeOf(folder, path)) !== null) continue;
     await catchUp(folder, path, notify).catch((error: unknown) => {
+      if (isReplaced(error))
+        return notify(`${path} ${error.message}, so its last replicated version is set aside`);
       throw new Error(
         `cannot update ${path} from ${storeOf(folder, path)}: ${describeError(error)}`,
       );

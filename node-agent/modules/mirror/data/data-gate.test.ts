@@ -121,10 +121,11 @@ class Node implements AsyncDisposable {
   }
 
   /** Like a crash, this copies nothing back. */
-  async restart(listed?: string[]): Promise<void> {
+  async restart(listed?: string[], whileStopped?: () => void): Promise<void> {
     await this.agent.files.close();
     if (this.#state === "primary") this.#keepingStore(() => this.#unmount());
     this.#state = "closed";
+    whileStopped?.();
     this.agent = this.#newAgent(listed);
   }
 
@@ -249,5 +250,18 @@ describe.runIf(process.getuid?.() === 0)("adoption (needs root)", { timeout: 600
     disk.onStep = () => undefined;
     expect(await node.prepare()).toBe(true);
     expect(fs.readFileSync(node.file, "utf8")).toBe("new");
+  });
+
+  test("a version that drops a file starts if an operator has replaced that file with a symlink", async () => {
+    await using node = new Node("old", true);
+    await node.start();
+    fs.writeFileSync(node.file, "new");
+    await node.restart([node.directory], () => {
+      fs.rmSync(node.file);
+      fs.symlinkSync("data/orders", node.file);
+    });
+    expect(await node.prepare()).toBe(true);
+    const [saved = ""] = fs.globSync(join(node.folder, "aside/*/*/orders"));
+    expect(fs.readFileSync(saved, "utf8")).toBe("new");
   });
 });
