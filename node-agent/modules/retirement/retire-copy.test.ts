@@ -1,11 +1,15 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { freshDurableState } from "#model/quorum/durable-state.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { ModuleStore } from "../../cluster/configuration/module-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
-import { unblockedCopyWarning } from "./retire-copy.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
+import { copyBack } from "../../storage/files/copy-back.ts";
+import { MountedFile } from "../../storage/files/mounted-file.ts";
+import { retireCopy, unblockedCopyWarning } from "./retire-copy.ts";
+import { RetiredUnits } from "./retired-units.ts";
 
 test("only a node that had a moved mirror warns of its copy, and only once", () => {
   const store = new ModuleStore(folderForTest("retired-"), new Map());
@@ -19,4 +23,28 @@ test("only a node that had a moved mirror warns of its copy, and only once", () 
   new QuorumStore(path, "shop", "node2").write({ ...prepared, epoch: 3 });
   expect(warning()).toContain("the module has moved to other nodes");
   expect(warning()).toBeNull();
+});
+
+test("the last primary is retired if a mounted file has not got its last writes back", async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const store = new ModuleStore(folderForTest("retired-"), new Map());
+  const folder = store.folder("shop");
+  mkdirSync(folder);
+  const durable = freshDurableState("shop", "node1", "boot", false);
+  new QuorumStore(join(folder, "quorum.json"), "shop", "node1").write(durable);
+  vi.spyOn(RetiredUnits.prototype, "claims").mockImplementation((kind) =>
+    kind === "serving" ? [{ path: "", unit: "shop.service", moduleId: "shop" }] : [],
+  );
+  vi.spyOn(RetiredUnits.prototype, "retire").mockReturnValue();
+  vi.spyOn(systemctl, "run").mockResolvedValue(undefined as never);
+  const sync = vi.spyOn(MountedFile.prototype, "sync");
+  const uninstall = async (): Promise<readonly string[]> => {
+    await copyBack(folder, ["/var/lib/shop.dat"]);
+    const lastPrimaries = [{ moduleId: "shop", epoch: 1, primary: "node1" }];
+    return await retireCopy(store, "node1", "shop", { lastPrimaries });
+  };
+  sync.mockRejectedValue(new Error("no space is left"));
+  expect(await uninstall()).toEqual([expect.stringContaining("will not start on this node")]);
+  sync.mockResolvedValue(false);
+  expect(await uninstall()).toEqual([]);
 });

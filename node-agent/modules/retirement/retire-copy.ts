@@ -14,6 +14,7 @@ import { type InstalledModule, ModuleStore } from "../../cluster/configuration/m
 import { loadIdentity } from "../../cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { host } from "../../platform/host.ts";
+import { outdatedFileMarker } from "../../storage/change-log/incomplete-marker.ts";
 import { copyBack, unmountStores } from "../../storage/files/copy-back.ts";
 import {
   bootContainers,
@@ -27,6 +28,7 @@ import {
 import { RetiredUnits } from "./retired-units.ts";
 
 const NAMED_UNITS_MAX = 5;
+const OUTDATED_FILE = "the last writes to a mounted file could not be copied back from its store";
 
 type Removals = Pick<NodeConfiguration, "elsewhere" | "lastPrimaries">;
 
@@ -100,7 +102,9 @@ export async function retireCopy(
   // A module that was never started has not touched the application.
   if (installed?.recordFirstStart !== undefined) return [];
   const isMirror = installed === null || installed.config.mode === "mirror";
-  const reason = reasonFor(store, nodeId, moduleId, isMirror, removals);
+  const reason =
+    reasonFor(store, nodeId, moduleId, isMirror, removals) ??
+    (outdatedFileMarker(store.folder(moduleId)).isSet() ? OUTDATED_FILE : null);
   const retired = new RetiredUnits();
   const claims = reason === null ? [] : retired.claims("serving", moduleId);
   const superseded = retired.claims("superseded", moduleId);

@@ -36,6 +36,11 @@ export function unservedMarker(stateDirectory: string): IncompleteMarker {
   return markerFile(stateDirectory, "copy-unserved");
 }
 
+/** The module has ended on this node, and a mounted file lacks the last writes to its store. */
+export function outdatedFileMarker(stateDirectory: string): IncompleteMarker {
+  return markerFile(stateDirectory, "file-outdated");
+}
+
 /** A farm or light module was started on the machine that this one replaces, or on other nodes. */
 export function inheritedStartMarker(stateDirectory: string): IncompleteMarker {
   return markerFile(stateDirectory, "start-inherited");

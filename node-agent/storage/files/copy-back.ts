@@ -2,7 +2,7 @@
 import { describeError } from "#model/shared/describe-error.ts";
 import { storeOf } from "../../platform/file-stores.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
-import { incompleteMarker } from "../change-log/incomplete-marker.ts";
+import { incompleteMarker, outdatedFileMarker } from "../change-log/incomplete-marker.ts";
 import { findOwnMount } from "../fuse/mount-table.ts";
 import { unmountOwn } from "../fuse/unmount.ts";
 import { recordedFiles } from "./file-records.ts";
@@ -56,16 +56,21 @@ export async function copyBackDropped(
 /** Returns the notices for the operator. `folder` is the module's. */
 export async function copyBack(folder: string, paths: readonly string[]): Promise<string[]> {
   const notices: string[] = [];
+  let isOutdated = false;
   for (const path of paths) {
     const store = storeOf(folder, path);
+    const isMounted = findOwnMount(readMounts(), store) !== null;
     try {
-      if (findOwnMount(readMounts(), store) !== null) throw new Error("its store is still mounted");
+      if (isMounted) throw new Error("its store is still mounted");
       await catchUp(folder, path, (text) => notices.push(text));
     } catch (error) {
+      isOutdated ||= !isMounted && !isReplaced(error);
       notices.push(
         `${path} may be outdated: ${describeError(error)}; its last content is in ${store}, or set aside`,
       );
     }
   }
+  if (isOutdated) outdatedFileMarker(folder).set();
+  else outdatedFileMarker(folder).clear();
   return notices;
 }
