@@ -142,6 +142,7 @@ export function openMirror(
       return await (gate?.prepare(check) ?? check());
     },
     adoptDirectories: () => machine.directories.adopt(directories),
+    unreplicatedFiles: () => files?.unreplicated ?? [],
     clearDeadMounts: () => machine.clearDeadMounts?.(trees),
     newDataPlane: (onEvent) =>
       new DataPlane({

@@ -62,6 +62,10 @@ export class MountedFile {
     return this.#isMounted || this.#copy.isCurrent;
   }
 
+  get isUnreplicated(): boolean {
+    return this.#copy.isUnreplicated;
+  }
+
   /** Like `ReplicatedFile.sync`. A file that does not exist at the start is only copied. */
   async sync(occasion: Occasion): Promise<boolean> {
     if (occasion === "start" || occasion === "stop" || this.#isFollowing) this.#mountError = null;

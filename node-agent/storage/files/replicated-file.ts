@@ -68,6 +68,8 @@ export class ReplicatedFile {
   readonly path: string;
   /** After `sync`, even a failed one: the application would not start with an outdated file. */
   isCurrent = false;
+  /** A version of the file was found that belongs in the store, and has not arrived there. */
+  isUnreplicated = false;
   /** The file's size at the last `sync`. */
   bytes = 0;
   readonly #options: ReplicatedFileOptions;
@@ -121,6 +123,7 @@ export class ReplicatedFile {
     // A resync may have begun to change the store.
     if (this.#options.role() !== role) return false;
     const action = decideFileAction(role, record, digestOf(local), digestOf(stored));
+    this.isUnreplicated = action === "publish";
     if (action === "publish") {
       if (!isUrgent && this.#isBeingRewritten(local)) return false;
       if (local !== null) await requireSuitable(directory, this.#name, isAtRest);
@@ -132,6 +135,7 @@ export class ReplicatedFile {
     }
     this.#vacantSinceMs = null;
     this.isCurrent = true;
+    this.isUnreplicated = false;
     await this.#save({ role, agreed: digestOf(action === "publish" ? local : stored) });
     if (action === "none") this.#settled = fingerprint;
     return action === "publish";

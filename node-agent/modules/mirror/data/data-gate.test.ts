@@ -264,4 +264,16 @@ describe.runIf(process.getuid?.() === 0)("adoption (needs root)", { timeout: 600
     const [saved = ""] = fs.globSync(join(node.folder, "aside/*/*/orders"));
     expect(fs.readFileSync(saved, "utf8")).toBe("new");
   });
+
+  test("a stop names a file whose last version has not reached the store", async () => {
+    await using node = new Node("old");
+    await node.start();
+    fs.writeFileSync(node.file, "new");
+    fs.writeFileSync(`${node.file}-journal`, "unfinished");
+    await node.agent.files.afterServing();
+    expect(node.agent.files.unreplicated).toEqual([node.file]);
+    fs.rmSync(`${node.file}-journal`);
+    await node.agent.files.afterServing();
+    expect(node.agent.files.unreplicated).toEqual([]);
+  });
 });

@@ -138,6 +138,11 @@ export class SingleFiles {
     await this.#syncNow("stop");
   }
 
+  /** After `afterServing`: the files of which the peer would find an older version. */
+  get unreplicated(): string[] {
+    return [...this.#files.values()].filter((file) => file.isUnreplicated).map(({ path }) => path);
+  }
+
   /** Call before a backup, and before `close`. Never rejects. */
   async flush(): Promise<void> {
     await this.#syncNow("flush");

@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
+import { samplePeerState } from "../../../cluster/peer/testing/sample-peer-state.ts";
 import { until } from "../../lifecycle/testing/test-module.ts";
 import { verbTarget } from "../commands/verb-target.ts";
 import { ModuleRig } from "../testing/module-rig.ts";
@@ -184,5 +185,36 @@ describe("a temporary stop", () => {
     expect(rig.store.read().durable?.isStartWanted).toBe(true);
     await rig.waitFor(() => rig.module.service.state === "STOP" && rig.module.data.isClosed);
     expect(rig.store.read().durable).toMatchObject({ isStartWanted: true, isStoppedCleanly: true });
+  });
+});
+
+describe("a single file whose last version is not replicated", () => {
+  beforeEach(async () => {
+    await rig.startAsPrimary();
+    const { epoch, historyId } = rig.module.durable;
+    rig.peer = {
+      ...samplePeerState("shop", "node2"),
+      ...{ epoch, historyId, copyHistoryId: historyId, primary: "node1", inSync: ["node1"] },
+      ...{ role: "following", isAttached: true, standingVoteAsk: null },
+    };
+    await rig.waitFor(() => rig.calls.includes(`e1 startResync ${epoch}`));
+    rig.engine.emit({ kind: "attached", epoch, attachmentId: "a1" });
+    await rig.waitFor(() => rig.module.service.state === "PRIM");
+    rig.unreplicatedFiles = ["/etc/app.conf"];
+  });
+
+  const hasFlushed = (): boolean => rig.calls.some((call) => call.startsWith("e1 flush"));
+
+  test("aborts a switchover, and the application restarts on this node", async () => {
+    rig.files.script("start_prim", "record start_prim");
+    rig.module.control.command({ kind: "switchover" });
+    await rig.waitFor(() => hasFlushed() || rig.files.recorded().length > 0);
+    expect(rig.module.control.switchoverError?.text).toContain("/etc/app.conf");
+    expect(hasFlushed()).toBe(false);
+  });
+
+  test("does not keep a node that stops from handing over", async () => {
+    rig.module.control.command({ kind: "stop" });
+    await rig.waitFor(hasFlushed);
   });
 });

@@ -356,11 +356,18 @@ export class MirrorModule {
         if (effect.setAside && !this.service.view.runsScripts) void this.service.announce();
         runDataEffect(effect, this.data, this.#gate);
         return;
+      case "flushPeer": {
+        const [file] = this.#options.unreplicatedFiles?.() ?? [];
+        const cause = `the last version of ${file} has not been replicated`;
+        if (file !== undefined && this.#loop.isSwitchingOver)
+          this.post({ kind: "flushFailed", peer: effect.peer, cause });
+        else runDataEffect(effect, this.data, this.#gate);
+        return;
+      }
       case "serve":
       case "follow":
       case "refuseBelow":
       case "drainReceiver":
-      case "flushPeer":
       case "closeData":
         runDataEffect(effect, this.data, this.#gate);
         return;

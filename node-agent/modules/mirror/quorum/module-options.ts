@@ -39,6 +39,8 @@ export type MirrorModuleOptions = {
   inspectData(): "empty" | "hasData" | "unknown";
   checkDirectories(): Promise<readonly Finding[]>;
   adoptDirectories(): Promise<void>;
+  /** The single files whose last version has not reached the replicated directories. */
+  unreplicatedFiles?(): readonly string[];
   clearDeadMounts?(): void;
   newDataPlane(onEvent: (event: DataPlaneEvent) => void): DataPlane;
   newService(hooks: Omit<ServiceOptions, "parts" | "save">): Service;

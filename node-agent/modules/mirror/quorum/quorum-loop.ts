@@ -86,6 +86,13 @@ export class QuorumLoop {
     return role.hasServed ? null : "promoting";
   }
 
+  /** A handover that can be aborted: this node is not leaving, and its disk works. */
+  get isSwitchingOver(): boolean {
+    if (!("durable" in this.#state)) return false;
+    const { role, fault } = this.#state;
+    return role.kind === "leading" && role.handover?.goal === "follow" && fault === null;
+  }
+
   get stranded(): Stranded | null {
     return "durable" in this.#state ? strandedOf(this.#state, this.#options.nowBootMs()) : null;
   }

@@ -49,6 +49,7 @@ export class ModuleRig {
   readonly module: MirrorModule;
   record: WitnessRecord | null = null;
   findings: readonly Finding[] = [];
+  unreplicatedFiles: readonly string[] = [];
   isWitnessUnreachable = false;
   /** The only way for a lone primary to lose its quorum without being deposed. */
   isRevoked = false;
@@ -92,7 +93,15 @@ export class ModuleRig {
       lastAnsweredBootMs: lastHeardBootMs,
       peerInstanceId: null,
       peerBootId: null,
-      grants: {},
+      grants:
+        this.peer?.role === "following"
+          ? {
+              shop: {
+                epoch: this.peer.epoch,
+                untilBootMs: this.nowMs() + TIMER_PROFILES.fast.witnessLeaseMs,
+              },
+            }
+          : {},
       networks: [],
       dropped: { malformed: 0, unknownSession: 0, unauthentic: 0, replayed: 0 },
       hungModules: [],
@@ -171,6 +180,7 @@ export class ModuleRig {
       inspectData: () => "hasData",
       checkDirectories: async () => this.findings,
       adoptDirectories: async () => undefined,
+      unreplicatedFiles: () => this.unreplicatedFiles,
       newDataPlane: (onEvent) =>
         new DataPlane({
           sync: async () => true,
