@@ -68,8 +68,11 @@ export function noteUnheardPeer(s: NodeState): NodeState {
 export function stepDivergence(s: NodeState): NodeState {
   const { chosen, diverged, historyId, mayHaveForked, joining, outdated } = s.durable;
   if (mayHaveForked && (joining !== null || outdated)) return unmarked(s, "mayHaveForked");
-  if (diverged !== undefined)
-    return isSettled(s, diverged) ? unmarked(s, "diverged") : resetLoneWrites(s);
+  if (diverged !== undefined) {
+    if (isSettled(s, diverged)) return unmarked(s, "diverged");
+    if (!isForceContested(s)) return resetLoneWrites(s);
+    return patchDurable(unmarked(s, "chosen"), { diverged: { ...diverged, unless: null } });
+  }
   const isCurrent = chosen === undefined || (chosen.historyId === historyId && hasOnlyCopy(s));
   return isCurrent ? resetLoneWrites(s) : unmarked(s, "chosen");
 }
@@ -80,6 +83,14 @@ function isSettled(s: NodeState, { unless }: DivergedCopy): boolean {
   const peer = viewOf(s, s.config.peers[0]).state;
   if (unless === null || peer?.historyId !== s.durable.historyId) return false;
   return peer.replaces === s.durable.chosen?.historyId;
+}
+
+/** The replaced history has continued. This node must remember that, as the peer may lose its count. */
+function isForceContested(s: NodeState): boolean {
+  const { chosen, historyId } = s.durable;
+  const peer = viewOf(s, s.config.peers[0]).state;
+  if (chosen?.replaces !== historyId || peer?.historyId !== historyId) return false;
+  return !peer.isDiverged && (peer.lone?.[0] ?? 0) > 0;
 }
 
 function unmarked(s: NodeState, mark: "chosen" | "diverged" | "mayHaveForked"): NodeState {

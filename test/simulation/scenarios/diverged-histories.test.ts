@@ -176,6 +176,42 @@ test("a diverged copy is not given up while the other one is unreachable", async
   await expectPreserved(w, w.b);
 });
 
+describe("an operator has yet to choose between two histories", () => {
+  async function diverged(): Promise<Scenario> {
+    const w = await forced();
+    w.b.losePower();
+    await bootAlone(w);
+    w.heal();
+    await w.b.boot();
+    await w.runUntil("diverged", () => w.b.reason.includes("diverged"));
+    await w.runFor(5000);
+    return w;
+  }
+
+  test("the serving history stays in service if its machine is replaced", async () => {
+    const w = await diverged();
+    w.a.losePower();
+    w.world.a.replaceMachine();
+    await w.a.boot();
+    await w.runFor(40_000);
+    expect([w.a.isServing(), w.b.isServing()]).toEqual([true, false]);
+    await expectPreserved(w, w.b);
+  });
+
+  test("neither copy is overwritten if the serving node loses its quorum file", async () => {
+    const w = await diverged();
+    w.allowWaiting();
+    w.a.killAgent();
+    w.a.replica.disk.damageQuorum();
+    await w.a.boot();
+    await w.runFor(40_000);
+    expect([w.b.isServing(), w.b.module.divergence?.preserved.nodeId]).toEqual([false, "b"]);
+    w.a.replica.sendCommand("force-primary");
+    await serve(w, w.a);
+    await expectPreserved(w, w.b);
+  });
+});
+
 test.each([
   ["full-resync", "a"],
   ["force-primary", "b"],
