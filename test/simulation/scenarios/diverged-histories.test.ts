@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { runCommand } from "../../../node-agent/modules/mirror/commands/run-command.ts";
 import { Scenario } from "../sim/testing/scenario.ts";
 import type { ScenarioNode } from "../sim/testing/scenario-node.ts";
 import { force } from "./force-command.ts";
@@ -209,6 +210,21 @@ describe("an operator has yet to choose between two histories", () => {
     w.a.replica.sendCommand("force-primary");
     await serve(w, w.a);
     await expectPreserved(w, w.b);
+  });
+
+  test("a start with --discard is refused while the other copy is not served", async () => {
+    const w = await diverged();
+    w.a.command({ kind: "stop" });
+    await w.runFor(10_000);
+    const command = { id: "c", operationId: "c", moduleId: "shop", actor: "person:ann" };
+    const aside = { discard: "b" };
+    const { hosted } = w.b.replica;
+    const result = runCommand({ ...command, kind: "start", remainingMs: 5000, aside }, hosted);
+    await w.runFor(10_000);
+    expect(await result).toMatchObject({
+      outcome: "refused",
+      text: expect.stringContaining("may be the only copy"),
+    });
   });
 });
 

@@ -116,8 +116,14 @@ async function startWithChoice(
   const discardsLocalCopy = command.aside?.discard === module.durable.nodeId;
   if (discardsLocalCopy && !hasCurrentCopy(module)) aside?.startDiscarding();
   else aside?.stopDiscarding();
-  if (discardsLocalCopy && module.durable.diverged !== undefined)
-    module.control.command({ kind: "giveUpHistory", by: command.actor });
+  if (discardsLocalCopy && module.durable.diverged !== undefined) {
+    const refusal = module.control.command({ kind: "giveUpHistory", by: command.actor });
+    if (refusal !== null) {
+      // A later resync promises to set this history aside.
+      aside?.stopDiscarding();
+      return refused(refusal);
+    }
+  }
   const outcome = await start(command, mirror, limitMs);
   if (discardsLocalCopy && outcome.outcome === "failed") aside?.stopDiscarding();
   return outcome;
