@@ -163,7 +163,7 @@ export function freshDurableState(
 
 /**
  * The state for a cloned disk. The original machine may have acknowledged writes and voted since,
- * so the clone counts as outdated and keeps no vote.
+ * so the clone counts as outdated and keeps no vote. A diverged copy still awaits its operator.
  */
 export const clonedDurableState = (was: DurableState): DurableState => ({
   ...freshDurableState(was.moduleId, was.nodeId, was.bootId, true),
@@ -172,6 +172,7 @@ export const clonedDurableState = (was: DurableState): DurableState => ({
   maintenance: was.maintenance,
   longestPromiseMs: was.longestPromiseMs,
   copyHistoryId: was.copyHistoryId,
+  ...(was.diverged && { diverged: { ...was.diverged, unless: null } }),
 });
 
 /** Below this epoch, the node neither serves, acknowledges writes nor grants leases. */

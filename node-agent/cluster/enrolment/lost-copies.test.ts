@@ -48,6 +48,16 @@ test("a replacement takes over the change record, but is outdated and has no vot
   expect([fullWantedMarker(folder).isSet(), existsSync(handover)]).toEqual([false, false]);
 });
 
+test("a diverged copy stays preserved on the replacement", () => {
+  const { old, disk, state, handover, folder } = setUp();
+  const diverged = { writes: [2, 11, 5, 9], unless: null };
+  const durable = freshDurableState("db", "node2", "boot", true);
+  writeRecord(join(old, "quorum.json"), { ...durable, diverged });
+  saveHandover(old, handover);
+  markCopiesLost(state, "node2", { modules: [MODULE] }, disk);
+  expect(readRecord(join(folder, "quorum.json"))).toMatchObject({ value: { diverged } });
+});
+
 test.each(["another node", "the last primary", "a disk that others can write to"])(
   "the handover is ignored by %s",
   (condition) => {
