@@ -31,7 +31,7 @@ const AGENT = [
   "node-agent/{storage/fuse/mounting,tasks/protect/account-ids,tasks/standby/install-entries}.test.ts",
   "node-agent/tasks/{backup/*,standby/module-jobs}.test.ts",
   "node-agent/modules/mirror/data/data-gate.test.ts",
-  "node-agent/modules/lifecycle/application{,-evidence}.test.ts",
+  "node-agent/modules/lifecycle/application{,-evidence,-processes}.test.ts",
   "node-agent/{cluster/checks/port-check,guard/guard,platform/compiled-code/compiled-code}.test.ts",
   "{command/safekit/safekit,functions/local}.test.ts",
   "test/{cloud-address,flush-settings,foreign-paths,script-links,template-values}.test.ts",

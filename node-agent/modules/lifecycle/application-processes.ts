@@ -13,6 +13,7 @@ import {
   readProcess,
   signal,
 } from "../../platform/proc/process-table.ts";
+import { URGENT } from "../../platform/systemd/tools.ts";
 import type { Systemd } from "../../platform/systemd/unit-control.ts";
 import { readUnitStatus } from "../../platform/systemd/unit-properties.ts";
 import { processMatcher, snapshotProcesses } from "../checkers/process-watch.ts";
@@ -246,7 +247,8 @@ export class LinuxApplicationProcesses implements ApplicationProcesses {
     const unit = unitOfProcess(processId);
     if (systemd === null || unit === null || unit === unitOfProcess(process.pid)) return;
     const parentId = readProcess(processId)?.parentId;
-    const { mainProcessId } = await readUnitStatus(unit);
+    // The process's SIGKILL waits for this, and a switchover for its exit.
+    const { mainProcessId } = await readUnitStatus(unit, URGENT);
     const isMain = mainProcessId === processId || mainProcessId === parentId;
     if (isMain && !this.#predatesRole(mainProcessId)) await killUnit(systemd, unit);
   }

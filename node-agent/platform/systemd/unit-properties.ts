@@ -46,7 +46,8 @@ export const itemsOf = (values: readonly string[]): string[] =>
 /** `state` is `ActiveState`: `activating` during the wait for `Restart=`, empty if systemctl failed. */
 export async function readUnitStatus(
   unit: string,
+  limits: ToolLimits = {},
 ): Promise<{ readonly state: string; readonly mainProcessId: number }> {
-  const value = await showUnit(unit, ["ActiveState", "MainPID"]);
+  const value = await showUnit(unit, ["ActiveState", "MainPID"], limits);
   return { state: value("ActiveState"), mainProcessId: Number(value("MainPID")) };
 }
