@@ -68,6 +68,8 @@ export interface Site {
   epoch: number;
   version: number;
   isUnreachable: boolean;
+  /** This node sends no reports. */
+  lostNode?: string;
   comparisonId: string | null;
   /** Every command that a node has carried out. */
   readonly commands: string[];
@@ -232,7 +234,7 @@ export class TestAgents {
     await witnessRows(cp.records).change(id, "shop", () => ok(record));
     const cluster = (await cp.clusters.read(EVERYWHERE, id))?.value;
     const versions = [...(cluster?.modules ?? []), ...(cluster?.versions?.[0]?.earlier ?? [])];
-    for (const nodeId of NODES) {
+    for (const nodeId of NODES.filter((one) => one !== site.lostNode)) {
       const role = nodeId === primary ? "PRIM" : "SECOND";
       const base = report(site.stopped.has(nodeId) ? "STOP" : role);
       const patch = site.patchRuns === null ? undefined : (site.patchRuns.get(nodeId) ?? null);

@@ -36,6 +36,10 @@ export function problemsIn(
   return [...(module?.problems ?? []), ...ofNode, ...ofLinks];
 }
 
+/** The choice between two histories that a reporting node awaits. */
+export const divergenceIn = (nodes: readonly ModuleOnNode[]): NodeProblem | undefined =>
+  nodes.flatMap(({ problems = [] }) => problems).find(hasCode("diverged"));
+
 function heartbeatProblems(links: NodeReport["links"]): NodeProblem[] {
   const [first] = links;
   if (first === undefined || links.some(({ up }) => up)) return [];
@@ -54,10 +58,9 @@ export function withoutSymptoms(nodes: readonly ModuleOnNode[]): ModuleOnNode[] 
     (isPeerStopped && hasTrait("symptomOfPeerStop")(problem)) ||
     (isLinkDown && hasTrait("symptomOfLinkDown")(problem));
   // Both nodes report a divergence, each for its own local status.
-  const isDivergence = hasCode("diverged");
-  const divergence = nodes.flatMap(({ problems = [] }) => problems).find(isDivergence);
+  const divergence = divergenceIn(nodes);
   const isRepeated = (problem: NodeProblem): boolean =>
-    isDivergence(problem) && problem !== divergence;
+    hasCode("diverged")(problem) && problem !== divergence;
   return nodes.map((node) => ({
     ...node,
     problems: (node.problems ?? []).filter(

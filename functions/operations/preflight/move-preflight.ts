@@ -14,11 +14,12 @@ import type { ModuleConfig } from "#model/module/config.ts";
 import { conflictsWith } from "#model/module/fit.ts";
 import { isReachedOnlyAtVips } from "#model/module/port-scope.ts";
 import { settingOf } from "#model/module/variables.ts";
-import { hasTrait } from "#model/problems/problem.ts";
+import { hasCode, hasTrait } from "#model/problems/problem.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { scopeOf } from "#model/standby/manifest-scope.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
+import { divergenceIn } from "#model/states/problems.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import { isReportStale } from "../../witness/reports.ts";
@@ -69,6 +70,11 @@ export async function movePreflight(
   if (lost !== undefined && leaving?.silent === false) {
     return err(failure("refused", `cannot move ${module.id}: ${lost.text}`, lost.remedy));
   }
+  const divergence = divergenceIn(move.view.nodes);
+  if (divergence !== undefined) {
+    const text = `cannot move ${module.id}: ${divergence.text}`;
+    return err(failure("refused", text, divergence.remedy));
+  }
   const known = [
     ...(await nodeObstacles(deps.cp, move)),
     ...(await moduleConflicts(deps, move, config.value)),
@@ -87,6 +93,11 @@ export async function movePreflight(
   if (lost !== undefined) {
     notes.push(
       `${lost.text}. They stay in .mirrorfarm-aside there, but status will not show them.`,
+    );
+  }
+  if (leaving?.report?.problems?.some(hasCode("diverged"))) {
+    notes.push(
+      `${move.from} has a diverged history. Its files stay there, but status will not show them.`,
     );
   }
   return ok({

@@ -1,6 +1,7 @@
 /** Steps that start a module on a node again and wait until it is Protected. Pure. */
 
 import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
+import { divergenceIn } from "#model/states/problems.ts";
 import {
   awaitCommand,
   done,
@@ -48,7 +49,10 @@ export function checkProtected({ view, startedAtMs }: StepContext): Verdict {
   const text = healthText(view);
   if (isHealthy(view)) return reportedSince(view, startedAtMs) ? done(text) : wait(text);
   // Fail early unless a resync may still be running.
-  const isSettled = hasAllNodes(view) || serviceFailure(view.nodes, startedAtMs) !== null;
+  const isSettled =
+    hasAllNodes(view) ||
+    serviceFailure(view.nodes, startedAtMs) !== null ||
+    divergenceIn(view.nodes) !== undefined;
   return isSettled ? provisional(failed(text)) : wait(text);
 }
 

@@ -3,6 +3,7 @@
 import { assert, expect, test } from "vitest";
 import { observe } from "#model/alerts/conditions.ts";
 import type { EnableRequest } from "#model/contract/jobs/backups.ts";
+import { newProblem } from "#model/problems/problem.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
 import { mergeRecovery } from "../../../../access/nodes/merge-recovery.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
@@ -217,6 +218,45 @@ test("--discard needs a new agent, and also applies to the other node", async ()
   await agents.tick();
   await agents.until(unwrap(await start()));
   expect(await discarded()).toEqual(["node1"]);
+});
+
+test("a restore with --discard succeeds while the other node is lost", async () => {
+  const { agents, site, call, discarded } = await setUp();
+  site.overrideNodeReport = () => ({ capabilities: ["backups", "restoreChecks"] });
+  await agents.tick();
+  site.lostNode = "node2";
+  agents.pass(60_000);
+  await agents.tick();
+  const request = { fromDirectory: "/base", confirm: "shop", discard: true };
+  const job = await agents.until(unwrap(await startRestore(agents.deps, await call(), request)));
+  expect([job.state, job.text, await discarded()]).toEqual(["done", expect.any(String), []]);
+});
+
+const DIVERGED = newProblem("diverged", "the copies have diverged", {
+  moduleId: "shop",
+  nodeId: "node2",
+  peerId: "node1",
+});
+
+test("a restore in place is refused until an operator has chosen a history", async () => {
+  const { agents, site, call, restore } = await setUp();
+  site.overrideReport = () => ({ problems: [DIVERGED] });
+  await agents.tick();
+  await expect(restore()).rejects.toThrow("the copies have diverged");
+  const copy = { backupId: "0123abcd", to: "/srv/copy", from: { url: "/backups", key: "key" } };
+  expect((await startRestore(agents.deps, await call(), copy)).ok).toBe(true);
+});
+
+test("a divergence that appears during a restore is not discarded, and ends the wait", async () => {
+  const { agents, site, restore, discarded } = await setUp();
+  const job = await agents.until(await restore(), () => site.stopped.size > 0);
+  site.overrideReport = ({ state }, nodeId) => ({
+    problems: [DIVERGED],
+    state: nodeId === "node2" && state !== "STOP" ? "WAIT" : state,
+  });
+  await agents.until(job, () => site.commands.includes("start node2"));
+  expect(await discarded()).toEqual([]);
+  expect((await agents.until(job)).text).toContain("the copies have diverged");
 });
 
 test("the secondary keeps its files if the restore's set is at risk", async () => {

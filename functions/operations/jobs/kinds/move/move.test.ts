@@ -211,6 +211,18 @@ test("set-aside writes prevent a move from a reachable node, and are noted for a
   expect(JSON.stringify(await site.start())).toContain("node2 has set aside files");
 });
 
+test("diverged copies prevent a move from a reachable node, and are noted for a lost one", async () => {
+  const site = await TestMove.open();
+  await site.record({ inSync: ["node1"] });
+  site.problems.set("node2", [
+    { code: "diverged", impact: "failover", text: "the copies have diverged" },
+  ]);
+  await site.act();
+  await expect(site.start()).rejects.toThrow("the copies have diverged");
+  await site.lose("node2");
+  expect((await site.start()).move?.notes.join()).toContain("node2 has a diverged history");
+});
+
 test("a mirror may move beside one that uses the same port on another virtual IP", async () => {
   const site = await TestMove.open();
   expect(await usePortOnTarget(site, true)).toMatchObject({ ok: true });

@@ -1,6 +1,7 @@
 import type { JobStep } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { copyDoubt } from "#model/states/copy-doubt.ts";
+import { divergenceIn } from "#model/states/problems.ts";
 import { step } from "../../engine/plan.ts";
 import {
   APPLICATION_MS_MAX,
@@ -145,7 +146,10 @@ function checkLaunch(context: StepContext): Verdict {
     !task.steps.some(({ isSetAtRisk }) => isSetAtRisk);
   const discard = view.nodes.find(({ nodeId }) => nodeId !== view.witness?.primary)?.nodeId;
   const isPromoted = task.steps.some(({ kind, state }) => kind === "promote" && state === "done");
-  const aside = isRedundant || (job.restore?.discard && isPromoted) ? { discard } : undefined;
+  // A start on one node cannot name the other. A diverged history is in no set and no archive.
+  const mayDiscard = step.node === undefined && divergenceIn(view.nodes) === undefined;
+  const aside =
+    mayDiscard && (isRedundant || (job.restore?.discard && isPromoted)) ? { discard } : undefined;
   const where =
     step.node === undefined ? "on both nodes" : `on ${step.node} only, and is not Protected`;
   // After a failure, a start does not mean that a node can serve.

@@ -4,6 +4,7 @@ import { failure } from "#model/contract/errors.ts";
 import type { RestoreRequest } from "#model/contract/jobs/backups.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok } from "#model/shared/result.ts";
+import { divergenceIn } from "#model/states/problems.ts";
 import type { JobKind } from "../../engine/job-kind.ts";
 import { refuse, step } from "../../engine/plan.ts";
 import { BACKUP, type PlannedSteps, reportingNodes } from "../backup/backup.ts";
@@ -36,6 +37,10 @@ export function planRestore(view: ModuleView, request: RestoreRequest): PlannedS
   if (!nodes.includes(node)) {
     return refuse(`${node} is not a reporting node of ${view.id}`, `use ${nodes.join(" or ")}`);
   }
+  // A lone node needs no choice, because the restore cannot reach the other history.
+  const divergence = to === undefined && nodes.length > 1 ? divergenceIn(view.nodes) : undefined;
+  if (divergence !== undefined)
+    return refuse(`cannot restore ${view.id}: ${divergence.text}`, divergence.remedy);
   if (to !== undefined || request.isCheck) return ok([step("fetch", node)]);
   if (dryRun) return ok([step("fetch", node), ...swapSteps(view, node)]);
   if (confirm === view.id) return ok([step("fetch", node)]);

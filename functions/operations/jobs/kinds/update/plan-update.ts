@@ -3,6 +3,7 @@ import type { Job, JobStep } from "#model/contract/jobs/jobs.ts";
 import type { UpdateRequest } from "#model/contract/jobs/updates.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { ok } from "#model/shared/result.ts";
+import { divergenceIn } from "#model/states/problems.ts";
 import { type Planned, refuse, step } from "../../engine/plan.ts";
 import { hasAllNodes } from "../../steps/rejoin-steps.ts";
 import { cannotStopReason, planNodes, unpatchableReason } from "../patch/plan-patch.ts";
@@ -63,6 +64,10 @@ function obstacleOf(
   );
   if (stopped !== undefined && replace.length > 0)
     return `${stopped.id} is stopped: start it before a VM is replaced.`;
+  // Only the old VM's quorum file keeps a resync from overwriting a diverged copy.
+  const diverged = views.find(({ nodes }) => divergenceIn(nodes) !== undefined);
+  if (diverged !== undefined && replace.length > 0)
+    return `${diverged.id} has diverged copies: choose one of the histories that mirrorfarm status shows.`;
   if (down === undefined) return unpatchableReason(views);
   return cannotStopReason(views, down) ?? unpatchableReason(views, down);
 }

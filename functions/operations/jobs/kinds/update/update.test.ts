@@ -64,6 +64,15 @@ test("after a failure in the cloud, starts the node again and leaves the primary
   expect([site.primary, site.commands]).toEqual(["node1", commandsFor("node2")]);
 });
 
+test("does not replace the VM of a node that waits with a diverged copy", async () => {
+  const { agents, site, start } = await setUp();
+  const problem = { code: "diverged", impact: "failover", text: "diverged copies" } as const;
+  site.overrideReport = (_, nodeId) =>
+    nodeId === "node2" ? { state: "WAIT", problems: [problem] } : { state: "ALONE" };
+  await agents.tick();
+  await expect(start({ restart: [], replace: ["node2"] })).rejects.toThrow("diverged copies");
+});
+
 test("starts the node again if the CLI is gone", async () => {
   const { agents, site, start } = await setUp();
   expect((await agents.until(await start(BOTH))).text).toContain("The command has ended");
