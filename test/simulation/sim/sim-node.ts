@@ -119,7 +119,10 @@ export class SimNode {
   replaceMachine(): void {
     this.configuration = null;
     this.hasOriginalDisk = false;
-    for (const replica of this.replicas) replica.disk.replaceState();
+    for (const replica of this.replicas) {
+      replica.disk.replaceState();
+      replica.module.onDiskReplaced(replica);
+    }
   }
 
   /** Takes a disk snapshot, and returns the function that restores it. */
