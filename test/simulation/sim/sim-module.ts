@@ -265,7 +265,9 @@ export class SimModule implements ModuleView {
   /** Called when a node has lost its unflushed writes or its whole copy. */
   onLoss(replica: SimReplica, lossScope: "cached" | "all"): void {
     this.emit({ ev: "lose", node: replica.id, ops: ["*"] });
-    const set = this.committed.inSync;
+    // A force makes this node its history's only member, even before a majority has committed that.
+    const isForced = lossScope === "cached" && replica.quorum?.forced != null;
+    const set = isForced ? [replica.id] : this.committed.inSync;
     const survivors = this.#replicas.filter(
       (other) => set.includes(other.id) && (other.quorum?.outdated === false || other === replica),
     );
