@@ -70,7 +70,8 @@ export const STAGES: readonly Stage[] = [
     scalesWithRounds: true,
   }),
   stage("smoke", 2, { suite: "quick", include: SMOKE, needsRoot: false }),
-  stage("sim", 2, {
+  // Its clock is virtual, so the limit only ends a hang. At a low priority, it gets a tenth of a core.
+  stage("sim", 10, {
     include: ["test/simulation/**/*.test.ts"],
     needsRoot: false,
     backgroundWorkers: 2,

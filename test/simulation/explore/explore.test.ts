@@ -9,7 +9,7 @@ import { explore } from "./explore.ts";
  * The short run explores two faults with a shared clock and `a` as primary, and one fault with free
  * clocks. `npm run test:long -- sim` adds the other start and one more fault.
  */
-const MINUTES_MAX = shortOrLong(5, 240);
+const MINUTES_MAX = shortOrLong(10, 240);
 
 const search = (clocks: "together" | "free", depthMax = Number.POSITIVE_INFINITY) => {
   const { budget, epochsMax } = DEFAULT_BOUNDS[clocks];

@@ -19,7 +19,7 @@ async function run(voters: string, command: string): Promise<unknown> {
 for (const voters of ["a", "b", "witness", "b,witness"])
   describe.skipIf(!hasRelease)(
     `with the last release as ${voters} (needs the git history)`,
-    { ...partUnless(voters === "b,witness"), timeout: shortOrLong(180_000, 1_800_000) },
+    { ...partUnless(voters === "b,witness"), timeout: shortOrLong(600_000, 1_800_000) },
     () => {
       test("exploration finds no violation", async () => {
         const result = await run(voters, `../explore/cli.ts --faults ${shortOrLong(1, 2)}`);
