@@ -1,7 +1,5 @@
 import type { ModuleReport, ProbeFacts, ProbeSwitchoverFacts } from "../contract/agent/report.ts";
-import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleOnNode } from "../contract/status/snapshot.ts";
-import { newProblem } from "../problems/problem.ts";
 import { isServing } from "../states/lifecycle.ts";
 
 export type ProbeResult = Omit<ProbeFacts, "outcome"> & {
@@ -70,29 +68,6 @@ function resultFor(target: string, nodes: readonly ModuleOnNode[]): ProbeFacts {
 
 export const describeProbe = ({ outcome, text }: ProbeResult): string =>
   outcome === "off" || outcome === "inconclusive" ? `not verified from outside: ${text}` : text;
-
-/** A failed probe is a problem of the node that should have answered. */
-export function withProbeProblems(nodes: readonly ModuleOnNode[]): ModuleOnNode[] {
-  const failed = probeResults(nodes).filter(
-    ({ outcome, isBlocked }) => outcome === "failed" || isBlocked,
-  );
-  return nodes.map((node) => {
-    const probe = failed.find(({ target }) => target === node.nodeId);
-    if (probe === undefined) return node;
-    return { ...node, problems: [...(node.problems ?? []), problemOf(probe)] };
-  });
-}
-
-function problemOf({ text, switchover, isBlocked }: ProbeResult): NodeProblem {
-  if (isBlocked)
-    return newProblem("probeBlocked", `${text}, but clients reach the service`.slice(0, 900));
-  return newProblem(
-    switchover?.state === "clientsArrive"
-      ? "serviceUnreachable: clients arrive"
-      : "serviceUnreachable",
-    switchover === undefined ? text : `${text}; ${switchover.text}`.slice(0, 900),
-  );
-}
 
 /** The reporting primary knows that the probe of its service fails. */
 export const isSwitchoverDue = ({ probeSwitchover }: ModuleReport): boolean =>

@@ -15,7 +15,7 @@ import type {
   ModuleOnNode,
   ModuleView,
 } from "#model/contract/status/snapshot.ts";
-import { withProbeProblems } from "#model/health/probe-results.ts";
+import { withProbeProblems } from "#model/health/probe-problems.ts";
 import { hasCode } from "#model/problems/problem.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { cloudArpProblem } from "#model/states/cloud-arp.ts";

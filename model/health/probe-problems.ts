@@ -1,0 +1,28 @@
+/** Apart from probe-results.ts, so that the vote function's bundle omits the table of problems. */
+import type { NodeProblem } from "../contract/status/problems.ts";
+import type { ModuleOnNode } from "../contract/status/snapshot.ts";
+import { newProblem } from "../problems/problem.ts";
+import { type ProbeResult, probeResults } from "./probe-results.ts";
+
+/** A failed probe is a problem of the node that should have answered. */
+export function withProbeProblems(nodes: readonly ModuleOnNode[]): ModuleOnNode[] {
+  const failed = probeResults(nodes).filter(
+    ({ outcome, isBlocked }) => outcome === "failed" || isBlocked,
+  );
+  return nodes.map((node) => {
+    const probe = failed.find(({ target }) => target === node.nodeId);
+    if (probe === undefined) return node;
+    return { ...node, problems: [...(node.problems ?? []), problemOf(probe)] };
+  });
+}
+
+function problemOf({ text, switchover, isBlocked }: ProbeResult): NodeProblem {
+  if (isBlocked)
+    return newProblem("probeBlocked", `${text}, but clients reach the service`.slice(0, 900));
+  return newProblem(
+    switchover?.state === "clientsArrive"
+      ? "serviceUnreachable: clients arrive"
+      : "serviceUnreachable",
+    switchover === undefined ? text : `${text}; ${switchover.text}`.slice(0, 900),
+  );
+}
