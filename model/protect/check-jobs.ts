@@ -18,13 +18,13 @@ export function checkStandbyJobs(
       ...new Set(own.filter((job) => job.canBeHeld === canBeHeld).map(({ path }) => path)),
     ]);
   const [held, running] = [pathsOf(true), pathsOf(false)];
-  const allow = `to let it run on ${standby}, even on the live data, --exclude its file`;
+  const allow = "with --exclude FILE, it can run on the live data";
   return [
     held !== "" &&
       warning(
         "standby-job-held",
         `only ${standby} has cron jobs in ${held} that use the application, so they will run on neither node`,
-        `if the application needs such a job, add it on ${primary}; ${allow}`,
+        `if a job is needed, add it on ${primary}; ${allow}`,
       ),
     running !== "" &&
       blocker(

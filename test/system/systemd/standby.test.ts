@@ -25,7 +25,7 @@ const SET_UP = `useradd --system --uid 701 shop; install -d -o shop /var/log/sho
   echo '* * * * * root hostname >>/var/lib/shop/invoices || date >>/tmp/on-standby' >/etc/cron.d/shop
   systemctl enable --now shop; systemctl restart nginx`;
 
-const RESET = "* * * * * root rm /var/lib/shop/order";
+const ADD_RESET = "echo '* * * * * root rm /var/lib/shop/order' >/etc/cron.d/reset";
 
 const site = useSite();
 const get = (path: string) => site.on("client", `curl -fsS --max-time 2 10.77.0.50:8080/${path}`);
@@ -68,7 +68,7 @@ test("a timer that only the standby has blocks the plan until it is disabled", E
 });
 
 test("protect installs the application on the empty node without starting it, and rehearses it", async () => {
-  await site.on("node2", `mkdir -p /etc/cron.d; echo '${RESET}' >/etc/cron.d/reset`);
+  await site.on("node2", `mkdir -p /etc/cron.d; ${ADD_RESET}`);
   const { code, stdout, stderr } = await site.tryCli(PROTECT);
   if (process.env["MIRRORFARM_TRANSCRIPT"]) console.log(stdout, stderr);
   expect([code, stderr]).toEqual([
@@ -81,6 +81,12 @@ test("protect installs the application on the empty node without starting it, an
   expect(site.journal("node2")).not.toMatch(/systemd\[1\]: Start\w+ (nginx|shop)/);
   expect(await leftovers()).toBe("");
   await eventually(doctor).toContain("A failover of shop would work right now.");
+});
+
+test("status names the standby's held job until it is deleted", async () => {
+  await eventually(() => site.cli("status")).toContain("held cron jobs in /etc/cron.d/reset");
+  await site.on("node2", "rm /etc/cron.d/reset");
+  await eventually(() => site.cli("status")).not.toContain("held cron jobs");
 });
 
 test("on a terminal, status and doctor show only the verdict and what needs attention", async () => {
@@ -233,6 +239,7 @@ test("an edit of a copied cron job is kept when it is undone", EXTRA, async () =
 });
 
 test("a power cut ends a rehearsal, and the new release serves with its cron jobs", async () => {
+  await site.on("node2", ADD_RESET);
   await site.on(
     "node1",
     "echo '* * * * * echo added >/var/lib/shop/later' | crontab -u shop -; sync -f /srv",
