@@ -101,10 +101,7 @@ export class MirrorModule {
         this.#driver.onEvent(event);
       },
       beforeServing: () => gate.passed(),
-      afterServing: () => {
-        void this.#watermarks.poll();
-        return this.data.writeBack();
-      },
+      afterServing: () => this.data.writeBack().finally(() => void this.#watermarks.poll()),
       isInMaintenance: () => loop.isInMaintenance,
       hasSuccessor: () => loop.roleSummary.successor !== null && loop.transition === null,
       rejoinStep: () => loop.rejoinStep,

@@ -20,3 +20,21 @@ test.each(["the save ends", "the limit passes"])("closing waits until %s", async
   else after.mock.lastCall?.[1]();
   await expect(closed).resolves.toBeUndefined();
 });
+
+test("a reopened engine's writes are counted if its counters equal those of the previous one", async () => {
+  const same = { operationsSubmitted: 4, requestsPending: 0, changesAlone: 2, bytesAlone: 11 };
+  const [counters, post] = [vi.fn(), vi.fn()];
+  const keeper = new WatermarkKeeper({
+    timers: { after: vi.fn() },
+    store: { writeWatermarks: vi.fn() },
+    log: vi.fn(),
+    counters,
+    post,
+  });
+  for (const reading of [same, same, undefined, same]) {
+    counters.mockReturnValueOnce(reading);
+    await keeper.poll();
+  }
+  const counted = { kind: "filesChanged", alone: { changes: 2, bytes: 11 } };
+  expect(post.mock.calls.flat()).toEqual([counted, counted]);
+});

@@ -70,7 +70,11 @@ export class WatermarkKeeper {
   /** Also call it when the application has stopped, so that its last writes are counted. */
   async poll(): Promise<void> {
     const counters = await this.#options.counters();
-    if (counters === undefined) this.#alone = { changes: 0, bytes: 0 };
+    if (counters === undefined) {
+      // The next engine counts from zero, and could reach the same values between two polls.
+      this.#operations = 0;
+      this.#alone = { changes: 0, bytes: 0 };
+    }
     if (counters == null) return;
     if (counters.operationsSubmitted === this.#operations && !this.#hasOpenChanges) return;
     this.#operations = counters.operationsSubmitted;
