@@ -1,8 +1,8 @@
 import { execSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
-import { beforeEach, expect, onTestFinished, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { FileRole } from "#model/directories/single-file.ts";
 import { storeOf } from "../../platform/file-stores.ts";
 import { RestoreRig } from "../../tasks/backup/testing/restore-rig.ts";
@@ -270,3 +270,27 @@ test("a restore whose result differs from its source is rolled back", async () =
   );
   expect(shell("cat data/*")).toBe("old");
 });
+
+test.each(["seed", "standby"] as const)(
+  "a former %s that waits for its role reads its file again only after a change",
+  async (before) => {
+    const bytesRead = (): number =>
+      Number(/rchar: (\d+)/.exec(readFileSync("/proc/self/io", "utf8"))?.[1]);
+    shell("head -c 8M /dev/zero >etc/conf");
+    await sync("seed");
+    await sync(before);
+    // A file that has just changed is always read.
+    vi.setSystemTime(Date.now() + 60_000);
+    onTestFinished(() => void vi.useRealTimers());
+    const file = new ReplicatedFile({ folder, path, role: () => "seed", onSetAside: vi.fn() });
+    await file.sync(true);
+    await file.sync(true);
+    const [start, { isCurrent }] = [bytesRead(), file];
+    await file.sync(true);
+    expect(bytesRead() - start).toBeLessThan(2 ** 23);
+    expect(file.isCurrent).toBe(isCurrent);
+    shell("echo edit >etc/conf");
+    await file.sync(true);
+    expect(bytesRead() - start).toBeGreaterThan(2 ** 23);
+  },
+);

@@ -78,6 +78,8 @@ export class ReplicatedFile {
   #record: StoredFileRecord | null = null;
   /** The `#fingerprint` at which file and store were last found equal. */
   #settled: string | null = null;
+  /** The last seeding that changed nothing. A node repeats it every second until it has a role. */
+  #seeded: { readonly inputs: string | null; readonly isCurrent: boolean } | null = null;
   #vacantSinceMs: number | null = null;
 
   constructor(options: ReplicatedFileOptions) {
@@ -108,6 +110,11 @@ export class ReplicatedFile {
       throw new Error(`${this.#store} is not mounted`);
     if (role === "seed" && (await isOtherDevice(store)))
       throw new Error(`${this.#store} is still mounted`);
+    const inputs = role === "seed" ? await this.#seedInputs(fingerprint) : null;
+    if (inputs !== null && inputs === this.#seeded?.inputs) {
+      this.isCurrent = this.#seeded.isCurrent;
+      return false;
+    }
     const bytesMax = this.#options.bytesMax?.();
     if (!isUrgent && role === "primary" && bytesMax === undefined)
       requireSize(this.bytes, FILE_BYTES_MAX);
@@ -115,7 +122,10 @@ export class ReplicatedFile {
     const absentMount = this.#absentMount();
     const record = await this.#validRecord(role, store, stored);
     this.isCurrent = isFileCurrent(record, digestOf(stored));
-    if (role === "seed" && !(await this.#maySeed(stored))) return false;
+    if (role === "seed" && !(await this.#maySeed(stored))) {
+      this.#seeded = { inputs, isCurrent: this.isCurrent };
+      return false;
+    }
     await using directory = await openDirectory(dirname(this.path));
     const local = await readVersion(directory, this.#name, ANY_SIZE);
     if (absentMount !== null && local === null)
@@ -137,7 +147,10 @@ export class ReplicatedFile {
     this.isCurrent = true;
     this.isUnreplicated = false;
     await this.#save({ role, agreed: digestOf(action === "publish" ? local : stored) });
-    if (action === "none") this.#settled = fingerprint;
+    if (action === "none") {
+      this.#settled = fingerprint;
+      this.#seeded = { inputs, isCurrent: true };
+    }
     return action === "publish";
   }
 
@@ -163,8 +176,18 @@ export class ReplicatedFile {
     return mayBeLost && !(await hasParents(store)) ? null : record;
   }
 
+  async #seedInputs(fingerprint: string | null): Promise<string | null> {
+    if (fingerprint === null) return null;
+    const disk = await diskOf(this.path);
+    return JSON.stringify([fingerprint, this.#record, this.#wasReplicated(), disk]);
+  }
+
+  #wasReplicated(): boolean {
+    return readDirectoryRecords(this.#options.folder)?.[this.#store] !== undefined;
+  }
+
   async #maySeed(stored: FileVersion | null): Promise<boolean> {
-    const wasReplicated = readDirectoryRecords(this.#options.folder)?.[this.#store] !== undefined;
+    const wasReplicated = this.#wasReplicated();
     const hasFile = (await statOf(this.path)) !== null;
     return maySeed(this.#record, digestOf(stored), { wasReplicated, hasFile });
   }
