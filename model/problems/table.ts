@@ -207,6 +207,13 @@ export const PROBLEMS = {
   cronJobHeld: none(
     "delete them; to run one on the live data, replace its hold with the condition [ -e /run/mirrorfarm-{moduleId}.serving ] || exit 0; to leave a crontab to its node, run `mirrorfarm module path ignore {moduleId} PATH`",
   ),
+  standbyJobPaused: none(
+    "add each job that the application needs on {peerId} too; let one run beside the live data with `mirrorfarm module path ignore {moduleId} PATH`",
+  ),
+  standbyJobUnguarded: none(
+    "remove or disable them, or let one run beside the live data with `mirrorfarm module path ignore {moduleId} PATH`",
+    "failsDoctor",
+  ),
   cronJobCopied: none(
     "on {peerId}, delete each job that the application must not run; confirm the others on this node with `rm {list}`",
   ),

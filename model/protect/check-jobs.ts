@@ -1,7 +1,21 @@
-/** Names the scheduled jobs that only the standby has, and that would work on the application's data. */
+/** Names the scheduled jobs that only the standby has, and that could work on the application's data. */
 import type { Survey } from "../contract/protect/inspection.ts";
 import { isInside } from "../module/directory.ts";
 import { blocker, type Finding, listText, type NodePair, warning } from "./findings.ts";
+
+type Job = NonNullable<Survey["jobs"]>[number];
+type Outcome = "common" | "held" | "paused" | "runsOnData" | "unguarded";
+
+function outcomeOf(job: Job, primary: readonly Job[]): Outcome {
+  const hasKey = primary.some(({ key }) => key === job.key);
+  if (!job.namesApplication) {
+    if (hasKey) return "common";
+    return job.guard === "none" ? "unguarded" : "paused";
+  }
+  if (primary.some(({ digest }) => digest === job.digest)) return "common";
+  if (job.guard === "prefix") return "held";
+  return job.guard === "dropIn" && !hasKey ? "paused" : "runsOnData";
+}
 
 export function checkStandbyJobs(
   surveys: Readonly<Record<keyof NodePair, Pick<Survey, "jobs">>>,
@@ -9,15 +23,14 @@ export function checkStandbyJobs(
   excluded: readonly string[],
 ): Finding[] {
   const own = (surveys.standby.jobs ?? []).filter(
-    ({ path, digest }) =>
-      !surveys.primary.jobs?.some((other) => other.digest === digest) &&
-      !excluded.some((one) => isInside(path, one)),
+    ({ path }) => !excluded.some((one) => isInside(path, one)),
   );
-  const pathsOf = (canBeHeld: boolean): string =>
-    listText([
-      ...new Set(own.filter((job) => job.canBeHeld === canBeHeld).map(({ path }) => path)),
-    ]);
-  const [held, running] = [pathsOf(true), pathsOf(false)];
+  const [held, paused, running, unguarded] = (
+    ["held", "paused", "runsOnData", "unguarded"] as const
+  ).map((outcome) => {
+    const jobs = own.filter((job) => outcomeOf(job, surveys.primary.jobs ?? []) === outcome);
+    return listText([...new Set(jobs.map(({ path }) => path))]);
+  });
   const allow = "with --exclude FILE, it can run on the live data";
   return [
     held !== "" &&
@@ -26,10 +39,22 @@ export function checkStandbyJobs(
         `only ${standby} has cron jobs in ${held} that use the application, so they will run on neither node`,
         `if a job is needed, add it on ${primary}; ${allow}`,
       ),
+    paused !== "" &&
+      warning(
+        "standby-job-paused",
+        `only ${standby} has the jobs in ${paused}, so they will pause while it is the primary`,
+        `if a job is needed, add it on ${primary}; ${allow}`,
+      ),
     running !== "" &&
       blocker(
         "standby-job-runs",
         `only ${standby} has ${running}, which would run on the live data after a failover`,
+        `disable or remove it on ${standby}; ${allow}`,
+      ),
+    unguarded !== "" &&
+      warning(
+        "standby-job-unguarded",
+        `only ${standby} has the jobs in ${unguarded}, which cannot be paused while it is the primary`,
         `disable or remove it on ${standby}; ${allow}`,
       ),
   ].filter((finding) => finding !== false);

@@ -1,7 +1,7 @@
 /**
  * An application's cron jobs run only where it serves. Each node puts a condition before the jobs in
  * its own crontabs, and keeps a copy of those that only its peer has. A standby's own jobs get a hold
- * instead, and run nowhere (job-origins.ts).
+ * if they name the application, and run nowhere. The others pause while their node is the primary.
  */
 import * as z from "zod/mini";
 import type { JobTerms } from "../contract/protect/standby.ts";
@@ -43,7 +43,16 @@ export const conditionOf = (moduleId: string): string =>
 const ANY_CONDITION = /\[ -e \/run\/mirrorfarm-\S+\.serving \] \|\| exit 0;/u;
 export const holdOf = (moduleId: string): string => `: held by mirrorfarm-${moduleId}; exit 0;`;
 const ANY_HOLD = /: held by mirrorfarm-\S+; exit 0;/u;
-const ANY_PREFIX = new RegExp(`(?:${ANY_CONDITION.source}|${ANY_HOLD.source})[ \\n]`, "gu");
+/** Exists while the node is the module's primary, also if the module is stopped. Any account can test it. */
+export const primaryMarkerOf = (moduleId: string): string =>
+  `/var/lib/mirrorfarm-${moduleId}.primary`;
+export const pauseOf = (moduleId: string): string =>
+  `[ ! -e ${primaryMarkerOf(moduleId)} ] || exit 0;`;
+const ANY_PAUSE = /\[ ! -e \/var\/lib\/mirrorfarm-\S+\.primary \] \|\| exit 0;/u;
+const ANY_PREFIX = new RegExp(
+  `(?:${ANY_CONDITION.source}|${ANY_HOLD.source}|${ANY_PAUSE.source})[ \\n]`,
+  "gu",
+);
 
 export function jobsOf({ text, user, isScript }: Crontab): CronJob[] {
   if (isScript) return [{ line: 0, schedule: "", user: "root", command: text }];
@@ -74,7 +83,8 @@ export const isHeld = ({ command }: CronJob): boolean => ANY_HOLD.test(command);
 
 export const isPeriodic = ({ schedule }: CronJob): boolean => schedule !== "@reboot";
 
-const isUnclaimed = (job: CronJob): boolean => !ANY_CONDITION.test(job.command) && !isHeld(job);
+export const isUnclaimed = (job: CronJob): boolean =>
+  !ANY_CONDITION.test(job.command) && !isHeld(job);
 
 /** The job as its author wrote it. */
 export const jobText = ({ schedule, user, command }: CronJob): string =>
@@ -83,25 +93,48 @@ export const jobText = ({ schedule, user, command }: CronJob): string =>
 export const takesCondition = ({ isScript, text }: Crontab): boolean =>
   !isScript || SHELL_SCRIPT.test(text);
 
-export function withConditions(
+function withPrefixes(
+  crontab: Crontab,
+  jobs: readonly CronJob[],
+  prefixOf: (job: CronJob) => string,
+): string {
+  if (!takesCondition(crontab)) return crontab.text;
+  const lines = crontab.text.split("\n");
+  for (const job of jobs) {
+    const { line, command } = job;
+    const content = lines[line] ?? "";
+    lines[line] = crontab.isScript
+      ? `${content}\n${prefixOf(job)}`
+      : `${content.slice(0, -command.length)}${prefixOf(job)} ${command}`;
+  }
+  return lines.join("\n");
+}
+
+export const withConditions = (
   crontab: Crontab,
   jobs: readonly CronJob[],
   moduleId: string,
   isOfStandby: (job: CronJob) => boolean = () => false,
-): string {
-  if (!takesCondition(crontab)) return crontab.text;
-  const lines = crontab.text.split("\n");
-  for (const job of jobs.filter(isUnclaimed)) {
+): string =>
+  withPrefixes(
+    crontab,
     // No module serves yet when the node boots.
-    if (!isPeriodic(job) && !isOfStandby(job)) continue;
-    const { line, command } = job;
-    const condition = isOfStandby(job) ? holdOf(moduleId) : conditionOf(moduleId);
-    const content = lines[line] ?? "";
-    lines[line] = crontab.isScript
-      ? `${content}\n${condition}`
-      : `${content.slice(0, -command.length)}${condition} ${command}`;
-  }
-  return lines.join("\n");
+    jobs.filter((job) => isUnclaimed(job) && (isPeriodic(job) || isOfStandby(job))),
+    (job) => (isOfStandby(job) ? holdOf(moduleId) : conditionOf(moduleId)),
+  );
+
+/** Exactly the jobs that `isPaused` selects have the module's pause afterwards. */
+export function withPauses(
+  crontab: Crontab,
+  moduleId: string,
+  isPaused: (job: CronJob) => boolean,
+): string {
+  const pause = pauseOf(moduleId);
+  // Two modules would otherwise reorder their pauses at every check.
+  if (jobsOf(crontab).every((job) => job.command.includes(pause) === isPaused(job)))
+    return crontab.text;
+  const plain = { ...crontab, text: withoutPrefix(crontab.text, pause) };
+  return withPrefixes(plain, jobsOf(plain).filter(isPaused), () => pause);
 }
 
 const withoutPrefix = (text: string, prefix: string): string =>

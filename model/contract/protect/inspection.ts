@@ -240,8 +240,20 @@ export const Survey = z.object({
   podmanRestart: z.optional(z.object({ isEnabled: z.boolean(), containers: items(Text) })),
   /** Of the question's needs. Since 0.5.0. */
   lacking: z.optional(Lacking),
-  /** The cron jobs and timers that match the question's terms. Since 0.6.0. */
-  jobs: z.optional(items(z.object({ path: AbsolutePath, digest: Word, canBeHeld: z.boolean() }))),
+  /** The scheduled jobs that match the question's terms, or that belong to no package. Since 0.6.0. */
+  jobs: z.optional(
+    items(
+      z.object({
+        path: AbsolutePath,
+        digest: Word,
+        /** Equal for a command with another schedule, and for timers of one name. */
+        key: Word,
+        namesApplication: z.boolean(),
+        /** How the agent can keep the job from running. */
+        guard: z.enum(["prefix", "dropIn", "none"]),
+      }),
+    ),
+  ),
   users: listOf(SurveyedUser, 8 * SURVEY_ITEMS_MAX),
   /** Includes the groups of the users. */
   groups: listOf(SurveyedGroup, 8 * SURVEY_ITEMS_MAX),

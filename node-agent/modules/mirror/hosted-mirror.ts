@@ -55,6 +55,8 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
   readonly comparisons: CopyComparisons;
   /** A new object for each heartbeat that is received. */
   peerHeartbeat: { readonly state: PeerState } | null = null;
+  /** Called at once after each decision, which may have changed the role. */
+  onDecided = (): void => undefined;
   readonly #options: HostedOptions;
   readonly #mirror: OpenMirror;
   readonly #conditions: ConditionWaiter;
@@ -367,6 +369,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
   onChanged(): void {
     // A script may end after `close`, when the guard no longer knows the module.
     if (this.#isClosed) return;
+    this.onDecided();
     this.#reporter.onChanged();
     const { peering, ports } = this.#options;
     peering.heartbeats.guard(this.installed.moduleId, guardTargets(this.#mirror, ports.machine));

@@ -29,7 +29,7 @@ const TEXT_BYTES_MAX = 256 * 1024;
 const DEBIAN_NAME = /^[\w-]+$/u;
 const BACKUP_NAME = /^[.#]|(?:~|,v?|\.(?:rpm(?:save|orig|new)|cfsaved|swp))$/u;
 
-const filesIn = async (folder: string): Promise<string[]> =>
+export const filesIn = async (folder: string): Promise<string[]> =>
   (await readdir(folder).catch(() => [])).sort().map((name) => `${folder}/${name}`);
 
 /** Empty unless it is a small regular file in UTF-8, which can be written back unchanged. */

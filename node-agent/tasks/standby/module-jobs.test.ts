@@ -2,24 +2,35 @@
 
 import { execFile, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, test } from "vitest";
-import { conditionOf, holdOf } from "#model/standby/cron-jobs.ts";
+import { conditionOf, holdOf, pauseOf } from "#model/standby/cron-jobs.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 
 const canUnshare = existsSync("/etc/cron.d") && spawnSync("unshare", ["-m", "true"]).status === 0;
-const [IF, HOLD] = [conditionOf("shop"), holdOf("shop")];
+const [IF, HOLD, PAUSE] = [conditionOf("shop"), holdOf("shop"), pauseOf("shop")];
 const job = (name: string, prefix = "") =>
   `@daily root ${prefix && `${prefix} `}rm /srv/shop/${name}\n`;
 const peer = (text: string, holdsOwnJobs?: boolean) =>
   `await jobs.copy("peer", ${JSON.stringify({ machine: "m", jobs: [{ path: "/etc/cron.d/theirs", text }], holdsOwnJobs })});`;
-const claim = (role: "primary" | "standby", path = "/srv/shop") =>
-  `await jobs.claim({ replicated: ["${path}"], ignored: [] }, ${role === "primary"});`;
+const claim = (role: "primary" | "standby", path = "/srv/shop", ignored = "/none") =>
+  `await jobs.claim({ units: ["shop.service"], replicated: ["${path}"], ignored: ["${ignored}"] }, ${role === "primary"});`;
+const hear = (primaryJobs: string[] = []) =>
+  `await jobs.paused.recordPeer(${JSON.stringify({ primaryJobs })});`;
+const put = (path: string, text: string) =>
+  `fs.mkdirSync("${dirname(path)}", { recursive: true }); fs.writeFileSync("${path}", ${JSON.stringify(text)}, { mode: 0o755 });`;
+const UNITS = "/etc/systemd/system";
+const timer = (name: string, settings = "") =>
+  `${put(`${UNITS}/${name}.timer`, `[Timer]\nOnCalendar=daily\n${settings}`)}
+  ${put(`${UNITS}/${name}.service`, "[Service]\nExecStart=/usr/local/bin/purge\n")}
+  ${put(`${UNITS}/timers.target.wants/${name}.timer`, "")}`;
 const write = (text: string) => `fs.writeFileSync("/etc/cron.d/own", ${JSON.stringify(text)});`;
 
-function newNode(replaced: "/etc" | "/etc/cron.d" = "/etc/cron.d") {
+function newNode() {
   const folder = folderForTest("cron-");
-  for (const name of ["cron.d", "standby"]) mkdirSync(`${folder}/${name}`);
+  for (const name of ["cron.d", "standby", "lib", "spool"]) mkdirSync(`${folder}/${name}`);
+  writeFileSync(`${folder}/systemctl`, "#!/bin/sh\necho $* >>/etc/calls\n", { mode: 0o755 });
   const run = async (...steps: string[]) => {
     const script = `import fs from "node:fs"; import { ModuleJobs } from "./module-jobs.ts";
       import { StandbyRecords } from "./standby-record.ts";
@@ -28,7 +39,8 @@ function newNode(replaced: "/etc" | "/etc/cron.d" = "/etc/cron.d") {
       const offer = await jobs.offer();
       const surveyed = await surveyJobs({ users: [], programs: [], paths: ["/srv/shop"] }, []);
       console.log(JSON.stringify({ offer, offered: offer?.jobs, surveyed, problems: await jobs.problems("peer") }));`;
-    const shell = `mount --bind ${replaced.replace("/etc", folder)} ${replaced}; exec "$0" --input-type=module -e "$1"`;
+    const shell = `mount --bind ${folder}/lib /var/lib; mount --bind ${folder}/spool /var/spool
+      mount --bind ${folder} /etc; PATH=/etc:$PATH; exec "$0" --input-type=module -e "$1"`;
     const args = ["-m", "sh", "-ec", shell, process.execPath, script];
     const { stdout } = await promisify(execFile)("unshare", args, { cwd: import.meta.dirname });
     const texts = readdirSync(`${folder}/cron.d`).map((name) =>
@@ -82,6 +94,94 @@ describe.skipIf(!canUnshare)(
       });
     });
 
+    test("a standby's job that does not name the application runs only while the node is no primary", async () => {
+      const { folder, run } = newNode();
+      const own = write("D=/srv\n@daily root cd $D && echo ran\n");
+      const runJob = `{ const command = fs.readFileSync("/etc/cron.d/own", "utf8").split(" root ")[1];
+        (await import("node:child_process")).execSync(\`(\${command}) >>/etc/runs\`); }`;
+      const steps = [own, hear(), claim("standby"), runJob, "jobs.paused.setRole(true);", runJob];
+      const { problems } = await run(...steps, "jobs.paused.setRole(false);", runJob);
+      expect(readFileSync(`${folder}/runs`, "utf8")).toBe("ran\nran\n");
+      expect(problems).toMatchObject([
+        { code: "standbyJobPaused", text: expect.stringContaining("/etc/cron.d/own") },
+      ]);
+    });
+
+    test.each([
+      ["a promotion before the peer has answered", [claim("primary", "/x")], PAUSE],
+      ["path ignore", [hear(), claim("standby", "/x"), claim("primary", "/x", "/etc/cron.d")], ""],
+      ["an uninstall", [hear(), claim("primary", "/x"), "await jobs.release();"], ""],
+      ["path add", [hear(), claim("standby", "/x"), claim("standby")], HOLD],
+    ])("after %s, a standby's job has the expected prefix", async (_, steps, prefix) => {
+      const { text } = await newNode().run(write(job("a")), claim("standby", "/x"), ...steps);
+      expect(text).toBe(job("a", prefix));
+    });
+
+    test("a job or timer that the primary has too is not paused, whatever its schedule", async () => {
+      const both = (schedule: string) => write(`${schedule} root report\n`) + timer("purge");
+      const { offer } = await newNode().run(both("@daily"), claim("primary"));
+      const { folder, run } = newNode();
+      const steps = [both("@hourly"), claim("standby"), hear(offer.primaryJobs), claim("primary")];
+      expect(await run(...steps)).toMatchObject({ text: "@hourly root report\n", problems: [] });
+      expect(existsSync(`${folder}/systemd/system/purge.service.d`)).toBe(false);
+    });
+
+    test("an upgrade from 0.5.0 pauses no job that the standby already had", async () => {
+      const { folder, run } = newNode();
+      await run(`await new StandbyRecords("${folder}").update("shop", { peerMachine: "m" });`);
+      const steps = [write(job("a")), hear(), claim("standby", "/x"), claim("primary", "/x")];
+      expect(await run(...steps)).toMatchObject({ text: job("a"), problems: [] });
+    });
+
+    test("a standby's timer is paused by a condition on its service, until the uninstall", async () => {
+      const { folder, run } = newNode();
+      const dropIns = `${folder}/systemd/system/purge.service.d`;
+      const marker = `${folder}/lib/mirrorfarm-shop.primary`;
+      expect(await run(timer("purge"), hear(), claim("standby"), claim("primary"))).toMatchObject({
+        surveyed: [{ path: `${UNITS}/purge.timer`, guard: "dropIn", namesApplication: false }],
+        problems: [{ code: "standbyJobPaused" }],
+      });
+      expect(readFileSync(`${dropIns}/mirrorfarm-shop.paused.conf`, "utf8")).toBe(
+        "[Unit]\nConditionPathExists=!/var/lib/mirrorfarm-shop.primary\n",
+      );
+      expect(readFileSync(`${folder}/calls`, "utf8")).toBe("daemon-reload\n");
+      expect(existsSync(marker)).toBe(true);
+      await run("await jobs.release();");
+      expect([dropIns, marker].filter(existsSync)).toEqual([]);
+    });
+
+    test("another module's timer is left alone", async () => {
+      const claimed = put(`${UNITS}/purge.timer.d/mirrorfarm-mail.conf`, "");
+      const steps = [timer("purge"), claimed, hear(), claim("standby")];
+      expect((await newNode().run(...steps)).problems).toEqual([]);
+    });
+
+    const USER_TIMER = "/etc/home/.config/systemd/user/timers.target.wants/purge.timer";
+    test.each([
+      [`${UNITS}/shop.timer`, timer("shop")],
+      [`${UNITS}/purge.timer`, timer("purge", "Unit=vpn.service\n")],
+      ["/etc/anacrontab", put("/etc/anacrontab", "7 25 purge /usr/local/bin/purge\n")],
+      ["/etc/cron.daily/purge", put("/etc/cron.daily/purge", "#!/usr/bin/python3\n")],
+      ["/var/spool/at/a0000101c9e0a2", put("/var/spool/at/a0000101c9e0a2", "#!/bin/sh\n")],
+      [
+        USER_TIMER.replace("timers.target.wants/", ""),
+        put(USER_TIMER, "") +
+          put("/etc/passwd", "test:x:1000:1000::/etc/home:/bin/sh\n") +
+          put("/var/lib/systemd/linger/test", ""),
+      ],
+    ])("a standby's job in %s cannot be paused, and fails doctor", async (path, step) => {
+      const runParts = put("/etc/crontab", "17 * * * * root cd / && run-parts /etc/cron.hourly\n");
+      expect(
+        (await newNode().run(step, runParts, hear(), claim("standby"))).problems,
+      ).toMatchObject([
+        {
+          code: "standbyJobUnguarded",
+          failsDoctor: true,
+          text: expect.stringContaining(`in ${path} were`),
+        },
+      ]);
+    });
+
     test("a job with @reboot is held only if the primary lacks it", async () => {
       const boot = (name: string, prefix = "") => job(name, prefix).replace("daily", "reboot");
       const { offer } = await newNode().run(write(boot("a")), claim("primary"));
@@ -95,8 +195,8 @@ describe.skipIf(!canUnshare)(
       ["is not in UTF-8", `fs.appendFileSync(own, "# für den Test\\n", "latin1");`],
     ])("the survey names a crontab that %s, and cannot take a hold", async (_, change) => {
       const steps = [write(job("a")), `const own = "/etc/cron.d/own"; ${change}`];
-      expect((await newNode("/etc").run(...steps)).surveyed).toMatchObject([
-        { path: "/etc/cron.d/own", canBeHeld: false },
+      expect((await newNode().run(...steps)).surveyed).toMatchObject([
+        { path: "/etc/cron.d/own", guard: "none" },
       ]);
     });
 
@@ -110,7 +210,7 @@ describe.skipIf(!canUnshare)(
         write(job("a")).replace("own", name),
         claim("standby"),
       ];
-      expect((await newNode("/etc").run(...steps)).text).toBe(job("a", prefix));
+      expect((await newNode().run(...steps)).text).toBe(job("a", prefix));
     });
 
     test.each([

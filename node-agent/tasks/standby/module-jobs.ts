@@ -23,6 +23,7 @@ import {
   SYSTEM_CRONTABS,
 } from "../inspection/crontabs.ts";
 import { copiedCrontabs, isCopy, ownCrontabs, rewrite } from "./crontab-files.ts";
+import { PausedJobs } from "./paused-jobs.ts";
 import type { PeerJobs } from "./peer-requests.ts";
 import { StandbyRecords } from "./standby-record.ts";
 
@@ -35,6 +36,7 @@ const NOT_SHELL =
 const NOTICE = /^# Mirrorfarm copies this from .*\n/mu;
 
 export class ModuleJobs {
+  readonly paused: PausedJobs;
   readonly #moduleId: string;
   readonly #records: StandbyRecords;
   #found: { readonly stamp: string; readonly jobs: readonly cron.FoundJobs[] } | null = null;
@@ -42,10 +44,21 @@ export class ModuleJobs {
   constructor(moduleId: string, records: StandbyRecords) {
     this.#moduleId = moduleId;
     this.#records = records;
+    this.paused = new PausedJobs(moduleId, records);
   }
 
-  /** Puts the condition or the hold before each job that uses the application. Returns what it could not do. */
-  async claim({ replicated, ignored }: ManifestScope, isPrimary: boolean): Promise<string[]> {
+  /** Gives each job its condition, hold or pause. Returns what it could not do. */
+  async claim(scope: ManifestScope, isPrimary: boolean): Promise<string[]> {
+    const wasStandby = this.#records.read(this.#moduleId).jobOrigins?.isPrimary === false;
+    // At a promotion, a new job must not wait for the search.
+    if (isPrimary && wasStandby) await this.paused.update(scope, isPrimary).catch(() => undefined);
+    const errors = await this.#claimNamed(scope, isPrimary).catch((error: unknown) => [
+      describeError(error),
+    ]);
+    return [...errors, ...(await this.paused.update(scope, isPrimary))];
+  }
+
+  async #claimNamed({ replicated, ignored }: ManifestScope, isPrimary: boolean): Promise<string[]> {
     const { ofPrimary, ofStandby } = await this.#recordOrigins(isPrimary);
     const isRecorded = (job: cron.CronJob): boolean =>
       [ofPrimary, ofStandby].some((digests) => digests.includes(jobDigest(job)));
@@ -86,6 +99,7 @@ export class ModuleJobs {
       .filter((copy) => cron.jobsOf(copy).some(({ command }) => listed.includes(command)))
       .map(({ path, text }) => /this from "(.*)" on/u.exec(text)?.[1] ?? path);
     return [
+      ...this.paused.problems(peerId),
       held.length > 0 &&
         newProblem(
           "cronJobHeld",
@@ -103,11 +117,13 @@ export class ModuleJobs {
 
   async #shared(): Promise<PeerJobs> {
     const own = await ownCrontabs();
-    const { ofPrimary = [] } = this.#records.read(this.#moduleId).jobOrigins ?? {};
+    const { jobOrigins, scheduledOrigins } = this.#records.read(this.#moduleId);
+    const { ofPrimary = [] } = jobOrigins ?? {};
     return {
       machine: hash("sha256", readOrEmpty("/etc/machine-id")).slice(0, 16),
       jobs: own.flatMap((crontab) => cron.sharedPart(crontab, this.#moduleId) ?? []),
       holdsOwnJobs: true,
+      primaryJobs: scheduledOrigins?.ofPrimary,
       bootJobs: own
         .flatMap(cron.jobsOf)
         .filter((job) => !cron.isPeriodic(job))
@@ -178,6 +194,7 @@ export class ModuleJobs {
   async release(): Promise<void> {
     const isRetired = existsSync(retiredPath(this.#moduleId));
     const { jobOrigins } = this.#records.read(this.#moduleId);
+    await this.paused.release();
     // On the node that keeps the live data, the holds stay.
     if (jobOrigins !== undefined && (isRetired || !jobOrigins.isPrimary))
       for (const crontab of await ownCrontabs())

@@ -37,5 +37,7 @@ export const PeerJobs = z.object({
   holdsOwnJobs: z.optional(z.boolean()),
   /** The digests of the primary's jobs with `@reboot`, which are not copied. Since 0.6.0. */
   bootJobs: z.optional(z.array(z.string())),
+  /** The keys of all scheduled jobs that may run on the primary. Since 0.6.0. */
+  primaryJobs: z.optional(z.array(z.string())),
 });
 export type PeerJobs = z.infer<typeof PeerJobs>;

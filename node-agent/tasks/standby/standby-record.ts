@@ -17,6 +17,12 @@ const StandbyRecord = z.object({
   claimsJobs: z.optional(z.boolean()),
   /** Since 0.6.0, while the module is on this node. */
   jobOrigins: z.optional(JobOrigins),
+  /** The same for all scheduled jobs, by their keys. */
+  scheduledOrigins: z.optional(JobOrigins),
+  /** The peer's last `primaryJobs`. */
+  peerPrimaryJobs: z.optional(z.array(z.string())),
+  /** Some jobs may have the module's pause. */
+  pausesJobs: z.optional(z.boolean()),
   /** The new jobs that a standby of 0.5.0 has offered, which may be its own. */
   refusedJobs: z.optional(z.array(z.string())),
   /** The peer's last `bootJobs`. */

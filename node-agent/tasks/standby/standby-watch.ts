@@ -43,6 +43,7 @@ export class StandbyWatch {
     this.jobs = new ModuleJobs(moduleId, node.records);
     this.#node = node;
     this.#log = log;
+    mirror.onDecided = () => this.followRole();
     this.#sync = new StandbySync(moduleId, new PeerReader(mirror.watched.peering, moduleId), node);
   }
 
@@ -78,6 +79,8 @@ export class StandbyWatch {
   #claim(): Promise<void> {
     const { primary, nodeId } = this.mirror.module.durable;
     this.#wasPrimary = primary === nodeId;
+    // The marker must exist before the promotion makes the data writable.
+    this.jobs.paused.setRole(primary === nodeId);
     this.#claiming = this.#claiming.then(async () => {
       this.#jobErrors.own = await this.jobs
         .claim(this.scope, primary === nodeId)
@@ -98,17 +101,15 @@ export class StandbyWatch {
       if (isServing(module.service.view.state)) this.difference = null;
       if (!this.#knowsRole) return;
       await this.#claim();
-      this.#jobErrors.copied = await this.jobs.copy(
-        peerId,
-        await this.#sync.peer.jobs(),
-        async ({ path, text }) => {
-          const replaced = new ReplacedFiles(this.#node.stateDirectory, moduleId);
-          await replaced.write(path, text);
-          this.#log(
-            `undid an edit of ${path}, whose original is on ${peerId}; the edit is in ${replaced.folder}`,
-          );
-        },
-      );
+      const offered = await this.#sync.peer.jobs();
+      if (await this.jobs.paused.recordPeer(offered)) await this.#claim();
+      this.#jobErrors.copied = await this.jobs.copy(peerId, offered, async ({ path, text }) => {
+        const replaced = new ReplacedFiles(this.#node.stateDirectory, moduleId);
+        await replaced.write(path, text);
+        this.#log(
+          `undid an edit of ${path}, whose original is on ${peerId}; the edit is in ${replaced.folder}`,
+        );
+      });
       this.#jobProblems = await this.jobs.problems(peerId);
       if (module.service.view.state === "SECOND") {
         const manifest = await this.#sync.peer.manifest(false);

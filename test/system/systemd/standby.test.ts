@@ -26,6 +26,11 @@ const SET_UP = `useradd --system --uid 701 shop; install -d -o shop /var/log/sho
   systemctl enable --now shop; systemctl restart nginx`;
 
 const ADD_RESET = "echo '* * * * * root rm /var/lib/shop/order' >/etc/cron.d/reset";
+/** Neither job names the application. */
+const ADD_PURGES = `echo '* * * * * root cd /var/lib && rm sho*/order' >/etc/cron.d/purge
+  printf '[Service]\\nWorkingDirectory=/var/lib\\nExecStart=/bin/sh -c "touch /tmp/purged; rm -f sho*/order"\\n' >/etc/systemd/system/purge.service
+  printf '[Timer]\\nOnCalendar=*:*:0/2\\nAccuracySec=1ms\\n' >/etc/systemd/system/purge.timer
+  systemctl daemon-reload; systemctl start purge.timer`;
 
 const site = useSite();
 const get = (path: string) => site.on("client", `curl -fsS --max-time 2 10.77.0.50:8080/${path}`);
@@ -56,16 +61,19 @@ test("a version that no repository offers is found before anything stops", async
   await serveRepository(site, []);
 });
 
-test("a timer that only the standby has blocks the plan until it is disabled", EXTRA, async () => {
-  await site.addUnit("node2", "reset", "ExecStart=/bin/rm -r /var/lib/shop");
-  const timer = "[Timer]\nOnCalendar=daily\n[Install]\nWantedBy=timers.target\n";
-  site.write("node2", "/etc/systemd/system/reset.timer", timer);
-  await site.on("node2", "systemctl enable reset.timer");
-  const { code, stdout, stderr } = await site.tryCli(PROTECT);
-  await site.on("node2", "systemctl disable reset.timer");
-  expect(stdout + stderr).toContain("only node2 has /etc/systemd/system/reset.timer");
-  expect(code).not.toBe(0);
-});
+test(
+  "a standby's job that cannot be paused blocks the plan if it names the data",
+  EXTRA,
+  async () => {
+    const program = "#!/usr/bin/python3\nimport shutil; shutil.rmtree('/var/lib/shop')\n";
+    site.write("node2", "/etc/cron.daily/reset", program);
+    await site.on("node2", "chmod +x /etc/cron.daily/reset");
+    const { code, stdout, stderr } = await site.tryCli(PROTECT);
+    await site.on("node2", "rm /etc/cron.daily/reset");
+    expect(stdout + stderr).toContain("only node2 has /etc/cron.daily/reset");
+    expect(code).not.toBe(0);
+  },
+);
 
 test("protect installs the application on the empty node without starting it, and rehearses it", async () => {
   await site.on("node2", `mkdir -p /etc/cron.d; ${ADD_RESET}`);
@@ -239,7 +247,10 @@ test("an edit of a copied cron job is kept when it is undone", EXTRA, async () =
 });
 
 test("a power cut ends a rehearsal, and the new release serves with its cron jobs", async () => {
-  await site.on("node2", ADD_RESET);
+  await site.on("node2", `${ADD_RESET}; ${ADD_PURGES}`);
+  await eventually(() => site.cli("status")).toContain("purge.timer were written on the standby");
+  await site.on("node2", "rm -f /tmp/purged");
+  await eventually(() => site.on("node2", "ls /tmp")).toContain("purged");
   await site.on(
     "node1",
     "echo '* * * * * echo added >/var/lib/shop/later' | crontab -u shop -; sync -f /srv",
@@ -256,9 +267,11 @@ test("a power cut ends a rehearsal, and the new release serves with its cron job
   await site.on("node2", "test ! -e /tmp/on-standby");
 });
 
-test("the standby's own cron job has run on neither node, and doctor names it", async () => {
+test("the standby's own jobs have not run on the live data, and doctor names them", async () => {
   expect(await get("order")).not.toBe("");
-  expect((await site.tryCli("doctor")).stdout).toContain("held cron jobs in /etc/cron.d/reset");
+  const { stdout } = await site.tryCli("doctor");
+  expect(stdout).toContain("held cron jobs in /etc/cron.d/reset");
+  expect(stdout).toContain("/etc/cron.d/purge, /etc/systemd/system/purge.timer");
 });
 
 test(
@@ -283,4 +296,5 @@ test("after the module's removal, its jobs run on the node with the data", EXTRA
   await eventually(() => jobs("node2")).not.toContain("serving");
   expect(await jobs("node1")).toContain("serving");
   expect(await site.on("node2", "cat /etc/cron.d/reset")).toContain("held by");
+  expect(await site.on("node2", "cat /etc/cron.d/purge")).not.toContain("mirrorfarm");
 });

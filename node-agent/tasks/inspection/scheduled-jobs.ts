@@ -1,0 +1,131 @@
+/** Lists every job that cron, anacron, at or a systemd timer starts on this node. */
+import { hash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { readlink } from "node:fs/promises";
+import { basename } from "node:path";
+import {
+  type CronJob,
+  type Crontab,
+  jobsOf,
+  jobText,
+  takesCondition,
+} from "#model/standby/cron-jobs.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
+import { filesIn, readCrontabs, readText, readUnchangeableCrontabs } from "./crontabs.ts";
+import { foreignMountOn } from "./host-paths.ts";
+import { findOwners } from "./package-database.ts";
+
+export const LOCAL_UNITS = "/etc/systemd/system";
+const AT_FOLDERS = ["/var/spool/cron/atjobs", "/var/spool/at"];
+const TRIGGER = /\.(?:timer|path)$/u;
+/** Such a line only runs the script folders, whose files are jobs of their own. */
+const RUN_PARTS = /\brun-parts\b[^;&|]* \/etc\/cron\.\w+[ ;)}]*$/u;
+
+/** A timer is a script with the text of its service. `guard` says how its jobs can be kept from running. */
+export type JobSource = Crontab & {
+  readonly guard: "prefix" | "dropIn" | "none";
+  readonly unit?: string;
+};
+
+export const serviceOf = (unit: string): string => unit.replace(TRIGGER, ".service");
+
+/** Equal for a command with another schedule, and for timers of one name. */
+export const jobKey = ({ unit }: Pick<JobSource, "unit">, job: CronJob): string =>
+  hash("sha256", unit ?? jobText({ ...job, schedule: "" })).slice(0, 16);
+
+export const ownJobsOf = (source: JobSource): CronJob[] =>
+  jobsOf(source).filter(({ command }) => source.isScript || !RUN_PARTS.test(command));
+
+/** The two shared tables belong to packages, but administrators add their own jobs to them. */
+export async function findPackaged(paths: readonly string[]): Promise<string[]> {
+  const owners = await findOwners(paths.filter((path) => !/^\/etc\/(?:ana)?crontab$/u.test(path)));
+  return paths.filter((path) => owners.has(path.replace(/^\/lib/u, "/usr/lib")));
+}
+
+/** `ownUnits` are the application's units, which nothing may keep from starting. */
+export async function readJobSources(ownUnits: readonly string[]): Promise<JobSource[]> {
+  const unguarded = [
+    ...(await readUnchangeableCrontabs()),
+    await readAnacrontab(),
+    ...(await readAtJobs()),
+  ];
+  return [
+    ...(await readCrontabs()).map(
+      (crontab): JobSource => ({ ...crontab, guard: takesCondition(crontab) ? "prefix" : "none" }),
+    ),
+    ...unguarded.map((crontab): JobSource => ({ ...crontab, guard: "none" })),
+    ...(await readTimers(ownUnits)),
+    ...(await readUserTimers()),
+  ];
+}
+
+async function readAnacrontab(): Promise<Crontab> {
+  const path = "/etc/anacrontab";
+  const text = (await readText(path)).replace(/^[ \t]*[@\d]\w*\s+\d+\s+\S+/gmu, "@daily root");
+  return { path, text, user: null, isScript: false };
+}
+
+async function readAtJobs(): Promise<Crontab[]> {
+  const jobs: Crontab[] = [];
+  for (const folder of AT_FOLDERS)
+    for (const path of await filesIn(folder))
+      if (/^[a-zA-Z][0-9a-f]{13}$/u.test(basename(path)))
+        jobs.push({ path, text: await readText(path), user: null, isScript: true });
+  return jobs;
+}
+
+async function enabledTriggersIn(folder: string): Promise<string[]> {
+  const wants = (await filesIn(folder)).filter((path) => path.endsWith(".wants"));
+  return (await Promise.all(wants.map(filesIn))).flat().filter((path) => TRIGGER.test(path));
+}
+
+/** A local timer counts even if it is not enabled, because it may have been started by hand. */
+async function readTimers(ownUnits: readonly string[]): Promise<JobSource[]> {
+  const links = await enabledTriggersIn(LOCAL_UNITS);
+  const local = (await filesIn(LOCAL_UNITS)).filter((path) => /[^@]\.(?:timer|path)$/u.test(path));
+  const fileOf = (unit: string): string => `${LOCAL_UNITS}/${unit.replace(/@.*\./u, "@.")}`;
+  const timers: JobSource[] = [];
+  for (const unit of new Set([...links, ...local].map((path) => basename(path)))) {
+    const link = links.find((path) => basename(path) === unit);
+    const target = link && (await readlink(link).catch(() => ""));
+    const path = target?.startsWith("/") && !existsSync(fileOf(unit)) ? target : fileOf(unit);
+    if (ownUnits.includes(unit) || (path === fileOf(unit) && !existsSync(path))) continue;
+    const text = path === fileOf(unit) ? await readText(path) : "";
+    const service = /^\s*Unit\s*=\s*(\S+)/mu.exec(text)?.[1] ?? serviceOf(unit);
+    // A service of another name may have other purposes.
+    const isOnlyJob = service === serviceOf(unit) && !ownUnits.includes(service);
+    if (link === undefined && (!isOnlyJob || text === "")) continue;
+    timers.push({
+      path,
+      unit,
+      text: commandsOf(await readText(fileOf(service))),
+      user: null,
+      isScript: true,
+      guard: isOnlyJob ? "dropIn" : "none",
+    });
+  }
+  return timers;
+}
+
+const commandsOf = (service: string): string =>
+  (service.match(/(?<=^\s*(?:Exec|Working|Environment)\w*\s*=)(?:.*\\\n)*.*/gmu) ?? [])
+    .map((value) => value.replace(/^[\s@:+!-]+/u, ""))
+    .join("\n");
+
+/** Only the users that linger run timers without a login. */
+async function readUserTimers(): Promise<JobSource[]> {
+  const lingering = (await filesIn("/var/lib/systemd/linger")).map((path) => basename(path));
+  if (lingering.length === 0) return [];
+  const timers: JobSource[] = [];
+  for (const line of (await readText("/etc/passwd")).split("\n")) {
+    const [user = "", , , , , home] = line.split(":");
+    const folder = `${home}/.config/systemd/user`;
+    if (!lingering.includes(user) || (await foreignMountOn(folder, readMounts())) !== undefined)
+      continue;
+    for (const link of await enabledTriggersIn(folder)) {
+      const path = `${folder}/${basename(link)}`;
+      timers.push({ path, unit: path, text: "", user: null, isScript: true, guard: "none" });
+    }
+  }
+  return timers;
+}
