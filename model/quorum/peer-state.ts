@@ -100,7 +100,7 @@ export type PeerState = {
   readonly replaces?: string | null | undefined;
   /** The sender accepts no resync until an operator has chosen a history. */
   readonly isDiverged?: true | undefined;
-  /** Present while either node is diverged. */
+  /** Present while either node is diverged, unless the count is unknown. */
   readonly lone?: LoneWrites | undefined;
 };
 

@@ -3,10 +3,10 @@
  * anyway, and no operator gave up its history, it votes like any outdated node but accepts no resync.
  */
 import type { BootMs } from "../../shared/ids.ts";
-import { type DivergedCopy, type Divergence, NO_LONE_WRITES } from "../divergence.ts";
+import type { DivergedCopy, Divergence } from "../divergence.ts";
 import type { PeerState } from "../peer-state.ts";
 import { connectedPeers, holdsWitnessVote, livePeers, viewOf } from "./facts.ts";
-import { hasLoneWrites, hasOnlyCopy, loneWritesOf, resetLoneWrites } from "./lone-writes.ts";
+import { mayHaveLoneWrites, hasOnlyCopy, loneWritesOf, resetLoneWrites } from "./lone-writes.ts";
 import {
   type NodeState,
   type Purpose,
@@ -29,7 +29,7 @@ export const isInterruptedForce = (s: NodeState, peer: PeerState | null): boolea
 /** This primary keeps its clients, instead of yielding to a forced node that has none. */
 export const outlastsForce = (s: NodeState, peer: PeerState): boolean =>
   s.role.kind === "leading" &&
-  hasLoneWrites(s) &&
+  mayHaveLoneWrites(s) &&
   peer.replaces !== undefined &&
   isInterruptedForce(s, peer);
 
@@ -44,7 +44,7 @@ export function preserveCopy(s: NodeState, historyId: string | null): NodeState 
   // Neither a lease nor the record could show these writes to the operator who forced the peer.
   const isOnLoan = standingVotes.some(({ isLent }) => isLent) && !holdsWitnessVote(s, epoch);
   const isUnforeseen = isOnLoan || isInterruptedForce(s, viewOf(s, s.config.peers[0]).state);
-  if (isUnforeseen && hasLoneWrites(s)) return preserve(null);
+  if (isUnforeseen && mayHaveLoneWrites(s)) return preserve(null);
   return chosen === undefined ? s : preserve("replaced");
 }
 
@@ -116,7 +116,7 @@ export function resumedForce(s: NodeState, nowMs: BootMs): Purpose | null {
   if (chosen?.replaces !== historyId || peer?.historyId !== historyId) return null;
   // The peer has seen this node rejoin since the force, so this disk is an old snapshot.
   if ((peer.marks?.[1][0] ?? 0) >= chosen.epoch || peer.isDiverged) return null;
-  if (peer.lone?.[0] !== 0 && !peer.outdated) return null;
+  if (peer.lone?.[0] !== 0) return null;
   const reason = `an earlier force still applies, as ${peer.nodeId} has no newer writes`;
   return {
     kind: "force",
@@ -133,8 +133,9 @@ export function publishedHistory(
   const { chosen, diverged } = s.durable;
   if (diverged !== undefined) return { isDiverged: true, lone: diverged.writes };
   const choice = chosen === undefined ? {} : { replaces: chosen.replaces };
-  if (s.watermarks === undefined || !viewOf(s, s.config.peers[0]).state?.isDiverged) return choice;
-  return hasOnlyCopy(s) ? { ...choice, lone: s.watermarks.known.lone ?? NO_LONE_WRITES } : choice;
+  const lone = s.watermarks?.known.lone;
+  if (lone === undefined || !viewOf(s, s.config.peers[0]).state?.isDiverged) return choice;
+  return hasOnlyCopy(s) ? { ...choice, lone } : choice;
 }
 
 /** The choice that awaits an operator, as either node sees it. */

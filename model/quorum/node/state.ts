@@ -92,7 +92,7 @@ export type WatermarkView = {
   readonly saved: Watermarks;
   /** Primary: files have changed since `raisedMs`. */
   readonly hasChanges: boolean;
-  /** The running count, which `known` takes over with each raise. */
+  /** The running count, which `known` takes over with each raise. Undefined if unknown. */
   readonly lone?: LoneWrites | undefined;
   readonly raisedMs: BootMs;
   /** Primary: the epoch, members and handover at `raisedMs`. A change raises the watermark. */
