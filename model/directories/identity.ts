@@ -1,4 +1,5 @@
 /** Decides whether the replicated directories are the ones that this node last replicated. */
+import type { LoneCopy } from "../quorum/divergence.ts";
 import { termOf } from "./generation.ts";
 
 /** Stored in an extended attribute of the directory itself. */
@@ -61,6 +62,7 @@ export type Finding = {
   readonly hasFiles: boolean;
   /** The generation in the directory's mark, if that mark describes its files. */
   readonly generation?: number | undefined;
+  readonly loneCopy?: LoneCopy;
 };
 
 export function checkIdentity(directory: Directory): Finding {

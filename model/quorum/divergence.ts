@@ -24,6 +24,13 @@ export type DivergedCopy = {
   readonly unless: "replaced" | "restored" | null;
 };
 
+/** Stored on the replicated directories while they may hold writes that the peer lacks. */
+export type LoneCopy = {
+  /** The history that contains these writes; null for a diverged copy, which none contains. */
+  readonly historyId: string | null;
+  readonly writes: LoneWrites;
+};
+
 /** `writes` is null if the node has not reported them. */
 export type HistorySummary = { readonly nodeId: NodeId; readonly writes: LoneWrites | null };
 

@@ -67,11 +67,13 @@ export type DurableState = {
   /** Secondary: the primary holds this node's vote, and may have continued alone. Since 0.5.0. */
   readonly lentVote?: { readonly id: string; readonly epoch: Epoch };
   readonly forced: Forced | null;
-  /** Since 0.6.0, like the next two. */
+  /** Since 0.6.0, like the next three. */
   readonly chosen?: ChosenHistory;
   readonly diverged?: DivergedCopy;
   /** This node became primary without having heard its peer, which may know that it was restored. */
   readonly mayHaveForked?: true;
+  /** An earlier state was lost, so only the directories can show lone writes (node/lone-copy.ts). */
+  readonly mayBeLoneCopy?: true;
   /** /proc/sys/kernel/random/boot_id when this state was written. */
   readonly bootId: string;
   /**

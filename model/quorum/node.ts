@@ -13,6 +13,7 @@ import { flushed, flushFailed, releaseSigned, stepReleased } from "./node/handov
 import { stepLeading } from "./node/lead.ts";
 import { learnFromPeer } from "./node/learn.ts";
 import { dataClosed, stepSteppingDown, stepStopped, stepStopping } from "./node/leave.ts";
+import { recoverLoneCopy } from "./node/lone-copy.ts";
 import { countLoneWrites } from "./node/lone-writes.ts";
 import { expireMaintenance, learnMaintenance, takeBlocker } from "./node/maintenance.ts";
 import { outputsOf } from "./node/outputs.ts";
@@ -126,7 +127,7 @@ function settle(s: NodeState, nowMs: BootMs): NodeState {
 }
 
 function step(s: NodeState, nowMs: BootMs): NodeState {
-  const current = stepDivergence(s);
+  const current = stepDivergence(recoverLoneCopy(s));
   if (current !== s) return current;
   const marked = stepWatermarks(s, nowMs);
   if (marked !== s) return marked;

@@ -1,5 +1,6 @@
 import type { BootMs, Epoch, ModuleId, NodeId, UnixMs } from "../shared/ids.ts";
 import type { CopyStatus } from "./copy-status.ts";
+import type { LoneCopy } from "./divergence.ts";
 import type { DurableState } from "./durable-state.ts";
 import type { MachineNotice, PeerState } from "./peer-state.ts";
 import type { SurvivingPlane } from "./surviving-plane.ts";
@@ -168,6 +169,7 @@ export type NodeEvent =
       readonly kind: "copyChecked";
       readonly status: CopyStatus | null;
       readonly data?: PeerState["data"] | undefined;
+      readonly loneCopy?: LoneCopy | null;
     }
   /** A write, fsync or read failed on this node's data disk. */
   | { readonly kind: "dataFaulted"; readonly cause: string }

@@ -16,6 +16,7 @@
  */
 
 import type { ComparisonResult } from "#model/contract/status/comparison.ts";
+import type { LoneCopy } from "#model/quorum/divergence.ts";
 import type { LatencyCounts } from "#model/replication/latency-histogram.ts";
 import type { BootMs, Epoch, NodeId } from "#model/shared/ids.ts";
 import type { Result } from "#model/shared/result.ts";
@@ -217,6 +218,8 @@ export interface ReplicationEngine {
   addSession(session: SessionKey): void;
   dropSession(sessionId: Uint8Array): void;
   setPeer(addresses: readonly PeerAddress[]): void;
+  /** Marks the open directories in the background; null removes the mark. `serve` waits for it. */
+  setLoneCopy(copy: LoneCopy | null): void;
 
   /**
    * Becomes primary of `epoch`: allows mutations, and replies while the lease is live. With `ackBy:

@@ -32,7 +32,7 @@ test.each([
     "ownUnmount,snapshots,archive",
     { uncovered: "changed", hasViews: true, hasArchive: true },
   ],
-  ["this release", "ownUnmount,snapshots,archive", DATA_ANNOUNCEMENT],
+  ["this release", "ownUnmount,snapshots,archive,loneCopy", DATA_ANNOUNCEMENT],
 ])("a data process of %s supports %j", (_, names, opened) => {
   expect(dataCapabilities(opened).join()).toBe(names);
 });

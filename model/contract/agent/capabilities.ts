@@ -56,8 +56,11 @@ export const AGENT_CAPABILITIES: readonly AgentCapability[] = [
 export const agentSupports = (report: Report, capability: AgentCapability): boolean =>
   report.capabilities?.includes(capability) ?? AGENT[capability](report);
 
-/** `ownUnmount`: never unmounts a data disk beneath its own mount. */
-export const DATA_CAPABILITIES = ["ownUnmount", "snapshots", "archive"] as const;
+/**
+ * `ownUnmount`: never unmounts a data disk beneath its own mount.
+ * `loneCopy`: marks directories that may hold writes that the peer lacks.
+ */
+export const DATA_CAPABILITIES = ["ownUnmount", "snapshots", "archive", "loneCopy"] as const;
 export type DataCapability = (typeof DATA_CAPABILITIES)[number];
 
 /** An agent of 0.4.0 reads the flags when it adopts the data process after a downgrade. */
@@ -75,7 +78,12 @@ export function dataCapabilities(opened: {
   readonly hasArchive?: boolean;
 }): readonly DataCapability[] {
   const { capabilities, uncovered, hasViews, hasArchive } = opened;
-  const shown = { ownUnmount: uncovered !== undefined, snapshots: hasViews, archive: hasArchive };
+  const shown = {
+    ownUnmount: uncovered !== undefined,
+    snapshots: hasViews,
+    archive: hasArchive,
+    loneCopy: false,
+  };
   return DATA_CAPABILITIES.filter((name) => capabilities?.includes(name) ?? shown[name]);
 }
 

@@ -100,8 +100,14 @@ function bootDurable(
   const isUnclean = durable.isUnclean || (!isSameBoot && mayHaveLostWrites(durable, config));
   // A restored disk may hold a vote that has since ended. The witness reissues a valid one.
   const standingVotes = durable.standingVotes.filter(({ from }) => isSameBoot || from !== WITNESS);
+  // Watermarks without a quorum file show that the file was deleted.
+  const hasLostState =
+    durable.hasForgotten &&
+    e.watermarks !== undefined &&
+    (durable.outdated || e.watermarks.historyId !== null);
   return {
     ...withChoiceOfForce(durable),
+    ...(hasLostState ? { mayBeLoneCopy: true } : {}),
     standingVotes,
     bootId: e.bootId,
     maintenance: carryOver(durable.maintenance, isSameBoot, nowMs, e.nowUnixMs ?? null, isPrimary),

@@ -8,11 +8,13 @@ import { type NodeState, type Purpose, patch } from "./state.ts";
 
 export function takeCopyStatus(
   s: NodeState,
-  { status, data = s.data }: Extract<NodeEvent, { kind: "copyChecked" }>,
+  { status, data = s.data, loneCopy }: Extract<NodeEvent, { kind: "copyChecked" }>,
 ): NodeState {
   // A primary's copy has been accepted. Only a failure to mount it changes that.
   const isAccepted = s.role.kind === "leading" && status?.kind !== "unusable";
-  return isAccepted ? s : patch(s, { copy: status, data });
+  return isAccepted
+    ? s
+    : patch(s, { copy: status, data, ...(loneCopy === undefined ? {} : { loneCopy }) });
 }
 
 /** The directories may be mounted and overwritten by a resync. */

@@ -6,7 +6,7 @@ import type { BootMs } from "../../shared/ids.ts";
 import type { DivergedCopy, Divergence } from "../divergence.ts";
 import type { PeerState } from "../peer-state.ts";
 import { connectedPeers, holdsWitnessVote, livePeers, viewOf } from "./facts.ts";
-import { mayHaveLoneWrites, hasOnlyCopy, loneWritesOf, resetLoneWrites } from "./lone-writes.ts";
+import { hasOnlyCopy, loneWritesOf, mayHaveLoneWrites, resetLoneWrites } from "./lone-writes.ts";
 import {
   type NodeState,
   type Purpose,

@@ -41,7 +41,7 @@ export function saveLoneWrites(s: NodeState): NodeState {
 }
 
 export function resetLoneWrites(s: NodeState): NodeState {
-  if (!mayHaveLoneWrites(s) || hasOnlyCopy(s)) return s;
+  if (!mayHaveLoneWrites(s) || hasOnlyCopy(s) || s.durable.mayBeLoneCopy) return s;
   const { role, config, durable } = s;
   const isAttached =
     role.kind === "leading"
@@ -50,7 +50,7 @@ export function resetLoneWrites(s: NodeState): NodeState {
   return withLoneWrites(s, isAttached ? NO_LONE_WRITES : undefined);
 }
 
-function withLoneWrites(s: NodeState, lone: LoneWrites | undefined): NodeState {
+export function withLoneWrites(s: NodeState, lone: LoneWrites | undefined): NodeState {
   if (s.watermarks === undefined || s.watermarks.lone === lone) return s;
   return saveLoneWrites(patch(s, { watermarks: { ...s.watermarks, lone } }));
 }

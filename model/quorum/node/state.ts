@@ -1,7 +1,7 @@
 import { assert } from "../../shared/assert.ts";
 import type { BootMs, Epoch, NodeId } from "../../shared/ids.ts";
 import type { CopyStatus } from "../copy-status.ts";
-import type { LoneWrites } from "../divergence.ts";
+import type { LoneCopy, LoneWrites } from "../divergence.ts";
 import type { DurableState } from "../durable-state.ts";
 import type { PairTerms, Release } from "../pair.ts";
 import type { MachineNotice, PeerState } from "../peer-state.ts";
@@ -35,6 +35,8 @@ export type NodeState = {
   readonly promotableAtMs: BootMs;
   readonly data: PeerState["data"];
   readonly copy: CopyStatus | null;
+  /** The mark that the last check found on the directories. */
+  readonly loneCopy?: LoneCopy | null;
   readonly newHistoryId: string;
   /** The good copy, as named by an operator for the first start. */
   readonly dataFrom: NodeId | null;

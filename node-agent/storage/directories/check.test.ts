@@ -11,12 +11,14 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { copyDate } from "#model/directories/generation.ts";
 import { encodeIdentity } from "#model/directories/reported-identity.ts";
+import type { LoneCopy } from "#model/quorum/divergence.ts";
 import { assert } from "#model/shared/assert.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { joinedMarker } from "../change-log/incomplete-marker.ts";
 import {
   lacksSyncPointXattr,
   readIdentityMark,
+  readLoneCopy,
   writeIdentityMark,
   writeRootXattr,
 } from "../root-xattrs.ts";
@@ -61,6 +63,48 @@ const replicate = async (...names: string[]): Promise<void> => (await claim(...n
 
 const check = async (...names: string[]): Promise<string[]> =>
   (await checkDirectories(moduleOf(...names))).map(({ kind }) => kind);
+
+describe("the mark of a lone copy", () => {
+  const writes = [3, 4096, 1_700_000_000_000, 1_700_000_009_000] as const;
+  const found = async (module = moduleOf("a", "b")) =>
+    (await checkDirectories(module)).map(({ loneCopy }) => loneCopy);
+
+  async function mark(...copies: (LoneCopy | null)[]): Promise<void> {
+    const keeper = await claim("a", "b");
+    for (const copy of copies) keeper.setLoneCopy(copy);
+    await keeper.close();
+  }
+
+  test.each(["forced-1", null])("of history %s is found without the state disk", async (id) => {
+    const copy = { historyId: id, writes };
+    await mark(copy);
+    rmSync(join(folder, "directories.json"));
+    expect(await found()).toEqual([copy, copy]);
+  });
+
+  test("is written before a former secondary serves", async () => {
+    const copy = { historyId: "forced-1", writes };
+    const keeper = await claim("a", "b");
+    keeper.setLoneCopy(copy);
+    await keeper.claim();
+    expect(readLoneCopy(join(folder, "b"))).toEqual(copy);
+    await keeper.close();
+  });
+
+  test("is removed from every directory", async () => {
+    await mark({ historyId: "forced-1", writes });
+    await mark(null);
+    expect(await found()).toEqual([undefined, undefined]);
+  });
+
+  test("does not count for an emptied directory or another module", async () => {
+    const copy = { historyId: "forced-1", writes };
+    await mark(copy);
+    rmSync(join(folder, "a", "file"));
+    expect(await found()).toEqual([undefined, copy]);
+    expect(await found({ ...moduleOf("b"), moduleId: "mail" })).toEqual([undefined]);
+  });
+});
 
 test("a directory that was removed from the module, or whose module was, is new again", async () => {
   await replicate("a", "b");

@@ -16,7 +16,7 @@ import { recordWrittenMs } from "../change-log/change-store.ts";
 import { joinedMarker, restoreJournalPath } from "../change-log/incomplete-marker.ts";
 import type { OpenOptions, ReplicatedTree } from "../engine-port.ts";
 import { clearStale } from "../fuse/mount-tree.ts";
-import { lacksSyncPointXattr } from "../root-xattrs.ts";
+import { lacksSyncPointXattr, readLoneCopy } from "../root-xattrs.ts";
 import { hasLayoutChanged } from "./directory-layout.ts";
 import { diskMountPoints, mountPointOf, ownerOf, readFacts } from "./facts.ts";
 import { movedLinkProblem } from "./moved-link.ts";
@@ -52,7 +52,7 @@ export async function checkDirectories(module: ModuleDirectories): Promise<Findi
     const mounted = ["/", ...diskMountPoints()];
     const absentMount = expected.find((mountPoint) => !mounted.includes(mountPoint)) ?? null;
     const owner = ownerOf(moduleId, path);
-    const finding = checkIdentity({
+    const identified = checkIdentity({
       path,
       owner,
       record,
@@ -62,6 +62,10 @@ export async function checkDirectories(module: ModuleDirectories): Promise<Findi
       hasDataDisk,
       isRebuilt: rebuilt.includes(path),
     });
+    // An emptied directory has no writes to preserve, and another module's mark does not count.
+    const isOwn = identified.hasFiles && facts?.mark?.owner === owner;
+    const loneCopy = isOwn ? readLoneCopy(path) : null;
+    const finding = loneCopy === null ? identified : { ...identified, loneCopy };
     if (finding.kind === "emptied" && record !== null && record.wasEmptied !== true) {
       records = { ...records, [path]: { ...record, wasEmptied: true } };
       await writeDirectoryRecords(stateDirectory, records);

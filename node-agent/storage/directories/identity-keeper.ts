@@ -8,10 +8,11 @@ import {
   hasLess,
   isSameDirectory,
 } from "#model/directories/identity.ts";
+import type { LoneCopy } from "#model/quorum/divergence.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { pathThrough } from "../../platform/proc/links.ts";
 import type { EngineMetrics, ReplicatedTree } from "../engine-port.ts";
-import { writeIdentityMark } from "../root-xattrs.ts";
+import { readLoneCopy, writeIdentityMark, writeLoneCopy } from "../root-xattrs.ts";
 import { writeRecordWithSpare } from "../spare-file.ts";
 import type { ModuleDirectories } from "./check.ts";
 import { mountPointOf, ownerOf, readFacts } from "./facts.ts";
@@ -43,6 +44,8 @@ export class IdentityKeeper {
   /** Null until the first update has succeeded. */
   #records: DirectoryRecords | null = null;
   #updating: Promise<unknown> = Promise.resolve();
+  /** Undefined once the directories have it. */
+  #unsavedLoneCopy: LoneCopy | null | undefined;
   #state: "unclaimed" | "claimed" | "closing" | "closed" = "unclaimed";
 
   constructor(
@@ -57,7 +60,10 @@ export class IdentityKeeper {
 
   /** The directories are the module's copy from now on: they serve, or a resync has filled them. */
   async claim(): Promise<void> {
-    if (this.#state !== "unclaimed") return;
+    if (this.#state !== "unclaimed") {
+      if (this.#unsavedLoneCopy != null) await withTimeout(this.#updating);
+      return;
+    }
     this.#state = "claimed";
     await withTimeout(this.#update("generation"));
     void this.#watch();
@@ -88,11 +94,29 @@ export class IdentityKeeper {
     }
   }
 
+  /** A later `claim` or `close` waits for the write. After a failure, each update retries it. */
+  setLoneCopy(copy: LoneCopy | null): void {
+    this.#unsavedLoneCopy = copy;
+    this.#updating = this.#updating.then(() => this.#saveLoneCopy()).catch(() => false);
+  }
+
+  async #saveLoneCopy(): Promise<void> {
+    const copy = this.#unsavedLoneCopy;
+    if (copy === undefined) return;
+    let isSaved = true;
+    for (const index of this.#module.trees.keys()) {
+      if (copy === null && readLoneCopy(this.#root(index)) === null) continue;
+      if (await writeLoneCopy(this.#root(index), copy)) await flushDirectory(this.#root(index));
+      else isSaved = false;
+    }
+    if (isSaved && this.#unsavedLoneCopy === copy) this.#unsavedLoneCopy = undefined;
+  }
+
   /** Call it before the descriptors are closed. */
   async close(): Promise<void> {
     const wasClaimed = this.#state === "claimed";
     this.#state = "closing";
-    if (wasClaimed) await withTimeout(this.#update("final"));
+    await withTimeout(wasClaimed ? this.#update("final") : this.#updating);
     this.#state = "closed";
   }
 
@@ -122,6 +146,7 @@ export class IdentityKeeper {
   }
 
   async #write(update: Update): Promise<boolean> {
+    await this.#saveLoneCopy();
     const { stateDirectory, trees } = this.#module;
     const known = this.#records ?? readDirectoryRecords(stateDirectory) ?? {};
     const records: Record<string, DirectoryRecord> = {};

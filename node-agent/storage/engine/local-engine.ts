@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { crc32 } from "node:zlib";
 import { DATA_ANNOUNCEMENT } from "#model/contract/agent/capabilities.ts";
+import type { LoneCopy } from "#model/quorum/divergence.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { Epoch } from "#model/shared/ids.ts";
@@ -167,6 +168,10 @@ class MirrorEngine implements LocalEngine {
   setPeer(addresses: readonly PeerAddress[]): void {
     this.#addresses = addresses;
     this.#running?.thread.post({ kind: "setPeer", addresses });
+  }
+
+  setLoneCopy(copy: LoneCopy | null): void {
+    this.#running?.identity.setLoneCopy(copy);
   }
 
   async serve(request: {

@@ -123,6 +123,8 @@ export class DataHost {
         return engine.setPeer(message.addresses);
       case "admitResync":
         return engine.admitResync(message.attachmentId, message.isForeign);
+      case "setLoneCopy":
+        return engine.setLoneCopy(message.copy);
       case "cancelResync":
         return engine.cancelResync();
       case "cancelComparison":

@@ -11,7 +11,9 @@
  * Each message is one line of JSON. A data process can outlive the release that started it, so its
  * greeting names its protocol versions. The agent replaces an incompatible one.
  */
+
 import type { ProtocolRange } from "#model/contract/agent/protocol.ts";
+import type { LoneCopy } from "#model/quorum/divergence.ts";
 import type {
   ArchiveOptions,
   EngineEvent,
@@ -66,6 +68,7 @@ export type ToHost =
       readonly attachmentId: string;
       readonly isForeign: boolean;
     }
+  | { readonly call: "setLoneCopy"; readonly copy: LoneCopy | null }
   | { readonly call: "cancelResync" | "cancelComparison" };
 
 /** The first message to an agent that adopts the process. */

@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { Socket } from "node:net";
 import { join } from "node:path";
 import { DATA_CAPABILITIES, type DataCapability } from "#model/contract/agent/capabilities.ts";
+import type { LoneCopy } from "#model/quorum/divergence.ts";
 import { assert } from "#model/shared/assert.ts";
 import type { Epoch } from "#model/shared/ids.ts";
 import { err, type Result } from "#model/shared/result.ts";
@@ -116,6 +117,10 @@ export class RemoteEngine implements ReplicationEngine {
   setPeer(addresses: readonly PeerAddress[]): void {
     this.#addresses = addresses;
     this.#post({ call: "setPeer", addresses, listenHost: this.#listenHost });
+  }
+
+  setLoneCopy(copy: LoneCopy | null): void {
+    if (this.#capabilities.includes("loneCopy")) this.#post({ call: "setLoneCopy", copy });
   }
 
   /** Overrides the address given to `open`, before or after it. */

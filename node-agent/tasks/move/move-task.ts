@@ -13,7 +13,7 @@ import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { checkAddresses } from "../../modules/mirror/status/local-preflight.ts";
 import { fullWantedMarker } from "../../storage/change-log/incomplete-marker.ts";
-import { removeSyncPointXattr } from "../../storage/root-xattrs.ts";
+import { removeLoneCopy, removeSyncPointXattr } from "../../storage/root-xattrs.ts";
 import type { NodeTask } from "../node-task.ts";
 import { checkTarget } from "./check-target.ts";
 import { measureCopy } from "./measure-copy.ts";
@@ -88,6 +88,8 @@ function markOutdated(
   );
   // Otherwise the resync would report the differences of an old copy as lost writes.
   for (const path of paths) removeSyncPointXattr(path);
+  // By ordering the move, the operator has chosen the source's history.
+  for (const path of paths) removeLoneCopy(path);
 }
 
 async function checkModule(

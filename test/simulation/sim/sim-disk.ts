@@ -1,4 +1,5 @@
 import type { Finding } from "#model/directories/identity.ts";
+import type { LoneCopy } from "#model/quorum/divergence.ts";
 import { type DurableState, freshDurableState, isInherited } from "#model/quorum/durable-state.ts";
 import { NO_WATERMARKS, type Watermarks } from "#model/quorum/watermarks.ts";
 import type { QuorumFileRead } from "../../../node-agent/cluster/identity/quorum-store.ts";
@@ -23,6 +24,8 @@ export const NO_FAULTS: DiskFaults = {
   slowMs: 0,
 };
 
+const UNCHANGED: Finding = { kind: "same", path: "/data", text: "", hasFiles: true };
+
 /** One module's data and state on a node's disk. */
 export class SimDisk {
   readonly tree: SimTree;
@@ -36,6 +39,8 @@ export class SimDisk {
   changes = new SimLog();
   /** The id of the last durable point, which is stored on the replicated directory itself. */
   mark: string | null = null;
+  /** Stored on the replicated directory too. */
+  loneCopy: LoneCopy | null = null;
   /** An interrupted resync's durable point, and the files that its backfill had not finished. */
   checkpoint: { readonly point: string; readonly remaining: readonly string[] } | null = null;
   /** The names that unfinished resyncs have found missing. */
@@ -80,6 +85,13 @@ export class SimDisk {
     this.watermarks = watermarks;
   }
 
+  async checkDirectories(): Promise<readonly Finding[]> {
+    const { findings, loneCopy } = this;
+    if (loneCopy === null) return findings;
+    const [first = UNCHANGED, ...others] = await findings;
+    return [{ ...first, loneCopy }, ...others];
+  }
+
   damageQuorum(): void {
     if (this.#quorum !== null) this.#isDamaged = true;
   }
@@ -100,6 +112,7 @@ export class SimDisk {
     this.markers.clear();
     this.changes.replace(null);
     this.mark = null;
+    this.loneCopy = null;
     this.checkpoint = null;
     this.created = [];
     this.watermarks = NO_WATERMARKS;
@@ -129,7 +142,7 @@ export class SimDisk {
   snapshot(): () => void {
     const [quorum, markers, tree] = [this.#quorum, [...this.markers], this.tree.snapshot()];
     const [changes, mark] = [this.changes.bytes, this.mark];
-    const { watermarks, checkpoint, created } = this;
+    const { watermarks, checkpoint, created, loneCopy } = this;
     return () => {
       this.watermarks = watermarks;
       this.#quorum = quorum;
@@ -139,6 +152,7 @@ export class SimDisk {
       this.changes = new SimLog();
       this.changes.replace(changes);
       this.mark = mark;
+      this.loneCopy = loneCopy;
       this.created = created;
       this.checkpoint = checkpoint;
       tree();

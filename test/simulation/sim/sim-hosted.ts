@@ -112,7 +112,7 @@ export class SimHosted {
         makeFolder: () => undefined,
         inspectData: () => this.replica.inspectData(),
         directories: {
-          check: async () => disk.findings,
+          check: () => disk.checkDirectories(),
           adopt: async () => undefined,
           forget: () => undefined,
         },

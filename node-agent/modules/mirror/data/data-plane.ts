@@ -1,5 +1,7 @@
+import type { LoneCopy } from "#model/quorum/divergence.ts";
 import type { SurvivingPlane } from "#model/quorum/surviving-plane.ts";
 import { assertNever } from "#model/shared/assert.ts";
+import { areEqual } from "#model/shared/equal.ts";
 import type { Epoch, NodeId } from "#model/shared/ids.ts";
 import type { LeaseCell } from "../../../platform/lease-cell.ts";
 import type {
@@ -57,6 +59,7 @@ export class DataPlane {
   readonly #options: DataPlaneOptions;
   readonly #sessions = new Map<string, SessionKey>();
   #addresses: readonly PeerAddress[] = [];
+  #loneCopy: LoneCopy | null | undefined;
   #engine: ReplicationEngine | null = null;
   #mode: { readonly epoch: Epoch; readonly role: "primary" | "secondary" } | null = null;
   /** The protocol's latest setting. */
@@ -143,6 +146,13 @@ export class DataPlane {
   setPeer(addresses: readonly PeerAddress[]): void {
     this.#addresses = addresses;
     this.#engine?.setPeer(addresses);
+  }
+
+  /** Marks the directories now, or when they are next mounted. Undefined keeps their mark. */
+  setLoneCopy(copy: LoneCopy | null | undefined): void {
+    if (areEqual(copy, this.#loneCopy)) return;
+    this.#loneCopy = copy;
+    if (copy !== undefined) this.#engine?.setLoneCopy(copy);
   }
 
   /**
@@ -344,6 +354,7 @@ export class DataPlane {
       this.#options.onEvent({ kind: "openFailed", cause });
       return null;
     }
+    if (this.#loneCopy !== undefined) engine.setLoneCopy(this.#loneCopy);
     const { port, dataIsComplete } = opened.value;
     this.#changesWhileUnmounted = opened.value.uncovered ?? "unchanged";
     this.#options.onEvent({ kind: "opened", port, dataIsComplete });

@@ -175,6 +175,7 @@ export class CopyCheck {
     if (problem !== null && problems.set(problem)) {
       log("decided", problem.impact === "service" ? "C" : "S", problem.text);
     }
-    post({ kind: "copyChecked", status, data });
+    const loneCopy = this.#findings?.find((finding) => finding.loneCopy)?.loneCopy ?? null;
+    post({ kind: "copyChecked", status, data, loneCopy });
   }
 }

@@ -301,6 +301,7 @@ export class MirrorModule {
   #onDecided(reason: string): void {
     this.#fence.checkInheritedLease();
     this.#fence.releaseGuardHold(this.#options.clock.bootMs());
+    this.data.setLoneCopy(this.#loop.loneCopy);
     this.#admitResync();
     if (this.stoppingJob !== null && this.durable.isStartWanted) this.stoppingJob = null;
     this.#reportDivergence();

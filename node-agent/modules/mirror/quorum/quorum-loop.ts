@@ -1,8 +1,9 @@
 import type { Stranded } from "#model/contract/agent/report.ts";
-import type { Divergence } from "#model/quorum/divergence.ts";
+import type { Divergence, LoneCopy } from "#model/quorum/divergence.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
 import { divergenceOf } from "#model/quorum/node/diverged-copy.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
+import { loneCopyOf } from "#model/quorum/node/lone-copy.ts";
 import { type WaitCause, waitCause } from "#model/quorum/node/promotion-intent.ts";
 import { isNeededAsSource } from "#model/quorum/node/resync-source.ts";
 import {
@@ -99,6 +100,11 @@ export class QuorumLoop {
 
   get divergence(): Divergence | null {
     return "durable" in this.#state ? divergenceOf(this.#state, this.#options.nowBootMs()) : null;
+  }
+
+  get loneCopy(): LoneCopy | null | undefined {
+    // The directories must not follow a state that could not be saved.
+    return "durable" in this.#state && this.#unsaved === null ? loneCopyOf(this.#state) : undefined;
   }
 
   get waitCause(): WaitCause | undefined {

@@ -51,6 +51,7 @@ export class FakeEngine implements ReplicationEngine {
   addSession(): void {}
   dropSession(): void {}
   setPeer(): void {}
+  setLoneCopy(): void {}
   serve(o: { readonly epoch: Epoch; readonly ackBy: "peer" | "none" }): Promise<Outcome> {
     return this.#call("serve", `${o.epoch} ${o.ackBy}`);
   }

@@ -1,3 +1,4 @@
+import type { LoneCopy } from "#model/quorum/divergence.ts";
 import type { Epoch } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { LeaseCell } from "../../../../node-agent/platform/lease-cell.ts";
@@ -113,6 +114,12 @@ export class SimEngine implements ReplicationEngine {
   setPeer(addresses: readonly PeerAddress[]): void {
     this.#addresses = addresses;
     this.#post({ kind: "setPeer", addresses });
+  }
+
+  setLoneCopy(copy: LoneCopy | null): void {
+    const { disk, lifetime } = this.host;
+    const isOpen = lifetime.isAlive && this.#loop.isRunning && !this.#isClosed;
+    if (isOpen && disk.faults.dataError === null) disk.loneCopy = copy;
   }
 
   async serve(options: {
