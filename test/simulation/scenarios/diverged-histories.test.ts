@@ -49,6 +49,21 @@ async function expectPreserved(w: Scenario, node: ScenarioNode): Promise<void> {
   }
 }
 
+const STATE_LOSSES = ["damaged quorum file", "replaced machine"] as const;
+
+function loseState(node: ScenarioNode, loss: (typeof STATE_LOSSES)[number]): void {
+  node.losePower();
+  if (loss === "replaced machine") node.replica.node.replaceMachine();
+  else node.replica.disk.damageQuorum();
+}
+
+/** A damaged quorum file no longer shows that the module was started. */
+async function bootAndStart(w: Scenario, node: ScenarioNode): Promise<void> {
+  await node.boot();
+  await w.runFor(1000);
+  node.command({ kind: "start", dataFrom: null });
+}
+
 describe("a forced primary keeps serving", () => {
   test.each([
     ["its peer", ["a>b", "b>a"]],
@@ -159,6 +174,92 @@ describe.each([
     w.heal();
     await w.b.boot();
     await expectKept(w, w.b);
+  });
+
+  test("the force does not resume if a replaced machine has reset the count of writes", async () => {
+    const w = await forced(wasAlone);
+    w.b.losePower();
+    await bootAlone(w);
+    w.stopWriting();
+    await w.runFor(2000);
+    loseState(w.a, "replaced machine");
+    // As on a file system without extended attributes.
+    w.a.replica.disk.loneCopy = null;
+    await bootAlone(w);
+    w.heal();
+    await w.b.boot();
+    await w.runFor(30_000);
+    const { divergence } = w.b.module;
+    expect([w.leader(), divergence?.preserved.nodeId]).toEqual(["a", "b"]);
+    expect(divergence?.other.writes).toBeNull();
+  });
+});
+
+test("a force does not resume against an old primary that has lost its quorum file", async () => {
+  const w = await forced();
+  w.allowWaiting();
+  w.b.losePower();
+  await bootAlone(w);
+  loseState(w.a, "damaged quorum file");
+  await bootAndStart(w, w.a);
+  await w.runFor(5000);
+  w.heal();
+  await w.b.boot();
+  await w.runFor(30_000);
+  expect([w.leader(), w.b.module.divergence?.preserved.nodeId]).toEqual([null, "b"]);
+});
+
+describe.each(STATE_LOSSES)("after a %s", (loss) => {
+  test.each([
+    ["full-resync", "a"],
+    ["force-primary", "b"],
+  ] as const)(
+    "an unrecorded force is preserved, until %s keeps the history of %s",
+    async (command, kept) => {
+      const w = await forced();
+      loseState(w.b, loss);
+      await bootAlone(w);
+      w.heal();
+      await bootAndStart(w, w.b);
+      await expectPreserved(w, w.b);
+      w.b.replica.sendCommand(command);
+      await expectKept(w, w.node(kept));
+      expect(w.nodes.map(({ replica }) => replica.disk.loneCopy)).toEqual([null, null]);
+    },
+  );
+
+  test("the old primary is preserved if an interrupted force resumes", async () => {
+    const w = await forced(true);
+    w.b.losePower();
+    await bootAlone(w);
+    loseState(w.a, loss);
+    w.heal();
+    await w.b.boot();
+    await serve(w, w.b);
+    await bootAndStart(w, w.a);
+    await expectPreserved(w, w.a);
+  });
+
+  test("a diverged copy stays preserved", async () => {
+    const w = await forced();
+    w.b.losePower();
+    await bootAlone(w);
+    w.heal();
+    await w.b.boot();
+    await w.runFor(5000);
+    loseState(w.b, loss);
+    await bootAndStart(w, w.b);
+    await expectPreserved(w, w.b);
+  });
+
+  test.each(["a", "b"])("%s rejoins by itself once the pair has been in sync again", async (id) => {
+    const w = await forced();
+    await w.a.boot();
+    await expectKept(w, w.b);
+    loseState(w.node(id), loss);
+    await w.runFor(15_000);
+    await bootAndStart(w, w.node(id));
+    await w.runUntilInSync();
   });
 });
 

@@ -119,10 +119,7 @@ export class SimNode {
   replaceMachine(): void {
     this.configuration = null;
     this.hasOriginalDisk = false;
-    for (const replica of this.replicas) {
-      replica.disk.replaceState();
-      replica.module.onDiskReplaced(replica);
-    }
+    for (const replica of this.replicas) replica.disk.replaceState();
   }
 
   /** Takes a disk snapshot, and returns the function that restores it. */

@@ -94,7 +94,7 @@ export interface Checker {
   onStep?(module: ModuleView): void;
   /** A node is about to lose power, and perhaps its disk. */
   onPowerCut?(node: NodeView, module: ModuleView): void;
-  /** The node's quorum state was wiped, damaged or restored from a snapshot. */
+  /** The node's data disk was wiped or restored from a snapshot. */
   onDiskReplaced?(node: NodeView): void;
   onPersist?(
     node: NodeView,

@@ -39,7 +39,6 @@ export class OperatorChoosesHistory implements Checker {
 
   onPersist(node: NodeView, previous: DurableState | null, next: DurableState): void {
     const [from, to] = [previous?.historyId ?? null, next.historyId];
-    if (previous === null && this.#shared.size > 0) this.onDiskReplaced(node);
     if (to !== null && !this.#parents.has(to)) this.#parents.set(to, from);
     if (next.joining !== null) {
       this.#shared.add(to);
