@@ -4,8 +4,9 @@ import type { ModuleUploadAnswer } from "#model/contract/cluster/configuration.t
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { hasCode } from "#model/problems/problem.ts";
 import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
+import { problemsOf } from "#model/states/problems.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
-import { followOperation } from "../shared/follow-operation.ts";
+import { followOperation, OperationFailed } from "../shared/follow-operation.ts";
 import { durationOption } from "../shared/options.ts";
 import { pause } from "../shared/pause.ts";
 import type { Session } from "../shared/session.ts";
@@ -76,7 +77,20 @@ export async function startInstalled(
   onStart?.();
   const operation = await api.command(id, { kind: "start", dataFrom, aside });
   const leftMs = isPatient ? timeout : Math.max(0, deadlineMs - terminal.nowMs());
-  return followOperation(api, operation, terminal, leftMs);
+  return await followOperation(api, operation, terminal, leftMs).catch(async (error: unknown) => {
+    throw await withWayBack(session, id, error);
+  });
+}
+
+/** A node's result has only the cause of a refused first start. Its problem has the remedy too. */
+async function withWayBack(session: Session, id: string, error: unknown): Promise<unknown> {
+  if (!(error instanceof OperationFailed)) return error;
+  const view = await session
+    .api()
+    .module(id)
+    .catch(() => null);
+  const remedy = problemsOf(view?.nodes ?? []).find(hasCode("dataNotReady"))?.remedy;
+  return remedy === undefined ? error : new OperationFailed(error.status, error.message, remedy);
 }
 
 /**

@@ -130,6 +130,9 @@ export const PROBLEMS = {
   dataNotReady: service(
     "fix the cause; the start is retried automatically. If you changed the path yourself, run `mirrorfarm module stop {moduleId}` and `mirrorfarm module start {moduleId}`",
   ),
+  "dataNotReady: first start": service(
+    "fix the cause; the start is retried automatically. To go back, run `mirrorfarm module stop {moduleId}` and `mirrorfarm module uninstall {moduleId}`, which leave the application's files at their paths, then start the application as before",
+  ),
   fileNotReplicated: failover(""),
   fileOverdue: failover(""),
   fileKeptOpen: failover(""),

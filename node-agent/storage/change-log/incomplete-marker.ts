@@ -3,6 +3,7 @@
  * before a resync's first change until its last byte is flushed.
  */
 
+import { hash } from "node:crypto";
 import { existsSync, linkSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { syncDirectory, writeFileDurably } from "../../platform/atomic-file.ts";
@@ -31,9 +32,14 @@ export function joinedMarker(stateDirectory: string): IncompleteMarker {
   return markerFile(stateDirectory, JOINED);
 }
 
-/** This copy has new or restored paths, with which the application has not started yet. */
-export function unservedMarker(stateDirectory: string): IncompleteMarker {
-  return markerFile(stateDirectory, "copy-unserved");
+/** This replicated directory is new or restored, and the application has not started with it yet. */
+export function unservedMarker(stateDirectory: string, directory: string): IncompleteMarker {
+  return markerFile(stateDirectory, `unserved-${hash("sha256", directory).slice(0, 16)}`);
+}
+
+/** The module is newly installed, and this node has neither served nor received its data. */
+export function newInstallationMarker(stateDirectory: string): IncompleteMarker {
+  return markerFile(stateDirectory, "copy-new");
 }
 
 /** The module has ended on this node, and a mounted file lacks the last writes to its store. */

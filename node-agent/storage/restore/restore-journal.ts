@@ -291,8 +291,10 @@ export async function finish(
 ): Promise<void> {
   const { jobId, setId, paths, bases, previousSetId = "", leavesNoSet } = journal;
   await using handles = new AsyncDisposableStack();
-  for (const path of paths) await preferStore(folder, path);
-  unservedMarker(folder).set();
+  for (const path of paths) {
+    await preferStore(folder, path);
+    unservedMarker(folder, path).set();
+  }
   if (leavesNoSet) {
     for (const one of await openDirectories(paths, handles)) await removeTree(workingFolder(one));
     // An undo of this job must find the files from before the first attempt.

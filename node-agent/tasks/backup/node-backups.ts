@@ -35,7 +35,7 @@ import { ModuleRestores } from "./module-restores.ts";
 import { RepositoryReads } from "./repository-reads.ts";
 import { Restic } from "./restic.ts";
 import type { RestoreOrder } from "./restore-orders.ts";
-import { fetchOrder, swapOrder } from "./restore-orders.ts";
+import { fetchOrder, swapOrder, targetOf, withKnownPaths } from "./restore-orders.ts";
 import { UnfinishedRestore } from "./unfinished-restore.ts";
 
 const TICK_MS = 1_000;
@@ -202,7 +202,7 @@ export class NodeBackups implements NodeTask {
       const cache = repository?.restic.cache;
       await cache?.clear();
       try {
-        return await step();
+        return await withKnownPaths(() => targetOf(call), step);
       } finally {
         await restores.findUnfinished();
         await cache?.clear();

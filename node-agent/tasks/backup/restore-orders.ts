@@ -1,8 +1,10 @@
 /** The two steps of a restore that run on a node. Each resolves with its result for the operator. */
 import { dirname } from "node:path";
 import type { BackupOrder } from "#model/contract/jobs/backups.ts";
+import { describeError } from "#model/shared/describe-error.ts";
 import type { ConfigurationScripts } from "../../modules/lifecycle/configuration-scripts.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
+import { fileOfStore, withFilePaths } from "../../platform/file-stores.ts";
 import { restoreJournalPath } from "../../storage/change-log/incomplete-marker.ts";
 import { checkDirectories } from "../../storage/directories/check.ts";
 import { readDirectoryRecords } from "../../storage/directories/records.ts";
@@ -51,6 +53,22 @@ export const targetOf = ({
   run: runInChild,
   onProgress,
 });
+
+/** Runs a step, and names single files as the application does in its result or error. */
+export async function withKnownPaths(
+  target: () => Pick<RestoreTarget, "folder" | "trees">,
+  step: () => Promise<string>,
+): Promise<string> {
+  const reword = (text: string): string => {
+    // The step may find out that a path is a single file.
+    const { folder, trees } = target();
+    const files = trees.flatMap(({ path }) => fileOfStore(folder, path) ?? []);
+    return withFilePaths(text, folder, files);
+  };
+  return await step().then(reword, (cause: unknown) =>
+    Promise.reject(new Error(reword(describeError(cause)), { cause })),
+  );
+}
 
 function jobOf({ order, mirror, restores, repository, archive }: RestoreOrder): RestoreJob {
   const { jobId, restore = {}, settings, from, ignoresHolds } = order;

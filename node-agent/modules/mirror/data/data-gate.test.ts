@@ -11,6 +11,7 @@ import { cString } from "../../../platform/linux/library.ts";
 import { mount } from "../../../platform/linux/mount.ts";
 import { readMounts } from "../../../platform/proc/mounts.ts";
 import { ProblemList } from "../../../platform/reports/problem-list.ts";
+import { unservedMarker } from "../../../storage/change-log/incomplete-marker.ts";
 import { directoryRecordsPath } from "../../../storage/directories/records.ts";
 import { isSingleFile } from "../../../storage/files/is-single-file.ts";
 import { ReplicatedPaths } from "../../../storage/files/replicated-paths.ts";
@@ -218,6 +219,50 @@ describe.runIf(process.getuid?.() === 0)("adoption (needs root)", { timeout: 600
     await node.restart();
     await node.prepare();
     expect(await node.promote(damage)).toBe(true);
+  });
+
+  test.each([false, true])(
+    "a refused first start names the way back, which leaves the original file (mounted: %s)",
+    async (isMounted) => {
+      await using node = new Node("12345", isMounted);
+      await node.prepare();
+      expect(await node.promote(damages[0]?.[1])).toBe(false);
+      expect(node.problems.all[0]?.remedy).toContain("mirrorfarm module uninstall app");
+      await node.agent.files.afterServing();
+      await node.restart();
+      await node.agent.files.uninstall();
+      expect(fs.readFileSync(node.file, "utf8")).toBe("12345");
+    },
+  );
+
+  test.each([
+    ["directory", true],
+    ["store", false],
+  ] as const)(
+    "after a restore of the %s only, a start with an unreplicable file results in %s",
+    async (restored, isStarted) => {
+      await using node = new Node("old");
+      await node.start();
+      await node.restart(undefined, () => {
+        unservedMarker(node.folder, node[restored]).set();
+        fs.writeFileSync(node.file, "new");
+        fs.writeFileSync(`${node.file}-journal`, "unfinished");
+      });
+      await node.prepare();
+      expect(await node.promote()).toBe(isStarted);
+      expect(JSON.stringify(node.problems.all)).not.toContain("uninstall");
+    },
+  );
+
+  test("an error in a store names the application's path", async () => {
+    await using node = new Node("12345");
+    await node.prepare();
+    disk.onStep = () => {
+      throw new Error(`cannot write ${node.store}/orders`);
+    };
+    expect(await node.promote(({ file }) => fs.writeFileSync(file, "54321"))).toBe(false);
+    expect(node.obstacle).toContain(`cannot write ${node.file}`);
+    expect(JSON.stringify(node.problems.all)).not.toContain(node.store);
   });
 
   test("an operator's changes while the node waits for its role are no difference", async () => {

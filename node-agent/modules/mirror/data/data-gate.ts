@@ -2,8 +2,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { outlineDifference, type PathOutline } from "#model/directories/path-outline.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { withFilePaths } from "../../../platform/file-stores.ts";
 import {
-  type IncompleteMarker,
+  newInstallationMarker,
   unservedMarker,
 } from "../../../storage/change-log/incomplete-marker.ts";
 import { readOutline } from "../../../storage/directories/read-outline.ts";
@@ -16,12 +17,11 @@ const CODE = "dataNotReady";
 
 /**
  * Keeps the application from starting without its data. Every start needs current single files.
- * The first start with a new or restored path also compares each path with its source.
+ * The first start with a new or restored path also compares that path with its source.
  */
 export class DataGate {
   readonly #options: SingleFilesOptions;
   readonly #files: SingleFiles;
-  readonly #unserved: IncompleteMarker;
   /** By the application's path. Empty unless the next start is such a first start. */
   #sources = new Map<string, PathOutline>();
   #unread: (readonly [path: string, source: string])[] = [];
@@ -31,7 +31,6 @@ export class DataGate {
   constructor(options: SingleFilesOptions, files: SingleFiles) {
     this.#options = options;
     this.#files = files;
-    this.#unserved = unservedMarker(options.folder);
   }
 
   /** Call after `prestart` and before the mount. Rejects if the node must not take a role. */
@@ -45,13 +44,16 @@ export class DataGate {
     // A waiting node repeats this call, and may have got its role meanwhile.
     if (copyState() !== "closed") return findings;
     const records = readDirectoryRecords(folder);
-    if (paths.directories.some((path) => records?.[path] === undefined)) this.#unserved.set();
-    // A promotion first rolls an unfinished resync back.
-    const isDue = this.#unserved.isSet() && !isHalfWritten();
+    const added = paths.directories.filter((path) => records?.[path] === undefined);
+    if (added.length > 0 && Object.keys(records ?? {}).length === 0)
+      newInstallationMarker(folder).set();
+    for (const path of added) unservedMarker(folder, path).set();
     this.#sources = new Map();
-    this.#unread = (isDue ? paths.directories : []).map((directory, index) => {
+    // A promotion first rolls an unfinished resync back.
+    this.#unread = (isHalfWritten() ? [] : paths.directories).flatMap((directory, index) => {
+      if (!unservedMarker(folder, directory).isSet()) return [];
       const file = paths.files.get(index);
-      return file === undefined ? [directory, directory] : [file, this.#files.sourceOf(file)];
+      return [file === undefined ? [directory, directory] : [file, this.#files.sourceOf(file)]];
     });
     return findings;
   }
@@ -66,7 +68,7 @@ export class DataGate {
 
   /** Resolves with false, after a pause, unless the application may start. */
   async beforeServing(): Promise<boolean> {
-    const { paths, problems, moduleId, copyState, emit } = this.#options;
+    const { folder, paths, problems, moduleId, copyState, emit } = this.#options;
     if (this.#sources.size + paths.files.size === 0) return true;
     this.#attempt ??= this.#findObstacle().catch(describeError);
     const attempt = this.#attempt;
@@ -78,9 +80,10 @@ export class DataGate {
       problems.clear(CODE);
       return true;
     }
-    const text = `the application was not started: ${obstacle}`;
+    const text = `the application was not started: ${withFilePaths(obstacle, folder, paths.files.values())}`;
+    const key = newInstallationMarker(folder).isSet() ? "dataNotReady: first start" : CODE;
     const isFault = obstacle !== "" && copyState() === "primary";
-    if (isFault && problems.set(newProblem(CODE, text, { moduleId })))
+    if (isFault && problems.set(newProblem(key, text, { moduleId })))
       emit({ kind: "decided", severity: "C", text });
     await sleep(POLL_MS);
     return false;
@@ -96,17 +99,21 @@ export class DataGate {
   forgetSources(): void {
     this.#sources = new Map();
     try {
-      this.#unserved.clear();
+      const { folder, paths } = this.#options;
+      newInstallationMarker(folder).clear();
+      for (const directory of paths.directories) unservedMarker(folder, directory).clear();
     } catch {
-      // The marker only causes another comparison, with new outlines.
+      // A marker only causes another comparison, with new outlines.
     }
   }
 
   /** Empty if a single file is still outdated although nothing has failed. */
   async #findObstacle(): Promise<string | null> {
     const { areCurrent, errors } = await this.#files.beforeServing();
-    // An application that has served before continues with a file that cannot be replicated.
-    if (!areCurrent || (errors.length > 0 && this.#sources.size > 0)) return errors.join("; ");
+    if (!areCurrent) return [...errors.values()].join("; ");
+    // An application that has served with a file continues although it cannot be replicated.
+    const causes = [...this.#sources.keys()].flatMap((path) => errors.get(path) ?? []);
+    if (causes.length > 0) return causes.join("; ");
     for (const [path, source] of this.#sources) {
       const difference = outlineDifference(source, await readOutline(path, source));
       if (difference !== null) return `${path} ${difference}`;

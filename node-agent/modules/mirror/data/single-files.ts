@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import type { FileRole } from "#model/directories/single-file.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { storeOf } from "../../../platform/file-stores.ts";
+import { storeOf, withFilePaths } from "../../../platform/file-stores.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
 import { readDirectoryRecords } from "../../../storage/directories/records.ts";
@@ -128,8 +128,8 @@ export class SingleFiles {
   }
 
   /** The caller limits the wait. */
-  async beforeServing(): Promise<{ areCurrent: boolean; errors: readonly string[] }> {
-    const errors = [...(await this.#sync("start", false)).values()];
+  async beforeServing(): Promise<{ areCurrent: boolean; errors: Errors }> {
+    const errors = await this.#sync("start", false);
     return { areCurrent: [...this.#files.values()].every(({ isCurrent }) => isCurrent), errors };
   }
 
@@ -283,7 +283,8 @@ export class SingleFiles {
         if (await syncFile(this.#options.folder, file, occasion)) this.#changed.add(file.path);
         if (occasion === "poll" && this.#role() === "primary") await this.#checkDatabase(file.path);
       } catch (error) {
-        errors.set(file.path, describeFileError(file.path, error));
+        const text = describeFileError(file.path, error);
+        errors.set(file.path, withFilePaths(text, this.#options.folder, [file.path]));
       }
     }
     this.#current = null;
