@@ -11,6 +11,7 @@ import { readEntry } from "../tree/entries.ts";
 import { removeInherited } from "../tree/file-attributes.ts";
 import { describeFailure, treeAt } from "../tree/tree.ts";
 import { applySupplement, listSupplement } from "./supplement.ts";
+import { tallyOf } from "./tally.ts";
 
 const BATCH_LENGTH = 1024 * 1024;
 
@@ -18,6 +19,7 @@ export type AttributeTask = { readonly root: string } & (
   | { readonly kind: "list"; readonly directories: readonly string[]; readonly supplement: string }
   | { readonly kind: "apply"; readonly directory: string; readonly supplement: string }
   | { readonly kind: "removeInherited" }
+  | { readonly kind: "tally"; readonly only: string }
   | {
       readonly kind: "copy";
       readonly from: string /** One entry, or empty for all. */;
@@ -61,6 +63,8 @@ async function run(task: AttributeTask): Promise<void> {
     }
     case "copy":
       return copyDirectory(task.from, task.root, task.only);
+    case "tally":
+      return void process.stdout.write(JSON.stringify(tallyOf(task.root, task.only)));
     case "removeInherited":
       return removeInherited(task.root);
   }
@@ -69,6 +73,7 @@ async function run(task: AttributeTask): Promise<void> {
 const task: AttributeTask = JSON.parse(process.argv[2] ?? "");
 await run(task).catch((error: unknown) => {
   const subject = task.kind === "copy" ? task.from : "the files' attributes";
-  process.stderr.write(`cannot copy ${subject}: ${describeFailure(error)}\n`);
+  const action = task.kind === "tally" ? "list the files of the restore" : `copy ${subject}`;
+  process.stderr.write(`cannot ${action}: ${describeFailure(error)}\n`);
   process.exitCode = 1;
 });

@@ -8,9 +8,10 @@ import { typeOf } from "../tree/entries.ts";
 import { statusOf } from "../tree/file-attributes.ts";
 import { bytesOf, OPEN_ENTRY, showPath } from "../tree/tree.ts";
 import type { DeltaFolder } from "./delta-folder.ts";
+import type { Planned } from "./delta-stager.ts";
 import { graftOf } from "./grafts.ts";
 import { knownPath, type OriginPath } from "./origin.ts";
-import { type Entry, readList } from "./tree-list.ts";
+import { readList } from "./tree-list.ts";
 
 const describe = ({ kind, path }: Pick<OriginPath, "kind" | "path">): string =>
   `the ${kind === "directory" ? "directory" : "file"} ${path}`;
@@ -40,10 +41,10 @@ export async function requireSameKinds(
   }
 }
 
-/** Compares the type and size of each top-level entry, while the undo log can still roll back. */
+/** Compares the type and size of each top-level entry and staged file, while the undo log can still roll back. */
 export function requireRestored(folder: DeltaFolder): void {
-  for (const { path, meta, linkTo } of readList<Entry>(folder.file("plan"))) {
-    if (path.includes("/")) continue;
+  for (const { path, meta, linkTo, staged } of readList<Planned>(folder.file("plan"))) {
+    if (path.includes("/") && staged === undefined) continue;
     const isSame = folder.live.with(bytesOf(path), OPEN_ENTRY, (fd) => {
       const { type, sizeBytes } = statusOf(fd);
       const hasSize = type === S_IFREG && linkTo === undefined;

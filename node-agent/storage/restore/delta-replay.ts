@@ -61,4 +61,5 @@ export async function listReplayed(
     for (const entry of skeleton.entries(index)) list.add(entry);
     list.flush();
   }
+  skeleton.requireComplete();
 }

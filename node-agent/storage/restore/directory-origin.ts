@@ -4,7 +4,7 @@ import { resolveSafely } from "../../platform/safe-path.ts";
 import { isWithin } from "../fuse/mount-table.ts";
 import { PARTIAL } from "../tree/copy.ts";
 import { knownPath, type Origin, type OriginPath, ownerOf } from "./origin.ts";
-import { exists, resolved, runAttributeTask, runTool } from "./restore-disk.ts";
+import { exists, readTally, resolved, runAttributeTask, runTool } from "./restore-disk.ts";
 
 type Found = Omit<OriginPath, "bytes">;
 
@@ -76,6 +76,7 @@ export async function directoryOrigin(
       return {
         source: { kind: "directory", base: slot.host.base, path: name, owner },
         warning: "",
+        tally: await readTally(slot.storedAt, onlyName(slot)),
       };
     },
   };

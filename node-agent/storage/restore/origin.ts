@@ -5,6 +5,7 @@ import { fileOfStore } from "../../platform/file-stores.ts";
 import type { Bases, PlainSource } from "./delta-source.ts";
 import type { OpenDirectory } from "./restore-disk.ts";
 import type { DirectorySource } from "./source-tree.ts";
+import type { Tally } from "./tally.ts";
 
 export type Progress = (text: string) => void;
 
@@ -18,8 +19,11 @@ export type FurtherChanges = {
   readonly logs: readonly { readonly id: string; readonly segments: number }[];
   /** For `apply`. `folder` is empty, private and on the target's disk. */
   download(folder: string, onProgress: Progress): Promise<void>;
-  /** Changes a copy of the base. `roots` are the copies of `paths`. The caller flushes. */
-  apply(folder: string, roots: readonly string[], onProgress: Progress): Promise<void>;
+  /**
+   * Changes a copy of the base. `roots` are the copies of `paths`. The caller flushes. Resolves with
+   * the change of `Tally.names`.
+   */
+  apply(folder: string, roots: readonly string[], onProgress: Progress): Promise<number>;
 };
 
 /** `folder` is the restore's working folder (delta-folder.ts), and `base` its name as a base. */
@@ -66,8 +70,11 @@ export type Origin = {
         readonly condition: string | undefined;
       }
     | undefined;
-  /** Copies a path into the new folder `name` of its host's working folder. The source's `path` is relative to the latter. */
-  copy?(slot: Slot, name: string): Promise<{ source: DirectorySource; warning: string }>;
+  /** Copies a path into the new folder `name` of its host's working folder. The source's `path` is relative to the latter. `tally` is the origin's. */
+  copy?(
+    slot: Slot,
+    name: string,
+  ): Promise<{ source: DirectorySource; warning: string; tally: Tally }>;
   /** The origin may not last as long as the set, so it is copied if there is room. */
   readonly prefersCopy?: boolean;
 };

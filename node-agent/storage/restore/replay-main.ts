@@ -1,12 +1,12 @@
-/** Applies downloaded segments to the files of their base, and prints each time that it reaches. */
+/** Applies downloaded segments to the files of their base, and prints each time that it reaches. The last line has the change of the tally. */
 import { openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { RESERVE_TEXT, spareBytes } from "../../platform/linux/disk-space.ts";
 import { raiseDescriptorLimit } from "../../platform/linux/identity.ts";
 import { REPLAY_DESCRIPTORS, replay } from "../archive/replay.ts";
-import { Applier } from "../stream/applier.ts";
 import { describeFailure } from "../tree/tree.ts";
+import { TallyingApplier } from "./tally.ts";
 
 /** `plan`: the name of a `Plan` in `folder`. `roots` are in the order of their file ids. */
 export type ReplayTask = {
@@ -23,11 +23,13 @@ async function run({ folder, plan, roots }: ReplayTask): Promise<void> {
   process.umask(0);
   const rootFds = roots.map((root) => openSync(root, "r"));
   const paths = segments.map((path) => join(folder, path));
-  await replay(new Applier(rootFds), paths, untilMs, (reachedMs) => {
+  const applier = new TallyingApplier(rootFds);
+  await replay(applier, paths, untilMs, (reachedMs) => {
     process.stdout.write(`${reachedMs}\n`);
     if (rootFds.some((fd) => spareBytes(fd) < 0))
       throw new Error(`not enough space for the archived changes and a reserve (${RESERVE_TEXT})`);
   });
+  process.stdout.write(`names ${applier.names}\n`);
 }
 
 await run(JSON.parse(process.argv[2] ?? "")).catch((error: unknown) => {

@@ -15,7 +15,6 @@ import {
 } from "../archive/replay.ts";
 import { FALLOCATE_SHIFTS, type FileId, type Operation } from "../operation.ts";
 import { RENAME_WHITEOUT } from "../rename-entry.ts";
-import { Applier } from "../stream/applier.ts";
 import {
   childOf,
   cName,
@@ -41,6 +40,7 @@ import {
 } from "../tree/tree.ts";
 import { withEntry } from "../undo/inodes.ts";
 import { NEEDS_COPY, type SourceTree } from "./source-tree.ts";
+import { DISTURBED, TallyingApplier, tallyOf, weightOf } from "./tally.ts";
 import type { Content, Entry, Span } from "./tree-list.ts";
 
 const KEEP_SIZE = 1;
@@ -87,13 +87,15 @@ function keyOf(fd: number): string {
 
 export class Skeleton implements ReplayTarget, Disposable {
   readonly #directories: readonly Directory[];
-  readonly #applier: Applier;
+  readonly #applier: TallyingApplier;
   readonly #logs: readonly string[];
   readonly #fds: number[] = [];
   readonly #inodes = new Map<string, Inode>();
   /** The ids whose content has changed. */
   readonly #changed = new Map<FileId, { inode: Inode; span: Span & { last: Position } }>();
   #attributeChanges = 0;
+  /** What the copies of the base's entries have added to `Tally.names`. */
+  #copiedNames = 0;
 
   /** `directories` are in the order of their file ids, and `logs` in the order of the replay. */
   constructor(directories: readonly SkeletonDirectory[], logs: readonly string[]) {
@@ -108,7 +110,7 @@ export class Skeleton implements ReplayTarget, Disposable {
       this.#create(directory, directory.skeleton.rootFd, ROOT, one.source.required(""));
       return directory;
     });
-    this.#applier = new Applier(directories.map(({ folder }) => open(join(folder, ROOT))));
+    this.#applier = new TallyingApplier(directories.map(({ folder }) => open(join(folder, ROOT))));
   }
 
   [Symbol.dispose](): void {
@@ -141,6 +143,13 @@ export class Skeleton implements ReplayTarget, Disposable {
     const directory = this.#directories[index];
     assert(directory !== undefined, "the skeleton has the directory");
     return this.#walk(directory, "");
+  }
+
+  /** Call after `entries`, which takes a missing entry for one that the archive has deleted. */
+  requireComplete(): void {
+    let names = this.#copiedNames + this.#applier.names;
+    for (const { folder } of this.#directories) names -= tallyOf(join(folder, ROOT)).names;
+    if ((names | 0) !== 0) throw new Error(DISTURBED);
   }
 
   #inodeOf(fd: number): Inode {
@@ -209,6 +218,8 @@ export class Skeleton implements ReplayTarget, Disposable {
       if (entry.linkCount > 1) this.#link(directory, parentFd, name, entry);
       else this.#create(directory, parentFd, name, entry);
     });
+    this.#copiedNames =
+      (this.#copiedNames + weightOf(name, typeOf(entry.meta) === file.S_IFSOCK)) | 0;
     setMtime(parentFd, mtime, NO_PATH);
   }
 

@@ -18,6 +18,7 @@ import { findOwnMount } from "../fuse/mount-table.ts";
 import { resolveDirectory } from "../fuse/resolve-directory.ts";
 import { OPEN_DIRECTORY } from "../tree/tree.ts";
 import type { AttributeTask } from "./attributes-main.ts";
+import { addTallies, DISTURBED, EMPTY_TALLY, type Tally } from "./tally.ts";
 
 const PROGRESS_MS = 1_000;
 const TOOL_MS_MAX = 48 * 3_600_000;
@@ -51,6 +52,27 @@ export async function runTool(...command: readonly string[]): Promise<string> {
 export function runAttributeTask(task: AttributeTask): Promise<string> {
   const program = fileURLToPath(new URL("./attributes-main.ts", import.meta.url));
   return runTool(process.execPath, program, JSON.stringify(task));
+}
+
+export const readTally = async (root: string, only = ""): Promise<Tally> =>
+  JSON.parse(await runAttributeTask({ kind: "tally", root, only }));
+
+/** `tally` is what the copy must have below `root`. */
+export type Copy = { readonly root: string; readonly tally: Tally };
+
+/** `replayedNames`: the result of a replay on these copies, after which their sizes are unknown. */
+export async function requireComplete(
+  copies: readonly Copy[],
+  replayedNames?: number,
+): Promise<void> {
+  let [expected, found] = [{ ...EMPTY_TALLY, names: replayedNames ?? 0 }, EMPTY_TALLY];
+  for (const { root, tally } of copies) {
+    if (!(await exists(root))) throw new Error(DISTURBED);
+    expected = addTallies(expected, tally);
+    found = addTallies(found, await readTally(root));
+  }
+  const hasSizes = replayedNames !== undefined || found.bytes === expected.bytes;
+  if (found.names !== expected.names || !hasSizes) throw new Error(DISTURBED);
 }
 
 /**

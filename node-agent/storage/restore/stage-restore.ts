@@ -249,8 +249,11 @@ class Staging {
       return {};
     }
     if (method === "copy") {
-      const { sources, warning } = await copySources(target, origin, working);
-      return { ...(await this.#plan(working, sources, basesOfFolders(working), false)), warning };
+      const { sources, warning, check } = await copySources(target, origin, working);
+      const plan = await this.#plan(working, sources, basesOfFolders(working), false);
+      // A file that is deleted after this is in the plan, and so fails the swap.
+      await check();
+      return { ...plan, warning };
     }
     const isCounting = method === "count";
     const plan = await withDirectSources(target, origin, working, isCounting, (sources, bases) =>

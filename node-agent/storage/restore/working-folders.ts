@@ -21,10 +21,12 @@ import {
 } from "./origin.ts";
 import { inArchiveOrder, replayOnSkeletons } from "./replay-step.ts";
 import {
+  type Copy,
   type OpenDirectory,
   openDirectories,
   openRestoreFolder,
   removeTree,
+  requireComplete,
   requireSpace,
   withCopyProgress,
 } from "./restore-disk.ts";
@@ -172,12 +174,12 @@ export async function withDirectSources(
   return await (direct.withBackup?.(read) ?? read({}));
 }
 
-/** `warning` is to be appended to the result, and may be empty. */
+/** `warning` is to be appended to the result, and may be empty. Call `check` once the copies are listed. */
 export async function copySources(
   { folder, onProgress }: RestoreTarget,
   origin: Origin,
   working: readonly WorkingDirectory[],
-): Promise<{ sources: Sources; warning: string }> {
+): Promise<{ sources: Sources; warning: string; check(): Promise<void> }> {
   const { copy, changes } = origin;
   assert(copy !== undefined, "the origin can be copied");
   const slots = await createSlots(folder, origin, working);
@@ -189,6 +191,7 @@ export async function copySources(
   await requireRoomForCopy(slots);
   let warning = "";
   const prepared: (Slot & { readonly source: DirectorySource })[] = [];
+  const copies: (Copy & { readonly path: string })[] = [];
   for (const [index, slot] of slots.entries()) {
     const name = slot.isExact ? "base" : slot.isUsed ? `base-${index}` : `work/${index}/base`;
     const copied = await withCopyProgress(slot.host.root, slot.bytes, onProgress, () =>
@@ -196,21 +199,22 @@ export async function copySources(
     );
     // The files of a copy that several directories may read must stay where they are.
     prepared.push({ ...slot, source: { ...copied.source, isPrivate: slot.isExact } });
+    const root = join(slot.host.folder, copied.source.path);
+    copies.push({ path: slot.storedAt, root, tally: copied.tally });
     warning ||= copied.warning;
   }
+  let replayedNames: number | undefined;
   if (changes !== undefined) {
-    const copies = prepared.map((one) => ({
-      path: one.storedAt,
-      root: join(one.host.folder, one.source.path),
-    }));
-    await changes.apply(
+    await requireComplete(copies);
+    replayedNames = await changes.apply(
       downloads,
       inArchiveOrder(changes, copies).map(({ root }) => root),
       onProgress,
     );
     await removeTree(downloads);
   }
-  return { sources: sourcesOf(folder, working, prepared), warning };
+  const check = (): Promise<void> => requireComplete(copies, replayedNames);
+  return { sources: sourcesOf(folder, working, prepared), warning, check };
 }
 
 /** Both lists of bytes have one figure for each directory. */

@@ -81,9 +81,7 @@ async function downloadLog(
   const included = count === log.segments ? [] : [...patterns].map((path) => `--include=/${path}`);
   const target = join(folder, log.id);
   // A lock would keep the primary from deleting superseded uploads, and would fail while it does.
-  await restic.run(["restore", "--no-lock", log.snapshotId, `--target=${target}`, ...included], {
-    discardsOutput: true,
-  });
+  await restic.restore(log.snapshotId, ["--no-lock", `--target=${target}`, ...included]);
   return paths.map((path) => join(log.id, path));
 }
 
@@ -126,7 +124,7 @@ async function firstTrailer({ restic }: BackupRepository, log: StoredLog): Promi
 }
 
 /** A child process, so that a hung disk cannot block the agent's exit. */
-async function runReplay(task: ReplayTask, onLine: Progress): Promise<void> {
+async function runReplay(task: ReplayTask, onLine: Progress): Promise<number> {
   const program = fileURLToPath(new URL("../../storage/restore/replay-main.ts", import.meta.url));
   const command = [...IN_BACKGROUND, process.execPath, program, JSON.stringify(task)];
   const child = spawn("nice", command, {
@@ -134,12 +132,17 @@ async function runReplay(task: ReplayTask, onLine: Progress): Promise<void> {
     timeout: REPLAY_MS_MAX,
   });
   let error = "";
-  createInterface(child.stdout).on("line", onLine);
+  let names = 0;
+  createInterface(child.stdout).on("line", (line) => {
+    if (line.startsWith("names ")) names = Number(line.split(" ")[1]);
+    else onLine(line);
+  });
   createInterface(child.stderr).on("line", (line) => {
     error ||= line;
   });
   const [code, signal] = await once(child, "close");
   if (code !== 0) throw new Error(error || `the replay ended with ${signal ?? code}`);
+  return names;
 }
 
 /** Rejects unless the archive leads from `backup` to `atMs` without a gap. */

@@ -5,7 +5,7 @@
  */
 
 import { mkdtempDisposable, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import * as z from "zod/mini";
 import { Logs } from "#model/backup/archive-logs.ts";
@@ -18,6 +18,7 @@ import type { MountedSnapshot } from "../../storage/engine-port.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
 import { runAttributeTask, unsupportedText } from "../../storage/restore/restore-disk.ts";
 import type { Corrections } from "../../storage/restore/source-tree.ts";
+import { addTallies, EMPTY_TALLY, type Tally, weightOf } from "../../storage/restore/tally.ts";
 import { type Hold, holdsIn } from "./backup-holds.ts";
 import { type BackupPath, pathsOf, pathTags } from "./backup-paths.ts";
 import type { Restic } from "./restic.ts";
@@ -52,6 +53,7 @@ const Message = z.partial(
     total_bytes_processed: z.number(),
     data_added: z.number(),
     path: z.string(),
+    type: z.string(),
     size: z.number(),
     mode: z.number(),
     mtime: z.string(),
@@ -395,6 +397,7 @@ export class BackupRepository {
     directories: readonly string[],
   ): Promise<{
     sizes: Map<string, number>;
+    tallies: Map<string, Tally>;
     corrections: Corrections;
     supplement: Buffer | undefined;
   }> {
@@ -404,9 +407,18 @@ export class BackupRepository {
       const directory = directories.find((one) => isWithin(path, one));
       if (directory !== undefined) sizes.set(directory, (sizes.get(directory) ?? 0) + size);
     };
+    const tallies = new Map<string, Tally>();
+    const count = ({ path = "", type, size = 0 }: Message): void => {
+      const directory = directories.find((one) => path !== one && isWithin(path, one));
+      if (directory === undefined || type === undefined) return;
+      const names = weightOf(basename(path), type === "socket");
+      const entry = { names, bytes: type === "file" ? size : 0 };
+      tallies.set(directory, addTallies(tallies.get(directory) ?? EMPTY_TALLY, entry));
+    };
     const onLine = (line: string): void => {
       const message = parseMessage(line);
       add(message);
+      count(message);
       corrections.push(...correctionOf(message));
     };
     await this.reportingDamage(
@@ -416,7 +428,12 @@ export class BackupRepository {
     const { sparse, content } = await this.#supplement(backup);
     for (const { path, holeBytes } of sparse) add({ path, size: -holeBytes });
     // Release 0.3.0 stored none. That differs from a damaged one, which the caller must report.
-    return { sizes, corrections, supplement: backup.hasSupplement ? content : gzipSync("") };
+    return {
+      sizes,
+      tallies,
+      corrections,
+      supplement: backup.hasSupplement ? content : gzipSync(""),
+    };
   }
 
   /** Downloads all files and discards them, to learn why a read has failed. */
@@ -499,8 +516,6 @@ export class BackupRepository {
     const omit = directory === undefined ? "--exclude=" : "--include=!";
     const minor = await this.restic.minorVersion();
     const args = [
-      "restore",
-      id,
       `--target=${target}`,
       // Version 0.11 skips damaged data without an error.
       ...(minor < 14 ? ["--verify"] : []),
@@ -509,12 +524,12 @@ export class BackupRepository {
       ...omitted.map(({ path }) => omit + escapePattern(path)),
     ];
     try {
-      await this.restic.run(args, { onLine: () => undefined });
+      await this.restic.restore(id, args);
     } catch (error) {
       // The lock keeps the backup from expiring meanwhile, but a restore must work without one.
       if (!hasCause(error, "locked") && !/<lock\/|\/locks\/|create lock/.test(String(error)))
         throw error;
-      await this.restic.run([...args, "--no-lock"], { onLine: () => undefined });
+      await this.restic.restore(id, [...args, "--no-lock"]);
     }
   }
 

@@ -14,12 +14,14 @@ import {
   openDestination,
   pathOf,
   removeTree,
+  requireComplete,
   requireSpace,
   resolved,
   runTool,
   withCopyProgress,
 } from "../../storage/restore/restore-disk.ts";
 import { NEEDS_COPY } from "../../storage/restore/source-tree.ts";
+import { EMPTY_TALLY } from "../../storage/restore/tally.ts";
 import { PARTIAL } from "../../storage/tree/copy.ts";
 import type { BackupPath } from "./backup-paths.ts";
 import type { BackupRepository } from "./backup-repository.ts";
@@ -33,16 +35,17 @@ async function applyChanges(
   folder: string,
   files: string,
   onProgress: Progress,
-): Promise<void> {
-  if (changes === undefined) return;
+): Promise<number | undefined> {
+  if (changes === undefined) return undefined;
   await mkdir(folder, { mode: 0o700 });
   await changes.download(folder, onProgress);
-  await changes.apply(
+  const names = await changes.apply(
     folder,
     changes.paths.map((path) => join(files, path)),
     onProgress,
   );
   await removeTree(folder);
+  return names;
 }
 
 /** Also considers the directories of other modules, while they are mounted. */
@@ -90,7 +93,17 @@ async function fetchInto(
     const text = await withCopyProgress(files, await requireRoom(), onProgress, () =>
       repository.restore(backup, files, changes === undefined ? only : undefined),
     );
-    await applyChanges(changes, join(files, "../changes"), files, onProgress);
+    const names = await applyChanges(changes, join(files, "../changes"), files, onProgress);
+    const parts = backup.paths.flatMap(({ storedAt }) => {
+      if (only === undefined || changes !== undefined || isWithin(storedAt, only)) return storedAt;
+      return isWithin(only, storedAt) ? only : [];
+    });
+    const { tallies } = await repository.describe(backup, parts);
+    // A regular file has no tally, and `keepOnly` requires it.
+    const copies = parts
+      .filter((part) => tallies.has(part) || changes !== undefined)
+      .map((part) => ({ root: join(files, part), tally: tallies.get(part) ?? EMPTY_TALLY }));
+    await requireComplete(copies, names);
     return text;
   };
   if (!only || changes === undefined || folder === undefined) return await copy();

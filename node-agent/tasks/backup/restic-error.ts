@@ -5,6 +5,13 @@ import { redact } from "../../platform/redaction.ts";
 const DETAIL_LENGTH_MAX = 260;
 export const DAMAGED = "the repository is damaged";
 
+/** An error of `restic restore` that names no part of the repository. */
+const onDestination = (cause: string): RegExp =>
+  new RegExp(
+    `^ignoring error for (?!.*(StreamPack|<(data|index)/|/data/\\w\\w/\\w{64})).*(${cause})`,
+    "i",
+  );
+
 /** The first match applies. */
 const CAUSES = [
   [
@@ -24,6 +31,18 @@ const CAUSES = [
     "wrong recovery key: pass this repository's key with --key-file",
   ],
   ["space", /^ignoring error.*no space left/i, "the disk to restore to is full"],
+  [
+    "destination",
+    onDestination("no such file or directory$|unexpected content|invalid file size"),
+    "another program, such as a cleanup job, has deleted or changed a file that was being restored: pause that program, then repeat the restore",
+  ],
+  [
+    "destination",
+    onDestination(
+      ": (permission denied|operation not (permitted|supported)|read-only file system|(not|is) a directory|file (exists|name too long|too large)|input/output error|disk quota exceeded|invalid argument|too many (links|open files))$",
+    ),
+    "cannot write to the disk to restore to",
+  ],
   ["space", /\/(tmp\/run-|restic\/cache\/).*no space left/i, "the node's state disk is full"],
   ["space", /\/dev\/shm\/restic-.*no space left/i, "/dev/shm on the node is full"],
   [
@@ -53,7 +72,7 @@ const CAUSES = [
   ],
   [
     "damaged",
-    /ciphertext|nonce is invalid|Unknown blob|UtimesNano: no such|unexpected content|invalid file size|contains errors|damaged|invalid data|does not match|not found in (the )?(repo|index)|((Load\w*|ReadFull)\(<|load <)(data|index|snapshot).*(no such file|not exist|EOF|too short|range|out of bounds)|^pack \w+:? (does not exist|unexpected|contains)|blob .*not (be )?found|tree \w+ (is not known|could not be loaded)|\/data\/\w\w\/\w{64}: no such|<data\/\w+> does not exist/i,
+    /ciphertext|nonce is invalid|Unknown blob|unexpected content|invalid file size|contains errors|damaged|invalid data|does not match|not found in (the )?(repo|index)|((Load\w*|ReadFull)\(<|load <)(data|index|snapshot).*(no such file|not exist|EOF|too short|range|out of bounds)|^pack \w+:? (does not exist|unexpected|contains)|blob .*not (be )?found|tree \w+ (is not known|could not be loaded)|\/data\/\w\w\/\w{64}: no such|<data\/\w+> does not exist/i,
     DAMAGED,
   ],
 ] as const;

@@ -98,6 +98,18 @@ export class Restic {
     }
   }
 
+  async restore(snapshotId: string, flags: readonly string[]): Promise<void> {
+    const options = { discardsOutput: true };
+    try {
+      await this.run(["restore", snapshotId, ...flags], options);
+    } catch (error) {
+      // These versions skip damaged data, and then report only the file that they have not written.
+      if (hasCause(error, "destination") && (await this.minorVersion()) < 14)
+        await this.run(["dump", "--no-lock", snapshotId, "/"], options);
+      throw error;
+    }
+  }
+
   async minorVersion(): Promise<number> {
     return Number(/^restic 0\.(\d+)/.exec(String(await this.run(["version"])))?.[1] ?? 99);
   }

@@ -89,6 +89,30 @@ describe.skipIf(!canMount)("a restore to a time", { timeout: 400_000 }, () => {
   });
 
   describe("further cases", EXTRA, () => {
+    test.each(["copy", "skeleton"])(
+      "a file that a cleanup job deletes from the %s during the replay fails the restore",
+      async (method) => {
+        const rig = await ArchiveRig.create();
+        shell(
+          rig.live(),
+          "mkdir sub; echo a >sub/old; echo b >sub/new; mv sub/new sub/old; ln sub/old sub/upload",
+        );
+        const { restores, job } = await inPlace(rig, (await rig.moment()).atMs);
+        const origin = { ...(await job.origin()), prefersCopy: method === "copy" };
+        const staging = { ...job, origin: async () => origin };
+        await restores.stage(staging);
+        const cleanUp = (): void =>
+          void shell(rig.pair[rig.primary].real(0), "find .mirrorfarm-aside -name upload -delete");
+        const { run } = restores;
+        restores.onStep = (kind) => kind === "replay" && cleanUp();
+        restores.run = (task, onBytes) => {
+          if (task.kind === "plan") cleanUp();
+          return run(task, onBytes);
+        };
+        await expect(restores.stage(staging)).rejects.toThrow("cleanup job");
+      },
+    );
+
     test("a rehearsal refuses a time after the archive's end, instead of taking older data", async () => {
       const rig = await ArchiveRig.create();
       fs.writeFileSync(`${rig.live()}/table`, "row");

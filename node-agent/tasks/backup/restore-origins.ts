@@ -19,6 +19,7 @@ import {
   partBase,
   type RestoreSet,
 } from "../../storage/restore/restore-sets.ts";
+import { EMPTY_TALLY } from "../../storage/restore/tally.ts";
 import type { RestoreTarget } from "../../storage/restore/working-folders.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { lostLog, withMountedBackup } from "./mounted-backup.ts";
@@ -44,7 +45,7 @@ export async function backupOrigin(
 ): Promise<Origin> {
   const { backup, changes } = source;
   const stored = backup.paths.map(({ storedAt }) => storedAt);
-  const { sizes, supplement, corrections } = await repository.describe(backup, stored);
+  const { sizes, tallies, supplement, corrections } = await repository.describe(backup, stored);
   const base = `backup:${backup.id}`;
   const logIds = changes?.logs.map(({ id }) => id) ?? [];
   const newOwner = async (slot: Slot) => {
@@ -86,6 +87,7 @@ export async function backupOrigin(
       return {
         source: { kind: "directory", base: host.base, path: name + storedAt, owner },
         warning,
+        tally: tallies.get(storedAt) ?? EMPTY_TALLY,
       };
     },
   };
