@@ -143,7 +143,9 @@ async function clusterStatus(
   );
   for (const job of session.json ? [] : restores) terminal.out(`\n${restoreLine(job)}`);
   const isStoppedByRestore = snapshot.modules.some(
-    ({ id, health }) => health === "Stopped" && restores.some(({ subject }) => subject === id),
+    ({ id, health, failedRestore }) =>
+      health === "Stopped" &&
+      (failedRestore?.lacksData || restores.some(({ subject }) => subject === id)),
   );
   if (options.exitCode === true)
     session.setStatus(isStoppedByRestore ? HEALTH_EXIT.down : healthExit(snapshot.modules));

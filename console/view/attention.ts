@@ -51,7 +51,7 @@ export interface SuggestedAction {
 
 /** The action of the primary button; null if the operator can only wait. */
 export function suggestedAction(module: ModuleView): SuggestedAction | null {
-  if (module.job !== undefined) return null;
+  if ((module.job ?? module.failedRestore) !== undefined) return null;
   const reported = module.nodes.filter(({ report, silent }) => report !== null && !silent);
   const stopped = reported.filter(({ report }) => report?.state === "STOP");
   switch (module.mayBeDown ? "Down" : module.health) {
@@ -88,6 +88,8 @@ export const isFirstStart = (module: ModuleView): boolean =>
 /** Advice for recovery steps that have no button, or null. */
 export function adviceFor(module: ModuleView): string | null {
   if (module.job !== undefined) return `${jobAdvice(module.job)}.`;
+  // `why` has the remedy.
+  if (module.failedRestore !== undefined) return null;
   const silent = module.nodes.filter((node) => node.silent).map(({ nodeId }) => nodeId);
   const inSync = module.witness?.inSync ?? [];
   switch (module.mayBeDown ? "Down" : module.health) {

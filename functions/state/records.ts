@@ -25,7 +25,7 @@ import {
   UnixMs,
 } from "#model/contract/common.ts";
 import { PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
-import { BackupSettings, BackupTarget } from "#model/contract/jobs/backups.ts";
+import { BackupSettings, BackupTarget, FailedRestore } from "#model/contract/jobs/backups.ts";
 import { AddressView } from "#model/contract/status/snapshot.ts";
 import { Collection } from "./collection.ts";
 import type { RecordStore } from "./ports.ts";
@@ -129,7 +129,12 @@ export const ReportRecord = z.object({
 export type ReportRecord = z.infer<typeof ReportRecord>;
 
 /** The desired state: whether an operator last started or stopped the module. */
-const WantedRecord = z.object({ isWanted: z.boolean(), sinceMs: UnixMs });
+const WantedRecord = z.object({
+  isWanted: z.boolean(),
+  sinceMs: UnixMs,
+  /** Removed by the next start. */
+  failedRestore: z.optional(FailedRestore),
+});
 type WantedRecord = z.infer<typeof WantedRecord>;
 
 /** An enrolment token, found by the hash of its secret. */

@@ -195,7 +195,10 @@ export class TestAgents {
       await this.#patch(id, site, nodeId);
       for (const command of await pendingCommands(this.cp, id, nodeId)) {
         site.commands.push(`${command.kind} ${nodeId}`);
-        if (command.kind === "switchover" || command.kind === "force-primary") {
+        const outcome =
+          site.orderResults[`${command.kind} ${nodeId}`] === "failed" ? "failed" : "done";
+        const isForced = command.kind === "force-primary" && outcome === "done";
+        if (command.kind === "switchover" || isForced) {
           site.stopped.delete(nodeId);
           site.primary = command.node ?? "";
           site.epoch += 1;
@@ -204,8 +207,6 @@ export class TestAgents {
         if (command.kind === "start") site.stopped.delete(nodeId);
         if (command.kind === "verify") site.comparisonId = command.operationId;
         if (command.kind === "start") site.version = command.applies?.version ?? site.version;
-        const outcome =
-          site.orderResults[`${command.kind} ${nodeId}`] === "failed" ? "failed" : "done";
         await saveResult(this.cp, id, nodeId, { id: command.id, outcome, text: outcome });
       }
     }

@@ -12,7 +12,7 @@ import type { Tone } from "../states/node-state.ts";
 const titleIn = (titles: Readonly<Record<string, string>>, kind: string): string | undefined =>
   Object.hasOwn(titles, kind) ? titles[kind] : undefined;
 
-export function stepTitle({ kind, node, module }: ReceivedStep): string {
+export function stepTitle({ kind, node, module, isUndo }: ReceivedStep): string {
   const titles: Record<StepKind, string> = {
     switch: `Switch over to ${node}`,
     return: `Return to ${node}`,
@@ -39,7 +39,7 @@ export function stepTitle({ kind, node, module }: ReceivedStep): string {
     verify: `Read the repository on ${node}`,
     fetch: `Copy the files to ${node}`,
     halt: "Stop the module",
-    swap: `Replace the data on ${node}`,
+    swap: isUndo ? `Bring back the previous files on ${node}` : `Replace the data on ${node}`,
     promote: `Make ${node} primary`,
     launch: "Start the module",
     prepare: `Prepare ${node}`,

@@ -4,6 +4,7 @@
  */
 
 import type { HeartbeatLink, ModuleReport } from "../contract/agent/report.ts";
+import type { FailedRestore } from "../contract/jobs/backups.ts";
 import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleOnNode, ModuleView } from "../contract/status/snapshot.ts";
 import { hasCode, type ModuleAndNode, newProblem, truncateRemedy } from "../problems/problem.ts";
@@ -18,6 +19,16 @@ export type JobName = NonNullable<ModuleView["job"]>;
 
 export const jobAdvice = ({ id, title }: JobName): string =>
   `${title} is running: wait for it, and follow it with mirrorfarm job ${id}`;
+
+export const restoreAdvice = ({ id, command }: FailedRestore): string =>
+  `fix the cause that mirrorfarm job ${id} shows, then repeat the restore: ${command}`;
+
+/** By the last reports, so an unreachable node counts too. */
+export const hasPrimary = ({ nodes }: Pick<ModuleView, "nodes">): boolean =>
+  nodes.some(({ report, superseded }) => serves(report) && superseded !== true);
+
+/** The advice starts a module on a copy that the operator chooses. */
+export const choosesCopy = (advice: string): boolean => CHOOSES_COPY.test(advice);
 
 /** The peer answers on the TLS link, but no network carries its heartbeats. */
 export const areHeartbeatsBlocked = (links: readonly HeartbeatLink[]): boolean =>

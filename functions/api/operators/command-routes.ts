@@ -10,6 +10,7 @@ import { operationApi } from "#model/contract/routes/operation.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { issueCommand } from "../../operations/commands/issue-command.ts";
 import { visibleClusters } from "../../operations/fleet/cluster-list.ts";
+import { startRefusal } from "../../operations/jobs/kinds/restore/failed-restore.ts";
 import { inBatches } from "../../state/batches.ts";
 import { operationId } from "../../state/commands/operations.ts";
 import { type ApiDeps, findModule } from "../http/api-deps.ts";
@@ -78,6 +79,8 @@ async function command(
   }
   const found = await findModule(deps, clusterId, moduleId);
   if (!found.ok) return found;
+  const refusal = await startRefusal(deps, clusterId, moduleId, request);
+  if (refusal !== null) return err(refusal);
   const actor = actorOf(caller);
   return issueCommand(deps, found.value, operationId(clusterId, actor, key), actor, request);
 }

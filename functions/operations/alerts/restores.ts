@@ -2,7 +2,7 @@
 
 import type { Finding, Observation } from "#model/alerts/conditions.ts";
 import { type Incident, RESTORED } from "#model/alerts/decide-alerts.ts";
-import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { Job, JobStep } from "#model/contract/jobs/jobs.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { exclusiveJob, listJobs } from "../jobs/engine/job-store.ts";
 import { backupScope } from "../jobs/kinds/backup/backup.ts";
@@ -19,16 +19,14 @@ export async function labelRestores(
   const jobs = failovers.length === 0 ? [] : await listJobs(cp, backupScope(clusterId));
   return failovers.map((incident) => {
     const { moduleId, atMs } = incident;
-    const job = jobs.find(({ subject, tasks }) => {
-      const { startedAtMs, finishedAtMs = atMs } =
-        tasks[0]?.steps.find(({ kind }) => kind === "promote") ?? {};
-      return (
-        subject === moduleId &&
-        startedAtMs !== undefined &&
-        startedAtMs <= atMs &&
-        atMs <= finishedAtMs
-      );
-    });
+    const isCause = ({ kind, startedAtMs, finishedAtMs = atMs }: JobStep): boolean =>
+      kind === "promote" &&
+      startedAtMs !== undefined &&
+      startedAtMs <= atMs &&
+      atMs <= finishedAtMs;
+    const job = jobs.find(
+      ({ subject, tasks }) => subject === moduleId && tasks[0]?.steps.some(isCause),
+    );
     if (job === undefined) return incident;
     return {
       ...incident,

@@ -73,7 +73,9 @@ export async function issueCommand(
   if (!created.ok || existing !== null) return created;
   if (kind === "start" || (kind === "stop" && node === undefined)) {
     const desiredState = { isWanted: kind === "start", sinceMs: cp.clock.nowMs() };
-    await cp.wanted.change(clusterId, moduleId, () => ok(desiredState));
+    await cp.wanted.change(clusterId, moduleId, (current) =>
+      ok(kind === "stop" ? { ...current, ...desiredState } : desiredState),
+    );
   }
   const on = target === undefined ? "" : ` (${target})`;
   const discard = request.aside?.discard;

@@ -13,7 +13,7 @@ import { copyDoubt, DOUBT_TEXTS, doubtRemedy } from "#model/states/copy-doubt.ts
 import { outcomeOf, problemFinding } from "#model/states/findings.ts";
 import { problemsOf } from "#model/states/problems.ts";
 import { versionText } from "#model/states/reported-health.ts";
-import { jobAdvice } from "#model/states/safe-advice.ts";
+import { jobAdvice, restoreAdvice } from "#model/states/safe-advice.ts";
 import { areChangingInTurn } from "#model/states/versions-in-turn.ts";
 import { probeFindings, switchoverFindings, versionFindings } from "./application-findings.ts";
 import { evidenceFindings } from "./start-evidence.ts";
@@ -105,8 +105,9 @@ function serviceFinding(module: ModuleView, hasCause: boolean): PreflightFinding
 }
 
 function outageRemedy(module: ModuleView): string {
-  const { id, job, nodes, mayBeDown } = module;
+  const { id, job, nodes, mayBeDown, failedRestore } = module;
   if (job !== undefined) return jobAdvice(job);
+  if (failedRestore !== undefined) return restoreAdvice(failedRestore).slice(0, 1000);
   const force = forceRemedy(module);
   if (force !== null) return force;
   if (hasProblems(module)) return FIX_PROBLEMS;
@@ -161,6 +162,8 @@ function copyFinding(
   }
   if (module.job !== undefined)
     return red(subject, `not in sync (${report.state})`, jobAdvice(module.job));
+  if (module.failedRestore !== undefined)
+    return red(subject, `not in sync (${report.state})`, outageRemedy(module));
   if (hasProblems(module)) return red(subject, `not in sync (${report.state})`, FIX_PROBLEMS);
   const isResyncing = report.replication?.resync != null || report.readiness === "Transient";
   const isStopped = report.state === "STOP";

@@ -1,7 +1,7 @@
 /** Backups of mirrors. A `Repository` holds secrets: only the module's nodes ever receive one. */
 import * as z from "zod/mini";
 import { allowing } from "#model/shared/validation.ts";
-import { Count, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
+import { Count, Epoch, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
 
 export const BACKUP_EVERY_MS = 3_600_000;
 /** The defaults of continuous backups. */
@@ -169,6 +169,19 @@ export const RestoreRequest = z.extend(RestoreSpec, {
   dryRun: z.optional(z.boolean()),
 });
 export type RestoreRequest = z.infer<typeof RestoreRequest>;
+
+/** A restore in place that has failed and left its module without a primary. */
+export const FailedRestore = z.object({
+  /** The job. */
+  id: Id,
+  /** Repeats the restore. */
+  command: Sentence,
+  /** At the job's end. A later epoch shows that the module has had a primary since. */
+  epoch: Epoch,
+  /** A start would use an empty or old copy. */
+  lacksData: z.boolean(),
+});
+export type FailedRestore = z.infer<typeof FailedRestore>;
 
 /** The secrets of a running job, which are stored apart from it. */
 export const JobSecrets = z.object({

@@ -96,6 +96,10 @@ export const JobStep = z.object({
   stage: z.optional(Count),
   /** Restores: the previous epoch, if the restoring node was primary with its peer in sync, or takes over from it first. */
   inSyncEpoch: z.optional(Count),
+  /** `fetch`: the nodes have no data that the module could serve instead of the restored data. */
+  isRebuild: z.optional(z.boolean()),
+  /** `halt`: the node that was primary at the stop, and so has the last writes. */
+  lastPrimary: z.optional(NodeName),
   /** `swap`: the set of the previous files needs a source that nothing keeps. */
   isSetAtRisk: z.optional(z.boolean()),
   /** The step has found a fault that does not make its job fail. */

@@ -26,7 +26,7 @@ import {
   UnixMs,
   Word,
 } from "../common.ts";
-import { BackupStatus } from "../jobs/backups.ts";
+import { BackupStatus, FailedRestore } from "../jobs/backups.ts";
 import { EventRecord } from "./events.ts";
 import { FailoverSummary } from "./failover.ts";
 import { NodeProblem } from "./problems.ts";
@@ -115,6 +115,8 @@ export const ModuleView = z.object({
   mayBeDown: z.optional(z.boolean()),
   /** The running job that is changing the module; absent while it is healthy. Since 0.6.0. */
   job: z.optional(z.object({ id: Id, title: Sentence })),
+  /** The last restore, if it has failed and the module has not served since. Since 0.6.0. */
+  failedRestore: z.optional(FailedRestore),
   /** Explains `health` in one sentence. */
   why: Sentence,
   sinceMs: UnixMs,

@@ -93,7 +93,7 @@ function endStep(task: JobTask, result: StepResult, nowMs: number): JobTask {
   const step = task.steps[currentStep(task)];
   if (step === undefined) return task;
   const { claimedUntilMs, provisionalSinceMs, ...rest } = step;
-  const { kind, serviceDownMs, historyId, isSetAtRisk, isWarning } = result;
+  const { kind, serviceDownMs, historyId, isSetAtRisk, isWarning, lastPrimary } = result;
   const text = asSentence(clip(result.text));
   if (kind === "unfit") return skipTask(task, text);
   const ended: JobStep = {
@@ -104,6 +104,7 @@ function endStep(task: JobTask, result: StepResult, nowMs: number): JobTask {
     historyId,
     isSetAtRisk,
     ...(isWarning && { isWarning }),
+    ...(lastPrimary && { lastPrimary }),
     finishedAtMs: nowMs,
   };
   const isAbandoned = (other: JobStep): boolean =>
@@ -115,7 +116,10 @@ function endStep(task: JobTask, result: StepResult, nowMs: number): JobTask {
     (other): JobStep =>
       isAbandoned(other) ? { ...other, state: "skipped", text: "Not attempted." } : other,
   );
-  return beginNextStep({ ...task, steps: [...steps, ...(result.steps ?? [])] }, nowMs);
+  const kept = steps.filter(
+    ({ isUndo, state }) => !(result.replacesUndo && isUndo && state === "waiting"),
+  );
+  return beginNextStep({ ...task, steps: [...kept, ...(result.steps ?? [])] }, nowMs);
 }
 
 export const skipTask = (task: JobTask, text: string): JobTask => ({
@@ -142,7 +146,9 @@ export function beginNextStep(task: JobTask, nowMs: number): JobTask {
     return { ...task, state: "done", text, steps };
   }
   const undoSteps = task.steps.filter(({ isUndo, stage }) => isUndo && stage === failedStep.stage);
-  const undo = undoSteps.find(hasFailed) ?? undoSteps[0];
+  // The rollback of a restore begins with a stop, which is not its result.
+  const undo =
+    undoSteps.find(hasFailed) ?? undoSteps.find(({ kind }) => kind === "swap") ?? undoSteps[0];
   const texts = [failedStep, ...(undo === undefined ? [] : [undo])].map((entry) =>
     hasFailed(entry)
       ? `Step "${stepTitle(entry)}" ${entry.state === "failed" ? "failed" : "has an unknown result"}: ${entry.text}`

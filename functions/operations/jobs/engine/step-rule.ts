@@ -42,10 +42,13 @@ export interface StepResult {
   readonly text: string;
   readonly serviceDownMs?: number;
   readonly historyId?: string | undefined;
+  readonly lastPrimary?: string | undefined;
   readonly isWarning?: boolean;
   readonly isSetAtRisk?: boolean | undefined;
   /** Steps to append to the task. */
   readonly steps?: readonly JobStep[];
+  /** Those steps replace the planned undo steps. */
+  readonly replacesUndo?: boolean;
   /** Applies only if it persists: after a control plane restart, nodes briefly seem silent. */
   readonly isProvisional?: boolean;
 }

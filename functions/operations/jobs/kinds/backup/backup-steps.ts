@@ -2,7 +2,7 @@
 
 import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import type { BackupRun } from "#model/contract/agent/report.ts";
-import type { BackupAction } from "#model/contract/jobs/backups.ts";
+import type { BackupAction, BackupOrder } from "#model/contract/jobs/backups.ts";
 import { durationText } from "#model/shared/quantity-text.ts";
 import { jobSecrets, saveSettings } from "../../../backups/backup-settings.ts";
 import { afterRejectedAction, endWith } from "../../engine/decide-task.ts";
@@ -40,7 +40,13 @@ export function checkOrder({ view, step, run }: OrderContext): Verdict {
   return run === undefined ? ACT : wait(run.text);
 }
 
-export const backupOrderStep = (action: BackupAction, limitMs: number): StepRule<Observed> => ({
+type Subject = Pick<BackupOrder, "jobId" | "restore">;
+
+export const backupOrderStep = (
+  action: BackupAction,
+  limitMs: number,
+  subjectOf = ({ job }: StepPosition): Subject => ({ jobId: job.id, restore: job.restore }),
+): StepRule<Observed> => ({
   limitMs,
   async observe({ cp }, { clusterId, step, runId }) {
     const record = step.node ? await cp.reports.read(clusterId, step.node) : null;
@@ -57,11 +63,10 @@ export const backupOrderStep = (action: BackupAction, limitMs: number): StepRule
     return await sendOrder(deps, position, {
       ...(await jobSecrets(deps.cp).read(clusterId, job.id))?.value,
       kind: "backup",
-      jobId: job.id,
+      ...subjectOf(position),
       runId,
       moduleId,
       action,
-      restore: job.restore,
       ignoresHolds: hasOldNode || undefined,
     });
   },

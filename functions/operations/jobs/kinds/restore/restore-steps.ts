@@ -1,8 +1,10 @@
+import type { BackupOrder } from "#model/contract/jobs/backups.ts";
 import type { JobStep } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { copyDoubt } from "#model/states/copy-doubt.ts";
 import { divergenceIn } from "#model/states/problems.ts";
-import { step } from "../../engine/plan.ts";
+import { step, undo } from "../../engine/plan.ts";
 import {
   APPLICATION_MS_MAX,
   awaitCommand,
@@ -13,6 +15,7 @@ import {
   nodeOf,
   provisional,
   type StepContext,
+  type StepPosition,
   type StepRule,
   serviceFailure,
   skipped,
@@ -32,7 +35,8 @@ import {
 const HOUR_MS = 3_600_000;
 
 /** Planned once the files are on `node`, because roles may change during a long download. */
-export function swapSteps(view: ModuleView, node: string, reliesOnArchive = false): JobStep[] {
+export function swapSteps(view: ModuleView, fetch: JobStep, reliesOnArchive = false): JobStep[] {
+  const { node = "", isRebuild } = fetch;
   const hasPeer = reportingNodes(view).length > 1;
   const only = hasPeer ? undefined : node;
   // The other disk has no room for its files either. In the same history, they are in the archive too.
@@ -49,9 +53,29 @@ export function swapSteps(view: ModuleView, node: string, reliesOnArchive = fals
     step("promote", node),
     { ...step("launch", only), inSyncEpoch },
     ...(hasPeer ? [step("replicate", node)] : []),
-    ...(view.health === "Stopped" ? [] : [{ ...step("launch", only), isUndo: true }]),
+    ...(view.health === "Stopped" || isRebuild ? [] : [undo("launch", only)]),
   ];
 }
+
+/** Brings back the previous files, and lets the node with the last writes serve if the module ran. */
+function rollbackSteps({ task: { steps }, step: { node } }: StepContext): JobStep[] {
+  const { node: only, lastPrimary = node } = steps.find(({ kind }) => kind === "halt") ?? {};
+  const launch = steps.filter(({ kind, isUndo }) => kind === "launch" && isUndo);
+  // The restoring node has the newest epoch, so the next start would use its copy, even an old one.
+  const promotes = launch.length > 0 || (lastPrimary !== node && !steps[0]?.isRebuild);
+  return [
+    undo("halt", only),
+    undo("swap", node),
+    ...(promotes ? [undo("promote", lastPrimary)] : []),
+    ...launch,
+  ];
+}
+
+/** The node runs a rollback as an undo of the job, which needs an id of its own. */
+const swapSubject = ({ job, step }: StepPosition): Pick<BackupOrder, "jobId" | "restore"> =>
+  step.isUndo
+    ? { jobId: `${job.id}-rollback`, restore: { undo: job.id, discard: job.restore?.discard } }
+    : { jobId: job.id, restore: job.restore };
 
 function checkFetch(context: OrderContext): Verdict {
   const { view, job, step } = context;
@@ -60,7 +84,7 @@ function checkFetch(context: OrderContext): Verdict {
     return verdict;
   if (job.stopReason !== undefined)
     return failed(`Stopped: ${job.stopReason}. Repeat the restore.`);
-  return { ...verdict, steps: swapSteps(view, step.node ?? "", context.run?.reliesOnArchive) };
+  return { ...verdict, steps: swapSteps(view, step, context.run?.reliesOnArchive) };
 }
 
 function checkSwap(context: OrderContext): Verdict {
@@ -73,6 +97,8 @@ function checkSwap(context: OrderContext): Verdict {
       `${serving.nodeId} serves again, so the restore has ended without changing its data.`,
     );
   const hasEnded = run !== undefined && run.state !== "running";
+  if (step.isUndo && run?.state === "done")
+    return done(`Rolled back: ${step.node} has the files from before the restore.`);
   if (hasEnded || nodeOf(view, step.node)?.silent === false) return checkOrder(context);
   return provisional(
     failed(
@@ -105,14 +131,25 @@ function checkSwitch(context: StepContext): Verdict {
 function checkHalt(context: StepContext): Verdict {
   const { view, step } = context;
   const isStopped = view.nodes.every(({ silent, report }) => silent || report?.state === "STOP");
+  const lastPrimary = view.witness?.primary ?? undefined;
   return (
     awaitCommand(context, { kind: "stop", node: step.node }) ??
-    (isStopped ? done(`${view.id} is stopped.`) : wait(healthText(view)))
+    (isStopped ? { ...done(`${view.id} is stopped.`), lastPrimary } : wait(healthText(view)))
   );
 }
 
-/** A forced promotion starts a new data history, so no node with the old data can take over. */
+/** Rolls back if the check before the first start has kept the application from starting. */
 function checkPromote(context: StepContext): Verdict {
+  const { view, step } = context;
+  const verdict = checkServing(context);
+  const obstacle = nodeOf(view, step.node)?.problems?.find(hasCode("dataNotReady"));
+  if (verdict.kind !== "failed" || step.isUndo || obstacle === undefined) return verdict;
+  const text = `${step.node}: ${obstacle.text}`;
+  return { ...verdict, text, steps: rollbackSteps(context), replacesUndo: true };
+}
+
+/** A forced promotion starts a new data history, so no node with the old data can take over. */
+function checkServing(context: StepContext): Verdict {
   const { view, step } = context;
   const { node } = step;
   const pending = awaitCommand(
@@ -125,7 +162,10 @@ function checkPromote(context: StepContext): Verdict {
   const own = view.nodes.filter(({ nodeId }) => nodeId === node);
   if (isReady(own[0], "ALONE", "PRIM")) {
     const historyId = own[0]?.report?.quorum?.copyHistoryId ?? undefined;
-    return { ...done(`${node} serves the restored data.`), historyId };
+    return {
+      ...done(`${node} serves the ${step.isUndo ? "previous" : "restored"} data.`),
+      historyId,
+    };
   }
   if (own[0]?.silent !== false) return lostNode(node);
   const cause = serviceFailure(own, context.startedAtMs);
@@ -145,7 +185,7 @@ function checkLaunch(context: StepContext): Verdict {
     !task.steps.some(({ kind, state }) => kind === "switch" && state !== "done") &&
     !task.steps.some(({ isSetAtRisk }) => isSetAtRisk);
   const discard = view.nodes.find(({ nodeId }) => nodeId !== view.witness?.primary)?.nodeId;
-  const isPromoted = task.steps.some(({ kind, state }) => kind === "promote" && state === "done");
+  const isPromoted = task.steps.find(({ kind }) => kind === "promote")?.state === "done";
   // A start on one node cannot name the other. A diverged history is in no set and no archive.
   const mayDiscard = step.node === undefined && divergenceIn(view.nodes) === undefined;
   const aside =
@@ -182,7 +222,7 @@ export const RESTORE_STEPS = {
   fetch: { ...backupOrderStep("fetch", TRANSFER_MS_MAX), check: checkFetch },
   switch: { limitMs: APPLICATION_MS_MAX, check: checkSwitch },
   halt: { limitMs: APPLICATION_MS_MAX, check: checkHalt },
-  swap: { ...backupOrderStep("swap", TRANSFER_MS_MAX), check: checkSwap },
+  swap: { ...backupOrderStep("swap", TRANSFER_MS_MAX, swapSubject), check: checkSwap },
   promote: { limitMs: HOUR_MS, check: checkPromote },
   launch: { limitMs: HOUR_MS, check: checkLaunch },
   replicate: { limitMs: TRANSFER_MS_MAX, check: checkReplicate },

@@ -8,12 +8,20 @@ import { divergenceIn } from "#model/states/problems.ts";
 import type { JobKind } from "../../engine/job-kind.ts";
 import { refuse, step } from "../../engine/plan.ts";
 import { BACKUP, type PlannedSteps, reportingNodes } from "../backup/backup.ts";
+import { isInPlace, recordRestore } from "./failed-restore.ts";
 import { RESTORE_STEPS, swapSteps } from "./restore-steps.ts";
 
 export const RESTORE: JobKind = {
   ...BACKUP,
-  isExclusive: ({ restore }) => restore?.to === undefined && !restore?.isCheck,
+  isExclusive: isInPlace,
   steps: RESTORE_STEPS,
+  async cleanUp(deps, job) {
+    try {
+      await recordRestore(deps, job);
+    } finally {
+      await BACKUP.cleanUp?.(deps, job);
+    }
+  },
 };
 
 export function planRestore(view: ModuleView, request: RestoreRequest): PlannedSteps {
@@ -42,8 +50,10 @@ export function planRestore(view: ModuleView, request: RestoreRequest): PlannedS
   if (divergence !== undefined)
     return refuse(`cannot restore ${view.id}: ${divergence.text}`, divergence.remedy);
   if (to !== undefined || request.isCheck) return ok([step("fetch", node)]);
-  if (dryRun) return ok([step("fetch", node), ...swapSteps(view, node)]);
-  if (confirm === view.id) return ok([step("fetch", node)]);
+  const isRebuild = (view.witness?.epoch ?? 0) === 0 || view.failedRestore?.lacksData === true;
+  const fetch = { ...step("fetch", node), ...(isRebuild && { isRebuild }) };
+  if (dryRun) return ok([fetch, ...swapSteps(view, fetch)]);
+  if (confirm === view.id) return ok([fetch]);
   return refuse(
     `a restore replaces the data of ${view.id} and requires confirmation`,
     `repeat with the module's name as confirmation: ${view.id}`,
