@@ -140,7 +140,7 @@ describe.runIf(canMount)("other paths (needs root and FUSE)", { timeout: 240_000
       const script = `import { BackupRepository } from "./node-agent/${layer}/backup/backup-repository.ts";
       import { Restic } from "./node-agent/${layer}/backup/restic.ts";
       const restic = new Restic(${JSON.stringify(backups.settings.repository)}, "${backups.base}/old-state");
-      const one = new BackupRepository(restic, "app", { nodeId: "old", bootId: "boot" });
+      const one = new BackupRepository(restic, "app", { nodeId: "old", bootId: "boot", stores: "${storeOf(rig.folder, "")}" });
       const directories = ${JSON.stringify(paths.map((path) => ({ path })))};
       const view = { root: "${rig.folder}/view", directories, frozenAtMs: Date.now() };
       const archive = Buffer.from("module");
