@@ -59,6 +59,17 @@ function crashAt(rig: RestoreRig, nth: number): Disposable {
   };
 }
 
+test("a job's rollback brings the previous files back in a swap without a fetch, also if repeated", async () => {
+  const { base, rig, files } = createApp();
+  const job = rig.fromDirectory(`${base}/base`);
+  await rig.restore(job);
+  const rollback = rig.undo(job);
+  await rig.swap(rollback);
+  rig.restart();
+  await rig.swap(rollback);
+  expect(files("app")).toEqual([...PREVIOUS, LOCAL]);
+});
+
 const SEQUELS = ["the same job", "another job", "an undo"] as const;
 const CORE_CRASHES = { "the same job": 9, "an undo": 11, "another job": 17 };
 
