@@ -1,4 +1,4 @@
-import { BACKUP_STYLES, lastBackupText } from "#model/backup/backup-status.ts";
+import { BACKUP_STYLES, backupErrorText, lastBackupText } from "#model/backup/backup-status.ts";
 import { endpointText } from "#model/contract/cluster/configuration.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ClusterSnapshot, ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
@@ -84,7 +84,7 @@ function backupLines({ id, backup, configuration }: ModuleView, nowMs: number): 
   if (backup === undefined)
     return [`${id}: ${toned("warning", "no backups")} -> mirrorfarm backup enable ${id} --to URL`];
   const { tone, word } = BACKUP_STYLES[backup.state];
-  const problem = backup.error ?? backup.check?.warning;
+  const problem = backupErrorText(backup, nowMs) ?? backup.check?.warning;
   const error = problem === undefined ? "" : `: ${plain(problem)}`;
   return [`${id}: ${toned(tone, word)}, ${lastBackupText(backup, nowMs)}${error}`];
 }

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { lastBackupText } from "#model/backup/backup-status.ts";
+import { backupErrorText, failureOf, lastBackupText } from "#model/backup/backup-status.ts";
 import type { NodeReport } from "#model/contract/agent/report.ts";
 import type { QueryInput } from "#model/contract/routes/request.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
@@ -86,11 +86,8 @@ async function localStatus(session: Session, options: { exitCode?: boolean }): P
     const { moduleId, backup } = module;
     if (backup?.attempt != null) {
       const last = lastBackupText(backup, terminal.nowMs());
-      terminal.out(
-        plain(
-          `${moduleId}: ${last}, as far as this node knows. ${backup.attempt.error ?? backup.verification?.error ?? ""}`.trim(),
-        ),
-      );
+      const error = backupErrorText({ ...backup, ...failureOf(backup) }, terminal.nowMs());
+      terminal.out(plain(`${moduleId}: ${last}, as far as this node knows. ${error ?? ""}`.trim()));
     }
     const problems = problemsIn({ ...status.report, problems: [] }, moduleId);
     problems.push(...lostWritesProblems(status.nodeId, module, session.localCli));

@@ -63,6 +63,27 @@ export function withoutFutureFacts(facts: BackupFacts, nowMs: number): BackupFac
 const newest = <T extends { readonly atMs: number }>(all: readonly (T | null)[]): T | null =>
   all.filter((result) => result !== null).sort((a, b) => b.atMs - a.atMs)[0] ?? null;
 
+type Failure = Pick<BackupStatus, "error" | "failure">;
+type Attempt = BackupFacts["attempt"];
+
+export function failureOf(
+  facts: Readonly<{
+    attempt: Attempt;
+    verification: Attempt;
+    archiveAttempt?: Attempt | undefined;
+  }>,
+): Failure {
+  for (const [task, attempt] of [
+    ["backup", facts.attempt],
+    ["check", facts.verification],
+    ["archive", facts.archiveAttempt],
+  ] as const) {
+    if (attempt?.error != null)
+      return { error: attempt.error, failure: { task, atMs: attempt.atMs } };
+  }
+  return { error: null };
+}
+
 export function backupStatus(
   { repository, everyMs, keep, isAppendOnly, enabledAtMs, archiveEveryMs }: BackupSettings,
   reported: readonly BackupFacts[],
@@ -85,11 +106,12 @@ export function backupStatus(
         (other) => other === own || (other.archived?.atMs ?? 0) <= (own.gap?.atMs ?? 0),
       ),
   )?.gap;
-  const error =
-    newest(facts.map((report) => report.attempt))?.error ??
-    verification?.error ??
-    newest(archiving.map((report) => report.archiveAttempt ?? null))?.error ??
-    null;
+  const archiveAttempt = newest(archiving.map((report) => report.archiveAttempt ?? null));
+  const { error, failure } = failureOf({
+    attempt: newest(facts.map((report) => report.attempt)),
+    verification,
+    archiveAttempt,
+  });
   const state = (): BackupStatus["state"] => {
     if (isStopped && verification?.error == null) return "paused";
     if (error !== null) return "failed";
@@ -111,6 +133,7 @@ export function backupStatus(
     state: state(),
     last,
     error,
+    failure,
     verifiedAtMs: verification?.error === null ? verification.atMs : null,
     check: newest(facts.map((report) => report.check ?? null)) ?? undefined,
   };
@@ -127,6 +150,20 @@ export const BACKUP_STYLES: Readonly<
 };
 
 export const GAP_TEXT = "new writes are not restorable yet (gap in the archive)";
+
+const TASK_TEXTS = { backup: "a backup", check: "a check", archive: "the archive" } as const;
+
+/** An error stays until its own task succeeds, so its cause may have ended since. */
+export function backupErrorText(
+  { error, failure, archived }: Failure & Pick<BackupStatus, "archived">,
+  nowMs: number,
+): string | null {
+  if (error === null || failure === undefined) return error;
+  const { task, atMs } = failure;
+  const hasContinued = task === "backup" && (archived?.atMs ?? 0) > atMs;
+  const since = hasContinued ? ", but the archive has continued since" : "";
+  return `${TASK_TEXTS[task]} failed ${durationText(Math.max(0, nowMs - atMs))} ago${since}: ${error}`;
+}
 
 export function lastBackupText(
   { last, check, archived, gap }: Pick<BackupStatus, "last" | "check" | "archived" | "gap">,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { BackupFacts } from "../contract/jobs/backups.ts";
 import { ok } from "../shared/result.ts";
-import { backupStatus, isBackupDue } from "./backup-status.ts";
+import { backupErrorText, backupStatus, isBackupDue } from "./backup-status.ts";
 import { checkRotation } from "./check-rotation.ts";
 import { parseCredentials } from "./credentials.ts";
 import { normalizeUrl } from "./repository-url.ts";
@@ -152,4 +152,22 @@ test("a backup is due after its interval, soon after a failure, and after a wron
   const isDue = (facts: BackupFacts): boolean => isBackupDue(facts, HOUR_MS, 10 * HOUR_MS);
   expect([NONE, saved(9), failed(9.9), saved(10.5), saved(900)].every(isDue)).toBe(true);
   expect([saved(9.5), failed(10)].some(isDue)).toBe(false);
+});
+
+test("an error names its task and its age, and an archive that has continued since", () => {
+  const settings = {
+    ...{ moduleId: "db", repository: { url: "/db", key: "key" }, keep: "1", isAppendOnly: false },
+    ...{ everyMs: HOUR_MS, archiveEveryMs: 10_000, enabledAtMs: 0 },
+  };
+  const textOf = (facts: BackupFacts): string | null =>
+    backupErrorText(backupStatus(settings, [facts], false, 10 * HOUR_MS), 10 * HOUR_MS);
+  const attempt = { atMs: 10 * HOUR_MS - 120_000, error: "unreachable" };
+  expect(textOf({ ...NONE, attempt, archived: { atMs: 9 * HOUR_MS } })).toBe(
+    "a backup failed 2 min ago: unreachable",
+  );
+  expect(textOf({ ...NONE, attempt, archived: { atMs: 10 * HOUR_MS } })).toBe(
+    "a backup failed 2 min ago, but the archive has continued since: unreachable",
+  );
+  expect(textOf({ ...saved(9), archiveAttempt: attempt })).toMatch(/^the archive failed 2 min/);
+  expect(textOf(saved(9))).toBeNull();
 });

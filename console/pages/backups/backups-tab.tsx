@@ -9,7 +9,7 @@ import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
-import { BACKUP_STYLES, GAP_TEXT } from "#model/backup/backup-status.ts";
+import { BACKUP_STYLES, backupErrorText, GAP_TEXT } from "#model/backup/backup-status.ts";
 import type { BackupStatus } from "#model/contract/jobs/backups.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
@@ -65,7 +65,7 @@ function ScheduleSection({
   readonly onStarted: () => void;
 }) {
   const { id, backup } = module;
-  const { clusterId } = useCluster();
+  const { clusterId, nowMs } = useCluster();
   const input = { c: clusterId, m: id };
   const request = useRequest(useSession().api);
   const forbidden = useForbidden()("switchover");
@@ -100,7 +100,7 @@ function ScheduleSection({
     >
       <SpaceBetween size="m">
         <ProblemAlert problem={request.problem} />
-        {backup?.error && <Alert type="error">{backup.error}</Alert>}
+        {backup?.error && <Alert type="error">{backupErrorText(backup, nowMs)}</Alert>}
         {backup?.check?.warning && <Alert type="warning">{backup.check.warning}</Alert>}
         {backup ? (
           <BackupSummary backup={backup} />

@@ -1,5 +1,5 @@
 /** The check of a cluster that was created with a bucket for backups. Pure. */
-import { lastBackupText } from "#model/backup/backup-status.ts";
+import { backupErrorText, lastBackupText } from "#model/backup/backup-status.ts";
 import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { outcomeOf } from "#model/states/findings.ts";
@@ -19,7 +19,9 @@ function backupFinding({ id, backup }: ModuleView, nowMs: number): PreflightFind
     return { subject, outcome: "red", text, remedy: `mirrorfarm backup enable ${id}` };
   }
   const outcome = OUTCOMES[backup.state];
-  const text = backup.error ?? `${backup.state}, ${lastBackupText(backup, nowMs)}`;
+  const text =
+    backupErrorText(backup, nowMs)?.slice(0, 1000) ??
+    `${backup.state}, ${lastBackupText(backup, nowMs)}`;
   return {
     subject,
     outcome,

@@ -129,6 +129,8 @@ export const BackupStatus = z.extend(Schedule, {
   state: z.enum(["current", "pending", "paused", "late", "failed"]),
   last: z.nullable(Backup),
   error: z.nullable(Sentence),
+  /** The task that reported `error`, and when. Since 0.6.0. */
+  failure: z.optional(z.object({ task: z.enum(["backup", "check", "archive"]), atMs: UnixMs })),
   verifiedAtMs: z.nullable(UnixMs),
   check: z.optional(Check),
   /** The latest restorable time of a continuous backup. */
