@@ -9,6 +9,7 @@ import { setNodeAddresses } from "../../access/nodes/node-addresses.ts";
 import { replaceNode } from "../../access/nodes/replacement.ts";
 import { revokeNode } from "../../access/nodes/revocation.ts";
 import { virtualIpConflict } from "../../operations/configuration/node-address-conflict.ts";
+import { divergenceRefusal, readProblems } from "../../operations/status/reported-problems.ts";
 import { type ApiDeps, clusterVersion, findCluster } from "../http/api-deps.ts";
 import { line, word } from "../http/command-lines.ts";
 import { actorOf, type Route, route } from "../http/route.ts";
@@ -50,7 +51,9 @@ export const nodeIdentityRoutes = (deps: ApiDeps): readonly Route[] => [
       const { confirm, ...request } = body;
       const moved = [{ id: n, addresses: request.addresses ?? {} }];
       const refusal =
-        (await checkConfirmation(deps, c, n, confirm)) ?? (await virtualIpConflict(deps, c, moved));
+        (await divergedCopyRefusal(deps, c, n)) ??
+        (await checkConfirmation(deps, c, n, confirm)) ??
+        (await virtualIpConflict(deps, c, moved));
       if (refusal !== null) return err(refusal);
       await deps.publicEndpoints?.authorize(deps.agentUrl());
       const issuer = { by: actorOf(caller), agentUrl: deps.agentUrl() };
@@ -99,6 +102,21 @@ const addressesRoute = (deps: ApiDeps): Route =>
       return ok({ addresses: changed.value });
     },
   });
+
+/** A lost machine can still be replaced, and a compromised one revoked. */
+async function divergedCopyRefusal(
+  { cp }: ApiDeps,
+  clusterId: string,
+  nodeId: string,
+): Promise<ApiFailure | null> {
+  const modules = (await cp.reports.read(clusterId, nodeId))?.value.report.modules ?? [];
+  for (const { moduleId: id } of modules) {
+    const problems = await readProblems(cp, clusterId, { id, nodes: [nodeId] });
+    const refusal = divergenceRefusal(`replace ${nodeId}, which has a copy of ${id}`, problems);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
 
 async function checkConfirmation(
   deps: ApiDeps,

@@ -36,6 +36,7 @@ import { withinVersionQuota } from "../../state/uploads/quota.ts";
 import { historyOf, newestOf, withUpload } from "../../state/versions/version-history.ts";
 import { witnessRows } from "../../witness/arbiter/outbox.ts";
 import { deleteOutages } from "../../witness/outages/outage-records.ts";
+import { divergenceRefusal, readProblems } from "../status/reported-problems.ts";
 import { cloudAddressConflict } from "./cloud-address-conflict.ts";
 import { cloudArpRefusal } from "./cloud-arp-refusal.ts";
 import { startedModules } from "./node-configuration.ts";
@@ -313,6 +314,7 @@ async function storeVersion(
       ? err(failure("notFound", `cluster ${clusterId} not found`))
       : addVersion(current, upload, archive, isStopped);
   const known = (await cp.clusters.read(EVERYWHERE, clusterId))?.value ?? null;
+  const installed = known?.modules.find(({ id }) => id === moduleId);
   const repeated = known && (await repeatedVersion(cp, known, upload, isStopped));
   if (known !== null && repeated !== null) {
     // The first attempt may have stored the version and then failed, before it woke any node.
@@ -320,6 +322,12 @@ async function storeVersion(
     const pending = !known.modules.includes(repeated);
     const warnings = warningsOf(validated, known.settings);
     return ok({ module: repeated, warnings, stored: !dryRun, pending, isUnchanged: true });
+  }
+  // A stopped module takes the version at once, and a pending one could not be applied.
+  if (installed !== undefined && installed.sha256 !== sha256) {
+    const problems = await readProblems(cp, clusterId, installed);
+    const refusal = divergenceRefusal(`install a version of ${moduleId}`, problems);
+    if (refusal !== null) return err(refusal);
   }
   const planned = decide(known);
   if (!planned.ok) return planned;

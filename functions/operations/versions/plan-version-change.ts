@@ -2,10 +2,12 @@
 import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { VersionHistory } from "../../state/records.ts";
 import { previousVersion } from "../../state/versions/version-history.ts";
 import { nodesProblem } from "../configuration/configure.ts";
+import { divergenceRefusal } from "../status/reported-problems.ts";
 
 export interface NodeVersionState {
   readonly id: string;
@@ -27,6 +29,7 @@ export interface ModuleVersionState {
   readonly isWanted: boolean | null;
   readonly primary: string | null;
   readonly nodes: readonly NodeVersionState[];
+  readonly problems?: readonly NodeProblem[];
 }
 
 export interface Phase {
@@ -56,10 +59,15 @@ export function planVersionChange(
   versionState: ModuleVersionState,
   { kind, version }: Pick<CommandRequest, "kind" | "version">,
 ): Result<VersionChange | null, ApiFailure> {
-  const { active, history, isWanted, nodes } = versionState;
+  const { active, history, isWanted, nodes, problems = [] } = versionState;
   const found = findVersion(versionState, version ?? (history.pending ?? active).version);
   if (!found.ok) return found;
   const target = found.value;
+  // Other paths or another mode would decide between the histories. The active version must still
+  // reach every node, because a resync needs the same version on both.
+  const diverged = divergenceRefusal(`apply version ${target.version} of ${active.id}`, problems);
+  if (diverged !== null && target.sha256 !== active.sha256)
+    return kind === "start" ? ok(null) : err(diverged);
   const reachable = nodes.filter((node) => !node.isUnreachable);
   const isOutdated = reachable.some((node) => node.hasModule && node.sha256 !== target.sha256);
   if (version === undefined && history.pending === null && !isOutdated) return ok(null);

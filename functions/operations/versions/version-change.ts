@@ -16,6 +16,7 @@ import {
   storedVersionProblem,
   type ValidateModule,
 } from "../configuration/configure.ts";
+import { readProblems } from "../status/reported-problems.ts";
 import { type ModuleVersionState, planVersionChange } from "./plan-version-change.ts";
 import { addsPath, describeDifferences } from "./preview.ts";
 
@@ -40,6 +41,7 @@ export async function readVersionState(
     history: historyOf(cluster, active),
     isWanted: (await cp.wanted.read(clusterId, active.id))?.value.isWanted ?? null,
     primary: active.mode === "mirror" ? primary : null,
+    problems: await readProblems(cp, clusterId, active),
     nodes: active.nodes.map((id) => {
       const record = reports.get(id);
       const report = moduleReportOf(record, active.id);
