@@ -1,5 +1,6 @@
 /** Turns the files that the path watch has found into a few problems, one for each directory. */
 import type { NodeProblem } from "../contract/status/problems.ts";
+import { isInside } from "../module/directory.ts";
 import { newProblem } from "../problems/problem.ts";
 import { shellWord } from "../shared/shell-word.ts";
 import { classifyPath } from "./classify-path.ts";
@@ -28,6 +29,21 @@ const GROUPS_MAX = 4;
 type PathKey =
   | "configurationDiffers"
   | `stateNotReplicated${"" | ": container layer" | ": system path"}`;
+
+/**
+ * Drops the findings that a new version has outdated before the watch's next check. `path add`
+ * refuses a directory that contains a replicated path, so that check narrows such a finding.
+ */
+export const withoutOutdated = (
+  problems: readonly NodeProblem[],
+  replicated: readonly string[],
+): NodeProblem[] =>
+  problems.filter(
+    ({ path, remedy }) =>
+      path === undefined ||
+      !remedy?.includes("module path add") ||
+      !replicated.some((one) => isInside(one, path)),
+  );
 
 export function pathProblems(findings: PathFindings): NodeProblem[] {
   const { moduleId, nodeId, peerId, isAlert, covered, failure } = findings;

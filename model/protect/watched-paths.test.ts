@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type PathFindings, pathProblems } from "./path-problems.ts";
+import { type PathFindings, pathProblems, withoutOutdated } from "./path-problems.ts";
 import { classifyAccess, groupOf } from "./watched-paths.ts";
 
 const VOLUME = "/var/lib/containers/storage/volumes/tmp/_data";
@@ -85,4 +85,14 @@ test("many findings become four problems, and the last counts the rest", () => {
   const problems = pathProblems({ ...NONE, written });
   expect(problems.map(({ path }) => path)).toEqual(["/srv/0", "/srv/1", "/srv/2", "/srv/3"]);
   expect(problems[3]?.text).toContain("16 more");
+});
+
+test("a directory is no longer offered once a file in it is replicated, and its other files are", () => {
+  const written = ["/srv/app/b", `${LAYER}/diff/srv/app/a`].map((path) => ({ path, by: "app" }));
+  const covered = ["/srv/app/a"];
+  const earlier = pathProblems({ ...NONE, written });
+  expect(earlier[0]?.remedy).toContain("path add app /srv/app ");
+  expect(withoutOutdated(earlier, covered)).toEqual([earlier[1]]);
+  const current = pathProblems({ ...NONE, written, covered });
+  expect(withoutOutdated(current, covered)[0]?.remedy).toContain("path add app /srv/app/b ");
 });

@@ -6,6 +6,8 @@
 
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
+import { replicatedPathsOf } from "#model/module/contents.ts";
+import { withoutOutdated } from "#model/protect/path-problems.ts";
 import { watchSettingsOf } from "#model/protect/watch-settings.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
@@ -96,7 +98,9 @@ export class PathWatch implements NodeTask {
   moduleReport({ moduleId, problems = [] }: ModuleReport): Partial<ModuleReport> {
     // The first report after a reload must have the stored findings, or their alert would resolve.
     this.#followModules();
-    const found = this.#watches.get(moduleId)?.problems ?? [];
+    const watch = this.#watches.get(moduleId);
+    if (watch === undefined) return {};
+    const found = withoutOutdated(watch.problems, replicatedPathsOf(watch.mirror.installed.config));
     return found.length === 0 ? {} : { problems: reportedProblems([...problems, ...found]) };
   }
 
