@@ -1,11 +1,14 @@
 /** `module path add` and `module path ignore`: installs a new version of the module and applies it. */
 import { posix } from "node:path";
+import type { PathPlan } from "#model/contract/protect/added-paths.ts";
+import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { isInside } from "#model/module/directory.ts";
-import { withPaths } from "#model/module-file/module-paths.ts";
+import { withPathPlan, withPaths } from "#model/module-file/module-paths.ts";
 import { problemsOf } from "#model/states/problems.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
+import { plain } from "../shared/terminal.ts";
 import { applyChange, type ChangeOptions } from "./apply-change.ts";
 
 export type PathOptions = ChangeOptions & { readonly dataFrom?: string };
@@ -22,13 +25,42 @@ export async function changePaths(
   if (view.configuration.mode !== "mirror") {
     throw new CliError(EXIT.usage, `${moduleId} is not a mirror, so it replicates no paths`);
   }
-  const dataFrom = action === "add" ? nodeWithData(view, paths, options.dataFrom) : undefined;
+  if (action === "ignore") {
+    return applyChange(session, view, {
+      ...options,
+      effect: `ignores ${paths.join(", ")}`,
+      edit: (source) => withPaths(source, moduleId, action, paths),
+    });
+  }
+  const names = view.nodes.map(({ nodeId }) => nodeId);
+  if (options.dataFrom !== undefined && !names.includes(options.dataFrom)) {
+    const text = `invalid --data-from "${options.dataFrom}": use ${names.join(" or ")}`;
+    throw new CliError(EXIT.usage, text);
+  }
+  const plan = await planOf(session, moduleId, paths);
+  const dataFrom =
+    options.dataFrom ?? (plan.added.length > 0 ? nodeWithData(view, plan.added) : undefined);
+  for (const path of plan.mounted) {
+    const text = `${path} will be mounted while the application runs, so it cannot be renamed or deleted`;
+    session.terminal.err(plain(text));
+  }
   await applyChange(session, view, {
     ...options,
     dataFrom,
-    effect: `${action === "add" ? "replicates" : "ignores"} ${paths.join(", ")}`,
-    edit: (source) => withPaths(source, moduleId, action, paths),
+    effect: `replicates ${paths.join(", ")}`,
+    edit: (source) => withPathPlan(source, moduleId, plan),
   });
+}
+
+async function planOf(session: Session, m: string, paths: string[]): Promise<PathPlan> {
+  try {
+    return await session.api().call(inspectionApi.pathPlan, { m, body: { paths } });
+  } catch (error) {
+    // A control plane before 0.6.0 lacks the route.
+    if (error instanceof CliError && error.status === EXIT.notFound)
+      return { added: paths, mounted: [] };
+    throw error;
+  }
 }
 
 function parsePath(text: string): string {
@@ -42,16 +74,7 @@ function parsePath(text: string): string {
   return posix.resolve(text);
 }
 
-function nodeWithData(
-  { nodes, witness }: ModuleView,
-  paths: readonly string[],
-  requested: string | undefined,
-): string {
-  const names = nodes.map(({ nodeId }) => nodeId);
-  if (requested !== undefined) {
-    if (names.includes(requested)) return requested;
-    throw new CliError(EXIT.usage, `invalid --data-from "${requested}": use ${names.join(" or ")}`);
-  }
+function nodeWithData({ nodes, witness }: ModuleView, paths: readonly string[]): string {
   const remedy = "choose the copy to keep with --data-from NODE; the other is set aside";
   const unreachable = nodes.find(({ silent }) => silent)?.nodeId;
   if (unreachable !== undefined) {

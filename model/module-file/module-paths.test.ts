@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { unwrap } from "../testing/unwrap.ts";
 import { CONFIGURATION_PATH } from "./module-files.ts";
 import { textOf, VALUES_PATH, withText } from "./module-parameters.ts";
-import { withPaths, withSyncMode } from "./module-paths.ts";
+import { withPathPlan, withPaths, withSyncMode } from "./module-paths.ts";
 
 const module = (user: string, parameter = "") =>
   withText(
@@ -32,6 +32,14 @@ test.each([
 ])("%s gets the ignored path", (user, earlier) => {
   expect(xmlAfter(user, "ignore")).toContain(
     `<var name="IGNORED_PATHS" value="${earlier}/srv/b&amp;c"/></user></service>`,
+  );
+});
+
+test("a module without the parameters records a mounted file in its XML", () => {
+  const plan = { added: ["/srv/b"], mounted: ["/srv/a", "/srv/b"] };
+  const { files } = unwrap(withPathPlan(module("<user/>"), "app", plan));
+  expect(textOf(files, CONFIGURATION_PATH)).toContain(
+    '"/srv/b"/></rfs><user><var name="MOUNTED_FILES" value="/srv/a,/srv/b"/></user>',
   );
 });
 

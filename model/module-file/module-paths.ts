@@ -1,4 +1,5 @@
 /** Changes what a module's source replicates, and how. */
+import type { PathPlan } from "../contract/protect/added-paths.ts";
 import { type Parameter, splitList } from "../module/parameters/declarations.ts";
 import { resolveValues, type Values } from "../module/parameters/values.ts";
 import { ProblemCollector } from "../module/problem.ts";
@@ -14,15 +15,37 @@ import { TEMPLATE_PATH } from "./templates.ts";
 /** `values` override those of the installed version. */
 export type ChangedSource = { readonly files: ModuleFiles; readonly values: Values };
 
-const PARAMETERS = { add: ["extra_directories", "directories"], ignore: ["ignore"] };
+type PathList = "add" | "ignore" | "mount";
+
+const PARAMETERS: Readonly<Record<PathList, readonly string[]>> = {
+  add: ["extra_directories", "directories"],
+  ignore: ["ignore"],
+  mount: ["mounted_files"],
+};
+const VARIABLES = { ignore: IGNORE_VARIABLE, mount: "MOUNTED_FILES" } as const;
+
+/** Replicates the added paths, and records the files to mount. */
+export function withPathPlan(
+  source: ModuleFiles,
+  moduleId: string,
+  { added, mounted }: PathPlan,
+): Result<ChangedSource, string> {
+  const first = withPaths(source, moduleId, "add", added);
+  if (!first.ok) return first;
+  const second = withPaths(first.value.files, moduleId, "mount", mounted);
+  if (!second.ok) return second;
+  const values = new Map([...first.value.values, ...second.value.values]);
+  return ok({ files: second.value.files, values });
+}
 
 /** Extends the module's list parameter if it has one, and otherwise edits its XML. */
 export function withPaths(
   source: ModuleFiles,
   moduleId: string,
-  action: "add" | "ignore",
+  action: PathList,
   paths: readonly string[],
 ): Result<ChangedSource, string> {
+  if (paths.length === 0) return ok({ files: source, values: new Map() });
   const parameters = parametersOf(source);
   const isSuitable = ({ name, isList }: Parameter): boolean =>
     isList && PARAMETERS[action].includes(name);
@@ -35,7 +58,9 @@ export function withPaths(
     return ok({ files: source, values: new Map([[name, [...list].join()]]) });
   }
   return withXml(source, action === "add" ? "replicated" : "user", (xml, elements) =>
-    (action === "add" ? withReplicated : withIgnored)(xml, elements, paths),
+    action === "add"
+      ? withReplicated(xml, elements, paths)
+      : withListed(xml, elements, VARIABLES[action], paths),
   );
 }
 
@@ -111,16 +136,17 @@ function withReplicated(
   return last === undefined ? null : insertAfter(xml, last, added);
 }
 
-function withIgnored(
+function withListed(
   xml: string,
   elements: readonly XmlElement[],
+  variableName: string,
   paths: readonly string[],
 ): string | null {
   const existing = elements.find(
-    ({ name, attributes }) => name === "var" && attributes.get("name")?.value === IGNORE_VARIABLE,
+    ({ name, attributes }) => name === "var" && attributes.get("name")?.value === variableName,
   );
   const list = new Set([...splitList(existing?.attributes.get("value")?.value ?? ""), ...paths]);
-  const variable = `<var name="${IGNORE_VARIABLE}" value="${escapeXml([...list].join())}"/>`;
+  const variable = `<var name="${variableName}" value="${escapeXml([...list].join())}"/>`;
   if (existing !== undefined) {
     return xml.slice(0, existing.offset) + variable + xml.slice(existing.endOffset);
   }

@@ -45,6 +45,8 @@ const DATA_FROM = "`mirrorfarm module start {moduleId} --data-from NODE`";
 const IGNORE = "or leave it to each node: `mirrorfarm module path ignore {moduleId} {path}`";
 const REPLICATE =
   "replicate it, which restarts the application: `mirrorfarm module path add {moduleId} {path} --data-from {nodeId}`";
+const MOUNT_FILE =
+  "mount it, which restarts the application: `mirrorfarm module path add {moduleId} {paths}`; if a program must rename or delete it, move it to a replicated directory instead";
 const ALLOW_PROBES = "allow the service ports between the nodes, in both nodes' firewalls";
 const RENEW = "check this node's clock and its connection to the control plane";
 const UNTIL_WRITABLE = "until then logs are lost, and resyncs and application starts may fail";
@@ -134,8 +136,10 @@ export const PROBLEMS = {
     "fix the cause; the start is retried automatically. To go back, run `mirrorfarm module stop {moduleId}` and `mirrorfarm module uninstall {moduleId}`, which leave the application's files at their paths, then start the application as before",
   ),
   fileNotReplicated: failover(""),
+  "fileNotReplicated: needs a mount": failover(MOUNT_FILE),
   fileOverdue: failover(""),
   fileKeptOpen: failover(""),
+  "fileKeptOpen: needs a mount": failover(MOUNT_FILE),
 
   // Replication
   dataFault: service(`repair the disk or directory, then run ${STOP} and ${START}`),

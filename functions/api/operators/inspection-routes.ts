@@ -1,10 +1,11 @@
-/** Routes that inspect a node's services and plan their protection. Neither changes anything. */
+/** Routes that inspect a node's services and plan their protection. None changes anything. */
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { ok } from "#model/shared/result.ts";
 import { computePlan } from "../../operations/inspection/compute-plan.ts";
 import { listServices } from "../../operations/inspection/list-services.ts";
+import { planPaths } from "../../operations/inspection/plan-paths.ts";
 import { pageOf } from "../../state/paging.ts";
-import { type ApiDeps, findCluster } from "../http/api-deps.ts";
+import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
 import { type Route, route } from "../http/route.ts";
 
 export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
@@ -34,6 +35,17 @@ export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
         const cluster = await findCluster(deps, c);
         if (!cluster.ok) return cluster;
         return computePlan({ cp, validateModule, cluster: cluster.value, signal, resumeKey }, body);
+      },
+    }),
+    route(inspectionApi.pathPlan, {
+      role: "admin",
+      summary: "Checks further paths of a mirror on its nodes, and lists the files to mount.",
+      change: null,
+      async handle({ params: { c, m }, body, signal, resumeKey }) {
+        const found = await findModule(deps, c, m);
+        if (!found.ok) return found;
+        const { cluster, module } = found.value;
+        return planPaths({ cp, validateModule, cluster, signal, resumeKey }, module, body.paths);
       },
     }),
   ];

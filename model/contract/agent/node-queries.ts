@@ -11,6 +11,7 @@ import { BackupOrder, ReadQuestion } from "../jobs/backups.ts";
 import { MovePrepareOrder, MoveQuestion } from "../jobs/moves.ts";
 import { PatchOrder } from "../jobs/patching.ts";
 import { DiskOrder } from "../jobs/updates.ts";
+import { FilesQuestion } from "../protect/added-paths.ts";
 import { InspectionQuestion, ServicesQuestion, SurveyQuestion } from "../protect/inspection.ts";
 import { DiscoverableTemplate } from "../protect/installations.ts";
 import { ProtectOrder } from "../protect/protect-job.ts";
@@ -41,6 +42,7 @@ export const Question = z.discriminatedUnion("kind", [
   ServicesQuestion,
   InspectionQuestion,
   SurveyQuestion,
+  FilesQuestion,
   RunQuestion,
   z.object({ kind: z.literal("snapshot"), bytesMax: Count }),
   z.object({ kind: z.literal("history"), moduleId: ModuleName, rangeMs: Count }),
@@ -70,6 +72,7 @@ export const INSPECTIONS: Readonly<Partial<Record<NodeRequest["kind"], string>>>
   services: "listing its services",
   inspection: "inspecting the application",
   survey: "checking paths, accounts and packages",
+  files: "checking the files",
   installation: "searching for the application's settings",
   moveSource: "measuring its copy",
   moveTarget: "checking the module",

@@ -1,4 +1,5 @@
 import { PageQuery, paged } from "../paging.ts";
+import { PathPlan, PathPlanRequest } from "../protect/added-paths.ts";
 import { PlanRequest, ProtectionPlan, ServiceList } from "../protect/protect.ts";
 import { declareRoute } from "./route.ts";
 
@@ -15,6 +16,12 @@ export const inspectionApi = {
   plan: declareRoute("POST", "/v1/clusters/:c/protection-plan", {
     body: PlanRequest,
     response: ProtectionPlan,
+    isResumable: true,
+  }),
+  /** Changes nothing. Fails if a node would refuse the paths. */
+  pathPlan: declareRoute("POST", "/v1/clusters/:c/modules/:m/path-plan", {
+    body: PathPlanRequest,
+    response: PathPlan,
     isResumable: true,
   }),
 };

@@ -30,7 +30,7 @@ export type FileVersion = {
 
 /** The file cannot be replicated on its own. The message continues a sentence about its path. */
 export class UnsuitableFile extends Error {
-  /** Only the effort of copying it is the obstacle. */
+  /** Only copying it at each change is the obstacle, which a mount avoids. */
   readonly isTooCostly: boolean;
 
   constructor(message: string, { isTooCostly = false } = {}) {

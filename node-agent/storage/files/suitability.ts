@@ -1,8 +1,9 @@
 /** Finds the files that cannot be replicated on their own, because a copy of them would be unsafe. */
 import { constants } from "node:fs";
-import { type FileHandle, open, realpath, stat } from "node:fs/promises";
+import { type FileHandle, open, opendir, realpath, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { CheckedPath } from "#model/contract/protect/added-paths.ts";
 import { isNodeFile } from "#model/directories/single-file.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { settingOf } from "#model/module/variables.ts";
@@ -32,11 +33,20 @@ const DATABASE = "is a database with a separate journal";
 const SQLITE_HEADER = "SQLite format 3\0";
 /** A program that saves a file closes it sooner. */
 const OPEN_MS_MAX = 2_000;
+const MOUNT =
+  "list it in the parameter mounted_files or the variable MOUNTED_FILES too, or replicate a directory that contains it";
 
-export const describeFileError = (path: string, error: unknown): string =>
-  error instanceof UnsuitableFile
-    ? `${path} ${error.message}, so it cannot be replicated as a single file: replicate a directory that contains it`
-    : `cannot replicate ${path}: ${describeError(error)}`;
+/** The file cannot be copied at each change, but it can be mounted. */
+export const needsMount = (error: unknown): boolean =>
+  error instanceof UnsuitableFile && error.isTooCostly;
+
+export function describeFileError(path: string, error: unknown): string {
+  if (!(error instanceof UnsuitableFile))
+    return `cannot replicate ${path}: ${describeError(error)}`;
+  return needsMount(error)
+    ? `${path} ${error.message}, so it cannot be copied at each change`
+    : `${path} ${error.message}, so it cannot be replicated as a single file: replicate a directory that contains it`;
+}
 
 /** Reads only the header, so the result depends neither on the file's size nor on its writers. */
 async function isDatabase(path: string): Promise<boolean> {
@@ -93,7 +103,9 @@ export async function requireNoWriter(path: string): Promise<void> {
   await sleep(OPEN_MS_MAX);
   const [writer] = await findWriters(resolved, writers);
   if (writer !== undefined)
-    throw new UnsuitableFile(`is kept open for writing by process ${writer}, like a database`);
+    throw new UnsuitableFile(`is kept open for writing by process ${writer}, like a database`, {
+      isTooCostly: true,
+    });
 }
 
 /** Compares names only, because stat(2) on a descriptor of a fenced mount would block. */
@@ -109,33 +121,68 @@ async function findWriters(path: string, candidates: readonly number[]): Promise
   return writers;
 }
 
+type FileLists = Readonly<Record<"paths" | "declared" | "mounted", readonly string[]>>;
+
 /** Why this node cannot replicate one of the module's paths as a single file; null if it can. */
 export async function checkSingleFiles(config: ModuleConfig): Promise<string | null> {
   if (config.mode !== "mirror") return null;
-  if ((config.rfs?.replicated.length ?? 0) > TREES_MAX)
-    return `a module can replicate ${TREES_MAX} paths: replace some files with their directory`;
-  const declared = settingOf(config, "REPLICATED_FILES");
-  for (const { dir: path, toCheck, notReplicated } of config.rfs?.replicated ?? []) {
-    if (findOwnMount(readMounts(), path) !== null || isFileMounted(path)) continue;
-    const target = await stat(path).catch(() => null);
-    if (!declared.includes(path) && (target === null || target.isDirectory())) continue;
-    if (isNodeFile(path)) return `${path} belongs to the node, and cannot be replicated`;
-    if (toCheck.length + notReplicated.length > 0)
+  const replicated = config.rfs?.replicated ?? [];
+  const checked = await checkPaths({
+    paths: replicated.map(({ dir }) => dir),
+    declared: settingOf(config, "REPLICATED_FILES"),
+    mounted: settingOf(config, "MOUNTED_FILES"),
+  });
+  for (const [index, { path, type, refusal, fix }] of checked.entries()) {
+    const { toCheck = [], notReplicated = [] } = replicated[index] ?? {};
+    if (type === "file" && toCheck.length + notReplicated.length > 0)
       return `${path} is a file, so it cannot have <tocheck> or <notreplicated>`;
-    try {
-      if ((await statOf(path))?.isSymbolicLink() === true)
-        return `${path} is a symlink: replicate ${await resolveSafely(path)} instead`;
-      await using directory = await openDirectory(dirname(path));
-      const stats = await statOf(path);
-      if (stats?.isFile() === false) throw new UnsuitableFile("is not a regular file");
-      await requireSuitable(directory, basename(path));
-      // A mounted file may be large, and the running application may be writing to it.
-      if (stats === null || settingOf(config, "MOUNTED_FILES").includes(path)) continue;
-      await readVersion(directory, basename(path));
-      await requireNoWriter(path);
-    } catch (error) {
-      return describeFileError(path, error);
-    }
+    if (refusal !== undefined) return fix === "mount" ? `${refusal}: ${MOUNT}` : refusal;
   }
   return null;
+}
+
+/** `module path add` asks for this check too, so that no node refuses after another has stopped. */
+export async function checkPaths(lists: FileLists): Promise<CheckedPath[]> {
+  const refusal = `a module can replicate ${TREES_MAX} paths: replace some files with their directory`;
+  const checked: CheckedPath[] = [];
+  for (const [index, path] of lists.paths.entries())
+    checked.push({ path, ...(index < TREES_MAX ? await checkPath(path, lists) : { refusal }) });
+  return checked;
+}
+
+async function checkPath(
+  path: string,
+  { declared, mounted }: FileLists,
+): Promise<Omit<CheckedPath, "path">> {
+  if (findOwnMount(readMounts(), path) !== null || isFileMounted(path)) return {};
+  const target = await stat(path).catch(() => null);
+  if (!declared.includes(path) && (target === null || target.isDirectory()))
+    return target !== null && (await hasEntries(path)) ? { type: "directory" } : {};
+  const type = "file";
+  if (isNodeFile(path))
+    return { type, refusal: `${path} belongs to the node, and cannot be replicated` };
+  try {
+    const stats = await statOf(path);
+    if (stats?.isSymbolicLink() === true) {
+      const refusal = `${path} is a symlink: replicate ${await resolveSafely(path)} instead`;
+      return { type, refusal };
+    }
+    await using directory = await openDirectory(dirname(path));
+    if (stats?.isFile() === false) throw new UnsuitableFile("is not a regular file");
+    await requireSuitable(directory, basename(path));
+    // A mounted file may be large, and the running application may be writing to it.
+    if (stats === null || mounted.includes(path)) return { type };
+    await readVersion(directory, basename(path));
+    await requireNoWriter(path);
+    return { type };
+  } catch (error) {
+    const refusal = describeFileError(path, error);
+    if (!(error instanceof UnsuitableFile)) return { type, refusal };
+    return { type, refusal, fix: needsMount(error) ? "mount" : "move" };
+  }
+}
+
+async function hasEntries(path: string): Promise<boolean> {
+  await using directory = await opendir(path).catch(() => null);
+  return (await directory?.read()) != null;
 }

@@ -1,3 +1,4 @@
+import { checkPaths } from "../../storage/files/suitability.ts";
 import type { NodeTask } from "../node-task.ts";
 import { inspectApplication } from "./inspect-application.ts";
 import { listServices } from "./list-services.ts";
@@ -8,11 +9,12 @@ async function onLinux<T>(work: () => Promise<T>): Promise<T> {
   return await work();
 }
 
-/** Answers the questions from which the control plane computes a protection plan. */
+/** Answers the questions from which the control plane computes the plans of `protect` and `module path add`. */
 export const INSPECTION_TASK: NodeTask = {
   questions: {
     services: () => onLinux(listServices),
     inspection: (question) => onLinux(() => inspectApplication(question)),
     survey: (question) => onLinux(() => surveyNode(question)),
+    files: (question) => onLinux(() => checkPaths(question)),
   },
 };

@@ -64,7 +64,7 @@ class Node implements AsyncDisposable {
   readonly directory = join(this.root, "data");
   readonly store = storeOf(this.folder, this.file);
   readonly problems = new ProblemList(() => undefined);
-  readonly #mounted: string[];
+  mounted: string[];
   #state: CopyState = "closed";
   agent: { files: SingleFiles; gate: DataGate };
 
@@ -72,7 +72,7 @@ class Node implements AsyncDisposable {
     fs.mkdirSync(this.folder, { recursive: true });
     fs.mkdirSync(join(this.directory, "table"), { recursive: true });
     fs.writeFileSync(this.file, content);
-    this.#mounted = isMounted ? [this.file] : [];
+    this.mounted = isMounted ? [this.file] : [];
     this.agent = this.#newAgent();
   }
 
@@ -82,7 +82,7 @@ class Node implements AsyncDisposable {
     const paths = new ReplicatedPaths(folder, trees, [], isSingleFile);
     paths.findFiles([]);
     const options = {
-      ...{ moduleId: "app", folder, paths, problems, mounted: this.#mounted },
+      ...{ moduleId: "app", folder, paths, problems, mounted: this.mounted },
       copyState: () => this.#state,
       isHalfWritten: () => false,
       onFileFound: () => undefined,
@@ -308,6 +308,36 @@ describe.runIf(process.getuid?.() === 0)("adoption (needs root)", { timeout: 600
     expect(await node.prepare()).toBe(true);
     const [saved = ""] = fs.globSync(join(node.folder, "aside/*/*/orders"));
     expect(fs.readFileSync(saved, "utf8")).toBe("new");
+  });
+
+  test.each([true, false])(
+    "a copied file that has grown is whole once it is mounted (copied at the stop: %s)",
+    async (isCopiedAtStop) => {
+      await using node = new Node("small");
+      await node.start();
+      const content = randomBytes(FILE_BYTES_MAX + 1);
+      fs.writeFileSync(node.file, content);
+      if (isCopiedAtStop) await node.agent.files.afterServing();
+      node.mounted = [node.file];
+      await node.restart();
+      expect(await node.start()).toBe(true);
+      const stored = join(node.store, "orders");
+      expect(fs.statSync(node.file).dev).toBe(fs.statSync(stored).dev);
+      expect(fs.readFileSync(stored).equals(content)).toBe(true);
+      expect(fs.readdirSync(node.folder)).not.toContain("aside");
+    },
+  );
+
+  test("a copied file that has grown ends the protection, with the command that mounts it", async () => {
+    await using node = new Node("small");
+    await node.start();
+    fs.truncateSync(node.file, FILE_BYTES_MAX + 1);
+    const remedy = expect.stringContaining(`\`mirrorfarm module path add app ${node.file}\``);
+    await vi.waitFor(
+      () =>
+        expect(node.problems.all).toMatchObject([{ impact: "failover", path: node.file, remedy }]),
+      { timeout: 30_000 },
+    );
   });
 
   test("a stop names a file whose last version has not reached the store", async () => {

@@ -1,8 +1,9 @@
 import { type FSWatcher, watch } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { FileRole } from "#model/directories/single-file.ts";
-import { newProblem } from "#model/problems/problem.ts";
+import { newProblem, type Problem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { shellWord } from "#model/shared/shell-word.ts";
 import { storeOf, withFilePaths } from "../../../platform/file-stores.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import type { ProblemList } from "../../../platform/reports/problem-list.ts";
@@ -15,6 +16,7 @@ import { ReplicatedFile } from "../../../storage/files/replicated-file.ts";
 import type { ReplicatedPaths } from "../../../storage/files/replicated-paths.ts";
 import {
   describeFileError,
+  needsMount,
   requireNoDatabase,
   requireNoWriter,
 } from "../../../storage/files/suitability.ts";
@@ -54,7 +56,7 @@ export type SingleFilesOptions = {
 };
 
 /** By the file's path. */
-type Errors = ReadonlyMap<string, string>;
+type Errors = ReadonlyMap<string, unknown>;
 
 function syncFile(
   folder: string,
@@ -116,9 +118,10 @@ export class SingleFiles {
     const records = readDirectoryRecords(folder);
     const added = [...this.#files.keys()].filter((path) => !records?.[storeOf(folder, path)]);
     const errors = await this.#syncNow("flush", true, added.length > 0 ? SEED_MS_MAX : WAIT_MS_MAX);
-    const causes = added.flatMap((path) =>
-      errors === null ? `the copy of ${path} has timed out` : (errors.get(path) ?? []),
-    );
+    const causes =
+      errors === null
+        ? added.map((path) => `the copy of ${path} has timed out`)
+        : [...this.#describe(errors)].flatMap(([path, text]) => (added.includes(path) ? text : []));
     return causes.join("; ") || null;
   }
 
@@ -128,8 +131,8 @@ export class SingleFiles {
   }
 
   /** The caller limits the wait. */
-  async beforeServing(): Promise<{ areCurrent: boolean; errors: Errors }> {
-    const errors = await this.#sync("start", false);
+  async beforeServing(): Promise<{ areCurrent: boolean; errors: ReadonlyMap<string, string> }> {
+    const errors = this.#describe(await this.#sync("start", false));
     return { areCurrent: [...this.#files.values()].every(({ isCurrent }) => isCurrent), errors };
   }
 
@@ -227,10 +230,10 @@ export class SingleFiles {
   #onPoll(): void {
     const current = this.#current;
     if (current !== null) current.polls += 1;
-    if (current !== null && current.polls > OVERDUE_POLLS)
-      this.#report(OVERDUE, [
-        `the copy of ${current.path} is overdue: a disk or the other node is not responding`,
-      ]);
+    if (current !== null && current.polls > OVERDUE_POLLS) {
+      const text = `the copy of ${current.path} is overdue: a disk or the other node is not responding`;
+      this.#raise(newProblem(OVERDUE, text));
+    }
     this.#syncSoon(DEBOUNCE_MS);
   }
 
@@ -276,25 +279,23 @@ export class SingleFiles {
     const state = this.#options.copyState();
     const role = this.#role();
     this.#updateWatchers();
-    const errors = new Map<string, string>();
+    const errors = new Map<string, unknown>();
     for (const file of this.#files.values()) {
       this.#current = { path: file.path, polls: 0 };
       try {
         if (await syncFile(this.#options.folder, file, occasion)) this.#changed.add(file.path);
         if (occasion === "poll" && this.#role() === "primary") await this.#checkDatabase(file.path);
       } catch (error) {
-        const text = describeFileError(file.path, error);
-        errors.set(file.path, withFilePaths(text, this.#options.folder, [file.path]));
+        errors.set(file.path, error);
       }
     }
     this.#current = null;
-    this.#report(OVERDUE, []);
+    this.#options.problems.clear(OVERDUE);
     if (state !== "busy") this.#wasStandby = state === "standby";
     // A call also fails when a change of role removes the mount.
-    if (role !== null && state === this.#options.copyState())
-      this.#report(NOT_REPLICATED, [...errors.values()]);
+    if (role !== null && state === this.#options.copyState()) this.#report(NOT_REPLICATED, errors);
     if (role === "primary") void this.#checkWriters();
-    else this.#report(KEPT_OPEN, []);
+    else this.#options.problems.clear(KEPT_OPEN);
     return errors;
   }
 
@@ -309,25 +310,44 @@ export class SingleFiles {
   async #checkWriters(): Promise<void> {
     if (this.#changed.size === 0 || performance.now() < this.#writerCheckDueMs) return;
     this.#writerCheckDueMs = performance.now() + WRITER_CHECK_MS;
-    const errors: string[] = [];
+    const errors = new Map<string, unknown>();
     for (const path of [...this.#changed]) {
       this.#changed.delete(path);
       await requireNoWriter(path).catch((error: unknown) => {
-        errors.push(describeFileError(path, error));
+        errors.set(path, error);
         this.#changed.add(path);
       });
     }
     if (!this.#isClosed) this.#report(KEPT_OPEN, errors);
   }
 
-  #report(
-    code: typeof NOT_REPLICATED | typeof OVERDUE | typeof KEPT_OPEN,
-    errors: readonly string[],
-  ): void {
+  #describe(errors: Errors): Map<string, string> {
+    return new Map(
+      [...errors].map(([path, error]) => [
+        path,
+        withFilePaths(describeFileError(path, error), this.#options.folder, [path]),
+      ]),
+    );
+  }
+
+  #report(code: typeof NOT_REPLICATED | typeof KEPT_OPEN, errors: Errors): void {
+    const { moduleId, problems, mounted = [] } = this.#options;
+    const text = [...this.#describe(errors).values()].join("; ");
+    const toMount = [...errors.keys()].filter(
+      (path) => needsMount(errors.get(path)) && !mounted.includes(path),
+    );
+    const [path] = toMount;
+    if (errors.size === 0) problems.clear(code);
+    else if (path === undefined) this.#raise(newProblem(code, text));
+    else {
+      const values = { moduleId, paths: toMount.map(shellWord).join(" ") };
+      this.#raise({ ...newProblem(`${code}: needs a mount`, text, values), path });
+    }
+  }
+
+  #raise(problem: Problem): void {
     const { problems, emit } = this.#options;
-    const text = errors.join("; ");
-    if (errors.length === 0) problems.clear(code);
-    else if (problems.set(newProblem(code, text))) emit({ kind: "decided", severity: "E", text });
+    if (problems.set(problem)) emit({ kind: "decided", severity: "E", text: problem.text });
   }
 
   #logSetAside(path: string, mayHoldLostWrites: boolean): void {
