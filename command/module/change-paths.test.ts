@@ -114,7 +114,7 @@ test("a copied file that has grown is mounted once the command names it", async 
   expect((await mirror.run(`module path add shop ${mirror.conf}`)).out).toContain("already");
   grow(mirror.conf);
   const refused = await mirror.run(`module path add shop ${other}`);
-  expect([refused.status, mirror.site.commands]).toEqual([4, []]);
+  expect([refused.status, mirror.site.commands]).toEqual([1, []]);
   expect(remedyIn(refused)).toBe("module path add shop other app/conf");
   expect(await mirror.run(`module path add shop ${other} ${mirror.conf}`)).toMatchObject(OK);
   const paths = [mirror.conf, other];

@@ -22,7 +22,7 @@ const MOVE =
   "stop the application, move the file with any journal to a directory of the application's own, configure the new path, and add that directory";
 
 const refuse = (text: string, remedy?: string): Result<never, ApiFailure> =>
-  err(failure("refused", text.slice(0, TEXT_LENGTH_MAX), remedy));
+  err(failure("badModule", text.slice(0, TEXT_LENGTH_MAX), remedy));
 
 /** A truncated command could name another path. */
 function addCommand(moduleId: string, paths: readonly string[]): string {
