@@ -125,7 +125,6 @@ function TopBar({
             ariaLabel: `Connection: ${liveness.text}. Open the help.`,
             iconName: LIVENESS_ICON[liveness.kind],
             disableUtilityCollapse: true,
-            disableTextCollapse: true,
             onClick: onHelp,
           },
         ];

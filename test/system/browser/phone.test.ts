@@ -4,7 +4,14 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { logEntry, scriptRun } from "../../../console/testing/diagnostic-examples.ts";
 import { SECRET, serveAgents } from "../../../functions/testing/serve-agents.ts";
 import { TestAgents } from "../../../functions/testing/test-agents.ts";
-import { cutOffTexts, HAS_CHROMIUM, problemsOn, SKIP_NOTE, visibleText } from "./browser.ts";
+import {
+  connection,
+  cutOffTexts,
+  HAS_CHROMIUM,
+  problemsOn,
+  SKIP_NOTE,
+  visibleText,
+} from "./browser.ts";
 import { DIST } from "./built-console.ts";
 import { serveConsole, useBrowser } from "./use-browser.ts";
 
@@ -44,6 +51,16 @@ describe.skipIf(!HAS_CHROMIUM)(`on a phone${SKIP_NOTE}`, () => {
     }
     expect(await problemsOn(page)).toEqual([]);
     expect(errors).toEqual([]);
+  });
+
+  test("the top bar fits while the connection is lost", async () => {
+    const served = await serveConsole("normal");
+    const { page } = await openPage({ width: WIDTH });
+    await page.goto(`${served.url}/c/prod`);
+    await connection(page, "Live").waitFor();
+    await served.stop();
+    await connection(page, "Reconnecting").waitFor();
+    expect(await problemsOn(page)).toEqual([]);
   });
 
   test("the serving node and its events are whole, even with a long name", async () => {
