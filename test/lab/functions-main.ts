@@ -51,7 +51,7 @@ const deployment = await EmulatedDeployment.start({
     NODE_EXTRA_CA_CERTS: join(state, "ca.crt"),
   },
   meter: {
-    latencyMs: 5,
+    pace: { latencyMs: 5 },
     record: (usage) => appendFileSync(join(state, "usage.jsonl"), `${JSON.stringify(usage)}\n`),
   },
 });

@@ -2,12 +2,9 @@
 import type { Usage } from "../../../demo/cloud-emulator/testing/aws/lambda/service-meter.ts";
 import { Fleet } from "./fleet.ts";
 
-/** Long enough for concurrent calls to overlap on a busy machine. */
-const LATENCY_MS = 300;
-
 export async function coldGrant(bundles: string): Promise<Usage> {
   const usages: Usage[] = [];
-  const meter = { latencyMs: LATENCY_MS, record: (usage: Usage) => usages.push(usage) };
+  const meter = { pace: "lockstep", record: (usage: Usage) => usages.push(usage) } as const;
   const fleet = await Fleet.start(1, { bundles, meter });
   try {
     const response = await fleet.promote("cluster-0");

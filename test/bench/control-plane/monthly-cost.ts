@@ -91,7 +91,10 @@ function periodicCost(label: string, samples: readonly Usage[], all: readonly Us
 /** One cluster's share of a sweep, the scheduled check of all clusters and their addresses. */
 export async function sweepUsd(bundles: string): Promise<number> {
   const usages: Usage[] = [];
-  const meter = { latencyMs: ASSUMED.roundMs, record: (usage: Usage) => usages.push(usage) };
+  const meter = {
+    pace: { latencyMs: ASSUMED.roundMs },
+    record: (usage: Usage) => usages.push(usage),
+  };
   const fleet = await Fleet.start(SWEPT_CLUSTERS, { bundles, meter });
   try {
     // The first sweep starts the functions and marks the clusters idle.

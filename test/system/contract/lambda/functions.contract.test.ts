@@ -407,7 +407,7 @@ test("a repeated EC2 event is logged once for its node", async () => {
 });
 
 test("a cold grant makes four sequential service calls, the queue message included", async () => {
-  expect(await coldGrant(folder)).toMatchObject({ rounds: 4 });
+  expect(await coldGrant(folder)).toMatchObject({ calls: 8, rounds: 4, messages: 1 });
 });
 
 test("the push channel accepts a signed handshake once, and no other", async () => {

@@ -113,10 +113,15 @@ export class Container {
 
   /** CPU time of all its threads so far. */
   get cpuMs(): number {
-    const tasks = `/proc/${this.#process.pid}/task`;
-    return readdirSync(tasks)
-      .map((task) => Number.parseInt(readFileSync(join(tasks, task, "schedstat"), "utf8"), 10))
-      .reduce((sum, nanoseconds) => sum + nanoseconds / 1e6, 0);
+    return this.#readThreads("schedstat").reduce(
+      (sum, text) => sum + Number.parseInt(text, 10) / 1e6,
+      0,
+    );
+  }
+  /** Whether all its threads sleep. One that ran during the check may have woken another. */
+  get isBlocked(): boolean {
+    const beforeMs = this.cpuMs;
+    return this.#readThreads("stat").every((text) => /\) S /.test(text)) && this.cpuMs === beforeMs;
   }
   get hasFailed(): boolean {
     return this.#failure !== null;
@@ -146,6 +151,11 @@ export class Container {
       await Promise.race([pending, new Promise((resolve) => setTimeout(resolve, STOP_MS_MAX))]);
     }
     await closeServer(this.#server);
+  }
+
+  #readThreads(file: string): readonly string[] {
+    const tasks = `/proc/${this.#process.pid}/task`;
+    return readdirSync(tasks).map((task) => readFileSync(join(tasks, task, file), "utf8"));
   }
 
   #next(): void {

@@ -19,9 +19,10 @@ import { EmulatedKey } from "../kms/emulated-key.ts";
 import { EmulatedQueue } from "../sqs/emulated-queue.ts";
 import { Container } from "./container.ts";
 import { eventOf, isRouteOf, writeResult } from "./function-url.ts";
-import { ServiceMeter, type Usage } from "./service-meter.ts";
+import { type Pace, ServiceMeter, type Usage } from "./service-meter.ts";
 import { WebSocketGateway } from "./websocket-gateway.ts";
 
+const STOPPED_TIMERS = new URL("stopped-timers.mjs", import.meta.url);
 const POLL_MS = 20;
 const INSTANCE_POLLS_MAX = 100;
 const BatchResult = z.object({
@@ -36,7 +37,7 @@ export interface DeploymentOptions {
   /** Containers per function. Unlike in AWS, a cold start slows other calls and so causes more. */
   readonly instancesMax?: number | undefined;
   /** Receives the usage of every invocation. */
-  readonly meter?: { readonly latencyMs: number; record(usage: Usage): void };
+  readonly meter?: { readonly pace: Pace; record(usage: Usage): void };
 }
 
 /** The concurrency quota of a new account is exhausted. */
@@ -158,10 +159,12 @@ export class EmulatedDeployment {
   }
 
   #addInstance(name: FunctionName): Instance {
-    const latencyMs = this.#options.meter?.latencyMs;
+    const pace = this.#options.meter?.pace;
     const services = { table: this.#tables.endpoint, queue: this.queue.url };
-    const meter = latencyMs === undefined ? null : new ServiceMeter({ ...services, latencyMs });
-    const instance = { name, meter, container: this.#startContainer(name, meter), isBusy: false };
+    const isBlocked = async (): Promise<boolean> => (await container).isBlocked;
+    const meter = pace === undefined ? null : new ServiceMeter({ ...services, pace, isBlocked });
+    const container = this.#startContainer(name, meter);
+    const instance = { name, meter, container, isBusy: false };
     this.#instances.add(instance);
     return instance;
   }
@@ -185,6 +188,9 @@ export class EmulatedDeployment {
       MIRRORFARM_TABLE_ID: this.table.name,
       MIRRORFARM_QUEUE_URL: proxy ?? this.queue.url,
       MIRRORFARM_CA_KEY: this.#key.id,
+      ...(this.#options.meter?.pace === "lockstep" && {
+        NODE_OPTIONS: `--import=${STOPPED_TIMERS}`,
+      }),
       ...this.#options.environment,
     };
     const options = {

@@ -7,7 +7,7 @@ import {
   type ServerResponse,
 } from "node:http";
 import { json, text } from "node:stream/consumers";
-import { setTimeout as pause } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import * as z from "zod/mini";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
 
@@ -41,18 +41,36 @@ const Request = z.object({
 interface Services {
   readonly table: string;
   readonly queue: string;
-  /** Added to each call, so that concurrent calls overlap. */
-  readonly latencyMs: number;
+  readonly pace: Pace;
+  /** Whether the container can do nothing until it gets a response. */
+  isBlocked(): Promise<boolean>;
 }
+
+/**
+ * A latency makes concurrent calls overlap, unless the machine is busy. In `lockstep`, responses are
+ * held until the function is blocked, so the number of rounds is exact.
+ */
+export type Pace = { readonly latencyMs: number } | "lockstep";
+
+const POLL_MS = 5;
 
 export class ServiceMeter {
   readonly #server: Server;
   #counts = { ...ZERO_COUNTS };
   #cpuMs = 0;
+  /** Connections and requests so far. */
+  #arrivals = 0;
+  /** Calls whose service has not responded yet. */
+  #forwarding = 0;
+  #roundEnd: Promise<void> | null = null;
 
   constructor(services: Services) {
     this.#server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
+      this.#arrivals += 1;
       this.#forward(services, request, response).catch(() => response.destroy());
+    });
+    this.#server.on("connection", () => {
+      this.#arrivals += 1;
     });
   }
 
@@ -83,6 +101,19 @@ export class ServiceMeter {
     this.#server.close().closeAllConnections();
   }
 
+  /** Waits until the function has sent every call that needs none of the held responses. */
+  async #awaitRoundEnd({ isBlocked }: Services): Promise<void> {
+    while (this.#server.listening) {
+      const arrivals = this.#arrivals;
+      const isQuiet = this.#forwarding === 0 && (await isBlocked());
+      // A whole turn of the event loop reads any call that is still in a socket.
+      await pause(POLL_MS);
+      await nextTurn();
+      if (isQuiet && arrivals === this.#arrivals) break;
+    }
+    this.#roundEnd = null;
+  }
+
   async #forward(
     services: Services,
     request: IncomingMessage,
@@ -95,22 +126,40 @@ export class ServiceMeter {
     const headers = Object.fromEntries(names.map((name) => [name, String(request.headers[name])]));
     const target = headers["x-amz-target"] ?? "";
     const isQueue = target.startsWith("AmazonSQS");
-    const body = JSON.stringify({
-      ...JSON.parse(await text(request)),
-      ReturnConsumedCapacity: "TOTAL",
-    });
-    await pause(services.latencyMs);
     const url = isQueue ? services.queue : services.table;
-    const upstream = await new Promise<IncomingMessage>((resolve, reject) => {
-      httpRequest(url, { method: "POST", headers }, resolve).on("error", reject).end(body);
-    });
-    const output = await json(upstream);
+    this.#forwarding += 1;
+    const { status, output } = await callService(url, headers, request, services.pace).finally(
+      () => {
+        this.#forwarding -= 1;
+      },
+    );
+    if (services.pace === "lockstep") {
+      this.#roundEnd ??= this.#awaitRoundEnd(services);
+      await this.#roundEnd;
+    }
     // A failed condition and an empty result cost one unit too.
     const units = Math.max(1, Capacity.safeParse(output).data?.ConsumedCapacity.CapacityUnits ?? 1);
     if (isQueue) counts.messages += 1;
     else counts[/GetItem|Query/.test(target) ? "readUnits" : "writeUnits"] += units;
     counts.rounds = Math.max(counts.rounds, round);
-    response.writeHead(upstream.statusCode ?? 502, { "content-type": headers["content-type"] });
+    response.writeHead(status, { "content-type": headers["content-type"] });
     response.end(JSON.stringify(output));
   }
+}
+
+async function callService(
+  url: string,
+  headers: Record<string, string>,
+  request: IncomingMessage,
+  pace: Pace,
+): Promise<{ status: number; output: unknown }> {
+  const body = JSON.stringify({
+    ...JSON.parse(await text(request)),
+    ReturnConsumedCapacity: "TOTAL",
+  });
+  if (pace !== "lockstep") await pause(pace.latencyMs);
+  const upstream = await new Promise<IncomingMessage>((resolve, reject) => {
+    httpRequest(url, { method: "POST", headers }, resolve).on("error", reject).end(body);
+  });
+  return { status: upstream.statusCode ?? 502, output: await json(upstream) };
 }
