@@ -133,7 +133,7 @@ describe("obstacles", { timeout: 900_000 }, () => {
     expect(await site.onNodes("cat /srv/cut/*")).toEqual(["precious\npaid", "precious\npaid"]);
   });
 
-  test("a job whose node returns after the peer was forced to serve changes nothing more", async () => {
+  test("a job whose node returns after the peer was forced to serve fails, and changes nothing more", async () => {
     const node = await primaryOf(site, "cut");
     const other = node === "node1" ? "node2" : "node1";
     await site.on(node, "cd /srv/cut; seq 2000 | xargs touch; sync -f .");
@@ -143,8 +143,7 @@ describe("obstacles", { timeout: 900_000 }, () => {
     ).toBeDefined();
     await site.on(other, "echo later >/srv/cut/order; sync /srv/cut/order");
     await site.boot(node);
-    // On a slow machine, the job gives the node up before it is back.
-    expect((await job).stdout).toMatch(/serves again|may be half restored/);
+    expect((await job).code).not.toBe(0);
     await site.waitForHealth("cut", "Protected");
     await expect(site.cli("backup restore cut --undo --dry-run")).rejects.toThrow("has no set");
     expect(await site.onNodes("cat /srv/cut/order; ls /srv/cut | wc -l")).toEqual([

@@ -279,6 +279,38 @@ test.each([
   expect(site.backupOrders.map(({ ignoresHolds }) => ignoresHolds)).toEqual([flag, flag]);
 });
 
+async function loseNodeInSwap() {
+  const { agents, site, restore } = await setUp();
+  site.orderResults["swap node1"] = "running";
+  const job = await agents.until(await restore(), () => site.commands.includes("swap node1"));
+  site.lostNode = "node1";
+  agents.pass(60_000);
+  await agents.tick();
+  return { agents, site, job };
+}
+
+test("a restore whose node stays lost in the swap fails, and warns of half restored files", async () => {
+  const { agents, job } = await loseNodeInSwap();
+  expect(await agents.until(job)).toMatchObject({
+    state: "failed",
+    text: expect.stringContaining(
+      "node1 has stopped reporting, and its files may be half restored",
+    ),
+  });
+});
+
+test("a restore whose node returns after its peer was forced fails, and does not repeat the swap", async () => {
+  const { agents, site, job } = await loseNodeInSwap();
+  Object.assign(site, { primary: "node2", epoch: site.epoch + 1, lostNode: undefined });
+  site.stopped.delete("node2");
+  site.patchRuns?.delete("node1");
+  expect(await agents.until(job)).toMatchObject({
+    state: "failed",
+    text: expect.stringContaining("node2 serves again, so the restore has ended"),
+  });
+  expect(site.commands.filter((command) => command === "swap node1")).toHaveLength(1);
+});
+
 test("a swap may take longer than an hour", async () => {
   const { agents, site, restore } = await setUp();
   site.orderResults["swap node1"] = "running";
