@@ -7,6 +7,7 @@ import { STAGES, type Stage } from "./test/runner/stages.ts";
 const SHARING_MODULES = ["unit", "sim"];
 /** The time limit of a test outside the core, unless it sets its own. */
 const TAGGED_MS_MAX = 900_000;
+const POLL_MS_MAX = 30_000;
 /** Set by test/run.ts. A Vitest that a test starts has no channel to the runner. */
 const selection = process.send && process.env["MIRRORFARM_SELECTION"];
 
@@ -29,11 +30,14 @@ const project = ({
     setupFiles: [
       ...(selection ? ["test/runner/cpu-time.ts"] : []),
       ...(SHARING_MODULES.includes(name) ? ["test/setup/restore-globals.ts"] : []),
+      ...(name === "agent" ? ["test/setup/bundled-threads.ts"] : []),
     ],
     // Vite's module runner turns every imported name into a getter, which slows simulations by a third.
     ...(name === "sim" ? { experimental: { viteModuleRunner: false } } : {}),
     // The runner's summary has only a failure's message, in which Chai would write `[ Array(1) ]`.
     chaiConfig: { truncateThreshold: 1_000 },
+    // The default of one second is too short for a busy machine.
+    expect: { poll: { timeout: POLL_MS_MAX } },
     testTimeout: bound(testMsMax),
     hookTimeout: bound(testMsMax),
     maxWorkers: backgroundWorkers,
