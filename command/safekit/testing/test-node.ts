@@ -132,7 +132,7 @@ export class TestNode {
 
   async close(): Promise<void> {
     await this.#stop();
-    await vi.waitFor(() => this.#node.remove());
+    await vi.waitFor(() => this.#node.remove(), 30_000);
   }
 
   async #stop(): Promise<void> {

@@ -191,7 +191,8 @@ describe("reports", () => {
   });
 
   test("have event times converted to the server's clock and capped at the present", async () => {
-    const sentAtMs = Date.now() - 3_600_000;
+    const beforeMs = Date.now();
+    const sentAtMs = beforeMs - 3_600_000;
     const events = [
       { id: "e2", atMs: sentAtMs - 5_000, kind: "scriptStarted", severity: "I", text: "five ago" },
       { id: "e3", atMs: sentAtMs + 9_999_999, kind: "scriptEnded", severity: "I", text: "future" },
@@ -200,7 +201,8 @@ describe("reports", () => {
     const snapshot = await readSnapshot();
     const started = snapshot.events.find((event) => event.kind === "scriptStarted");
     const ended = snapshot.events.find((event) => event.kind === "scriptEnded");
-    expect(Math.abs(Date.now() - 5_000 - (started?.atMs ?? 0))).toBeLessThan(3_000);
+    expect(started?.atMs).toBeGreaterThanOrEqual(beforeMs - 5_000);
+    expect(started?.atMs).toBeLessThanOrEqual(Date.now() - 5_000);
     expect(ended?.atMs).toBeLessThanOrEqual(Date.now());
   });
 });

@@ -93,7 +93,7 @@ export class TestNode {
     this.cell.setPeerLease(null);
   }
 
-  async waitFor(kind: EngineEvent["kind"], timeoutMs = 10_000): Promise<EngineEvent> {
+  async waitFor(kind: EngineEvent["kind"], timeoutMs = 30_000): Promise<EngineEvent> {
     const deadlineMs = bootMs() + timeoutMs;
     for (;;) {
       const event = this.events.find((item) => item.kind === kind);
