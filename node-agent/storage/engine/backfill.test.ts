@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { cases } from "#model/testing/length.ts";
+import { cases, EXTRA } from "#model/testing/length.ts";
 import type { ResyncProgress } from "../engine-port.ts";
 import { CHECKPOINT_XATTR, readRootXattr, removeCheckpointXattr } from "../root-xattrs.ts";
 import { canMount, TestPair, unwrap } from "./testing/pair.ts";
@@ -123,7 +123,7 @@ describe.skipIf(!canMount)("a resync under load (needs root and FUSE)", { timeou
     await expectEqualCopies();
   });
 
-  test("reads a rewritten region about once", async () => {
+  test("reads a rewritten region about once", EXTRA, async () => {
     await create("log", 96 * MIB);
     await open(1024 * MIB);
     await pair.attach(epoch);
@@ -137,7 +137,7 @@ describe.skipIf(!canMount)("a resync under load (needs root and FUSE)", { timeou
     await expectEqualCopies();
   });
 
-  test("does not count holes as bytes left", async () => {
+  test("does not count holes as bytes left", EXTRA, async () => {
     await create("sparse", 8 * MIB);
     await shell("truncate -s 1T sparse");
     await open(8 * MIB);
@@ -180,7 +180,7 @@ describe.skipIf(!canMount)("a resync under load (needs root and FUSE)", { timeou
     },
   );
 
-  test("does not continue on a disk that lacks the checkpoint's xattr", async () => {
+  test("does not continue on a disk that lacks the checkpoint's xattr", EXTRA, async () => {
     await create("database", 32 * MIB);
     await open(32 * MIB);
     await startResync();
@@ -193,36 +193,44 @@ describe.skipIf(!canMount)("a resync under load (needs root and FUSE)", { timeou
     await expectEqualCopies();
   });
 
-  test("fills a file that an interrupted delta found missing in a changed directory", async () => {
-    await create("deleted", MIB);
-    await open(MIB);
-    await pair.attach(epoch);
-    await unwrap(pair.a.engine.acknowledgeAlone(epoch));
-    // As after an unlink that only the former primary applied: just the directory is recorded.
-    await fs.rm(join(pair.b.real(), "deleted"));
-    await shell("touch .");
-    await startResync();
-    await workUntil(isBackfilling);
-    await startResync();
-    await workUntil(isAttached);
-    await expectEqualCopies();
-  });
+  test(
+    "fills a file that an interrupted delta found missing in a changed directory",
+    EXTRA,
+    async () => {
+      await create("deleted", MIB);
+      await open(MIB);
+      await pair.attach(epoch);
+      await unwrap(pair.a.engine.acknowledgeAlone(epoch));
+      // As after an unlink that only the former primary applied: just the directory is recorded.
+      await fs.rm(join(pair.b.real(), "deleted"));
+      await shell("touch .");
+      await startResync();
+      await workUntil(isBackfilling);
+      await startResync();
+      await workUntil(isAttached);
+      await expectEqualCopies();
+    },
+  );
 
-  test("keeps an untouched file whose hard-linked snapshot expires after an interruption", async () => {
-    await create("live/table", 3 * MIB);
-    await shell("mkdir daily.1; cp -al live daily.0");
-    await open(3 * MIB);
-    await pair.attach(epoch);
-    await unwrap(pair.a.engine.acknowledgeAlone(epoch));
-    await shell("rm -r daily.1; mv daily.0 daily.1");
-    await startResync();
-    await workUntil(isBackfilling);
-    pair.a.engine.cancelResync();
-    await shell("rm -r daily.1");
-    await startResync();
-    await workUntil(isAttached);
-    await expectEqualCopies();
-  });
+  test(
+    "keeps an untouched file whose hard-linked snapshot expires after an interruption",
+    EXTRA,
+    async () => {
+      await create("live/table", 3 * MIB);
+      await shell("mkdir daily.1; cp -al live daily.0");
+      await open(3 * MIB);
+      await pair.attach(epoch);
+      await unwrap(pair.a.engine.acknowledgeAlone(epoch));
+      await shell("rm -r daily.1; mv daily.0 daily.1");
+      await startResync();
+      await workUntil(isBackfilling);
+      pair.a.engine.cancelResync();
+      await shell("rm -r daily.1");
+      await startResync();
+      await workUntil(isAttached);
+      await expectEqualCopies();
+    },
+  );
 
   test("follows files that are moved, linked, truncated or deleted before they are copied", async () => {
     await create("0-first", 16 * MIB);
@@ -239,23 +247,27 @@ describe.skipIf(!canMount)("a resync under load (needs root and FUSE)", { timeou
   });
 
   const seeds = Array.from({ length: cases(1) }, (_, seed) => seed);
-  test.each(seeds)("survives interruptions among random operations, seed %i", async (seed) => {
-    for (const directory of [".", "d", "e", "d/g"]) {
-      for (const name of ["a", "b", "c"]) await create(`${directory}/${name}`, 3 * MIB);
-    }
-    await shell("ln d/g/a e/link; ln -f e/b d/c");
-    await open(24 * MIB);
-    let round = 1000 * seed;
-    const work = () => {
-      round += 1;
-      return shell(`${randomCommands(round, 2)}\nsleep 0.05`);
-    };
-    for (let attempt = 0; attempt < 3; attempt += 1) {
-      await startResync();
-      await workUntil(attempt < 2 ? hasSent(5 * MIB) : isAttached, work);
-    }
-    await expectEqualCopies();
-  });
+  test.each(seeds)(
+    "survives interruptions among random operations, seed %i",
+    EXTRA,
+    async (seed) => {
+      for (const directory of [".", "d", "e", "d/g"]) {
+        for (const name of ["a", "b", "c"]) await create(`${directory}/${name}`, 3 * MIB);
+      }
+      await shell("ln d/g/a e/link; ln -f e/b d/c");
+      await open(24 * MIB);
+      let round = 1000 * seed;
+      const work = () => {
+        round += 1;
+        return shell(`${randomCommands(round, 2)}\nsleep 0.05`);
+      };
+      for (let attempt = 0; attempt < 3; attempt += 1) {
+        await startResync();
+        await workUntil(attempt < 2 ? hasSent(5 * MIB) : isAttached, work);
+      }
+      await expectEqualCopies();
+    },
+  );
 
   test("sets a file aside before the stream overwrites it", async () => {
     await create("database", 8 * MIB);
@@ -271,7 +283,7 @@ describe.skipIf(!canMount)("a resync under load (needs root and FUSE)", { timeou
     expect(original.equals(await fs.readFile(stdout.split("\n")[0] ?? ""))).toBe(true);
   });
 
-  test("never makes the application wait for an unresponsive target", async () => {
+  test("never makes the application wait for an unresponsive target", EXTRA, async () => {
     await create("database", 32 * MIB);
     await open(32 * MIB);
     await startResync(pair.relay.port);

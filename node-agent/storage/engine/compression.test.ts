@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { promises as fs } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { LAST_VERSION, RELEASES } from "../../../test/setup/last-release.ts";
 import type { ReplicationEngine } from "../engine-port.ts";
 import { canMount, TestNode, TestPair } from "./testing/pair.ts";
@@ -62,6 +63,7 @@ describe.skipIf(!canMount)("the live stream (needs root and FUSE)", { timeout: 6
     ["compressed", "secondary", LAST_VERSION],
   ] as const)(
     "is %s if the %s's engine is %s (optional: Git history)",
+    EXTRA,
     async (result, role, version) => {
       const node = role === "primary" ? "a" : "b";
       const unpack = `git -C "$0" archive ${RELEASES[version]} package.json model node-agent | tar -x

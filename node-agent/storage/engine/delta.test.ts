@@ -3,6 +3,7 @@ import { existsSync, promises as fs, readFileSync, statSync, writeFileSync } fro
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { readRecordNow } from "../change-log/change-store.ts";
 import { fullWantedMarker } from "../change-log/incomplete-marker.ts";
 import type { EngineEvent } from "../engine-port.ts";
@@ -84,33 +85,41 @@ describe.skipIf(!canMount)(`a node that returns ${NEEDS}`, { timeout: 60_000 }, 
     expect(pair.differences().filter((item) => !item.includes("untouched/7"))).toEqual([]);
   });
 
-  test("compares only the ranges of a file that was grown, punched and truncated", async () => {
-    await pair.open(OPTIONS);
-    await pair.attach();
-    await whileDetached(async () => {
-      writeFileSync(join(pair.b.real(), "database"), "trap", { flag: "r+" });
-      const script = `fallocate -o 16M -l 4K database; fallocate -p -o 8M -l 8K database
+  test(
+    "compares only the ranges of a file that was grown, punched and truncated",
+    EXTRA,
+    async () => {
+      await pair.open(OPTIONS);
+      await pair.attach();
+      await whileDetached(async () => {
+        writeFileSync(join(pair.b.real(), "database"), "trap", { flag: "r+" });
+        const script = `fallocate -o 16M -l 4K database; fallocate -p -o 8M -l 8K database
         truncate -s 15M database; truncate -s 17M database`;
-      await promisify(execFile)("sh", ["-ec", `cd ${pair.a.tree()}; ${script}`]);
-    });
-    const copy = readFileSync(join(pair.b.real(), "database"));
-    expect(copy.toString("latin1", 0, 4)).toBe("trap");
-    expect(copy.fill(1, 0, 4).equals(readFileSync(join(pair.a.real(), "database")))).toBe(true);
-  });
+        await promisify(execFile)("sh", ["-ec", `cd ${pair.a.tree()}; ${script}`]);
+      });
+      const copy = readFileSync(join(pair.b.real(), "database"));
+      expect(copy.toString("latin1", 0, 4)).toBe("trap");
+      expect(copy.fill(1, 0, 4).equals(readFileSync(join(pair.a.real(), "database")))).toBe(true);
+    },
+  );
 
-  test("is not compared in full because many files were written under one name and renamed", async () => {
-    await pair.open(OPTIONS);
-    await pair.attach();
-    await whileDetached(async () => {
-      for (let number = 0; number < 100; number += 1) {
-        await fs.writeFile(join(pair.a.tree(), "incoming"), `letter ${number}`);
-        await fs.rename(join(pair.a.tree(), "incoming"), join(pair.a.tree(), `letter-${number}`));
-      }
-    });
-    expect(lastResync(pair.a).kind).toBe("delta");
-    expect(canaryOf(pair.b)).toBe("trap");
-    expect(pair.differences().filter((item) => !item.includes("untouched/7"))).toEqual([]);
-  });
+  test(
+    "is not compared in full because many files were written under one name and renamed",
+    EXTRA,
+    async () => {
+      await pair.open(OPTIONS);
+      await pair.attach();
+      await whileDetached(async () => {
+        for (let number = 0; number < 100; number += 1) {
+          await fs.writeFile(join(pair.a.tree(), "incoming"), `letter ${number}`);
+          await fs.rename(join(pair.a.tree(), "incoming"), join(pair.a.tree(), `letter-${number}`));
+        }
+      });
+      expect(lastResync(pair.a).kind).toBe("delta");
+      expect(canaryOf(pair.b)).toBe("trap");
+      expect(pair.differences().filter((item) => !item.includes("untouched/7"))).toEqual([]);
+    },
+  );
 
   test("as former primary, drops its unacknowledged changes and receives the new ones", async () => {
     await pair.open(OPTIONS);
@@ -163,38 +172,42 @@ describe.skipIf(!canMount)(`a node that returns ${NEEDS}`, { timeout: 60_000 }, 
     expect(pair.differences().filter((item) => !item.includes("untouched/7"))).toEqual([]);
   });
 
-  test("does not compare a range that was flushed on both nodes at a durable point", async () => {
-    await pair.open({ options: { ...OPTIONS.options, durablePointMs: 100 } });
-    await pair.attach();
-    const first = pointOn(pair.b);
-    await write(pair.a, 5_000_000, "before the point");
-    // The range stays in the primary's log until the third point.
-    for (let points = 0; points < 3; points += 1) {
-      const last = pointOn(pair.b);
-      await expect.poll(() => pointOn(pair.b), { timeout: 5000 }).not.toBe(last);
-      await expect.poll(() => pointOn(pair.a), { timeout: 5000 }).toBe(pointOn(pair.b));
-      await fs.writeFile(join(pair.a.tree(), "ticks"), `${points}`);
-    }
-    expect(pointOn(pair.b)).not.toBe(first);
-    pair.relay.cut({ refuse: true });
-    await pair.a.waitFor("detached");
-    const before = pair.a;
-    await before.close();
-    pair.relay.heal();
-    // Plant a difference in a range that a delta resync must not compare.
-    const trap = await fs.open(join(pair.b.real(), "database"), "r+");
-    await trap.write("after the point!", 5_000_000);
-    await trap.close();
-    await pair.promote();
-    await write(pair.b, 2_000_000, "by the new primary");
-    await pair.rejoinAsSecondary();
-    expect(lastResync(pair.b).kind).toBe("delta");
-    const copy = readFileSync(join(pair.a.real(), "database"));
-    expect(copy.toString("latin1", 5_000_000, 5_000_016)).toBe("before the point");
-    expect(copy.toString("latin1", 2_000_000, 2_000_018)).toBe("by the new primary");
-  });
+  test(
+    "does not compare a range that was flushed on both nodes at a durable point",
+    EXTRA,
+    async () => {
+      await pair.open({ options: { ...OPTIONS.options, durablePointMs: 100 } });
+      await pair.attach();
+      const first = pointOn(pair.b);
+      await write(pair.a, 5_000_000, "before the point");
+      // The range stays in the primary's log until the third point.
+      for (let points = 0; points < 3; points += 1) {
+        const last = pointOn(pair.b);
+        await expect.poll(() => pointOn(pair.b)).not.toBe(last);
+        await expect.poll(() => pointOn(pair.a)).toBe(pointOn(pair.b));
+        await fs.writeFile(join(pair.a.tree(), "ticks"), `${points}`);
+      }
+      expect(pointOn(pair.b)).not.toBe(first);
+      pair.relay.cut({ refuse: true });
+      await pair.a.waitFor("detached");
+      const before = pair.a;
+      await before.close();
+      pair.relay.heal();
+      // Plant a difference in a range that a delta resync must not compare.
+      const trap = await fs.open(join(pair.b.real(), "database"), "r+");
+      await trap.write("after the point!", 5_000_000);
+      await trap.close();
+      await pair.promote();
+      await write(pair.b, 2_000_000, "by the new primary");
+      await pair.rejoinAsSecondary();
+      expect(lastResync(pair.b).kind).toBe("delta");
+      const copy = readFileSync(join(pair.a.real(), "database"));
+      expect(copy.toString("latin1", 5_000_000, 5_000_016)).toBe("before the point");
+      expect(copy.toString("latin1", 2_000_000, 2_000_018)).toBe("by the new primary");
+    },
+  );
 
-  test("gets an early durable point when many files have changed", async () => {
+  test("gets an early durable point when many files have changed", EXTRA, async () => {
     await pair.open({ options: { durablePointMs: 3_600_000 } });
     await pair.attach();
     const first = pointOn(pair.b);

@@ -4,6 +4,7 @@ import { promises as fs, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { canMount, TestPair, unwrap } from "./testing/pair.ts";
 import { randomCommands } from "./testing/random-commands.ts";
 
@@ -132,7 +133,7 @@ describe.skipIf(!canMount)('sync="disk" (needs root and FUSE)', { timeout: 120_0
     await file.close();
   });
 
-  test("writes wait once the peer is 32 MiB behind", async () => {
+  test("writes wait once the peer is 32 MiB behind", EXTRA, async () => {
     await attach();
     // A new file waits once for the activity log when it becomes large.
     await fs.truncate(mounted("first"), 5 * 1024 * 1024);

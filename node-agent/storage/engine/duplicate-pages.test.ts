@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { cachedPages, touchCachedPages } from "./testing/cached-pages.ts";
 import { canMountDisks, DiskPair, FILE_SYSTEMS, type FileSystem } from "./testing/disk-pair.ts";
 import { unwrap } from "./testing/pair.ts";
@@ -51,17 +52,21 @@ describe.skipIf(!canMountDisks)("pages that are cached twice", { timeout: 120_00
     },
   );
 
-  test("pages stay if the mount does not cache them, or their file has small overwrites", async () => {
-    const { pair, areKept, expectDropped } = await start("ext4");
-    await pair.run(`${write("direct", "oflag=direct")}
+  test(
+    "pages stay if the mount does not cache them, or their file has small overwrites",
+    EXTRA,
+    async () => {
+      const { pair, areKept, expectDropped } = await start("ext4");
+      await pair.run(`${write("direct", "oflag=direct")}
       dd if=/dev/urandom of=log bs=2000 count=2000 conv=fsync
       echo old > patched; printf n | dd of=patched conv=notrunc; ${write("patched")}`);
-    expect(await areKept("direct", "log", "patched")).toEqual([true, true, true]);
-    await expectDropped("log", "echo more >> log; dd if=log iflag=nocache count=0; wc -l log");
-    await pair.expectInSync();
-  });
+      expect(await areKept("direct", "log", "patched")).toEqual([true, true, true]);
+      await expectDropped("log", "echo more >> log; dd if=log iflag=nocache count=0; wc -l log");
+      await pair.expectInSync();
+    },
+  );
 
-  test("nothing is dropped during a snapshot or without a secondary", async () => {
+  test("nothing is dropped during a snapshot or without a secondary", EXTRA, async () => {
     const { pair, areKept, expectDropped } = await start("ext4");
     const { id } = await unwrap(pair.a.engine.openSnapshot());
     await pair.run(write("saved"));

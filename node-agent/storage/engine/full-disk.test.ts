@@ -36,7 +36,7 @@ async function expectDelta(pair: DiskPair): Promise<void> {
 }
 
 describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a full %s disk (needs root)", (type) => {
-  test("refuses to zero a range without changing its content", async () => {
+  test("refuses to zero a range without changing its content", EXTRA, async () => {
     const pair = await DiskPair.create(type, 12);
     await pair.start();
     const sum = await pair.run("head -c 1M /dev/urandom >image; cksum image");
@@ -87,21 +87,31 @@ describe.skipIf(!canMountDisks).each(FILE_SYSTEMS)("a full %s disk (needs root)"
   });
 
   if (type === "xfs") {
-    test("the secondary has room for every copy that cp could make on the primary", async () => {
-      const pair = await DiskPair.create(type, 12);
-      await pair.start({ options: { syncMode: "disk" } });
-      await pair.run("head -c 3M /dev/urandom >0; for n in {1..6}; do cp 0 $n || :; done; cmp 0 1");
-      await pair.expectInSync();
-    });
+    test(
+      "the secondary has room for every copy that cp could make on the primary",
+      EXTRA,
+      async () => {
+        const pair = await DiskPair.create(type, 12);
+        await pair.start({ options: { syncMode: "disk" } });
+        await pair.run(
+          "head -c 3M /dev/urandom >0; for n in {1..6}; do cp 0 $n || :; done; cmp 0 1",
+        );
+        await pair.expectInSync();
+      },
+    );
 
-    test("the secondary does not over-allocate files that get a hole after they were closed", async () => {
-      const pair = await DiskPair.create(type, 100);
-      await pair.start();
-      await pair.run(`head -c 5M /dev/urandom | tee a >b; sync a b
+    test(
+      "the secondary does not over-allocate files that get a hole after they were closed",
+      EXTRA,
+      async () => {
+        const pair = await DiskPair.create(type, 100);
+        await pair.start();
+        await pair.run(`head -c 5M /dev/urandom | tee a >b; sync a b
       truncate -s 50M a; echo end | dd of=b bs=1M seek=50 conv=notrunc`);
-      await pair.expectInSync();
-      const usedMib = await shell(pair.b.real(), "du -cm a b | tail -1");
-      expect(Number.parseInt(usedMib, 10)).toBeLessThanOrEqual(11);
-    });
+        await pair.expectInSync();
+        const usedMib = await shell(pair.b.real(), "du -cm a b | tail -1");
+        expect(Number.parseInt(usedMib, 10)).toBeLessThanOrEqual(11);
+      },
+    );
   }
 });

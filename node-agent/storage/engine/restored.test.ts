@@ -3,6 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { AsideStore } from "../aside/aside-store.ts";
 import { decodeLog, encodeStart } from "../change-log/change-log-format.ts";
 import { fullWantedMarker } from "../change-log/incomplete-marker.ts";
@@ -177,7 +178,7 @@ describe.skipIf(!canMount)("a returning node (needs root and FUSE)", { timeout: 
         expect(kept).toBe("mail\nn");
       });
 
-      test("sets aside only the overwritten blocks of a large flushed file", async () => {
+      test("sets aside only the overwritten blocks of a large flushed file", EXTRA, async () => {
         await shell(pair.a.tree(), `truncate -s 1G table; ${overwrite("n")}; sync table`);
         await shell(pair[source].real(), overwrite("y"));
         await halt(pair.a, "powerCut");
@@ -192,7 +193,7 @@ describe.skipIf(!canMount)("a returning node (needs root and FUSE)", { timeout: 
         expect(reports.map(({ progress }) => progress.phase)).toContain("backfilling");
       });
 
-      test("does not set aside a large flushed file that is equal", async () => {
+      test("does not set aside a large flushed file that is equal", EXTRA, async () => {
         await shell(pair.a.tree(), `truncate -s 1G table; ${overwrite("n")}; sync table`);
         await halt(pair.a, "powerCut");
         await halt(pair.b, "powerCut");
@@ -200,7 +201,7 @@ describe.skipIf(!canMount)("a returning node (needs root and FUSE)", { timeout: 
         expect(await setAsideOn(pair[target])).toEqual(NONE_SET_ASIDE);
       });
 
-      test("finds names and attributes whose intents both logs have lost", async () => {
+      test("finds names and attributes whose intents both logs have lost", EXTRA, async () => {
         const logs = { a: logOf(pair.a), b: logOf(pair.b) };
         await shell(pair.a.tree(), "mkdir new; echo text > new/file; chmod 600 table");
         await shell(pair[source].real(), ": > new/file; chmod 644 table");
@@ -228,7 +229,7 @@ describe.skipIf(!canMount)("a returning node (needs root and FUSE)", { timeout: 
     expect(await setAsideOn(pair.a)).toEqual({ lines: "ledger:alone", hasAlarm: true });
   });
 
-  test("does not set aside a file that only grew after both nodes lost power", async () => {
+  test("does not set aside a file that only grew after both nodes lost power", EXTRA, async () => {
     await halt(pair.a, "powerCut");
     await halt(pair.b, "powerCut");
     await failOver("seq 100000 >> ledger");
@@ -242,24 +243,32 @@ describe.skipIf(!canMount)("a returning node (needs root and FUSE)", { timeout: 
     expect(await setAsideOn(pair.b)).toEqual(NONE_SET_ASIDE);
   });
 
-  test("sets nothing aside after a failover to a node whose data process had restarted", async () => {
-    await halt(pair.a, "powerCut");
-    await pair.b.close();
-    await failOver("echo later > ledger");
-    expect(await setAsideOn(pair.a)).toEqual(NONE_SET_ASIDE);
-  });
+  test(
+    "sets nothing aside after a failover to a node whose data process had restarted",
+    EXTRA,
+    async () => {
+      await halt(pair.a, "powerCut");
+      await pair.b.close();
+      await failOver("echo later > ledger");
+      expect(await setAsideOn(pair.a)).toEqual(NONE_SET_ASIDE);
+    },
+  );
 
-  test("in a requested full resync, sets aside only differences that no recorded write explains", async () => {
-    await shell(pair.a.tree(), "echo good > other");
-    await pair.a.close();
-    await pair.b.close();
-    await restartBoth("true");
-    await unwrap(pair.a.engine.acknowledgeAlone(2));
-    await shell(pair.a.tree(), "echo later > ledger");
-    await shell(pair.b.real(), "echo mine > other; touch -d 2001-01-01 other");
-    fullWantedMarker(stateOf(pair.b)).set();
-    pair.a.events.length = 0;
-    await pair.attach(2);
-    expect(await setAsideOn(pair.b)).toEqual({ lines: "other:mine", hasAlarm: false });
-  });
+  test(
+    "in a requested full resync, sets aside only differences that no recorded write explains",
+    EXTRA,
+    async () => {
+      await shell(pair.a.tree(), "echo good > other");
+      await pair.a.close();
+      await pair.b.close();
+      await restartBoth("true");
+      await unwrap(pair.a.engine.acknowledgeAlone(2));
+      await shell(pair.a.tree(), "echo later > ledger");
+      await shell(pair.b.real(), "echo mine > other; touch -d 2001-01-01 other");
+      fullWantedMarker(stateOf(pair.b)).set();
+      pair.a.events.length = 0;
+      await pair.attach(2);
+      expect(await setAsideOn(pair.b)).toEqual({ lines: "other:mine", hasAlarm: false });
+    },
+  );
 });

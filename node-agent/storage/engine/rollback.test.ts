@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { bound, cases } from "#model/testing/length.ts";
+import { bound, cases, EXTRA } from "#model/testing/length.ts";
 import { readRollbackState, rollbackStatePath } from "../change-log/rollback-state.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { readOfflineChanges } from "../offline-changes/changes-file.ts";
@@ -159,7 +159,7 @@ describe.skipIf(!canMount)("the rollback log of a resync (needs root)", LIMIT, (
     expect(fs.readdirSync(join(pair.a.folder, "state")).join()).not.toContain("fallback");
   });
 
-  test("restores a set-aside directory, whose files then count as unchanged", async () => {
+  test("restores a set-aside directory, whose files then count as unchanged", EXTRA, async () => {
     const folder = join(pair.a.tree(), "folder");
     fs.mkdirSync(folder, { recursive: true });
     fs.writeFileSync(join(folder, "file"), "old");
@@ -176,7 +176,7 @@ describe.skipIf(!canMount)("the rollback log of a resync (needs root)", LIMIT, (
     expect(digestAt(pair.b.tree())).toBe(consistent);
   });
 
-  test("restores the holes that the resync had filled", async () => {
+  test("restores the holes that the resync had filled", EXTRA, async () => {
     disk = new LoopDisk(pair.b.tree(), "ext4", 64);
     const image = join(pair.a.tree(), "image");
     fs.mkdirSync(pair.a.tree(), { recursive: true });
@@ -192,7 +192,7 @@ describe.skipIf(!canMount)("the rollback log of a resync (needs root)", LIMIT, (
     expect(usedBytes()).toBeLessThan(16 * 1024);
   });
 
-  test("survives a crash at which the mount record was out of date", async () => {
+  test("survives a crash at which the mount record was out of date", EXTRA, async () => {
     const consistent = await fallBehind(1, 0, 4);
     const lastSeenMs = Date.now() - 1000;
     await resyncPartly(2, 0);

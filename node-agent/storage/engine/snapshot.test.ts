@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { bound, cases } from "#model/testing/length.ts";
+import { bound, cases, EXTRA } from "#model/testing/length.ts";
 import { until } from "#model/testing/until.ts";
 import * as file from "../../platform/linux/file.ts";
 import {
@@ -110,25 +110,29 @@ describe.skipIf(!canMount)(
       expect(fs.readdirSync(snapshot.path)).toEqual([]);
     });
 
-    test.skipIf(!hasXfs)("keeps a truncated file by reflink (optional: mkfs.xfs)", async () => {
-      await start("xfs", 400);
-      const content = Buffer.alloc(40 * MIB, "old");
-      await fs.promises.writeFile(live("table"), content, { flush: true });
-      const snapshot = await openSnapshot(pair.b);
-      // A copy would not fit beside the original.
-      const filler = fs.openSync(pair.b.real(), file.O_TMPFILE | file.O_RDWR);
-      expect(file.fallocate(filler, 0, 0, freeBytes(pair.b.real()) - 30 * MIB)).toBe(0);
-      fs.truncateSync(live("table"), 11 * MIB);
-      fs.closeSync(filler);
-      expect(fs.readFileSync(join(snapshot.path, "table")).equals(content)).toBe(true);
-      await unwrap(snapshot.close());
-      await until(() => freeBytes(pair.b.real()) > 200 * MIB);
-      await change(1, 300);
-      await expectFrozenUnderChanges(1);
-      await expectHealthyMirror();
-    });
+    test.skipIf(!hasXfs)(
+      "keeps a truncated file by reflink (optional: mkfs.xfs)",
+      EXTRA,
+      async () => {
+        await start("xfs", 400);
+        const content = Buffer.alloc(40 * MIB, "old");
+        await fs.promises.writeFile(live("table"), content, { flush: true });
+        const snapshot = await openSnapshot(pair.b);
+        // A copy would not fit beside the original.
+        const filler = fs.openSync(pair.b.real(), file.O_TMPFILE | file.O_RDWR);
+        expect(file.fallocate(filler, 0, 0, freeBytes(pair.b.real()) - 30 * MIB)).toBe(0);
+        fs.truncateSync(live("table"), 11 * MIB);
+        fs.closeSync(filler);
+        expect(fs.readFileSync(join(snapshot.path, "table")).equals(content)).toBe(true);
+        await unwrap(snapshot.close());
+        await until(() => freeBytes(pair.b.real()) > 200 * MIB);
+        await change(1, 300);
+        await expectFrozenUnderChanges(1);
+        await expectHealthyMirror();
+      },
+    );
 
-    test.skipIf(!hasModernOverlay)("works on overlayfs (optional: Linux 6.10)", async () => {
+    test.skipIf(!hasModernOverlay)("works on overlayfs (optional: Linux 6.10)", EXTRA, async () => {
       fs.mkdirSync(live("untouched"), { recursive: true });
       for (const name of ["edited", "moved", "deleted"])
         fs.writeFileSync(live(`untouched/${name}`), name);
@@ -198,27 +202,31 @@ describe.skipIf(!canMount)(
       expect(await snapshot.close()).toMatchObject({ error: expect.stringContaining("resync") });
     });
 
-    test("of a lone primary hides excluded files, and serves more files than its inode cache holds", async () => {
-      const trees = [0, 1].map((number) => ({
-        path: pair.a.tree(number),
-        notReplicated: ["local"],
-      }));
-      const names = Array.from({ length: 4500 }, (_, index) => `${index}`).sort();
-      fs.mkdirSync(live("local"), { recursive: true });
-      for (const name of names) fs.symlinkSync(name, live(name));
-      await pair.a.open({ trees: 2, options: { trees } });
-      expect(await pair.a.engine.openSnapshot()).toMatchObject({
-        error: expect.stringContaining("neither primary nor in sync"),
-      });
-      pair.a.holdLease(1);
-      await unwrap(pair.a.engine.serve({ epoch: 1, ackBy: "none" }));
-      fs.writeFileSync(join(pair.a.tree(1), "file"), "old");
-      const snapshot = await openSnapshot(pair.a);
-      fs.writeFileSync(join(pair.a.tree(1), "file"), "new");
-      expect(fs.readFileSync(join(snapshot.path, "../tree1/file"), "utf8")).toBe("old");
-      expect(fs.readdirSync(snapshot.path).sort()).toEqual(names);
-      for (const name of names) fs.lstatSync(join(snapshot.path, name));
-      expect(names.map((name) => fs.readlinkSync(join(snapshot.path, name)))).toEqual(names);
-    });
+    test(
+      "of a lone primary hides excluded files, and serves more files than its inode cache holds",
+      EXTRA,
+      async () => {
+        const trees = [0, 1].map((number) => ({
+          path: pair.a.tree(number),
+          notReplicated: ["local"],
+        }));
+        const names = Array.from({ length: 4500 }, (_, index) => `${index}`).sort();
+        fs.mkdirSync(live("local"), { recursive: true });
+        for (const name of names) fs.symlinkSync(name, live(name));
+        await pair.a.open({ trees: 2, options: { trees } });
+        expect(await pair.a.engine.openSnapshot()).toMatchObject({
+          error: expect.stringContaining("neither primary nor in sync"),
+        });
+        pair.a.holdLease(1);
+        await unwrap(pair.a.engine.serve({ epoch: 1, ackBy: "none" }));
+        fs.writeFileSync(join(pair.a.tree(1), "file"), "old");
+        const snapshot = await openSnapshot(pair.a);
+        fs.writeFileSync(join(pair.a.tree(1), "file"), "new");
+        expect(fs.readFileSync(join(snapshot.path, "../tree1/file"), "utf8")).toBe("old");
+        expect(fs.readdirSync(snapshot.path).sort()).toEqual(names);
+        for (const name of names) fs.lstatSync(join(snapshot.path, name));
+        expect(names.map((name) => fs.readlinkSync(join(snapshot.path, name)))).toEqual(names);
+      },
+    );
   },
 );

@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { fullWantedMarker } from "../change-log/incomplete-marker.ts";
 import { canMount, TestPair, unwrap } from "../engine/testing/pair.ts";
 import { readMountRecord } from "./mount-record.ts";
@@ -83,12 +84,16 @@ describe.skipIf(!canMount)(
       ]);
     });
 
-    test("directories that swapped names are repaired although no file changed", async () => {
-      await shell(pair.b.tree(), "mv one three; mv two one; mv three two");
-      expect(await resync("delta", "true")).toContain("one/file:two/file");
-    });
+    test(
+      "directories that swapped names are repaired although no file changed",
+      EXTRA,
+      async () => {
+        await shell(pair.b.tree(), "mv one three; mv two one; mv three two");
+        expect(await resync("delta", "true")).toContain("one/file:two/file");
+      },
+    );
 
-    test("a clock step while stopped makes the resync full", async () => {
+    test("a clock step while stopped makes the resync full", EXTRA, async () => {
       const state = join(pair.a.folder, "state");
       const mountRecord = readMountRecord(state);
       const clockOffsetMs = (mountRecord?.clockOffsetMs ?? 0) - 1000;
@@ -105,18 +110,22 @@ describe.skipIf(!canMount)(
       writeFileSync(join(state, "coverage"), JSON.stringify(record));
     }
 
-    test("a file that only gained a hard link just before a crash is not set aside", async () => {
-      await runAroundUnmount("ln linked logs/new");
-      expect(await resync("delta", "ln linked logs/new")).toEqual([]);
-    });
+    test(
+      "a file that only gained a hard link just before a crash is not set aside",
+      EXTRA,
+      async () => {
+        await runAroundUnmount("ln linked logs/new");
+        expect(await resync("delta", "ln linked logs/new")).toEqual([]);
+      },
+    );
 
-    test("a new hard link does not hide an edit on the stopped primary", async () => {
+    test("a new hard link does not hide an edit on the stopped primary", EXTRA, async () => {
       await runAroundUnmount("ln linked logs/new");
       await shell(pair.a.tree(), "echo LINKED > linked");
       expect(await resync("delta", "ln linked logs/new")).toContain("linked:linked");
     });
 
-    test("a hard-linked file that was edited just after a crash is set aside", async () => {
+    test("a hard-linked file that was edited just after a crash is set aside", EXTRA, async () => {
       await runAroundUnmount("echo mine > linked");
       expect(await resync("delta", "rm logs/old")).toEqual(["linked:mine", "one/link:mine"]);
     });

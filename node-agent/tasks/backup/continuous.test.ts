@@ -57,29 +57,33 @@ describe.skipIf(!canMount)("continuous backups", { timeout: 400_000 }, () => {
     },
   );
 
-  test("files that are open across a base keep their changes, with or without a name", async () => {
-    const rig = await ArchiveRig.create();
-    const path = (name: string): string => `${rig.live()}/${name}`;
-    fs.mkdirSync(path("folder"));
-    const fds = [
-      fs.openSync(rig.live(), file.O_TMPFILE | file.O_RDWR),
-      ...["folder/moved", "deleted", "linked"].map((name) => fs.openSync(path(name), "w")),
-    ];
-    fs.linkSync(path("linked"), path("folder/link"));
-    const append = (text: string) => fds.map((fd) => fs.writeSync(fd, text));
-    append("before the base");
-    fs.rmSync(path("deleted"));
-    fs.rmSync(path("linked"));
-    await rig.takeBase();
-    fs.renameSync(path("folder"), path("renamed"));
-    append("after the base");
-    const named = cString(path("named"));
-    file.linkat(fds[0] ?? -1, file.EMPTY_PATH, file.AT_FDCWD, named, file.AT_EMPTY_PATH);
-    append("after the link");
-    for (const fd of fds) fs.closeSync(fd);
-    expect(fs.statSync(path("named")).size).toBe(43);
-    await expectRestored(rig, [await rig.moment()]);
-  });
+  test(
+    "files that are open across a base keep their changes, with or without a name",
+    EXTRA,
+    async () => {
+      const rig = await ArchiveRig.create();
+      const path = (name: string): string => `${rig.live()}/${name}`;
+      fs.mkdirSync(path("folder"));
+      const fds = [
+        fs.openSync(rig.live(), file.O_TMPFILE | file.O_RDWR),
+        ...["folder/moved", "deleted", "linked"].map((name) => fs.openSync(path(name), "w")),
+      ];
+      fs.linkSync(path("linked"), path("folder/link"));
+      const append = (text: string) => fds.map((fd) => fs.writeSync(fd, text));
+      append("before the base");
+      fs.rmSync(path("deleted"));
+      fs.rmSync(path("linked"));
+      await rig.takeBase();
+      fs.renameSync(path("folder"), path("renamed"));
+      append("after the base");
+      const named = cString(path("named"));
+      file.linkat(fds[0] ?? -1, file.EMPTY_PATH, file.AT_FDCWD, named, file.AT_EMPTY_PATH);
+      append("after the link");
+      for (const fd of fds) fs.closeSync(fd);
+      expect(fs.statSync(path("named")).size).toBe(43);
+      await expectRestored(rig, [await rig.moment()]);
+    },
+  );
 
   test("a promotion of a copy that lacks a write leaves a gap, and starts a new base", async () => {
     const rig = await ArchiveRig.create();
@@ -102,7 +106,7 @@ describe.skipIf(!canMount)("continuous backups", { timeout: 400_000 }, () => {
     expect(await gapsOf(rig)).toHaveLength(1);
   });
 
-  test("each restart shows a gap at once, and its base is due without a pause", async () => {
+  test("each restart shows a gap at once, and its base is due without a pause", EXTRA, async () => {
     const rig = await ArchiveRig.create();
     const settings = { ...rig.settings, archiveEveryMs: 30_000 };
     const { archive, backups } = rig.agents.a;

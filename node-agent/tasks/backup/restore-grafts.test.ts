@@ -1,6 +1,7 @@
 /** A restore that covers only a part of the module must leave the rest alone, also after a crash. */
 import { execSync } from "node:child_process";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import type { RestoreJob } from "./module-restores.ts";
 import { backupOrigin } from "./restore-origins.ts";
@@ -51,7 +52,7 @@ describe.runIf(canMount)("partial restores (needs root and FUSE)", { timeout: 24
     expect(backups.shell("cd app; find *")).toBe("other");
   });
 
-  test("a hard link outside the module keeps its content", async () => {
+  test("a hard link outside the module keeps its content", EXTRA, async () => {
     const { backups, rig, path, backUp } = await createApp();
     const id = await backUp(
       `mkdir sub; seq 100000 >sub/file; ln sub/file outside; cp -a . ${path}`,
@@ -70,19 +71,23 @@ describe.runIf(canMount)("partial restores (needs root and FUSE)", { timeout: 24
     await expect(rig.stage(rig.fromBackup(id))).rejects.toThrow("current is no longer a directory");
   });
 
-  test("a file that is not replicated stays in the set if the archive's restore removes its directory", async () => {
-    const { backups, rig, path, backUp, withArchive } = await createApp();
-    rig.trees = [{ path, notReplicated: ["new/local"] }];
-    const good = await backUp(rewrite("good"));
-    const now = await backUp(`${rewrite("bad")}; mkdir new; cp -a . ${path}`);
-    backups.shell("echo precious >app/new/local");
-    const job = withArchive(rig.fromBackup(good), now);
-    expect(await rig.stage(job)).toContain("only in the archive");
-    await rig.swap(job);
-    expect(backups.shell(`cat ${await rig.copySet("")}/new/local`)).toBe("precious");
-  });
+  test(
+    "a file that is not replicated stays in the set if the archive's restore removes its directory",
+    EXTRA,
+    async () => {
+      const { backups, rig, path, backUp, withArchive } = await createApp();
+      rig.trees = [{ path, notReplicated: ["new/local"] }];
+      const good = await backUp(rewrite("good"));
+      const now = await backUp(`${rewrite("bad")}; mkdir new; cp -a . ${path}`);
+      backups.shell("echo precious >app/new/local");
+      const job = withArchive(rig.fromBackup(good), now);
+      expect(await rig.stage(job)).toContain("only in the archive");
+      await rig.swap(job);
+      expect(backups.shell(`cat ${await rig.copySet("")}/new/local`)).toBe("precious");
+    },
+  );
 
-  test("a wider restore after an interrupted one sets the other files aside", async () => {
+  test("a wider restore after an interrupted one sets the other files aside", EXTRA, async () => {
     const { backups, rig, path, backUp, withArchive } = await createApp();
     const narrow = await backUp(`mkdir sub; cd sub; ${rewrite("good")}`, "/sub");
     const wide = await backUp(`cd sub; ${rewrite("bad")}; cd ..; cp -a . ${path}`);
@@ -94,17 +99,23 @@ describe.runIf(canMount)("partial restores (needs root and FUSE)", { timeout: 24
     expect(backups.shell(`cat ${await rig.copySet(set)}/other`)).toBe("precious");
   });
 
-  test("a narrower restore after an interrupted deletion needs --discard, and warns", async () => {
-    const { backups, rig, path, backUp } = await createApp();
-    const narrow = await backUp("mkdir sub; echo x >sub/file", "/sub");
-    const wide = await backUp(`${rewrite("good")}; cp -a . ${path}`);
-    backups.shell(`cd app; ${rewrite("bad")}`);
-    const first = { ...rig.fromBackup(wide), discard: true };
-    await rig.stage(first);
-    await rig.crashIn(first, "delete", 4);
-    const second = rig.fromBackup(narrow);
-    await expect(rig.stage(second)).rejects.toThrow("add --discard to serve it as it is");
-    await expect(rig.check()).rejects.toThrow("a restore has not finished");
-    expect(await rig.stage({ ...second, discard: true })).toContain(`has left ${path} incomplete`);
-  });
+  test(
+    "a narrower restore after an interrupted deletion needs --discard, and warns",
+    EXTRA,
+    async () => {
+      const { backups, rig, path, backUp } = await createApp();
+      const narrow = await backUp("mkdir sub; echo x >sub/file", "/sub");
+      const wide = await backUp(`${rewrite("good")}; cp -a . ${path}`);
+      backups.shell(`cd app; ${rewrite("bad")}`);
+      const first = { ...rig.fromBackup(wide), discard: true };
+      await rig.stage(first);
+      await rig.crashIn(first, "delete", 4);
+      const second = rig.fromBackup(narrow);
+      await expect(rig.stage(second)).rejects.toThrow("add --discard to serve it as it is");
+      await expect(rig.check()).rejects.toThrow("a restore has not finished");
+      expect(await rig.stage({ ...second, discard: true })).toContain(
+        `has left ${path} incomplete`,
+      );
+    },
+  );
 });

@@ -83,17 +83,21 @@ describe.runIf(canMount)("other paths (needs root and FUSE)", { timeout: 240_000
     },
   );
 
-  test("an undo leaves out a path that was removed and deleted since, and an unknown set fails the dry run", async () => {
-    const { backups, rig, id, filesWith } = await createApp(["a", "b"], ["a", "b"]);
-    const job = rig.fromBackup(id);
-    await rig.restore(job);
-    rig.trees = rig.trees.slice(1);
-    backups.shell("rm -r live/a");
-    await rig.restore(rig.undo(job));
-    expect(filesWith("old")).toEqual([]);
-    const unknown = rig.undo({ ...job, jobId: "abc" });
-    await expect(rig.restores.check(rig.target, unknown)).rejects.toThrow("has no set abc");
-  });
+  test(
+    "an undo leaves out a path that was removed and deleted since, and an unknown set fails the dry run",
+    EXTRA,
+    async () => {
+      const { backups, rig, id, filesWith } = await createApp(["a", "b"], ["a", "b"]);
+      const job = rig.fromBackup(id);
+      await rig.restore(job);
+      rig.trees = rig.trees.slice(1);
+      backups.shell("rm -r live/a");
+      await rig.restore(rig.undo(job));
+      expect(filesWith("old")).toEqual([]);
+      const unknown = rig.undo({ ...job, jobId: "abc" });
+      await expect(rig.restores.check(rig.target, unknown)).rejects.toThrow("has no set abc");
+    },
+  );
 
   test("a single file is restored to a directory, and adopted from there, by its own path", async () => {
     const { backups, rig, id, live, filesWith } = await createApp(
@@ -155,7 +159,7 @@ describe.runIf(canMount)("other paths (needs root and FUSE)", { timeout: 240_000
     },
   );
 
-  test("a present file that cannot be read is replaced", async () => {
+  test("a present file that cannot be read is replaced", EXTRA, async () => {
     const { rig, id, live, filesWith } = await createApp(["b"], ["b"]);
     const { readAt } = content;
     using _ = vi.spyOn(content, "readAt").mockImplementation((fd, ...rest) => {

@@ -2,7 +2,7 @@
 import { execSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { extraUnless } from "#model/testing/length.ts";
+import { EXTRA, extraUnless } from "#model/testing/length.ts";
 import { digestAt } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import type { RestoreJob } from "./module-restores.ts";
@@ -50,20 +50,24 @@ describe.runIf(canMount)("a small disk (needs root and FUSE)", { timeout: 400_00
     expect(digestAt(path)).toBe(restored);
   });
 
-  test("--discard checks the backup before it deletes, and works below the reserve", async () => {
-    const { backups, rig, id, path, restored } = await createApp("14500k");
-    const [job, previous] = [{ ...rig.fromBackup(id), discard: true }, digestAt(path)];
-    backups.shell(`pack=$(ls -S repo/data/*/* | head -1); cp $pack pack; echo $pack >name
+  test(
+    "--discard checks the backup before it deletes, and works below the reserve",
+    EXTRA,
+    async () => {
+      const { backups, rig, id, path, restored } = await createApp("14500k");
+      const [job, previous] = [{ ...rig.fromBackup(id), discard: true }, digestAt(path)];
+      backups.shell(`pack=$(ls -S repo/data/*/* | head -1); cp $pack pack; echo $pack >name
       head -c 2000 /dev/zero 1<>$pack`);
-    await expect(rig.stage(job)).rejects.toThrow("damaged");
-    expect(digestAt(path)).toBe(previous);
-    backups.shell("mv pack $(cat name)");
-    expect(await rig.stage(job)).toContain("the present files are given up");
-    expect(await rig.swap(job)).toBe("The previous files were given up");
-    expect(digestAt(path)).toBe(restored);
-    expect(backups.shell("ls app/.mirrorfarm-aside")).toBe("");
-    await rig.check();
-  });
+      await expect(rig.stage(job)).rejects.toThrow("damaged");
+      expect(digestAt(path)).toBe(previous);
+      backups.shell("mv pack $(cat name)");
+      expect(await rig.stage(job)).toContain("the present files are given up");
+      expect(await rig.swap(job)).toBe("The previous files were given up");
+      expect(digestAt(path)).toBe(restored);
+      expect(backups.shell("ls app/.mirrorfarm-aside")).toBe("");
+      await rig.check();
+    },
+  );
 
   for (const [task, nth] of [
     [undefined, 0],

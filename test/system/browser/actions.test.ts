@@ -1,6 +1,7 @@
 /** User actions by mouse and keyboard, and the requests that they send. */
 import type { Page } from "playwright-core";
 import { describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import type { Scenario } from "../../../console/testing/scenarios.ts";
 import { connection, darkModeProblems, HAS_CHROMIUM, problemsOn, SKIP_NOTE } from "./browser.ts";
 import type { ConsoleUnderTest } from "./built-console.ts";
@@ -30,38 +31,42 @@ const choose = async (page: Page, name: string) => {
 };
 
 describe.skipIf(!HAS_CHROMIUM)(`actions${SKIP_NOTE}`, () => {
-  test("a repair offers the differing paths, needs a node, and shows its result", async () => {
-    await onPage("normal", MODULE, async (page, { fake }) => {
-      const [module] = structuredClone(fake.snapshot.modules);
-      const replication = module?.nodes[0]?.report?.replication;
-      const last = replication?.comparison?.last;
-      if (module === undefined || !last?.result)
-        throw new Error("the scenario has no verification");
-      last.outcome = "different";
-      last.result.first = [
-        { tree: 0, path: "ledger", kind: "content", offsetBytes: null, lengthBytes: null },
-      ];
-      fake.change({ ...module, revision: 40 });
-      await page.getByRole("tab", { name: "Replication" }).click();
-      await page.getByRole("button", { name: "Repair files…" }).click();
-      const button = dialog(page).getByRole("button", { name: "Repair" });
-      expect(await button.isDisabled()).toBe(true);
-      await dialog(page).getByRole("radio", { name: "node2" }).check();
-      expect(await problemsOn(page)).toEqual([]);
-      await button.click();
-      const paths = [`${replication?.trees[0]}/ledger`];
-      await expect
-        .poll(() => fake.commands[0]?.request)
-        .toEqual({ kind: "repair", dataFrom: "node2", paths });
-      for (const change of fake.snapshot.operations) {
-        fake.change({
-          ...change,
-          operation: { ...change.operation, state: "done", steps: [], text: "repaired ledger" },
-        });
-      }
-      await dialog(page).getByText("repaired ledger").waitFor();
-    });
-  });
+  test(
+    "a repair offers the differing paths, needs a node, and shows its result",
+    EXTRA,
+    async () => {
+      await onPage("normal", MODULE, async (page, { fake }) => {
+        const [module] = structuredClone(fake.snapshot.modules);
+        const replication = module?.nodes[0]?.report?.replication;
+        const last = replication?.comparison?.last;
+        if (module === undefined || !last?.result)
+          throw new Error("the scenario has no verification");
+        last.outcome = "different";
+        last.result.first = [
+          { tree: 0, path: "ledger", kind: "content", offsetBytes: null, lengthBytes: null },
+        ];
+        fake.change({ ...module, revision: 40 });
+        await page.getByRole("tab", { name: "Replication" }).click();
+        await page.getByRole("button", { name: "Repair files…" }).click();
+        const button = dialog(page).getByRole("button", { name: "Repair" });
+        expect(await button.isDisabled()).toBe(true);
+        await dialog(page).getByRole("radio", { name: "node2" }).check();
+        expect(await problemsOn(page)).toEqual([]);
+        await button.click();
+        const paths = [`${replication?.trees[0]}/ledger`];
+        await expect
+          .poll(() => fake.commands[0]?.request)
+          .toEqual({ kind: "repair", dataFrom: "node2", paths });
+        for (const change of fake.snapshot.operations) {
+          fake.change({
+            ...change,
+            operation: { ...change.operation, state: "done", steps: [], text: "repaired ledger" },
+          });
+        }
+        await dialog(page).getByText("repaired ledger").waitFor();
+      });
+    },
+  );
 
   test("a switchover is explained, sent once and tracked to completion", async () => {
     await onPage("normal", MODULE, async (page, { fake }) => {
@@ -90,7 +95,7 @@ describe.skipIf(!HAS_CHROMIUM)(`actions${SKIP_NOTE}`, () => {
     });
   });
 
-  test("a running operation is still shown after a reload", async () => {
+  test("a running operation is still shown after a reload", EXTRA, async () => {
     await onPage("stopped", MODULE, async (page, { fake }) => {
       // A start needs no confirmation.
       await page.getByRole("button", { name: "Start", exact: true }).click();
@@ -128,7 +133,7 @@ describe.skipIf(!HAS_CHROMIUM)(`actions${SKIP_NOTE}`, () => {
     });
   });
 
-  test("maintenance is sent with its duration and shows the time left", async () => {
+  test("maintenance is sent with its duration and shows the time left", EXTRA, async () => {
     await onPage("normal", MODULE, async (page, { fake }) => {
       await choose(page, "Begin maintenance…");
       await dialog(page).getByText("Automatic actions are suspended").waitFor();
@@ -179,7 +184,7 @@ describe.skipIf(!HAS_CHROMIUM)(`actions${SKIP_NOTE}`, () => {
     });
   });
 
-  test("a rejection appears in the dialog with its remedy", async () => {
+  test("a rejection appears in the dialog with its remedy", EXTRA, async () => {
     const message = "node2 may lack acknowledged writes (in-sync set is {node1})";
     await onPage(
       "normal",
@@ -209,7 +214,7 @@ describe.skipIf(!HAS_CHROMIUM)(`actions${SKIP_NOTE}`, () => {
     });
   });
 
-  test("a disabled menu item shows its reason", async () => {
+  test("a disabled menu item shows its reason", EXTRA, async () => {
     await onPage("unprotected", MODULE, async (page) => {
       await page.getByRole("button", { name: "Actions" }).click();
       const item = page.getByRole("menuitem", { name: "Switch over…" });

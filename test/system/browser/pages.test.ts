@@ -3,6 +3,7 @@
  * overflow, console errors and CSP violations.
  */
 import { describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import type { FakeControlPlane } from "../../../console/testing/fake-control-plane.ts";
 import type { Scenario } from "../../../console/testing/scenarios.ts";
 import {
@@ -85,11 +86,11 @@ describe.skipIf(!HAS_CHROMIUM)(`the pages${SKIP_NOTE}`, () => {
     [`${MODULE}?tab=failovers`, "Not tested yet."],
     ["/c/prod/modules/none", "Module not found"],
     ["/nowhere", "Page not found"],
-  ] as const)("at %s show %s", async (path, text) => {
+  ] as const)("at %s show %s", EXTRA, async (path, text) => {
     await checkPage("normal", path, { interact: shows(text) });
   });
 
-  test("pass the checks and fit one screen in every module state", async () => {
+  test("pass the checks and fit one screen in every module state", EXTRA, async () => {
     const conditions = [
       ["first-start", "select the node with the initial data"],
       ["unprotected", "Start on node2"],
@@ -125,7 +126,7 @@ describe.skipIf(!HAS_CHROMIUM)(`the pages${SKIP_NOTE}`, () => {
     expect(errors).toEqual([]);
   });
 
-  test("show a farm's traffic shares and actions", async () => {
+  test("show a farm's traffic shares and actions", EXTRA, async () => {
     await checkPage("farm", "/c/prod/modules/web", {
       async interact({ page }) {
         await visibleText(page, "2 of 3 nodes are UP; node2 is draining").waitFor();
@@ -168,7 +169,7 @@ describe.skipIf(!HAS_CHROMIUM)(`the pages${SKIP_NOTE}`, () => {
     });
   });
 
-  test("show the quorum on the Replication tab", async () => {
+  test("show the quorum on the Replication tab", EXTRA, async () => {
     await checkPage("recovering", `${MODULE}?tab=replication`, {
       interact: shows("node1 (granted by node2)"),
     });
@@ -189,7 +190,7 @@ describe.skipIf(!HAS_CHROMIUM)(`the pages${SKIP_NOTE}`, () => {
     });
   });
 
-  test("show a resync as one event, with its steps on request", async () => {
+  test("show a resync as one event, with its steps on request", EXTRA, async () => {
     await checkPage("normal", `${MODULE}?tab=events`, {
       async interact({ page }) {
         const rows = page.getByRole("rowheader", { name: "resync" });
@@ -243,7 +244,7 @@ describe.skipIf(!HAS_CHROMIUM)(`the pages${SKIP_NOTE}`, () => {
     });
   });
 
-  test("pass the checks with help and menus open", async () => {
+  test("pass the checks with help and menus open", EXTRA, async () => {
     await checkPage("normal", MODULE, {
       async interact({ page }) {
         await page.getByRole("button", { name: /^Connection: Live/ }).click();

@@ -1,6 +1,7 @@
 /** On a phone, no text is hidden by the window's edge, a scrolling table or an ellipsis. */
 import type { Page } from "playwright-core";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import { logEntry, scriptRun } from "../../../console/testing/diagnostic-examples.ts";
 import { SECRET, serveAgents } from "../../../functions/testing/serve-agents.ts";
 import { TestAgents } from "../../../functions/testing/test-agents.ts";
@@ -63,7 +64,7 @@ describe.skipIf(!HAS_CHROMIUM)(`on a phone${SKIP_NOTE}`, () => {
     expect(await problemsOn(page)).toEqual([]);
   });
 
-  test("the serving node and its events are whole, even with a long name", async () => {
+  test("the serving node and its events are whole, even with a long name", EXTRA, async () => {
     const { fake, url } = await serveConsole("farm");
     for (const module of fake.snapshot.modules) {
       fake.change(JSON.parse(JSON.stringify(module).replaceAll("node1", LONG_NAME)));
@@ -80,7 +81,7 @@ describe.skipIf(!HAS_CHROMIUM)(`on a phone${SKIP_NOTE}`, () => {
     await expectWhole(page, "100 % of new connections");
   });
 
-  test("a cluster's other pages are not cut off", async () => {
+  test("a cluster's other pages are not cut off", EXTRA, async () => {
     const agents = new TestAgents();
     await agents.addSite("prod", "vip=10.0.0.50");
     for (let tick = 0; tick < 4; tick += 1) await agents.tick();

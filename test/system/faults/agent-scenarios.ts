@@ -7,7 +7,7 @@ import { type NodeName, other } from "../../lab/cluster.ts";
 import { waitFor } from "../../lab/command.ts";
 import { installRelease } from "../../lab/release.ts";
 import { stableProcesses } from "./observe-node.ts";
-import type { Scenario } from "./scenario.ts";
+import { asExtra, type Scenario } from "./scenario.ts";
 import { LONG_WAIT_MS, SHORT_WAIT_MS, type World } from "./world.ts";
 
 function sendSignal(id: number | null, name: NodeJS.Signals): void {
@@ -239,8 +239,8 @@ export const agentRestartScenarios: readonly Scenario[] = [killed, upgraded];
 /** These scenarios wait for a lease to expire, so they need the short default timers. */
 export const agentDownScenarios: readonly Scenario[] = [
   dataKilled,
-  twoReleasesApart,
+  asExtra(twoReleasesApart),
   downLongerThanLease,
-  neverReturns,
-  downInMaintenance,
+  asExtra(neverReturns),
+  asExtra(downInMaintenance),
 ];

@@ -2,12 +2,12 @@
 import { describe } from "vitest";
 import { PART } from "#model/testing/length.ts";
 import { agentDownScenarios, agentRestartScenarios } from "./agent-scenarios.ts";
-import { cloneScenarios, slowCloneScenarios } from "./clone-scenarios.ts";
+import { cloneScenarios } from "./clone-scenarios.ts";
 import { runScenarios } from "./run-scenarios.ts";
 import { asExtra } from "./scenario.ts";
 
 describe("missing and cloned agents", () =>
-  runScenarios([...agentDownScenarios, ...cloneScenarios, ...slowCloneScenarios.map(asExtra)], {
+  runScenarios([...agentDownScenarios, ...cloneScenarios.map(asExtra)], {
     fromSources: true,
   }));
 

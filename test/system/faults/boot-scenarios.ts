@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { shortOrLong } from "#model/testing/length.ts";
 import { type NodeName, other } from "../../lab/cluster.ts";
 import { stableProcesses } from "./observe-node.ts";
-import type { Scenario } from "./scenario.ts";
+import { asExtra, type Scenario } from "./scenario.ts";
 import { LONG_WAIT_MS, SHORT_WAIT_MS, type World } from "./world.ts";
 
 /** Longer than a booting node waits for a preferred one (bootWait). */
@@ -97,4 +97,4 @@ const divergent: Scenario = {
   },
 };
 
-export const bootScenarios: readonly Scenario[] = [staleBootsFirst, divergent];
+export const bootScenarios: readonly Scenario[] = [staleBootsFirst, asExtra(divergent)];

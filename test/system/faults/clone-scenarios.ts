@@ -71,5 +71,4 @@ const replaced: Scenario = {
   },
 };
 
-export const cloneScenarios: readonly Scenario[] = [clonedPrimary];
-export const slowCloneScenarios: readonly Scenario[] = [replaced];
+export const cloneScenarios: readonly Scenario[] = [clonedPrimary, replaced];

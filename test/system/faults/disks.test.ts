@@ -1,7 +1,7 @@
+// @module-tag extra
 import { failedWriteScenarios, otherDiskScenarios } from "./disk-scenarios.ts";
 import { runScenarios } from "./run-scenarios.ts";
-import { asExtra } from "./scenario.ts";
 
-runScenarios([...failedWriteScenarios.map(asExtra), ...otherDiskScenarios], {
+runScenarios([...failedWriteScenarios, ...otherDiskScenarios], {
   dataDiskMiB: 96,
 });

@@ -7,7 +7,7 @@ import { shortOrLong } from "#model/testing/length.ts";
 import { type AgentThread, stallThread } from "../../lab/agent-process.ts";
 import { type NodeName, other } from "../../lab/cluster.ts";
 import { stepClock } from "../../lab/wall-clock.ts";
-import type { Scenario } from "./scenario.ts";
+import { asExtra, type Scenario } from "./scenario.ts";
 import { SHORT_WAIT_MS, type World } from "./world.ts";
 
 const HOUR_SECONDS = 3600;
@@ -218,9 +218,11 @@ export const freezesOf = (ms: number): readonly Scenario[] =>
 
 export const freezeScenarios: readonly Scenario[] = [
   shortFreezes,
-  expiredWhileFrozen,
-  stalled("main", shortOrLong(3_000, 8_000)),
-  stalled("data", shortOrLong(3_000, 8_000)),
-  clockSteps,
-  ...freezesOf(4_000),
+  asExtra(expiredWhileFrozen),
+  asExtra(stalled("main", shortOrLong(3_000, 8_000))),
+  asExtra(stalled("data", shortOrLong(3_000, 8_000))),
+  asExtra(clockSteps),
+  frozenPrimary(4_000),
+  asExtra(frozenSecondary(4_000)),
+  asExtra(frozenBoth(4_000)),
 ];

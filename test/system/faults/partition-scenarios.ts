@@ -155,10 +155,10 @@ const oneWay = (isReversed: boolean): Scenario => ({
 
 export const partitionScenarios: readonly Scenario[] = [
   fullCut,
-  withoutWitness,
-  witnessThenPeer,
+  asExtra(withoutWitness),
+  asExtra(witnessThenPeer),
   isolatedPrimary("is replaced"),
   asExtra(isolatedPrimary("gives up")),
-  oneWay(false),
+  asExtra(oneWay(false)),
   asExtra(oneWay(true)),
 ];

@@ -6,7 +6,7 @@ import { other, startControlPlane, stopControlPlane } from "../../lab/cluster.ts
 import { waitFor } from "../../lab/command.ts";
 import { stepClock } from "../../lab/wall-clock.ts";
 import { WITNESS_FAILURES } from "../../lab/witness-fault.ts";
-import type { Scenario } from "./scenario.ts";
+import { asExtra, type Scenario } from "./scenario.ts";
 import { LONG_WAIT_MS, SHORT_WAIT_MS, type World } from "./world.ts";
 
 const slowControlPlane: Scenario = {
@@ -196,7 +196,7 @@ const storeLost: Scenario = {
 
 export const witnessScenarios: readonly Scenario[] = [
   slowControlPlane,
-  invalidResponses,
-  faultyVotes,
+  asExtra(invalidResponses),
+  asExtra(faultyVotes),
 ];
-export const storeScenarios: readonly Scenario[] = [storeLost];
+export const storeScenarios: readonly Scenario[] = [asExtra(storeLost)];

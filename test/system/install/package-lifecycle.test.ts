@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { DEFAULT_ARCHITECTURE } from "../../../packaging/agent/architecture.ts";
 import { buildPackages } from "../../../packaging/packages.ts";
@@ -172,7 +173,7 @@ describe.skipIf(LACKING !== "")(`system packages${LACKING}`, () => {
   test("a purge stops the services and keeps the data", () =>
     expectCleanRemoval("dpkg --purge mirrorfarm"));
 
-  test("the .rpm resumes the node, upgrades it and is removed in the same way", async () => {
+  test("the .rpm resumes the node, upgrades it and is removed in the same way", EXTRA, async () => {
     await shell(`rm -r /opt/mirrorfarm; ${RPM} -i /srv/mirrorfarm*.rpm`);
     await until("mirrorfarm --local status | grep shop");
     await waitFor("node1", () => cli("module start shop --node node1"), limitMs, 500);

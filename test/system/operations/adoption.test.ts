@@ -36,7 +36,7 @@ async function failureOf(site: Site, command: string): Promise<string> {
 
 const protect = (name: string): string => `protect ${name} --nodes node1,node2 --vip ${VIP} --yes`;
 
-describe("single files", () => {
+describe("single files", EXTRA, () => {
   const site = useSite({ nodes: 4 });
   const onNewNodes = (script: string): Promise<string[]> =>
     Promise.all(["node3", "node4"].map((node) => site.on(node, script)));
@@ -72,24 +72,20 @@ db.commit()`;
     await eventually(() => onNewNodes("cat /etc/app.conf")).toEqual(["precious", "precious"]);
   });
 
-  test(
-    "path add rolls back if the file cannot be copied, and succeeds once it can",
-    EXTRA,
-    async () => {
-      await site.on(
-        "node3",
-        `seq 99999 >/opt/list; mkdir ${STORES}/opt; mount -t tmpfs -o size=64k none ${STORES}/opt`,
-      );
-      expect(await failureOf(site, "module path add app /opt/list")).toMatch(/rolling back/);
-      await site.waitForHealth("app", "Protected");
-      expect(await site.on("node3", `umount ${STORES}/opt; wc -l </opt/list`)).toBe("99999");
-      await site.cli("module path add app /opt/list --data-from node3");
-      await eventually(() => onNewNodes("wc -l </opt/list")).toEqual(["99999", "99999"]);
-      await site.waitForHealth("app", "Protected");
-    },
-  );
+  test("path add rolls back if the file cannot be copied, and succeeds once it can", async () => {
+    await site.on(
+      "node3",
+      `seq 99999 >/opt/list; mkdir ${STORES}/opt; mount -t tmpfs -o size=64k none ${STORES}/opt`,
+    );
+    expect(await failureOf(site, "module path add app /opt/list")).toMatch(/rolling back/);
+    await site.waitForHealth("app", "Protected");
+    expect(await site.on("node3", `umount ${STORES}/opt; wc -l </opt/list`)).toBe("99999");
+    await site.cli("module path add app /opt/list --data-from node3");
+    await eventually(() => onNewNodes("wc -l </opt/list")).toEqual(["99999", "99999"]);
+    await site.waitForHealth("app", "Protected");
+  });
 
-  test("a file that has outgrown the size limit is whole after a switchover", EXTRA, async () => {
+  test("a file that has outgrown the size limit is whole after a switchover", async () => {
     const digest = await site.on(
       "node3",
       "head -c 40M /dev/urandom >>/etc/app.conf; md5sum </etc/app.conf",

@@ -1,4 +1,5 @@
 /** Two nodes on two networks run two mirrors, with one primary on each node, and a farm. */
+// @module-tag extra
 
 import { beforeAll, expect, test } from "vitest";
 import { waitFor } from "../../lab/command.ts";

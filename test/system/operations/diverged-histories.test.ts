@@ -1,6 +1,6 @@
 /** One host carries the primary and the control plane. It fails, and returns after a force. */
+// @module-tag extra
 import { beforeAll, expect, test } from "vitest";
-import { EXTRA } from "#model/testing/length.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { virtualIp } from "../../site/module-source.ts";
 import { followRemedy } from "../../site/remedy.ts";
@@ -9,7 +9,7 @@ import { eventually, useSite } from "../../site/use-site.ts";
 
 const SERVER = `http.createServer((_, reply) => reply.end(fs.readFileSync("/srv/shop/orders"))).listen(8080)`;
 const DIVERGED = /the copies have diverged/;
-const LONG = { ...EXTRA, timeout: 400_000 };
+const LONG = { timeout: 400_000 };
 
 const site = useSite();
 const status = (node: string): Promise<string> => site.on(node, "mirrorfarm --local status");

@@ -1,3 +1,4 @@
+// @module-tag extra
 import { beforeAll, expect, onTestFailed, test } from "vitest";
 import { waitFor } from "../../lab/command.ts";
 import { copyProgram } from "../../site/program.ts";

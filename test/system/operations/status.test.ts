@@ -113,7 +113,7 @@ describe("without the peer and the control plane", () => {
   });
 });
 
-test("a first start is reported as starting, and not as a failover", async () => {
+test("a first start is reported as starting, and not as a failover", EXTRA, async () => {
   const scripts = { start_prim: "until [ -e /srv/go ]; do sleep 0.1; done" };
   const app = await site.install("app", { scripts });
   const started = app.command({ kind: "start", dataFrom: "node1" });
@@ -123,7 +123,7 @@ test("a first start is reported as starting, and not as a failover", async () =>
   expect(view).toMatchObject({ health: "Recovering", starting: true });
 });
 
-test("a blocked replication port is reported without any write", async () => {
+test("a blocked replication port is reported without any write", EXTRA, async () => {
   await site.waitForHealth("app", "Protected");
   const chain = "type filter hook input priority 0; tcp dport 7410-7411 drop;";
   await site.on("node2", `nft 'table inet test { chain input { ${chain} }; }'`);
@@ -136,20 +136,24 @@ test("a blocked replication port is reported without any write", async () => {
   await site.waitForHealth("app", "Protected");
 });
 
-test("if a directory cannot be mounted, the module is Down and status shows the cause", async () => {
-  await site.onNodes("mkdir /srv/checked; touch /srv/checked/{marker,data}");
-  const rfs = '<rfs><replicated dir="/srv/checked"><tocheck path="marker"/></replicated></rfs>';
-  const checked = await site.protect("checked", { rfs });
-  await checked.command({ kind: "stop" });
-  expect((await checked.view()).health).toBe("Stopped");
-  await site.onNodes("rm /srv/checked/marker");
-  await site.api.command("checked", { kind: "start" });
-  await expectReported("checked", /marker/);
-  await site.waitForHealth("checked", "Down");
-  await checked.command({ kind: "stop" });
-});
+test(
+  "if a directory cannot be mounted, the module is Down and status shows the cause",
+  EXTRA,
+  async () => {
+    await site.onNodes("mkdir /srv/checked; touch /srv/checked/{marker,data}");
+    const rfs = '<rfs><replicated dir="/srv/checked"><tocheck path="marker"/></replicated></rfs>';
+    const checked = await site.protect("checked", { rfs });
+    await checked.command({ kind: "stop" });
+    expect((await checked.view()).health).toBe("Stopped");
+    await site.onNodes("rm /srv/checked/marker");
+    await site.api.command("checked", { kind: "start" });
+    await expectReported("checked", /marker/);
+    await site.waitForHealth("checked", "Down");
+    await checked.command({ kind: "stop" });
+  },
+);
 
-test("a user with another uid on the secondary rules out Protected", async () => {
+test("a user with another uid on the secondary rules out Protected", EXTRA, async () => {
   for (const [node, uid] of Object.entries({ node1: 1501, node2: 1502 })) {
     await site.on(node, `useradd --uid ${uid} --gid 0 shop`);
   }
@@ -161,7 +165,7 @@ test("a user with another uid on the secondary rules out Protected", async () =>
   await owned.command({ kind: "stop" });
 });
 
-test("a duplicate IP address is reported", async () => {
+test("a duplicate IP address is reported", EXTRA, async () => {
   await site.on("control", `ip addr add ${LAB_VIP}/32 dev eth0`);
   const shared = await site.install("shared", withAddress(LAB_VIP));
   await shared.command({ kind: "start", dataFrom: "node1" });
@@ -170,21 +174,25 @@ test("a duplicate IP address is reported", async () => {
   await shared.command({ kind: "stop" });
 });
 
-test("if the virtual IP cannot be added, the module is Down and status shows the cause", async () => {
-  const foreign = await site.install("foreign", withAddress("192.0.2.9"));
-  await site.api.command("foreign", { kind: "start", dataFrom: "node1" });
-  const view = await expectReported("foreign", /cannot add the virtual IP.*192\.0\.2\.9/);
-  expect(view.health).toBe("Down");
-  await foreign.command({ kind: "stop" });
-});
+test(
+  "if the virtual IP cannot be added, the module is Down and status shows the cause",
+  EXTRA,
+  async () => {
+    const foreign = await site.install("foreign", withAddress("192.0.2.9"));
+    await site.api.command("foreign", { kind: "start", dataFrom: "node1" });
+    const view = await expectReported("foreign", /cannot add the virtual IP.*192\.0\.2\.9/);
+    expect(view.health).toBe("Down");
+    await foreign.command({ kind: "stop" });
+  },
+);
 
-test("a configuration that the nodes refuse is reported", async () => {
+test("a configuration that the nodes refuse is reported", EXTRA, async () => {
   const elements = '<user nicestoptimeout="%UNDEFINED%"/>';
   await site.api.upload("refused", await mirrorArchive("refused", { elements }));
   expect((await expectReported("refused", /UNDEFINED/)).health).toBe("Down");
 });
 
-test("a dead primary is never shown as reachable after the takeover", async () => {
+test("a dead primary is never shown as reachable after the takeover", EXTRA, async () => {
   await site.waitForHealth("app", "Protected");
   await site.powerOff("node1");
   const view = await site.waitForView("app", ({ witness }) => witness?.primary === "node2");

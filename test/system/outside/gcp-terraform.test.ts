@@ -2,6 +2,7 @@
 import { symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
 import type { Project } from "../../../command/cloud/operate/project.ts";
 import {
   type Overrides,
@@ -108,53 +109,61 @@ describe.skipIf(LACKING !== "")(`Terraform for Google Cloud${LACKING}`, () => {
     );
   });
 
-  test("the farm example uses all nodes and admits the external health checkers", async () => {
-    const { settings, resource } = await plan("gcp/examples/farm", ACCOUNTS);
-    const nodes = ["node1", "node2", "node3"];
-    expect(checkAddressSettings("gcp-load-balancer", settings, nodes)).toEqual([]);
-    expect(resource('backend_service.service["main"]')).toMatchObject({
-      load_balancing_scheme: "EXTERNAL",
-      failover_policy: [],
-      backend: expect.not.arrayContaining([expect.objectContaining({ failover: true })]),
-    });
-    expect(resource("firewall.probe")).toMatchObject({
-      source_ranges: ["209.85.152.0/22", "209.85.204.0/22", "35.191.0.0/16"],
-    });
-  });
+  test(
+    "the farm example uses all nodes and admits the external health checkers",
+    EXTRA,
+    async () => {
+      const { settings, resource } = await plan("gcp/examples/farm", ACCOUNTS);
+      const nodes = ["node1", "node2", "node3"];
+      expect(checkAddressSettings("gcp-load-balancer", settings, nodes)).toEqual([]);
+      expect(resource('backend_service.service["main"]')).toMatchObject({
+        load_balancing_scheme: "EXTERNAL",
+        failover_policy: [],
+        backend: expect.not.arrayContaining([expect.objectContaining({ failover: true })]),
+      });
+      expect(resource("firewall.probe")).toMatchObject({
+        source_ranges: ["209.85.152.0/22", "209.85.204.0/22", "35.191.0.0/16"],
+      });
+    },
+  );
 
-  test("the module accepts no permissions, a long cluster name, six ports, backups, a farm and public clients", async () => {
-    const { resource } = await plan("gcp", {
-      ...REQUIRED,
-      address_permissions: [],
-      backup: true,
-      cluster: "c".repeat(42),
-      module: { name: "My_app", ports: [1, 2, 3, 4, 5, 6] },
-      other_modules: [{ name: "web", mode: "farm", ports: [8080] }],
-      public_clients: ["203.0.113.7/32"],
-    });
-    expect(resource("custom_role.addresses[0]")).toMatchObject({
-      permissions: gcpLoadBalancerRole().includedPermissions,
-    });
-    expect(resource('member.backup["node2-objectAdmin"]')?.["bucket"]).toMatch(
-      /^mirrorfarm-[\w-]{1,52}$/,
-    );
-    expect(resource('forwarding_rule.service["main"]')).toMatchObject({ all_ports: true });
-    for (const [key, scheme, policies] of [
-      ["main", "INTERNAL", 1],
-      ["public-My_app", "EXTERNAL", 1],
-      ["module-web", "INTERNAL", 0],
-      ["public-web", "EXTERNAL", 0],
-    ] as const) {
-      const service = resource(`backend_service.service["${key}"]`);
-      expect(service?.["load_balancing_scheme"]).toBe(scheme);
-      expect(service?.["failover_policy"]).toHaveLength(policies);
-    }
-    expect(resource('health_check.ready["public-web"]')).toMatchObject({
-      http_health_check: [{ request_path: "/var/modules/web/ready.txt" }],
-    });
-  });
+  test(
+    "the module accepts no permissions, a long cluster name, six ports, backups, a farm and public clients",
+    EXTRA,
+    async () => {
+      const { resource } = await plan("gcp", {
+        ...REQUIRED,
+        address_permissions: [],
+        backup: true,
+        cluster: "c".repeat(42),
+        module: { name: "My_app", ports: [1, 2, 3, 4, 5, 6] },
+        other_modules: [{ name: "web", mode: "farm", ports: [8080] }],
+        public_clients: ["203.0.113.7/32"],
+      });
+      expect(resource("custom_role.addresses[0]")).toMatchObject({
+        permissions: gcpLoadBalancerRole().includedPermissions,
+      });
+      expect(resource('member.backup["node2-objectAdmin"]')?.["bucket"]).toMatch(
+        /^mirrorfarm-[\w-]{1,52}$/,
+      );
+      expect(resource('forwarding_rule.service["main"]')).toMatchObject({ all_ports: true });
+      for (const [key, scheme, policies] of [
+        ["main", "INTERNAL", 1],
+        ["public-My_app", "EXTERNAL", 1],
+        ["module-web", "INTERNAL", 0],
+        ["public-web", "EXTERNAL", 0],
+      ] as const) {
+        const service = resource(`backend_service.service["${key}"]`);
+        expect(service?.["load_balancing_scheme"]).toBe(scheme);
+        expect(service?.["failover_policy"]).toHaveLength(policies);
+      }
+      expect(resource('health_check.ready["public-web"]')).toMatchObject({
+        http_health_check: [{ request_path: "/var/modules/web/ready.txt" }],
+      });
+    },
+  );
 
-  test("detaching a farm's node keeps the failover backend of the mirror", async () => {
+  test("detaching a farm's node keeps the failover backend of the mirror", EXTRA, async () => {
     const zones = { node1: "europe-west1-b", node2: "europe-west1-c", node3: "europe-west1-b" };
     const { resource } = await plan(
       "gcp",

@@ -64,7 +64,7 @@ test.each([
   ["10.77.0.10", "is in use by the machine with MAC address"],
   ["10.77.0.255", "is the network or broadcast address"],
   ["10.78.0.5", "no interface is in the subnet"],
-])("the virtual IP %s is refused before anything stops", async (vip, text) => {
+])("the virtual IP %s is refused before anything stops", EXTRA, async (vip, text) => {
   expect(await site.tryCli(`protect notes --vip ${vip} --node node1 --yes`)).toMatchObject({
     code: 4,
     stderr: expect.stringContaining(text),

@@ -1,4 +1,5 @@
 /** A MariaDB module in the style of SafeKit's templates, operated with the packaged `safekit`. */
+// @module-tag extra
 
 import { beforeAll, describe, expect, test } from "vitest";
 import { moduleArchive } from "../../site/module-source.ts";

@@ -1,4 +1,5 @@
 /** The primary is lost permanently during a resync, whose target has had power cuts. */
+// @module-tag extra
 
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";

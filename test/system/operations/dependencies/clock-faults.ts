@@ -70,7 +70,6 @@ export const CLOCK_FAULTS: readonly DependencyFault[] = [
   {
     ...outage("node certificates expired", 30),
     events: [...EVENTS, "secondary rebooted"],
-    coreEvent: "secondary rebooted",
   },
   { ...outage("CA certificate expired", 4000), events: ["agent reloaded", "primary lost"] },
 ];

@@ -55,7 +55,6 @@ export const MACHINE_FAULTS: readonly DependencyFault[] = [
     name: "journald stalled",
     ...stalled("systemd-journald", FILL_LOG),
     statusMessage: /journald/,
-    coreEvent: "agent reloaded",
   },
   // This must follow the stall, which needs the original log socket that all processes share.
   {

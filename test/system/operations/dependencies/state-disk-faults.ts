@@ -59,7 +59,7 @@ export const STATE_DISK_FAULTS: readonly DependencyFault[] = [
   stateDiskFault("out of inodes", NO_INODES, (testCase) =>
     testCase.event === "agent reloaded" ? bothNodes(testCase) : [testCase.node],
   ),
-  { ...stateDiskFault("read-only", READ_ONLY), coreEvent: "primary lost" },
+  stateDiskFault("read-only", READ_ONLY),
   {
     name: "control plane's disk full",
     statusMessage: /control plane's disk is full/,
