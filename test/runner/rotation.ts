@@ -9,8 +9,8 @@ export type Duration = Pick<
   readonly commit?: string | undefined;
 };
 
-/** Ten minutes, with two jobs at once. */
-const SLICE_SECONDS = 1_200;
+/** The average of the slices. A longer job gets a slice to itself. */
+const SLICE_SECONDS = 500;
 /** Only `npm run test:release` runs a longer job. */
 const JOB_SECONDS_MAX = 900;
 /** The table omits shorter jobs of the core. */

@@ -79,11 +79,12 @@ describe("the rotation", () => {
   const rows = (...seconds: number[]): Result[] =>
     seconds.map((extraSeconds) => result({ selection: `${extraSeconds}`, extraSeconds }));
 
-  test("puts each job into one of equally long slices, except one that is too long", () => {
-    const slices = slicesOf([job()], rows(0, 300, 400, 700, 800, 5_000));
+  test("balances the slices, gives a long job its own, and omits one that is too long", () => {
+    const slices = slicesOf([job()], rows(0, 100, 150, 250, 300, 700, 5_000));
     expect(slices.map((jobs) => jobs.map(({ selection }) => selection).join())).toEqual([
-      "800,300",
-      "700,400",
+      "700",
+      "300,100",
+      "250,150",
     ]);
   });
 
