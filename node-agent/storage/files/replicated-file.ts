@@ -8,11 +8,13 @@ import {
   type FileRecord,
   type FileRole,
   isFileCurrent,
+  isOwnVersion,
   maySeed,
 } from "#model/directories/single-file.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { storeOf } from "../../platform/file-stores.ts";
 import { storedSets } from "../aside/aside-sets.ts";
+import { unservedMarker } from "../change-log/incomplete-marker.ts";
 import { diskMountPoints } from "../directories/facts.ts";
 import { readDirectoryRecords } from "../directories/records.ts";
 import {
@@ -171,9 +173,20 @@ export class ReplicatedFile {
     const record = this.#record;
     // Without its disk, or below another one, the file looks deleted or edited. Neither is a change.
     if (record?.mountPoint !== (await diskOf(this.path))) return null;
+    if (role !== "standby" && this.#isAlteredSeed(stored))
+      return { ...record, pending: digestOf(stored) };
     // A lost store is no replicated deletion, which leaves the list of parents.
     const mayBeLost = stored === null && role !== "standby" && record.role === "primary";
     return mayBeLost && !(await hasParents(store)) ? null : record;
+  }
+
+  /** Neither the peer nor a restore has supplied this version, so it must not replace the original. */
+  #isAlteredSeed(stored: FileVersion | null): boolean {
+    return (
+      this.#record?.role === "seed" &&
+      !isOwnVersion(this.#record, digestOf(stored)) &&
+      unservedMarker(this.#options.folder, this.#store).isSet()
+    );
   }
 
   async #seedInputs(fingerprint: string | null): Promise<string | null> {
@@ -210,7 +223,7 @@ export class ReplicatedFile {
     store: FileHandle,
     { local, stored }: Versions,
   ): Promise<void> {
-    if (this.#record === null && stored !== null)
+    if (stored !== null && (this.#record === null || this.#isAlteredSeed(stored)))
       await setAside(this.#options.folder, this.path, stored, false);
     // Otherwise a power cut could bring back an older file, which would look like a new edit.
     const preparations = [

@@ -273,6 +273,27 @@ describe.runIf(process.getuid?.() === 0)("adoption (needs root)", { timeout: 600
     expect(await node.promote()).toBe(true);
   });
 
+  test.each([
+    ["overwritten", false, false],
+    ["overwritten", true, true],
+    ["deleted", false, false],
+  ])(
+    "a store that is %s before the first start gets the original again (mounted: %s, checked again: %s)",
+    async (change, isMounted, isCheckedAgain) => {
+      await using node = new Node("12345", isMounted);
+      const stored = join(node.store, "orders");
+      await node.prepare();
+      if (change === "deleted") fs.rmSync(stored);
+      else fs.writeFileSync(stored, "54321");
+      if (isCheckedAgain) await node.prepare();
+      expect(await node.promote()).toBe(true);
+      const read = (path: string): string => fs.readFileSync(path, "utf8");
+      expect([node.file, stored].map(read)).toEqual(["12345", "12345"]);
+      const saved = fs.globSync(join(node.folder, "aside/*/*/orders")).map(read);
+      expect(saved).toEqual(change === "deleted" ? [] : ["54321"]);
+    },
+  );
+
   test("a node that a resync has filled takes over with the peer's data", async () => {
     await using node = new Node("the standby's own");
     await node.prepare();
