@@ -10,7 +10,7 @@ import {
   jobText,
   takesCondition,
 } from "#model/standby/cron-jobs.ts";
-import { readMounts } from "../../platform/proc/mounts.ts";
+import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { filesIn, readCrontabs, readText, readUnchangeableCrontabs } from "./crontabs.ts";
 import { foreignMountOn } from "./host-paths.ts";
 import { findOwners } from "./package-database.ts";
@@ -18,8 +18,10 @@ import { findOwners } from "./package-database.ts";
 export const LOCAL_UNITS = "/etc/systemd/system";
 const AT_FOLDERS = ["/var/spool/cron/atjobs", "/var/spool/at"];
 const TRIGGER = /\.(?:timer|path)$/u;
-/** Such a line only runs the script folders, whose files are jobs of their own. */
-const RUN_PARTS = /\brun-parts\b[^;&|]* \/etc\/cron\.\w+[ ;)}]*$/u;
+/** The files in these folders are jobs of their own. */
+const RUN_PARTS = /\brun-parts\b.* \/etc\/cron\.(?:hour|dai|week|month|year)ly$/u;
+const PREPARATION = /^(?:$|(?:cd|test|\[|command -v) )/u;
+const MODULE_CLAIM = /\/mirrorfarm-[^./]+\.conf$/u;
 
 /** A timer is a script with the text of its service. `guard` says how its jobs can be kept from running. */
 export type JobSource = Crontab & {
@@ -33,8 +35,14 @@ export const serviceOf = (unit: string): string => unit.replace(TRIGGER, ".servi
 export const jobKey = ({ unit }: Pick<JobSource, "unit">, job: CronJob): string =>
   hash("sha256", unit ?? jobText({ ...job, schedule: "" })).slice(0, 16);
 
+function onlyRunsFolders(command: string): boolean {
+  const parts = command.split(/[;&|(){}]/u).map((part) => part.trim());
+  const others = parts.filter((part) => !PREPARATION.test(part));
+  return others.length > 0 && others.every((part) => RUN_PARTS.test(part));
+}
+
 export const ownJobsOf = (source: JobSource): CronJob[] =>
-  jobsOf(source).filter(({ command }) => source.isScript || !RUN_PARTS.test(command));
+  jobsOf(source).filter(({ command }) => source.isScript || !onlyRunsFolders(command));
 
 /** The two shared tables belong to packages, but administrators add their own jobs to them. */
 export async function findPackaged(paths: readonly string[]): Promise<string[]> {
@@ -74,9 +82,43 @@ async function readAtJobs(): Promise<Crontab[]> {
   return jobs;
 }
 
-async function enabledTriggersIn(folder: string): Promise<string[]> {
-  const wants = (await filesIn(folder)).filter((path) => path.endsWith(".wants"));
-  return (await Promise.all(wants.map(filesIn))).flat().filter((path) => TRIGGER.test(path));
+async function linksIn(folder: string, suffix: string): Promise<string[]> {
+  const folders = (await filesIn(folder)).filter((path) => path.endsWith(suffix));
+  return (await Promise.all(folders.map(filesIn))).flat();
+}
+
+const enabledTriggersIn = async (folder: string): Promise<string[]> =>
+  (await linksIn(folder, ".wants")).filter((path) => TRIGGER.test(path));
+
+/** `path` is the unit's file, and may lead to a fenced mount. */
+async function readUnit(unit: string, path: string): Promise<string> {
+  const dropIns = (await filesIn(`${LOCAL_UNITS}/${unit}.d`)).filter((one) =>
+    one.endsWith(".conf"),
+  );
+  const [texts, mounts]: [string[], Mount[]] = [[], readMounts()];
+  for (const file of [path, ...dropIns])
+    if ((await foreignMountOn(file, mounts)) === undefined) texts.push(await readText(file));
+  return texts.join("\n");
+}
+
+/** A condition on such a service would also stop the starts that its timer does not cause. */
+async function isNeeded(service: string, ownUnits: readonly string[]): Promise<boolean> {
+  const dropIns = await filesIn(`${LOCAL_UNITS}/${service}.d`);
+  if (ownUnits.includes(service) || dropIns.some((path) => MODULE_CLAIM.test(path))) return true;
+  for (const unit of ownUnits) {
+    const text = await readUnit(unit, `${LOCAL_UNITS}/${unit}`);
+    const needs = text.match(/(?<=^\s*(?:Wants|Requires|BindsTo)\s*=).*/gmu) ?? [];
+    if (needs.join(" ").split(/\s+/u).includes(service)) return true;
+  }
+  const isLinked = async (suffix: string): Promise<boolean> =>
+    (await linksIn(LOCAL_UNITS, suffix)).some((path) => basename(path) === service);
+  if (await isLinked(".requires")) return true;
+  if (!(await isLinked(".wants"))) return false;
+  // A job that also runs at boot is still a job.
+  const text = await readUnit(service, `${LOCAL_UNITS}/${service}`);
+  return (
+    !/^\s*Type\s*=\s*oneshot/mu.test(text) || /^\s*RemainAfterExit\s*=\s*(?:y|t|on|1)/mu.test(text)
+  );
 }
 
 /** A local timer counts even if it is not enabled, because it may have been started by hand. */
@@ -90,11 +132,11 @@ async function readTimers(ownUnits: readonly string[]): Promise<JobSource[]> {
     const target = link && (await readlink(link).catch(() => ""));
     const path = target?.startsWith("/") && !existsSync(fileOf(unit)) ? target : fileOf(unit);
     if (ownUnits.includes(unit) || (path === fileOf(unit) && !existsSync(path))) continue;
-    const text = path === fileOf(unit) ? await readText(path) : "";
+    const text = await readUnit(unit, path);
     const service = /^\s*Unit\s*=\s*(\S+)/mu.exec(text)?.[1] ?? serviceOf(unit);
     // A service of another name may have other purposes.
-    const isOnlyJob = service === serviceOf(unit) && !ownUnits.includes(service);
-    if (link === undefined && (!isOnlyJob || text === "")) continue;
+    const isOnlyJob = service === serviceOf(unit) && !(await isNeeded(service, ownUnits));
+    if (link === undefined && (!isOnlyJob || (await readText(path)) === "")) continue;
     timers.push({
       path,
       unit,

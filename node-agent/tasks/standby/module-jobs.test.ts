@@ -156,6 +156,66 @@ describe.skipIf(!canUnshare)(
       expect((await newNode().run(...steps)).problems).toEqual([]);
     });
 
+    test.each([
+      ["starts at boot", `${UNITS}/multi-user.target.wants/vpn.service`],
+      ["another unit requires", `${UNITS}/shop.service.requires/vpn.service`],
+      ["the application's unit names", `${UNITS}/shop.service`],
+      ["belongs to another module", `${UNITS}/vpn.service.d/mirrorfarm-mail.conf`],
+    ])("a standby's timer does not pause a service that %s", async (_, path) => {
+      const { folder, run } = newNode();
+      const steps = [timer("vpn"), put(path, "Wants=vpn.service\n"), hear(), claim("standby")];
+      expect((await run(...steps)).problems).toMatchObject([{ code: "standbyJobUnguarded" }]);
+      const dropIn = `${folder}/systemd/system/vpn.service.d/mirrorfarm-shop.paused.conf`;
+      expect(existsSync(dropIn)).toBe(false);
+    });
+
+    test("a standby's one-shot service is paused even if it also starts at boot", async () => {
+      const service = put(`${UNITS}/purge.service`, "[Service]\nType=oneshot\n");
+      const link = put(`${UNITS}/multi-user.target.wants/purge.service`, "");
+      const steps = [timer("purge"), service, link, hear(), claim("standby")];
+      expect((await newNode().run(...steps)).problems).toMatchObject([
+        { code: "standbyJobPaused" },
+      ]);
+    });
+
+    test.each([
+      ["a folder that is not a standard one", "run-parts /etc/cron.nightly"],
+      ["a standard folder after another command", "purge; run-parts /etc/cron.daily"],
+    ])("a standby's job that runs %s is paused", async (_, command) => {
+      const steps = [write(`@daily root ${command}\n`), hear(), claim("standby")];
+      expect((await newNode().run(...steps)).text).toBe(`@daily root ${PAUSE} ${command}\n`);
+    });
+
+    test("the distributions' lines that run the script folders are no jobs", async () => {
+      const text = [
+        "run-parts /etc/cron.hourly",
+        "cd / && run-parts --report /etc/cron.hourly",
+        "test -x /usr/sbin/anacron || ( cd / && run-parts --report /etc/cron.daily )",
+        "test -x /usr/sbin/anacron || { cd / && run-parts --report /etc/cron.weekly; }",
+        "nice run-parts /etc/cron.monthly",
+      ]
+        .map((command) => `@daily root ${command}\n`)
+        .join("");
+      const steps = [write(text), hear(), claim("standby")];
+      expect(await newNode().run(...steps)).toMatchObject({ text, problems: [] });
+    });
+
+    test.each([
+      [
+        "a linked unit file",
+        `${put("/etc/opt/purge.timer", "[Timer]\nUnit=other.service\n")}
+        fs.mkdirSync("${UNITS}/timers.target.wants", { recursive: true });
+        fs.symlinkSync("/etc/opt/purge.timer", "${UNITS}/timers.target.wants/purge.timer");`,
+      ],
+      [
+        "a drop-in",
+        timer("purge") + put(`${UNITS}/purge.timer.d/a.conf`, "[Timer]\nUnit=other.service\n"),
+      ],
+    ])("a timer that names another service in %s is not reported as paused", async (_, step) => {
+      const { problems } = await newNode().run(step, hear(), claim("standby"));
+      expect(problems).toMatchObject([{ code: "standbyJobUnguarded" }]);
+    });
+
     const USER_TIMER = "/etc/home/.config/systemd/user/timers.target.wants/purge.timer";
     test.each([
       [`${UNITS}/shop.timer`, timer("shop")],
