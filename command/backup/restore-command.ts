@@ -23,6 +23,7 @@ import {
   typedTime,
   withSourceOptions,
 } from "./repository-access.ts";
+import { requireHolder } from "./require-holder.ts";
 import { backupTimeText } from "./time-zone.ts";
 
 const LOAD_MS_MAX = 120_000;
@@ -160,8 +161,10 @@ async function restore(session: Session, moduleId: string, options: RestoreOptio
   const time = typedTime(session, options.at);
   const source = await sourceOf(session, options, time);
   const view = (await session.api().snapshot()).modules.find(({ id }) => id === moduleId);
-  const { backup, atMs } =
+  const { backup, atMs, warnings } =
     fromDirectory === undefined ? await chooseBackup(session, moduleId, source, time, options) : {};
+  if (backup !== undefined && view === undefined && options.from?.startsWith("/"))
+    requireHolder(backup, (options.node ?? options.nodes)?.split(","), warnings);
   const holders = backup?.nodes.filter((id) => options.nodes?.split(",").includes(id) ?? true);
   const node = options.node ?? holders?.find((id) => id === view?.witness?.primary) ?? holders?.[0];
   const replayed =
@@ -234,7 +237,7 @@ async function chooseBackup(
   source: Source,
   time: TypedTime | undefined,
   { id, at, from }: RestoreOptions,
-): Promise<{ readonly backup?: ListedBackup; readonly atMs?: number }> {
+): Promise<{ readonly backup?: ListedBackup; readonly atMs?: number; readonly warnings?: string[] }> {
   if (time?.isAge === false && time.atMs > session.terminal.nowMs() + CLOCK_SKEW_MS) {
     throw new CliError(
       EXIT.usage,
@@ -243,14 +246,14 @@ async function chooseBackup(
     );
   }
   if (id === undefined) await awaitArchive(session, moduleId, source);
-  const { backups, lostOn } = await readRepository(session, moduleId, source);
+  const { backups, lostOn, warnings } = await readRepository(session, moduleId, source);
   if (lostOn !== undefined && id === undefined) throw lostRepository(lostOn);
   const named = backups.filter((one) => id?.startsWith(one.id) ?? true);
   const isAsTaken = id !== undefined && at === undefined;
   const point = isAsTaken
     ? undefined
     : choosePoint(session, moduleId, named, { time, at, isChosen: id !== undefined });
-  if (point !== undefined) return point;
+  if (point !== undefined) return { ...point, warnings };
   const [backup] = named;
   if (backup?.isDamaged && id === undefined) {
     throw new CliError(
@@ -259,7 +262,7 @@ async function chooseBackup(
       `choose another with --id: see mirrorfarm backup ls ${moduleId}`,
     );
   }
-  if (backup !== undefined) return { backup };
+  if (backup !== undefined) return { backup, warnings };
   const text = `no complete backup${id ? ` ${id}` : ""} of ${moduleId}${at ? ` up to ${at}` : ""} was found`;
   const same = from === undefined ? "" : ", with the same --from and --key-file";
   throw new CliError(EXIT.notFound, text, `see mirrorfarm backup ls ${moduleId}${same}`);

@@ -79,6 +79,15 @@ test.each(["STOP", "WAIT"] as const)(
   },
 );
 
+test("a failed rebuild of a module whose name was uninstalled before refuses a start", async () => {
+  const { agents, site, restore, refusal } = await setUp("stopped");
+  const { version } = (await agents.cp.wanted.read("prod", "shop")) ?? assert.fail();
+  await agents.cp.wanted.remove("prod", "shop", version);
+  site.orderResults["fetch node1"] = "failed";
+  await agents.until(await restore());
+  expect((await refusal())?.remedy).toContain(REPEAT);
+});
+
 test("a running rebuild is named in place of the choice of a copy, and refuses every start", async () => {
   const { agents, site, restore, advice, refusal } = await setUp("new");
   site.overrideReport = () => ({ state: "WAIT", why: CHOOSE });

@@ -5,6 +5,7 @@ import type { RestoreRequest } from "#model/contract/jobs/backups.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { divergenceIn } from "#model/states/problems.ts";
+import { hasPrimary } from "#model/states/safe-advice.ts";
 import type { JobKind } from "../../engine/job-kind.ts";
 import { refuse, step } from "../../engine/plan.ts";
 import { BACKUP, type PlannedSteps, reportingNodes } from "../backup/backup.ts";
@@ -24,7 +25,8 @@ export const RESTORE: JobKind = {
   },
 };
 
-export function planRestore(view: ModuleView, request: RestoreRequest): PlannedSteps {
+/** `isNew`: no start or stop was requested since the installation. An epoch outlives an uninstall. */
+export function planRestore(view: ModuleView, request: RestoreRequest, isNew = false): PlannedSteps {
   const { backupId, fromDirectory, to, from, confirm, dryRun } = request;
   if ([backupId, fromDirectory, request.undo].filter((one) => one !== undefined).length !== 1) {
     return err(failure("badRequest", "set either backupId, fromDirectory or undo"));
@@ -50,7 +52,8 @@ export function planRestore(view: ModuleView, request: RestoreRequest): PlannedS
   if (divergence !== undefined)
     return refuse(`cannot restore ${view.id}: ${divergence.text}`, divergence.remedy);
   if (to !== undefined || request.isCheck) return ok([step("fetch", node)]);
-  const isRebuild = (view.witness?.epoch ?? 0) === 0 || view.failedRestore?.lacksData === true;
+  const hasNotServed = (view.witness?.epoch ?? 0) === 0 || (isNew && !hasPrimary(view));
+  const isRebuild = hasNotServed || view.failedRestore?.lacksData === true;
   const fetch = { ...step("fetch", node), ...(isRebuild && { isRebuild }) };
   if (dryRun) return ok([fetch, ...swapSteps(view, fetch)]);
   if (confirm === view.id) return ok([fetch]);

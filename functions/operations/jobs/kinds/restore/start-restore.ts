@@ -32,11 +32,12 @@ export async function startRestore(
   }
   if (request.isCheck && !dryRun) return err(failure("badRequest", "isCheck needs dryRun"));
   const isCheck = (request.isCheck && older === undefined) || undefined;
+  const isNew = (await deps.cp.wanted.read(call.cluster.settings.id, call.moduleId)) === null;
   return startBackupJob(deps, call, {
     kind: "restore",
     secrets: { settings, from: from?.value },
     restore: { backupId, atMs, fromDirectory, to, path, undo, discard, isCheck },
     dryRun: dryRun && !isCheck,
-    plan: (view) => planRestore(view, { ...request, isCheck }),
+    plan: (view) => planRestore(view, { ...request, isCheck }, isNew),
   });
 }
