@@ -3,6 +3,7 @@
  * written on the primary. Every job is recorded, because an added path can make any of them relevant.
  */
 import * as z from "zod/mini";
+import type { ModuleState } from "../states/lifecycle.ts";
 
 /** The jobs of this node at the last check, by their digests, and its role since then. */
 export const JobOrigins = z.object({
@@ -29,4 +30,13 @@ export function nextOrigins(
     ofPrimary: jobs.filter(isOfPrimary).map(({ digest }) => digest),
     ofStandby: jobs.filter((job) => !isOfPrimary(job)).map(({ digest }) => digest),
   };
+}
+
+/**
+ * Whether the standby's own jobs pause; null for no change. A former primary's copy is writable until
+ * its application has stopped, and may then hold the only copy of some writes.
+ */
+export function pausesOwnJobs(isOrBecomesPrimary: boolean, state: ModuleState): boolean | null {
+  if (isOrBecomesPrimary) return true;
+  return state === "SECOND" ? false : null;
 }

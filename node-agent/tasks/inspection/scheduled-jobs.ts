@@ -17,6 +17,8 @@ import { findOwners } from "./package-database.ts";
 
 export const LOCAL_UNITS = "/etc/systemd/system";
 const AT_FOLDERS = ["/var/spool/cron/atjobs", "/var/spool/at"];
+const USER_TARGETS = ["timers", "paths", "default"];
+const USER_TIMERS_MAX = 100;
 const TRIGGER = /\.(?:timer|path)$/u;
 /** The files in these folders are jobs of their own. */
 const RUN_PARTS = /\brun-parts\b.* \/etc\/cron\.(?:hour|dai|week|month|year)ly$/u;
@@ -162,9 +164,13 @@ async function readUserTimers(): Promise<JobSource[]> {
   for (const line of (await readText("/etc/passwd")).split("\n")) {
     const [user = "", , , , , home] = line.split(":");
     const folder = `${home}/.config/systemd/user`;
-    if (!lingering.includes(user) || (await foreignMountOn(folder, readMounts())) !== undefined)
-      continue;
-    for (const link of await enabledTriggersIn(folder)) {
+    if (!lingering.includes(user)) continue;
+    const links: string[] = [];
+    // Their owner can link them anywhere.
+    for (const wants of USER_TARGETS.map((target) => `${folder}/${target}.target.wants`))
+      if ((await foreignMountOn(wants, readMounts())) === undefined)
+        links.push(...(await filesIn(wants)).filter((path) => TRIGGER.test(path)));
+    for (const link of links.slice(0, USER_TIMERS_MAX)) {
       const path = `${folder}/${basename(link)}`;
       timers.push({ path, unit: path, text: "", user: null, isScript: true, guard: "none" });
     }

@@ -99,8 +99,8 @@ describe.skipIf(!canUnshare)(
       const own = write("D=/srv\n@daily root cd $D && echo ran\n");
       const runJob = `{ const command = fs.readFileSync("/etc/cron.d/own", "utf8").split(" root ")[1];
         (await import("node:child_process")).execSync(\`(\${command}) >>/etc/runs\`); }`;
-      const steps = [own, hear(), claim("standby"), runJob, "jobs.paused.setRole(true);", runJob];
-      const { problems } = await run(...steps, "jobs.paused.setRole(false);", runJob);
+      const steps = [own, hear(), claim("standby"), runJob, "jobs.paused.setPaused(true);", runJob];
+      const { problems } = await run(...steps, "jobs.paused.setPaused(false);", runJob);
       expect(readFileSync(`${folder}/runs`, "utf8")).toBe("ran\nran\n");
       expect(problems).toMatchObject([
         { code: "standbyJobPaused", text: expect.stringContaining("/etc/cron.d/own") },
@@ -111,6 +111,11 @@ describe.skipIf(!canUnshare)(
       ["a promotion before the peer has answered", [claim("primary", "/x")], PAUSE],
       ["path ignore", [hear(), claim("standby", "/x"), claim("primary", "/x", "/etc/cron.d")], ""],
       ["an uninstall", [hear(), claim("primary", "/x"), "await jobs.release();"], ""],
+      [
+        "a check without its crontab",
+        [hear(), claim("primary", "/x"), write(""), claim("primary", "/x"), write(job("a", PAUSE)), claim("primary", "/x")],
+        PAUSE,
+      ],
       ["path add", [hear(), claim("standby", "/x"), claim("standby")], HOLD],
     ])("after %s, a standby's job has the expected prefix", async (_, steps, prefix) => {
       const { text } = await newNode().run(write(job("a")), claim("standby", "/x"), ...steps);

@@ -14,7 +14,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import {
   type CronJob,
-  isUnclaimed,
+  isUnclaimed, pauseOf,
   primaryMarkerOf,
   withPauses,
 } from "#model/standby/cron-jobs.ts";
@@ -39,7 +39,8 @@ type Job = { readonly source: JobSource; readonly job: CronJob; readonly key: st
 export class PausedJobs {
   readonly #moduleId: string;
   readonly #records: StandbyRecords;
-  #isPrimary: boolean | null = null;
+  /** Null while the marker stays as an earlier agent has left it. */
+  #isPaused: boolean | null = null;
   #ownJobs: readonly Job[] = [];
   #packaged: { readonly among: readonly string[]; readonly paths: readonly string[] } | null = null;
   /** An earlier agent may have ended between a drop-in and the reload. */
@@ -50,10 +51,11 @@ export class PausedJobs {
     this.#records = records;
   }
 
-  setRole(isPrimary: boolean): void {
-    this.#isPrimary = isPrimary;
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
     try {
-      this.#mark(isPrimary);
+      this.#mark(isPaused);
     } catch {
       // The next `update` repeats it, and reports the error.
     }
@@ -76,7 +78,7 @@ export class PausedJobs {
       await this.#records.update(this.#moduleId, { pausesJobs: true });
     if (this.#records.read(this.#moduleId).pausesJobs !== true) return [];
     // The role may have changed again since this call was queued.
-    this.#mark(this.#isPrimary ?? isPrimary);
+    if (this.#isPaused !== null || isPrimary) this.#mark(this.#isPaused ?? true);
     const errors: string[] = [];
     for (const source of sources.filter(({ guard }) => guard === "prefix")) {
       const keys = jobs.filter((one) => one.source === source).map(({ key }) => key);
@@ -133,10 +135,10 @@ export class PausedJobs {
     });
   }
 
-  #mark(isPrimary: boolean): void {
+  #mark(isPaused: boolean): void {
     if (this.#records.read(this.#moduleId).pausesJobs !== true) return;
     const marker = primaryMarkerOf(this.#moduleId);
-    if (isPrimary) writeFileSync(marker, "", { flag: "a" });
+    if (isPaused) writeFileSync(marker, "", { flag: "a" });
     else rmSync(marker, { force: true });
   }
 
@@ -152,12 +154,16 @@ export class PausedJobs {
     );
     // Release 0.5.0 did not record where a job was written, so those that it left keep running.
     const isUpgraded = record.peerMachine !== undefined;
+    const before = record.scheduledOrigins ?? {
+      isPrimary: isPrimary || isUpgraded,
+      ofPrimary: [],
+      ofStandby: [],
+    };
+    // A crontab may have been missing at the last check, such as while an editor saved it.
+    const paused = jobs.filter(({ job }) => job.command.includes(pauseOf(this.#moduleId)));
+    const ofStandby = [...before.ofStandby, ...paused.map(({ key }) => key)];
     const scheduledOrigins = nextOrigins(
-      record.scheduledOrigins ?? {
-        isPrimary: isPrimary || isUpgraded,
-        ofPrimary: [],
-        ofStandby: [],
-      },
+      { ...before, ofStandby },
       jobs.map(({ source, key }) => ({
         digest: key,
         isShared: peerPrimaryJobs?.includes(key) === true || installed.includes(source.path),

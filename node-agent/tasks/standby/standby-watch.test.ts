@@ -15,6 +15,7 @@ test.each([
   async (_, earlier, primary, state) => {
     const module = {
       durable: { epoch: 7, nodeId: "node3", primary: earlier as string },
+      here: { role: "none" },
       service: { view: { state: "WAIT" as ModuleState } },
     };
     const installed = { moduleId: "shop", config: moduleConfig({}) };
@@ -28,7 +29,33 @@ test.each([
     module.durable.primary = primary;
     module.service.view.state = state;
     watch.followRole();
-    await vi.waitFor(() => expect(claim).toHaveBeenCalled());
+    await expect.poll(() => claim.mock.calls).not.toEqual([]);
     expect(claim.mock.calls[0]?.[1]).toBe(primary === "node3");
   },
 );
+
+test("the standby's own jobs pause from the start of a takeover until the node follows again", () => {
+  const module = {
+    durable: { epoch: 7, nodeId: "node2", primary: "node1" },
+    here: { role: "secondary" },
+    service: { view: { state: "SECOND" } },
+  };
+  const installed = { moduleId: "shop", config: moduleConfig({}) };
+  const mirror = { installed, module, watched: { peering: {} } } as unknown as HostedMirror;
+  const records = { read: () => ({ peerMachine: "m" }) };
+  const watch = new StandbyWatch(mirror, { records } as unknown as SyncNode, () => undefined);
+  vi.spyOn(watch.jobs, "claim").mockResolvedValue([]);
+  const setPaused = vi.spyOn(watch.jobs.paused, "setPaused");
+  const pauses = [
+    ["secondary", "node1", "SECOND"],
+    ["primary", "node1", "WAIT"],
+    ["primary", "node2", "ALONE"],
+    ["none", "node1", "WAIT"],
+    ["secondary", "node1", "SECOND"],
+  ].map(([role = "", primary = "", state = ""]) => {
+    [module.here.role, module.durable.primary, module.service.view.state] = [role, primary, state];
+    mirror.onDecided();
+    return setPaused.mock.lastCall?.[0];
+  });
+  expect(pauses).toEqual([false, true, true, true, false]);
+});

@@ -4,6 +4,7 @@ import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { differenceProblem, differenceTexts } from "#model/standby/compare-manifest.ts";
+import { pausesOwnJobs } from "#model/standby/job-origins.ts";
 import { scopeOf } from "#model/standby/manifest-scope.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { PeerUnavailable } from "../../cluster/peer/peer-calls.ts";
@@ -63,8 +64,13 @@ export class StandbyWatch {
 
   /** Claims the jobs when the role changes, even while a check waits for the peer. */
   followRole(): void {
-    const { primary, nodeId } = this.mirror.module.durable;
-    if (this.#knowsRole && (primary === nodeId) !== this.#wasPrimary) void this.#claim();
+    if (!this.#knowsRole) return;
+    const { durable, here, service } = this.mirror.module;
+    const isPrimary = durable.primary === durable.nodeId;
+    // The pause must begin before a promotion makes the data writable.
+    const isPaused = pausesOwnJobs(isPrimary || here.role === "primary", service.view.state);
+    if (isPaused !== null) this.jobs.paused.setPaused(isPaused);
+    if (isPrimary !== this.#wasPrimary) void this.#claim();
   }
 
   /** Before its first role, a node may know only the primary of an uninstalled module of this name. */
@@ -79,8 +85,6 @@ export class StandbyWatch {
   #claim(): Promise<void> {
     const { primary, nodeId } = this.mirror.module.durable;
     this.#wasPrimary = primary === nodeId;
-    // The marker must exist before the promotion makes the data writable.
-    this.jobs.paused.setRole(primary === nodeId);
     this.#claiming = this.#claiming.then(async () => {
       this.#jobErrors.own = await this.jobs
         .claim(this.scope, primary === nodeId)
