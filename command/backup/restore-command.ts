@@ -237,7 +237,11 @@ async function chooseBackup(
   source: Source,
   time: TypedTime | undefined,
   { id, at, from }: RestoreOptions,
-): Promise<{ readonly backup?: ListedBackup; readonly atMs?: number; readonly warnings?: string[] }> {
+): Promise<{
+  readonly backup?: ListedBackup;
+  readonly atMs?: number;
+  readonly warnings?: string[];
+}> {
   if (time?.isAge === false && time.atMs > session.terminal.nowMs() + CLOCK_SKEW_MS) {
     throw new CliError(
       EXIT.usage,

@@ -113,7 +113,14 @@ describe.skipIf(!canUnshare)(
       ["an uninstall", [hear(), claim("primary", "/x"), "await jobs.release();"], ""],
       [
         "a check without its crontab",
-        [hear(), claim("primary", "/x"), write(""), claim("primary", "/x"), write(job("a", PAUSE)), claim("primary", "/x")],
+        [
+          hear(),
+          claim("primary", "/x"),
+          write(""),
+          claim("primary", "/x"),
+          write(job("a", PAUSE)),
+          claim("primary", "/x"),
+        ],
         PAUSE,
       ],
       ["path add", [hear(), claim("standby", "/x"), claim("standby")], HOLD],

@@ -14,7 +14,8 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import {
   type CronJob,
-  isUnclaimed, pauseOf,
+  isUnclaimed,
+  pauseOf,
   primaryMarkerOf,
   withPauses,
 } from "#model/standby/cron-jobs.ts";

@@ -26,7 +26,11 @@ export const RESTORE: JobKind = {
 };
 
 /** `isNew`: no start or stop was requested since the installation. An epoch outlives an uninstall. */
-export function planRestore(view: ModuleView, request: RestoreRequest, isNew = false): PlannedSteps {
+export function planRestore(
+  view: ModuleView,
+  request: RestoreRequest,
+  isNew = false,
+): PlannedSteps {
   const { backupId, fromDirectory, to, from, confirm, dryRun } = request;
   if ([backupId, fromDirectory, request.undo].filter((one) => one !== undefined).length !== 1) {
     return err(failure("badRequest", "set either backupId, fromDirectory or undo"));
