@@ -43,7 +43,7 @@ export const conditionOf = (moduleId: string): string =>
 const ANY_CONDITION = /\[ -e \/run\/mirrorfarm-\S+\.serving \] \|\| exit 0;/u;
 export const holdOf = (moduleId: string): string => `: held by mirrorfarm-${moduleId}; exit 0;`;
 const ANY_HOLD = /: held by mirrorfarm-\S+; exit 0;/u;
-/** Exists from a takeover until the node is a secondary again. Any account can test it. */
+/** Exists from a takeover until the node is an in-sync secondary again. Any account can test it. */
 export const primaryMarkerOf = (moduleId: string): string =>
   `/var/lib/mirrorfarm-${moduleId}.primary`;
 export const pauseOf = (moduleId: string): string =>

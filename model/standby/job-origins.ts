@@ -3,7 +3,6 @@
  * written on the primary. Every job is recorded, because an added path can make any of them relevant.
  */
 import * as z from "zod/mini";
-import type { ModuleState } from "../states/lifecycle.ts";
 
 /** The jobs of this node at the last check, by their digests, and its role since then. */
 export const JobOrigins = z.object({
@@ -34,9 +33,9 @@ export function nextOrigins(
 
 /**
  * Whether the standby's own jobs pause; null for no change. A former primary's copy is writable until
- * its application has stopped, and may then hold the only copy of some writes.
+ * it is mounted again, and may hold the only copy of some writes.
  */
-export function pausesOwnJobs(isOrBecomesPrimary: boolean, state: ModuleState): boolean | null {
+export function pausesOwnJobs(isOrBecomesPrimary: boolean, isInSync: boolean): boolean | null {
   if (isOrBecomesPrimary) return true;
-  return state === "SECOND" ? false : null;
+  return isInSync ? false : null;
 }

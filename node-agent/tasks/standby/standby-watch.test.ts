@@ -16,6 +16,7 @@ test.each([
     const module = {
       durable: { epoch: 7, nodeId: "node3", primary: earlier as string },
       here: { role: "none" },
+      target: { state: "WAIT" },
       service: { view: { state: "WAIT" as ModuleState } },
     };
     const installed = { moduleId: "shop", config: moduleConfig({}) };
@@ -34,11 +35,12 @@ test.each([
   },
 );
 
-test("the standby's own jobs pause from the start of a takeover until the node follows again", () => {
+test("the standby's own jobs pause from the start of a takeover until the node is in sync again", () => {
   const module = {
     durable: { epoch: 7, nodeId: "node2", primary: "node1" },
     here: { role: "secondary" },
     service: { view: { state: "SECOND" } },
+    target: { state: "SECOND", isReady: true },
   };
   const installed = { moduleId: "shop", config: moduleConfig({}) };
   const mirror = { installed, module, watched: { peering: {} } } as unknown as HostedMirror;
@@ -51,11 +53,13 @@ test("the standby's own jobs pause from the start of a takeover until the node f
     ["primary", "node1", "WAIT"],
     ["primary", "node2", "ALONE"],
     ["none", "node1", "WAIT"],
+    ["secondary", "node1", "SECOND", "resyncing"],
     ["secondary", "node1", "SECOND"],
-  ].map(([role = "", primary = "", state = ""]) => {
+  ].map(([role = "", primary = "", state = "", resync]) => {
     [module.here.role, module.durable.primary, module.service.view.state] = [role, primary, state];
+    module.target = { state, isReady: resync === undefined };
     mirror.onDecided();
     return setPaused.mock.lastCall?.[0];
   });
-  expect(pauses).toEqual([false, true, true, true, false]);
+  expect(pauses).toEqual([false, true, true, true, true, false]);
 });

@@ -65,10 +65,11 @@ export class StandbyWatch {
   /** Claims the jobs when the role changes, even while a check waits for the peer. */
   followRole(): void {
     if (!this.#knowsRole) return;
-    const { durable, here, service } = this.mirror.module;
+    const { durable, here, target } = this.mirror.module;
     const isPrimary = durable.primary === durable.nodeId;
     // The pause must begin before a promotion makes the data writable.
-    const isPaused = pausesOwnJobs(isPrimary || here.role === "primary", service.view.state);
+    const isInSync = target.state === "SECOND" && target.isReady;
+    const isPaused = pausesOwnJobs(isPrimary || here.role === "primary", isInSync);
     if (isPaused !== null) this.jobs.paused.setPaused(isPaused);
     if (isPrimary !== this.#wasPrimary) void this.#claim();
   }
