@@ -92,7 +92,8 @@ function observeMirror(desired: DesiredAddress, reports: readonly FreshReport[])
   const primary = reports.find((node) => node.nodeId === desired.nodeId);
   const address = reports.flatMap(({ report }) => report.vips)[0]?.address ?? null;
   if (primary === undefined) {
-    return { kind: "unknown", address, text: `${desired.nodeId} has not reported recently` };
+    const text = `${desired.nodeId} has not reported this module recently`;
+    return { kind: "unknown", address, text };
   }
   if (primary.report.vips.length === 0) {
     return { kind: "agrees", address: null, text: "the module has no virtual IP" };

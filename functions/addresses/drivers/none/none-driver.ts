@@ -14,7 +14,7 @@ export const noneDriver = (cp: ControlPlane): AddressDriver => ({
     );
     const obstacle =
       primary === undefined
-        ? `${desired.nodeId} has not reported recently`
+        ? `${desired.nodeId} has not reported this module recently`
         : notServingReason(desired, primary);
     if (obstacle !== null) return { kind: "unknown", address: null, text: obstacle };
     return {
