@@ -9,15 +9,13 @@ import type { ReadRequest, Repository } from "#model/contract/jobs/backups.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import { decodeText } from "#model/module-file/decode-text.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
-import { pause } from "../shared/pause.ts";
+import { waitForFirstReports } from "../shared/first-reports.ts";
 import { readInputFile } from "../shared/read-input-file.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
 import { zoneOf } from "./time-zone.ts";
 
 const READ_MS_MAX = 10 * 60_000;
-const FIRST_REPORT_MS_MAX = 30_000;
-const POLL_MS = 500;
 
 export type SecretOptions = { readonly keyFile?: string; readonly credentials?: string };
 export type SourceOptions = SecretOptions & { readonly from?: string; readonly at?: string };
@@ -118,17 +116,6 @@ export async function sourceOf(
   if (url !== undefined && key !== undefined) return { untilMs, from: { url, key, credentials } };
   if ((url ?? key ?? credentials) === undefined) return { untilMs };
   throw new CliError(EXIT.usage, "another repository needs both --from and --key-file");
-}
-
-/** Newly joined nodes, as in a scripted rebuild, accept reads only after a first report. */
-async function waitForFirstReports(session: Session): Promise<void> {
-  const { terminal } = session;
-  const deadlineMs = terminal.nowMs() + FIRST_REPORT_MS_MAX;
-  while (terminal.nowMs() < deadlineMs) {
-    const { nodes } = await session.api().snapshot();
-    if (!nodes.some(({ enrolled, lastReportAtMs }) => enrolled && lastReportAtMs === null)) return;
-    await pause(POLL_MS, terminal.signal);
-  }
 }
 
 export const lostRepository = (nodeId: string): CliError =>

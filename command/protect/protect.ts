@@ -11,6 +11,7 @@ import { planConsequences, syncModeOf } from "#model/jobs/protect-text.ts";
 import { type AddressOptions, parseAddressOptions } from "../cloud/address/options.ts";
 import { noteRemainingAddress } from "../cloud/address/remaining-address.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
+import { waitForFirstReports } from "../shared/first-reports.ts";
 import { followJob } from "../shared/follow-job.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -64,6 +65,7 @@ export async function protect(
   const request = planRequest(units, options);
   const wanted = parseAddressOptions(options, options.cloudAddress === true);
   const api = session.api();
+  await waitForFirstReports(session);
   terminal.err(`Inspecting ${units.join(", ")}`);
   let plan = await api.call(inspectionApi.plan, { body: request });
   if (request.sync !== undefined && plan.replication === undefined)
