@@ -1,6 +1,6 @@
 /** DynamoDB tables on loopback that fail on demand. Each has the real table's key schema. */
 
-import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import { type IncomingMessage, Server, type ServerResponse } from "node:http";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import { CreateTableCommand, DescribeTableCommand, DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import dynalite from "dynalite";
@@ -69,6 +69,9 @@ export class EmulatedTables {
 
   async stop(): Promise<void> {
     this.client.destroy();
+    // dynalite's own `close` also closes its database, and then throws from each request that is
+    // still being executed. The database is only in memory, so it needs no close.
+    this.#server.close = Server.prototype.close;
     await closeServer(this.#server);
   }
 
