@@ -24,6 +24,8 @@ print_version() { :; }
 print_recovery_seconds() { :; }
 # is_superseded UNIT. Succeeds if a unit that only an earlier version of the module ran must not start again.
 is_superseded() { false; }
+# Runs at an uninstall, after the stop.
+remove_files() { :; }
 # yes: `prepare` calls `define_unit`, so the unit need not exist at installation.
 defines_unit=no
 # no: the module controls only the units in $SERVICES.
@@ -451,6 +453,7 @@ case $1 in
   ready) is_ready ;;
   deconfig)
     release_units
+    remove_files
     systemctl daemon-reload
     ;;
 esac

@@ -13,6 +13,7 @@ const PORT_PARAMETERS: Readonly<Record<string, string>> = {
   mirror: "service_ports",
   podman: "service_ports",
   qemu: "ports",
+  machine: "ports",
   mariadb: "port",
 };
 

@@ -25,6 +25,11 @@ const SCRIPTS = {
 };
 /** The `mirror` template applies the hooks of these to the units of a stack. */
 const PARTS = ["postgresql", "mariadb", "redis", "nginx", "apache"];
+/** A template has those of these scripts that it needs. */
+const OWN_SCRIPTS = [
+  ...["application", "checker"],
+  ...["common", "image", "init", "login-notice", "machine", "network"],
+];
 const WINDOWS_SCRIPTS = ["bin/confcheck.cmd", "bin/start_both.cmd", "bin/stop_both.cmd"];
 
 const file = (path: string, text: string): ModuleFile => ({
@@ -65,8 +70,7 @@ export class Templates {
     if (windowsScripts.length > 0) return [...templateFile(CONFIGURATION_PATH), ...windowsScripts];
     return [
       ...templateFile(CONFIGURATION_PATH),
-      ...templateFile("bin/application.sh"),
-      ...templateFile("bin/checker.sh"),
+      ...OWN_SCRIPTS.flatMap((script) => templateFile(`bin/${script}.sh`)),
       ...(name === "mirror" ? PARTS : []).flatMap((part) =>
         copy(`${PARTS_FOLDER}/${part}.sh`, `${part}/bin/application.sh`),
       ),

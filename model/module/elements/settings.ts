@@ -5,7 +5,7 @@
 import { ok } from "../../shared/result.ts";
 import { whyNotOnePath } from "../directory.ts";
 import { splitList } from "../parameters/declarations.ts";
-import { ON_OFF, oneOf, PORTS, type ValueType } from "../value-type.ts";
+import { ABSOLUTE_PATH, ON_OFF, oneOf, PORTS, type ValueType } from "../value-type.ts";
 import { defaulted, optional } from "./element.ts";
 
 /** Every `Attribute` is a `Setting`. */
@@ -76,6 +76,10 @@ export const SETTINGS = {
   ),
   REBUILT_DIRECTORIES: paths(
     "The replicated paths that the module's scripts restore on a replacement machine.",
+  ),
+  MACHINE_IMAGE: optional(
+    ABSOLUTE_PATH,
+    "The disk of a [machine](machines.md), which is a file in a replicated directory.",
   ),
   PATH_WATCH: defaulted(
     oneOf("alert", "warn", "off"),

@@ -1,0 +1,82 @@
+#!/bin/sh
+# Hooks for units.sh.
+# shellcheck disable=SC2034,SC2154
+related_units=no
+defines_unit=yes
+# shellcheck source=modules/machine/bin/common.sh
+. "$SAFEUSERBIN/common.sh"
+
+login_notice=/etc/profile.d/mirrorfarm-machine-$SAFEMODULE.sh
+# A hung job delays the end of a boot forever, while the other services answer.
+BOOT_SECONDS_MAX=120
+
+is_ipv4() { print_line "$1" | grep -Eqx "((25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])(\.|$2)){4}" && [ "${1%.}" = "$1" ]; }
+
+check_node() {
+  require_command systemd-nspawn systemd-container
+  require_command resize2fs e2fsprogs
+  require_command conntrack conntrack
+  [ "$(stat -fc %T /sys/fs/cgroup)" = cgroup2fs ] ||
+    fail "a machine needs cgroup v2: boot the node with systemd.unified_cgroup_hierarchy=1"
+  [ -z "$VIP" ] || is_ipv4 "$VIP" '$' || fail "parameter vip must be an IPv4 address, because a machine has no IPv6"
+  [ -z "$ADDRESS" ] || is_ipv4 "$ADDRESS" '(/(3[0-2]|[12]?[0-9]))?$' ||
+    fail "parameter address must be an IPv4 address, such as 10.0.0.11/24"
+  [ "${#INTERFACE}" -le 15 ] || fail "parameter interface must have at most 15 characters"
+  case $SOURCE in '' | /*) ;; *) fail "parameter source must be an absolute path on the node" ;; esac
+  bash "$SAFEUSERBIN/image.sh" bytes "$SIZE" > /dev/null
+}
+
+check_configuration() {
+  check_node
+  require_safe_links "$MACHINE_IMAGE"
+}
+
+prepare() {
+  check_node
+  # Completes `protect --machine`, if that is in progress on this node.
+  if command -v mirrorfarm-machine > /dev/null; then mirrorfarm-machine cut-over; fi
+  mkdir -p "$run"
+  ln -sfn "$SAFEUSERBIN" "$run/bin"
+  # nspawn exits with 133 when the machine reboots.
+  define_unit << UNIT
+[Unit]
+Description=Machine $SAFEMODULE
+StartLimitIntervalSec=0
+[Service]
+Type=notify
+Environment=SAFEMODULE=$SAFEMODULE VIP=$VIP ADDRESS=$ADDRESS INTERFACE=$INTERFACE
+Environment=SERVICE_PORTS=$SERVICE_PORTS UDP_PORTS=$UDP_PORTS SSH_PORT=$SSH_PORT
+ExecStart=/bin/bash $run/bin/machine.sh boot $(unit_argument "$MACHINE_IMAGE")
+ExecStopPost=/bin/bash $run/bin/machine.sh clean-up $(unit_argument "$MACHINE_IMAGE")
+PrivateMounts=yes
+Delegate=yes
+KillMode=mixed
+OOMPolicy=continue
+TasksMax=infinity
+RestartForceExitStatus=133
+SuccessExitStatus=133
+TimeoutStartSec=infinity
+TimeoutStopSec=$SHUTDOWN_TIMEOUT
+UNIT
+  mkdir -p "${login_notice%/*}"
+  sed "s/@MODULE@/$SAFEMODULE/g; s/@VIP@/$VIP/g" "$SAFEUSERBIN/login-notice.sh" | update_file "$login_notice"
+  chmod 644 "$login_notice"
+}
+
+before_start() {
+  require_safe_links "$MACHINE_IMAGE"
+  [ ! -e "$MACHINE_IMAGE" ] || return 0
+  [ -n "$SOURCE" ] || fail "$MACHINE_IMAGE not found: use --set source=PATH to build a new machine"
+  unshare --mount bash "$SAFEUSERBIN/image.sh" build "$MACHINE_IMAGE" "$SIZE" "$SOURCE" "$NAME"
+}
+
+is_ready() {
+  find_machine || return 1
+  case $(inside systemctl is-system-running) in
+    running | degraded) ;;
+    starting) [ "$(ps -o etimes= -p "$init")" -gt "$BOOT_SECONDS_MAX" ] ;;
+    *) false ;;
+  esac
+}
+
+remove_files() { rm -rf "$login_notice" "$run" "/usr/local/lib/systemd/system/$SERVICES.service"; }

@@ -1,0 +1,156 @@
+#!/bin/bash
+# A machine's disk, which is an ext4 file system in a file.
+#   image.sh bytes SIZE | create FILE SIZE | mount FILE DIRECTORY | await-release FILE
+#   image.sh build FILE SIZE SOURCE HOSTNAME     (in a private mount namespace)
+set -euo pipefail
+
+BYTES_MIN=$((256 << 20))
+RELEASE_SECONDS_MAX=600
+# Named one by one, because a newer mke2fs adds features that the other node's kernel may lack.
+FEATURES=none,has_journal,ext_attr,resize_inode,dir_index,filetype,extent,64bit,flex_bg
+FEATURES+=,sparse_super,large_file,huge_file,dir_nlink,extra_isize,metadata_csum
+
+fail() {
+  printf '%s\n' "$*" >&2
+  exit 1
+}
+
+bytes() {
+  local size=${1^^} count
+  [[ $size =~ ^([0-9]{1,7}(\.[0-9]+)?)\ ?([MGT])(I?B)?$ ]] || fail "invalid size \"$1\": use a size such as 20G"
+  count=$(LC_ALL=C numfmt --from=iec --to-unit=4096 "${BASH_REMATCH[1]}${BASH_REMATCH[3]}")
+  ((count * 4096 >= BYTES_MIN)) || fail "invalid size \"$1\": a machine needs at least 256M"
+  echo $((count * 4096))
+}
+
+create() {
+  local size
+  size=$(bytes "$2")
+  (umask 077 && set -o noclobber && : > "$1")
+  # The reservation follows mke2fs, which frees the file's blocks.
+  if truncate --size="$size" "$1" &&
+    mke2fs -qF -b 4096 -I 256 -i 16384 -m 1 -e remount-ro -O "$FEATURES" -E lazy_itable_init=0,lazy_journal_init=0 "$1" &&
+    fallocate --length="$size" "$1"; then return; fi
+  rm "$1"
+  fail "cannot create a disk of $2 in ${1%/*}: free some space there, or choose a smaller size"
+}
+
+# Another container's file can have the same path, but not the same file system.
+is_attached() {
+  local entry path owner
+  for entry in /sys/block/loop*/loop/backing_file; do
+    if ! read -r path 2> /dev/null < "$entry" || [ "$path" != "$1" ]; then continue; fi
+    entry=${entry#/sys/block/}
+    add_node "/dev/${entry%%/*}"
+    owner=$(timeout -s KILL 2 losetup --noheadings --raw --output=BACK-MAJ:MIN "/dev/${entry%%/*}" 2> /dev/null) || continue
+    if [ "${owner//\\x20/}" = "$(findmnt --noheadings --raw --output=MAJ:MIN --target "$1" | tail -n 1)" ]; then return; fi
+  done
+  return 1
+}
+
+# The kernel writes the last dirty pages after the machine's last process has ended.
+await_release() {
+  local file
+  file=$(realpath -m -- "$1")
+  while is_attached "$file"; do
+    ((SECONDS < RELEASE_SECONDS_MAX)) || fail "$1 is in use by a loop device: unmount it (see losetup --list)"
+    sleep 0.1
+  done
+}
+
+# In a container, such as a rehearsal's, the kernel creates no device nodes.
+add_node() {
+  local numbers
+  [ ! -e "$1" ] || return 0
+  read -r numbers 2> /dev/null < "/sys/block/${1#/dev/}/dev" || return 0
+  mknod -m 600 "$1" b "${numbers%:*}" "${numbers#*:}" 2> /dev/null || true
+}
+
+attach() {
+  local device error
+  [ -e /dev/loop-control ] || mknod -m 600 /dev/loop-control c 10 237
+  # Another program may take the free device first.
+  for _ in {1..10}; do
+    device=$(losetup --find)
+    device=${device%% *}
+    add_node "$device"
+    if error=$(losetup --direct-io=on --sector-size=4096 "$device" "$1" 2>&1); then
+      echo "$device"
+      return
+    fi
+  done
+  fail "cannot attach $1 to a loop device: $error"
+}
+
+# Prints the loop device, which the kernel releases with the last mount.
+mount_image() (
+  [ -f "$1" ] || fail "$1 not found"
+  ! is_attached "$(realpath -- "$1")" || fail "$1 is in use by a loop device: unmount it (see losetup --list)"
+  device=$(attach "$1")
+  # Detaching an open device defers its release, which then also follows a SIGKILL.
+  exec 3< "$device"
+  losetup --detach "$device"
+  report=$(e2fsck -p "$device" 2>&1) || (($? < 4)) ||
+    fail "${report//$'\n'/ } To repair the disk, stop the module and run e2fsck -f $1 on the last primary, or restore a backup"
+  mount -t ext4 -o errors=remount-ro "$device" "$2"
+  echo "$device"
+)
+
+unpack() {
+  local options=(--numeric-owner --xattrs '--xattrs-include=*' --acls)
+  if [ -d "$1" ]; then
+    tar --create --sparse "${options[@]}" --directory="$1" . | tar --extract "${options[@]}" --directory="$2"
+  else
+    tar --extract "${options[@]}" --file="$1" --directory="$2"
+  fi
+}
+
+# Runs with the new system as its root, so that no link can lead to the node's files.
+give_identity() {
+  rm -f /etc/machine-id /var/lib/dbus/machine-id /var/lib/systemd/{random-seed,credential.secret} \
+    /etc/ssh/ssh_host_*_key{,.pub} /etc/{hostname,resolv.conf}
+  echo "$2" > /etc/machine-id
+  echo "$1" > /etc/hostname
+  [ -s /etc/hosts ] || echo "127.0.0.1 localhost" > /etc/hosts
+  printf '\n127.0.1.1 %s\n' "$1" >> /etc/hosts
+  ln -s /run/resolv.conf /etc/resolv.conf
+  if [ -e /etc/ssh/sshd_config ]; then ssh-keygen -A > /dev/null; fi
+  if [ -e /etc/ssl/private/ssl-cert-snakeoil.key ]; then make-ssl-cert generate-default-snakeoil --force-overwrite; fi
+}
+
+# The image gets its name last, so an interrupted build is repeated.
+build() {
+  local file=$1 source=$3 root
+  [ -e "$source" ] || fail "$source not found: copy it to this node"
+  await_release "$file.new"
+  rm -f "$file.new"
+  create "$file.new" "$2"
+  # The mount namespace hides this from the node.
+  root=/run/mirrorfarm-$SAFEMODULE.machine/root
+  mkdir -p "$root"
+  mount_image "$file.new" "$root" > /dev/null
+  unpack "$source" "$root" || fail "cannot unpack $source into a disk of $2: check the file, or choose a larger size"
+  chmod 755 "$root"
+  if [ ! -d "$root/etc" ] || ! chroot "$root" /bin/bash -c '[ -x /lib/systemd/systemd ]' 2> /dev/null; then
+    fail "$source is not the root of a system with systemd and bash, for this processor"
+  fi
+  # shellcheck disable=SC2016
+  unshare --mount --uts chroot "$root" /bin/bash -euc "$(declare -f give_identity)"'
+    umask 022; mkdir -p /dev /proc; mount -n -t proc proc /proc; mount -n -t tmpfs tmpfs /dev
+    mknod /dev/null c 1 3; mknod /dev/urandom c 1 9; echo "$1" > /proc/sys/kernel/hostname || true
+    give_identity "$@"' bash "$4" "$(systemd-id128 new)"
+  umount "$root"
+  await_release "$file.new"
+  sync "$file.new"
+  mv --no-clobber "$file.new" "$file"
+  sync "${file%/*}"
+}
+
+case ${1-} in
+  bytes) bytes "$2" ;;
+  create) create "$2" "$3" ;;
+  mount) mount_image "$2" "$3" ;;
+  await-release) await_release "$2" ;;
+  build) build "${@:2}" ;;
+  *) fail "usage: image.sh bytes|create|mount|await-release|build" ;;
+esac

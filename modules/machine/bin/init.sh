@@ -1,0 +1,39 @@
+#!/bin/sh
+# The machine's first process, which adapts the system to its container and starts systemd.
+# It writes only to /run, so the image also boots without Mirrorfarm.
+PATH=/usr/sbin:/usr/bin:/sbin:/bin
+umask 022
+
+# These would replace the machine's address, or wait for hardware or a cloud.
+control=/run/systemd/system.control
+mkdir -p $control/timers.target.wants /run/systemd/resolved.conf.d
+for unit in systemd-networkd.service systemd-networkd.socket systemd-networkd-wait-online.service \
+  NetworkManager.service NetworkManager-wait-online.service networking.service network.service \
+  dhcpcd.service resolvconf.service cloud-init.target systemd-modules-load.service \
+  systemd-firstboot.service console-getty.service sys-fs-fuse-connections.mount; do
+  ln -s /dev/null $control/$unit
+done
+
+resolver=$(readlink -m /etc/resolv.conf)
+case $resolver in /run/*) mkdir -p "${resolver%/*}" && cp /run/node/boot/resolv.conf "$resolver" ;; esac
+{
+  echo '[Resolve]'
+  sed -n 's/^nameserver /DNS=/p; s/^search[[:space:]]/Domains=/p' /run/node/boot/resolv.conf
+} > /run/systemd/resolved.conf.d/mirrorfarm.conf
+
+# Keeps freed blocks out of resyncs and backups. fstrim.timer does not run in a container.
+printf '[Timer]\nOnCalendar=daily\nRandomizedDelaySec=1h\n' > $control/mirrorfarm-trim.timer
+printf '[Service]\nType=oneshot\nExecStart=/sbin/fstrim /\n' > $control/mirrorfarm-trim.service
+ln -s ../mirrorfarm-trim.timer $control/timers.target.wants/
+
+mount -o remount,size=50% /dev/shm
+# The machine's modules and kernel settings thus apply to whichever node serves.
+if [ -n "${OWNS_KERNEL-}" ]; then
+  mount -o remount,bind,rw /proc/sys
+  mkdir -p /run/systemd/system.conf.d
+  printf '[Manager]\nDefaultEnvironment="MODPROBE_OPTIONS=-d /run/node"\n' > /run/systemd/system.conf.d/mirrorfarm.conf
+  cat /etc/modules-load.d/*.conf /usr/lib/modules-load.d/*.conf 2> /dev/null |
+    awk '/^[[:alnum:]]/ { print $1 }' | xargs -r modprobe -d /run/node -abq
+fi
+unset OWNS_KERNEL
+exec /lib/systemd/systemd --show-status=false
