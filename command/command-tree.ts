@@ -12,6 +12,7 @@ import { addRecoverCommand } from "./cluster/recover-command.ts";
 import { addCompletionCommand } from "./help/completion-command.ts";
 import { layOutHelp } from "./help/layout.ts";
 import { addJobCommands } from "./job/job-commands.ts";
+import { addMachineCommands } from "./local/machine-commands.ts";
 import { addExecCommand } from "./local/module-exec.ts";
 import { addActionCommands } from "./module/action-commands.ts";
 import { addAuthoringCommands } from "./module/authoring-commands.ts";
@@ -83,6 +84,7 @@ export function buildProgram(ports: RunPorts): { program: Command; session: Sess
   addPathCommands(module, session);
   addSyncCommand(module, session);
   addExecCommand(module, session);
+  addMachineCommands(program, module, session);
   addReplicationCommands(program, session);
   addBackupCommands(program, session);
   addCheckerCommands(program, session);

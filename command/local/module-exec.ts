@@ -1,10 +1,8 @@
 /** `mirrorfarm module exec`: runs an application's own tool with the application's host name. */
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
-import { isServing } from "#model/states/lifecycle.ts";
-import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
-import { localAgent } from "./local-agent.ts";
+import { replaceProcess, requireServing } from "./serving-node.ts";
 
 /** Takes the module's identity directory as $0, and the command as its arguments. */
 const ENTER = `hostname -F "$0/hostname" && mount -n -o bind,ro "$0/hosts" /etc/hosts &&
@@ -20,20 +18,7 @@ export function addExecCommand(module: Command, session: Session): void {
 }
 
 async function execute(session: Session, moduleId: string, command: string[]): Promise<void> {
-  if (process.geteuid?.() !== 0 || process.execve === undefined) {
-    const remedy = `run it with sudo on the node that serves ${moduleId}`;
-    throw new CliError(EXIT.notAllowed, "module exec needs root on a Linux node", remedy);
-  }
-  const { nodeId, report } = await localAgent(session).status();
-  const module = report.modules.find((candidate) => candidate.moduleId === moduleId);
-  if (module === undefined)
-    throw new CliError(EXIT.notFound, `module ${moduleId} is not installed on ${nodeId}`);
-  if (!isServing(module.state)) {
-    const text = `${nodeId} does not serve ${moduleId}: its state is ${module.state}`;
-    const isStandby = module.state === "SECOND" && module.peer !== undefined;
-    const remedy = `run the command on ${isStandby ? module.peer : "the node that serves"}`;
-    throw new CliError(EXIT.conflict, text, remedy);
-  }
+  await requireServing(session, "module exec", moduleId);
   const { identityDirectory } = await import(
     "../../node-agent/modules/identity/identity-directory.ts"
   );
@@ -41,13 +26,5 @@ async function execute(session: Session, moduleId: string, command: string[]): P
   const prefix = existsSync(`${directory}/hostname`)
     ? ["unshare", "--uts", "--mount", "--propagation=slave", "/bin/sh", "-c", ENTER, directory]
     : [];
-  // The command replaces this process, so it has the caller's input, signals and exit status.
-  // Node ignores SIGPIPE and SIGXFSZ, which the command would inherit.
-  process.execve("/usr/bin/env", [
-    "env",
-    "--default-signal=PIPE,XFSZ",
-    "--",
-    ...prefix,
-    ...command,
-  ]);
+  replaceProcess([...prefix, ...command]);
 }

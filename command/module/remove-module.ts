@@ -5,6 +5,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { hostNameLoss } from "#model/module/host-name-loss.ts";
 import type { LoadedModule } from "#model/module-file/load-module.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { shellWord } from "#model/shared/shell-word.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import type { Api } from "../shared/api.ts";
 import { followOperation } from "../shared/follow-operation.ts";
@@ -34,9 +35,15 @@ export async function removeModule(session: Session, view: ModuleView): Promise<
   const primary = view.witness?.primary;
   if (primary == null) return;
   terminal.err(`${primary} was the last primary: use its copy of the data`);
+  const image = view.nodes.find(({ report }) => report?.machine)?.report?.machine?.image;
+  if (image !== undefined) return terminal.err(bootNote(image));
   for (const { nodeId } of view.nodes)
     if (hasUnits && nodeId !== primary) terminal.err(retiredNote(view.id, nodeId));
 }
+
+const bootNote = (image: string): string =>
+  `To boot the machine without Mirrorfarm, on the node's own network, run there:
+  systemd-nspawn --boot --timezone=off --resolv-conf=copy-host --image=${plain(shellWord(image))}`;
 
 export const retiredNote = (moduleId: string, nodeId: string): string =>
   `The copy on ${nodeId} is retired, so its units will not start. To use it anyway, run there: rm -f ${retiredPath(moduleId)}`;

@@ -4,6 +4,7 @@ import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ClusterSnapshot, ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { trafficShares } from "#model/farm/traffic-shares.ts";
 import { describeProbe, probeResults } from "#model/health/probe-results.ts";
+import { insideText } from "#model/machine/machine-status.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { HEALTH_STYLES, healthLabel } from "#model/states/module-health.ts";
 import { describeNodeState } from "#model/states/node-state.ts";
@@ -183,6 +184,14 @@ export function renderStatus(snapshot: ClusterSnapshot, isBrief = false): string
     }),
   );
   if (probes.length > 0) lines.push("", "PROBES", ...probes);
+  const machines = modules.flatMap(({ id, nodes: own }) =>
+    own.flatMap(({ nodeId, report, silent }) =>
+      report?.machine?.inside && !silent
+        ? `${id}@${nodeId}: ${plain(insideText(report.machine.inside))}`
+        : [],
+    ),
+  );
+  if (machines.length > 0) lines.push("", "MACHINES", ...machines);
   const traffic = modules.flatMap(trafficLines);
   if (traffic.length > 0) lines.push("", "REPLICATION", ...traffic);
   lines.push("", usageTable(nodes));

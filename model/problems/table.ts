@@ -77,6 +77,14 @@ export const PROBLEMS = {
     "check its log with journalctl, then start it with systemctl",
     "failsDoctor",
   ),
+  machineUnitFailed: none(
+    "on {nodeId}, run `mirrorfarm shell {moduleId}`, and restart the unit with systemctl, or dismiss it with systemctl reset-failed",
+    "failsDoctor",
+  ),
+  machineDiskLow: none(
+    "delete files in the machine, or run `mirrorfarm module grow {moduleId} {size}` on {nodeId}",
+    "failsDoctor",
+  ),
   checkerPending: failover(""),
   checkersSuspended: none(""),
   "checkersSuspended: one is down": failover(""),

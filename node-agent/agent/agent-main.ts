@@ -63,6 +63,7 @@ import { NO_BACKUPS, NodeBackups } from "../tasks/backup/node-backups.ts";
 import { diagnosticsTask } from "../tasks/diagnostics/node-diagnostics.ts";
 import { diskTask } from "../tasks/disks/disk-task.ts";
 import { INSPECTION_TASK } from "../tasks/inspection/inspection-task.ts";
+import { machineStatusTask } from "../tasks/machine-status.ts";
 import { moveTask } from "../tasks/move/move-task.ts";
 import { NodeRuns } from "../tasks/node-runs.ts";
 import type { NodeTask } from "../tasks/node-task.ts";
@@ -311,6 +312,7 @@ function nodeTasks(
       ? [
           new ProtectTask(resolve(stateDirectory), agent),
           new PasswordWatch(agent),
+          machineStatusTask(node.nodeId),
           diskTask(modules, agent),
         ]
       : []),

@@ -27,6 +27,7 @@ import { RehearsalFacts } from "../protect/standby.ts";
 import { AsideFacts } from "../status/aside.ts";
 import { ComparisonFacts } from "../status/comparison.ts";
 import { EventDraft } from "../status/events.ts";
+import { MachineFacts } from "../status/machine.ts";
 import { NodeProblems } from "../status/problems.ts";
 import { NodeUsage } from "../status/usage.ts";
 import { CloudMachine } from "./cloud-machine.ts";
@@ -257,6 +258,8 @@ export const ModuleReport = z.object({
   takeoverMs: z.optional(Count),
   /** Mirrors only. Since 0.5.0. */
   rehearsal: z.optional(RehearsalFacts),
+  /** Machines only. Since 0.6.0. */
+  machine: z.optional(MachineFacts),
   /** Farms only. */
   farm: z.optional(FarmFacts),
   warnings: z.optional(z.array(Sentence).check(z.maxLength(20))),

@@ -18,6 +18,9 @@ check_machine() {
   # One I/O error aborts the journal, and the units stay active on a read-only root.
   read -r errors < "/sys/fs/ext4/${device#/dev/}/errors_count"
   [ "$errors" = 0 ] || fail "the machine's file system has an error, and is read-only"
+  # A reload of the node's firewall cuts the machine off. The other checker reports a failed repair.
+  nft list chain ip "mirrorfarm-machine-$SAFEMODULE" source 2> /dev/null | grep -q masquerade ||
+    bash "$SAFEUSERBIN/network.sh" repair || true
 }
 
 # The agent reads this file.

@@ -31,7 +31,11 @@ export function limitsOf(free: CopyLimits): Result<CopyLimits, string> {
   return ok(limits);
 }
 
-export const unitProperties = ({ memoryBytes }: CopyLimits): string[] => [
+/** A machine's disk is a loop device on the copy's own file. 10:237 is /dev/loop-control. */
+const LOOP_DEVICES = ["DeviceAllow=block-loop", "DeviceAllow=/dev/char/10:237"];
+
+export const unitProperties = ({ memoryBytes }: CopyLimits, isMachine = false): string[] => [
+  ...(isMachine ? LOOP_DEVICES : []),
   ...["Delegate=yes", "KillSignal=SIGKILL", "RuntimeMaxSec=12h", "OOMScoreAdjust=1000"],
   ...[`RuntimeDirectory=${RUNTIME_NAME}`, "RuntimeDirectoryMode=0700"],
   ...[`MemoryMax=${memoryBytes}`, "MemorySwapMax=0", "TasksMax=8192"],

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { deserialize } from "node:v8";
+import { isMachine, machineCommand } from "#model/machine/machine-status.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
@@ -71,10 +72,15 @@ async function rehearse(): Promise<CopyStatus> {
   server = new ScratchServer(device, new ScratchTree("", grafts, store));
   const boot = bootCommand({ ...plan, cgroup, mountPoints, addresses: nodeAddresses() });
   const initId = await firstLine(spawn("env", boot, { stdio: ["ignore", "pipe", "pipe", device] }));
-  const enter = enterCommand(cgroup, Number(initId));
-  const runner = spawn("env", [...enter, process.execPath, RUNNER]);
+  const enterCopy = enterCommand(cgroup, Number(initId));
+  const runner = spawn("env", [...enterCopy, process.execPath, RUNNER]);
   runner.stdin.on("error", () => undefined).end(planBytes);
   const verdict = Verdict.parse(parseJson(await firstLine(runner)));
+  // A machine that did not start is examined from outside.
+  const entersMachine = isMachine(plan.config) && verdict.state === "done";
+  const enter = entersMachine
+    ? [...enterCopy, ...machineCommand(plan.moduleId), "enter"]
+    : enterCopy;
   const isOutOfMemory = /^oom_kill [1-9]/mu.test(readOrEmpty(join(unit, "memory.events")));
   if (verdict.state === "done")
     return { ...verdict, enter, text: `${verdict.text}, and wrote ${bytesText(store.peakBytes)}` };

@@ -5,6 +5,7 @@ import { mkdir, readFile, statfs, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { serialize } from "node:v8";
+import { isMachine } from "#model/machine/machine-status.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
@@ -83,7 +84,9 @@ async function startCopy(
   };
   await mkdir(dirname(PLAN_FILE), { recursive: true, mode: 0o700 });
   await writeFile(PLAN_FILE, serialize(plan), { mode: 0o600 });
-  const properties = unitProperties(limits).map((property) => `--property=${property}`);
+  const properties = unitProperties(limits, isMachine(plan.config)).map(
+    (property) => `--property=${property}`,
+  );
   const unit = [`--unit=${REHEARSAL_UNIT}`, `--description=Rehearsal of ${plan.moduleId}`];
   await systemdRun.output([...unit, "--collect", ...properties, process.execPath, PROGRAM]);
 }

@@ -19,10 +19,11 @@ const APPLICATIONS = ["postgresql", "mariadb-server", "redis-server", "busybox-s
 /** The cloud kernel has NVMe and ext4 built in; tiny-initramfs only satisfies its dependency. */
 const GUEST = ["linux-image-cloud-amd64", "tiny-initramfs", "udev", "kmod", "apparmor", "socat"];
 const TEST_TOOLS = ["e2fsprogs", "attr", "acl", "fuse3", "libcap2-bin", "git"];
+const MACHINE_TOOLS = ["systemd-container", "conntrack"];
 const CLOUD_IMAGE = ["cloud-init", "ca-certificates", "e2fsprogs", "passwd"];
 const CONTENTS = {
   minimal: [...NODE, "passwd"],
-  full: [...NODE, ...APPLICATIONS, ...GUEST, ...TEST_TOOLS],
+  full: [...NODE, ...APPLICATIONS, ...GUEST, ...TEST_TOOLS, ...MACHINE_TOOLS],
   // Like Debian's cloud images, it lacks nftables.
   cloud: [...NODE.filter((name) => name !== "nftables"), ...GUEST, ...CLOUD_IMAGE],
 } as const;
