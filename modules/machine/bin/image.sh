@@ -90,8 +90,11 @@ mount_image() (
   # Detaching an open device defers its release, which then also follows a SIGKILL.
   exec 3< "$device"
   losetup --detach "$device"
-  report=$(e2fsck -p "$device" 2>&1) || (($? < 4)) ||
+  status=0
+  report=$(e2fsck -p "$device" 2>&1) || status=$?
+  ((status < 4)) ||
     fail "${report//$'\n'/ } To repair the disk, stop the module and run e2fsck -f $1 on the last primary, or restore a backup"
+  ((status == 0)) || echo "e2fsck has repaired $1: ${report//$'\n'/ }" >&2
   mount -t ext4 -o errors=remount-ro "$device" "$2"
   echo "$device"
 )

@@ -1,0 +1,160 @@
+/** The template `machine`, administered as one VM. */
+import { beforeAll, expect, test } from "vitest";
+import { EXTRA } from "#model/testing/length.ts";
+import { eventually, useSite } from "../../../site/use-site.ts";
+import { debianRoot } from "../../platforms/debian-root.ts";
+import { prepareNodes, TestMachine } from "./test-machine.ts";
+
+const CLIENT = "10.77.0.20";
+const root = await debianRoot(12, "minimal");
+const site = useSite({ root, diskMiB: 4096 });
+const box = new TestMachine(site, "box", "10.77.0.50");
+const other = new TestMachine(site, "other", "10.77.0.51");
+
+beforeAll(() => prepareNodes(site, root), 300_000);
+
+const epoch = async () => (await site.module("box").view()).witness?.epoch;
+
+test("a machine from a tarball serves its clients, and keeps a change through a power cut", async () => {
+  await box.create();
+  expect(await box.order("first")).toBe(CLIENT);
+  await box.run("useradd late; ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime; sync -f /");
+  const id = await box.run("cat /etc/machine-id");
+  expect(await box.order("second")).toBe(CLIENT);
+  await site.powerOff("node1");
+  await eventually(() => box.order("")).toBe(CLIENT);
+  expect(
+    await box.run(
+      "id -un late; readlink /etc/localtime; cat /etc/machine-id; grep . /srv/orders",
+      "node2",
+    ),
+  ).toBe(`late\n/usr/share/zoneinfo/Asia/Tokyo\n${id}\nfirst\nsecond`);
+  await site.boot("node1");
+  expect(await box.primary()).toBe("node2");
+});
+
+test("a reboot inside is no failure, however often it happens", EXTRA, async () => {
+  const before = await epoch();
+  for (let count = 0; count < 5; count += 1) {
+    const bootId = await box.run(
+      "cat /proc/sys/kernel/random/boot_id; systemd-run -q --on-active=0.1 --timer-property=AccuracySec=1ms reboot",
+    );
+    await eventually(() =>
+      box.run("cat /proc/sys/kernel/random/boot_id").catch(() => bootId),
+    ).not.toBe(bootId);
+    await eventually(() => box.order("")).toBe(CLIENT);
+  }
+  expect(await epoch()).toBe(before);
+  expect(await site.cli("logs box --node node2")).not.toContain("Script stop_prim");
+});
+
+test("apt installs an SSH server, which answers at the virtual IP", EXTRA, async () => {
+  await box.install(["openssh-server"]);
+  const banner = "exec 3<>/dev/tcp/10.77.0.50/22; head -c 7 <&3";
+  expect(await site.on("client", banner)).toBe("SSH-2.0");
+});
+
+test("the machine's firewall blocks its clients, but not the agent", EXTRA, async () => {
+  const node = await box.primary();
+  await box.run(
+    `nft 'flush ruleset; table inet filter { chain input { type filter hook input priority 0; ip saddr ${CLIENT} drop; }; }'`,
+  );
+  expect(await box.order("blocked")).toBe("");
+  expect(await box.primary()).toBe(node);
+  await box.run("nft flush ruleset");
+  expect(await box.order("")).toBe(CLIENT);
+});
+
+test(
+  "a firewall on the node that forwards nothing does not cut the machine off",
+  EXTRA,
+  async () => {
+    await site.on(
+      await box.primary(),
+      "nft 'flush ruleset; table inet filter { chain forward { type filter hook forward priority 0; policy drop; }; }'",
+    );
+    await eventually(() => box.order("")).toBe(CLIENT);
+  },
+);
+
+test("the machine resolves names through a resolver on the node's loopback", EXTRA, async () => {
+  // Answers each query with 10.9.9.9, but only to a loopback address.
+  const resolver = String.raw`use IO::Socket::INET;
+    $s = IO::Socket::INET->new(LocalAddr => "127.0.0.1:53", Proto => "udp") or die;
+    while ($s->recv($q, 512)) { next if $s->peerhost !~ /^127/;
+      $s->send(substr($q, 0, 2) . pack("n5", 0x8180, 1, 1, 0, 0) . substr($q, 12) . pack("n3NnC4", 0xc00c, 1, 1, 1, 4, 10, 9, 9, 9)) }`;
+  const node = await box.primary();
+  site.write(node, "/srv/resolver.pl", resolver);
+  await site.on(node, "systemd-run -q perl /srv/resolver.pl");
+  await eventually(() => box.run("getent ahostsv4 billing.example || true")).toContain("10.9.9.9");
+});
+
+test(
+  "status shows a failed unit and a full disk, and neither restarts the machine",
+  EXTRA,
+  async () => {
+    const before = await epoch();
+    await box.run("systemd-run -q --unit=broken false; cat /dev/zero >/fill || true");
+    await eventually(() => site.cli("status box")).toMatch(
+      /0 B of \d+ MiB free; failed units: broken.service/,
+    );
+    expect((await site.tryCli("doctor box")).stdout).toContain("mirrorfarm module grow box 1G");
+    await box.run("rm /fill; systemctl reset-failed");
+    await eventually(() => site.cli("status box")).toContain("failed units: none");
+    expect(await epoch()).toBe(before);
+  },
+);
+
+test("a file system that has turned read-only is restarted", EXTRA, async () => {
+  const node = await box.primary();
+  await site.on(
+    node,
+    `unshare --mount sh -ec 'mount -o remount,rw /sys
+      echo test >/sys/fs/ext4/$(basename $(cat /run/mirrorfarm-box.machine/device))/trigger_fs_error'`,
+  );
+  expect(await box.order("refused")).toBe("");
+  await eventually(() => box.order("")).toBe(CLIENT);
+});
+
+test("a rehearsal boots the machine on the secondary, and changes nothing", EXTRA, async () => {
+  const secondary = (await box.primary()) === "node1" ? "node2" : "node1";
+  const command = "mirrorfarm rehearse box -- sh -c 'head -n 1 /srv/orders; rm /srv/orders'";
+  expect(await site.on(secondary, command)).toBe("first");
+  expect(await box.run("head -n 1 /srv/orders")).toBe("first");
+});
+
+test(
+  "a second machine has its own identity, and shares a node and a port with the first",
+  EXTRA,
+  async () => {
+    await other.create();
+    if ((await box.primary()) !== "node1") await site.cli("module switch box");
+    expect(await other.run("cat /etc/machine-id")).not.toBe(await box.run("cat /etc/machine-id"));
+    expect(await other.order("only-other")).toBe(CLIENT);
+    expect(await box.order("only-box")).toBe(CLIENT);
+    expect(await other.run("hostname; cat /srv/orders")).toBe("other\nonly-other");
+    expect(await other.run("exec 3<>/dev/tcp/10.77.0.50/8080; echo >&3; head -n 1 <&3")).not.toBe(
+      "",
+    );
+  },
+);
+
+test("without a virtual IP, the ports lead inside on the serving node", EXTRA, async () => {
+  await site.cli(
+    "module create other --template machine --set vip= && mirrorfarm module restart other",
+  );
+  const address = site.lab.network.address(await other.primary());
+  expect(await other.order("direct", "client", address)).toBe(CLIENT);
+  expect(await other.run("tail -n 1 /srv/orders")).toBe("direct");
+  expect(await box.order("still-box")).toBe(CLIENT);
+  expect(await box.run("tail -n 1 /srv/orders")).toBe("still-box");
+});
+
+test("after an uninstall, the printed command boots the machine", EXTRA, async () => {
+  const node = await other.primary();
+  const { stderr } = await site.tryCli("module uninstall other --yes --confirm other");
+  site.write(node, "/srv/boot.sh", /^ {2}(mount .*)$/m.exec(stderr)?.[1] ?? "false");
+  await site.on(node, "systemd-run -q -p Delegate=yes -p PrivateMounts=yes sh /srv/boot.sh");
+  const address = site.lab.network.address(node);
+  await eventually(() => other.order("plain", "client", address)).toBe(CLIENT);
+});

@@ -1,0 +1,100 @@
+/** Random power cuts and partitions of a machine under load. `npm run test:long` makes 50. */
+// @module-tag extra
+import { randomInt } from "node:crypto";
+import { copyFileSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { beforeAll, expect, test } from "vitest";
+import { cases } from "#model/testing/length.ts";
+import { must, run } from "../../../lab/command.ts";
+import { eventually, useSite } from "../../../site/use-site.ts";
+import { debianRoot } from "../../platforms/debian-root.ts";
+import { prepareNodes, TestMachine } from "./test-machine.ts";
+
+const ACKNOWLEDGED = "/srv/acknowledged";
+/** Keeps pages and metadata dirty. */
+const CHURN = `printf '%s\\n' [Service] 'ExecStart=sh -c "while sleep 0.5; do rm -rf /srv/churn; cp -a /etc /srv/churn; head -c 2M /dev/urandom >/srv/churn/noise; done"' \\
+  [Install] WantedBy=multi-user.target >/etc/systemd/system/churn.service; systemctl enable --now churn; sync -f /`;
+
+const root = await debianRoot(12, "minimal");
+const site = useSite({ root });
+const box = new TestMachine(site, "box", "10.77.0.50");
+
+const acknowledged = () =>
+  readFileSync(site.lab.machine("client").path(ACKNOWLEDGED), "utf8").split("\n").slice(0, -1);
+async function awaitOrder(): Promise<void> {
+  const count = acknowledged().length;
+  await eventually(() => acknowledged().length).toBeGreaterThan(count + 1);
+}
+
+async function cutPower(...nodes: string[]): Promise<void> {
+  await site.powerOff(...nodes);
+  if (nodes.length === 1) await awaitOrder();
+  await site.boot(...nodes);
+}
+
+const FAULTS: Record<string, (primary: string, secondary: string) => Promise<void>> = {
+  "a power cut of the primary": (primary) => cutPower(primary),
+  "a partition of the primary": async (primary) => {
+    await site.lab.network.isolate(primary);
+    await awaitOrder();
+    await site.lab.network.heal();
+  },
+  "a power cut of both nodes": cutPower,
+  "a fence that ends": async (primary, secondary) => {
+    await site.lab.network.isolate(secondary);
+    await site.lab.network.isolate(primary);
+    await sleep(randomInt(3_000, 6_000));
+    await site.lab.network.heal();
+  },
+  "a power cut of the secondary": (_primary, secondary) => cutPower(secondary),
+};
+/** Each fault once, and then mostly those of the primary. */
+const ROUNDS = Array.from({ length: cases(5) }, (_, round) => {
+  const names = Object.keys(FAULTS);
+  return [round + 1, names[round] ?? [...names, ...names.slice(0, 2)][randomInt(7)] ?? ""] as const;
+});
+
+beforeAll(async () => {
+  await prepareNodes(site, root);
+  await box.create();
+  await box.run(CHURN);
+  const client = site.lab.machine("client");
+  copyFileSync(join(import.meta.dirname, "order-client.py"), client.path("/srv/order-client.py"));
+  site.write("client", ACKNOWLEDGED, "");
+  client.start("orders", ["python3", "/srv/order-client.py", box.address, ACKNOWLEDGED]);
+}, 600_000);
+
+/** Checks the secondary's copy, which is the one that the next failover uses. */
+async function checkFileSystem(primary: string, secondary: string): Promise<void> {
+  const copy = join(site.lab.folder, "checked-disk");
+  const machineRoot = "/proc/$(pgrep -P $(systemctl show -P MainPID machine-box))/root";
+  await site.on(primary, `fsfreeze --freeze ${machineRoot}/`);
+  await must("cp", ["--sparse=always", site.machine(secondary).path(box.image), copy]).finally(() =>
+    site.on(primary, `fsfreeze --unfreeze ${machineRoot}/`),
+  );
+  await must("e2fsck", ["-p", "-E", "journal_only", copy]);
+  expect(await run("e2fsck", ["-fn", copy])).toMatchObject({ code: 0 });
+  rmSync(copy);
+}
+
+const peerOf = (node: string) => (node === "node1" ? "node2" : "node1");
+
+test.each(ROUNDS)("round %i: %s loses no flushed order, and needs no repair", async (_, fault) => {
+  const before = await box.primary();
+  await awaitOrder();
+  await sleep(randomInt(3_000));
+  await FAULTS[fault]?.(before, peerOf(before));
+  await awaitOrder();
+  await site.cli("module wait box --health Protected --timeout 2m");
+  const primary = await box.primary();
+  const expected = acknowledged();
+  const stored = new Set((await box.run("cat /srv/orders")).split("\n"));
+  expect(expected.filter((order) => !stored.has(order))).toEqual([]);
+  const loops = "cat /sys/block/loop*/loop/backing_file";
+  expect(
+    (await site.on(primary, loops)).split("\n").filter((path) => path.includes(box.image)),
+  ).toHaveLength(1);
+  await checkFileSystem(primary, peerOf(primary));
+  expect(site.journal("node1") + site.journal("node2")).not.toContain("e2fsck has repaired");
+});
