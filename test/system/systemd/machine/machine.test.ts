@@ -1,6 +1,7 @@
 /** The template `machine`, administered as one VM. */
 import { beforeAll, expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
+import { LOOP_DEVICES } from "../../../site/site.ts";
 import { eventually, useSite } from "../../../site/use-site.ts";
 import { debianRoot } from "../../platforms/debian-root.ts";
 import { prepareNodes, TestMachine } from "./test-machine.ts";
@@ -153,6 +154,7 @@ test("without a virtual IP, the ports lead inside on the serving node", EXTRA, a
 test("after an uninstall, the printed command boots the machine", EXTRA, async () => {
   const node = await other.primary();
   const { stderr } = await site.tryCli("module uninstall other --yes --confirm other");
+  await site.on(node, `set +e; ${LOOP_DEVICES}; true`);
   site.write(node, "/srv/boot.sh", /^ {2}(mount .*)$/m.exec(stderr)?.[1] ?? "false");
   await site.on(node, "systemd-run -q -p Delegate=yes -p PrivateMounts=yes sh /srv/boot.sh");
   const address = site.lab.network.address(node);
