@@ -5,6 +5,7 @@ import { benchContinuous, CONTINUOUS_HELP } from "./backup/continuous.ts";
 import { BACKUP_HELP, benchBackup } from "./backup/scheduled.ts";
 import { benchControlPlane, CONTROL_PLANE_WORKLOADS } from "./control-plane/bench-control-plane.ts";
 import { benchFailover, failoverText, machineLine } from "./failover.ts";
+import { benchMachine, MACHINE_HELP } from "./machine.ts";
 import { benchRecovery, recoveryText } from "./recovery/bench-recovery.ts";
 import { RECOVERY_HELP, recoveryOptions } from "./recovery/options.ts";
 import { benchRehearsal, REHEARSAL_HELP } from "./rehearsal.ts";
@@ -37,6 +38,8 @@ ${CONTINUOUS_HELP}
 ${RECOVERY_HELP}
 
 ${REHEARSAL_HELP}
+
+${MACHINE_HELP}
 
 ${REPLICATION_HELP}`;
 
@@ -134,6 +137,17 @@ if (area === "rehearsal") {
     if (!isMet) process.exitCode = 1;
   }
   process.exit();
+}
+if (area === "machine") {
+  const rounds = Number(values.rounds ?? 3);
+  if (!Number.isInteger(rounds) || rounds < 1) exitWithUsage("--rounds takes a positive number");
+  requireRoot();
+  const machine = machineLine();
+  const print = values.json ? log : console.log;
+  print(machine);
+  const figures = await benchMachine(rounds, print);
+  if (values.json) console.log(JSON.stringify({ machine, figures }));
+  process.exit(figures.every(({ isMust, isMet }) => isMet || !isMust) ? 0 : 1);
 }
 if (area === "recovery") {
   const selected = recoveryOptions(values);

@@ -12,10 +12,27 @@ BOOT_SECONDS_MAX=120
 
 is_ipv4() { print_line "$1" | grep -Eqx "((25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])(\.|$2)){4}" && [ "${1%.}" = "$1" ]; }
 
+missing_packages() {
+  command -v systemd-nspawn > /dev/null || echo systemd-container
+  command -v resize2fs > /dev/null || echo e2fsprogs
+  command -v conntrack > /dev/null || if command -v dnf > /dev/null; then echo conntrack-tools; else echo conntrack; fi
+}
+
+require_packages() { [ -z "$(missing_packages)" ] || fail "install these packages on this node: $(missing_packages | xargs)"; }
+
+# A new or replaced node needs nothing else.
+install_packages() {
+  [ -n "$(missing_packages)" ] || return 0
+  if command -v apt-get > /dev/null; then
+    apt-get update -qq || true
+    missing_packages | DEBIAN_FRONTEND=noninteractive xargs apt-get install -yqq --no-install-recommends -oDPkg::Lock::Timeout=120 || true
+  elif command -v dnf > /dev/null; then
+    missing_packages | xargs dnf install -yq || true
+  fi
+  require_packages
+}
+
 check_node() {
-  require_command systemd-nspawn systemd-container
-  require_command resize2fs e2fsprogs
-  require_command conntrack conntrack
   [ "$(stat -fc %T /sys/fs/cgroup)" = cgroup2fs ] ||
     fail "a machine needs cgroup v2: boot the node with systemd.unified_cgroup_hierarchy=1"
   [ -z "$VIP" ] || is_ipv4 "$VIP" '$' || fail "parameter vip must be an IPv4 address, because a machine has no IPv6"
@@ -27,12 +44,11 @@ check_node() {
 }
 
 check_configuration() {
-  check_node
+  require_packages
   require_safe_links "$MACHINE_IMAGE"
 }
 
 prepare() {
-  check_node
   # Completes `protect --machine`, if that is in progress on this node.
   if command -v mirrorfarm-machine > /dev/null; then mirrorfarm-machine cut-over; fi
   mkdir -p "$run"
@@ -61,9 +77,11 @@ UNIT
   mkdir -p "${login_notice%/*}"
   sed "s/@MODULE@/$SAFEMODULE/g; s/@VIP@/$VIP/g" "$SAFEUSERBIN/login-notice.sh" | update_file "$login_notice"
   chmod 644 "$login_notice"
+  install_packages
 }
 
 before_start() {
+  require_packages
   require_safe_links "$MACHINE_IMAGE"
   [ ! -e "$MACHINE_IMAGE" ] || return 0
   [ -n "$SOURCE" ] || fail "$MACHINE_IMAGE not found: use --set source=PATH to build a new machine"

@@ -7,6 +7,9 @@
 # Both need mount and PID namespaces of their own, and `run` also a network namespace. It starts the
 # server with its data in FOLDER, and lets the client make COUNT operations three times: to warm up,
 # to take the time, and to count. It prints the totals as JSON.
+#
+# In a system of its own, `configure` installs the servers, and `time NAME COUNT` prints the
+# microseconds that a client needs for COUNT operations of a running server.
 set -eu
 PACKAGES="samba smbclient slapd ldap-utils postfix apache2 apache2-utils libapache2-mod-php php-sqlite3"
 export LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive PATH=/usr/sbin:/usr/bin:/sbin:/bin
@@ -25,12 +28,15 @@ slapd slapd/password2 password x"
   echo '<?php session_start(); $_SESSION["n"] = 1; echo 1;' >/var/www/html/session.php
   echo '<?php $d = new SQLite3("/var/lib/shop/db");
     $d->exec("create table if not exists t(a); insert into t values (1)") or http_response_code(500);' >/var/www/html/order.php
+  mkdir /var/www/html/lib; for i in {1..300}; do echo "<?php function f$i() {}" >"/var/www/html/lib/$i.php"; done
+  echo '<?php for ($i = 1; $i <= 300; $i++) if (file_exists($f = __DIR__."/lib/$i.php")) require $f;' >/var/www/html/page.php
 }
 
 pages() { ab "$@" | awk '/^Complete/ {ok = 1} /^Non-2xx/ {ok = 0} END {exit !ok}'; }
 
 samba_data="/var/lib/samba /srv/share"
-samba_start() { mkdir /run/files; head -c $((count * 20000)) /dev/urandom | split -b 20000 -a 5 - /run/files/; smbd -D; }
+samba_files() { mkdir /run/files; head -c $(($1 * 20000)) /dev/urandom | split -b 20000 -a 5 - /run/files/; }
+samba_start() { samba_files "$count"; smbd -D; }
 samba_work() { local d=$EPOCHREALTIME; smbclient -N //127.0.0.1/share -c "mkdir $d; cd $d; lcd /run/files; prompt; mput *"
   [ "$(ls -U /srv/share/$d | wc -l)" = "$1" ]; }
 
@@ -52,6 +58,8 @@ session_work() { pages -n "$1" -c 4 http://127.0.0.1/session.php; }
 order_data=/var/lib/shop
 order_start() { apache2ctl start; }
 order_work() { pages -n "$1" http://127.0.0.1/order.php; }
+
+page_work() { pages -n "$1" -c 4 http://127.0.0.1/page.php; }
 
 round_trips() { sleep 0.1; od -An -tf8 /run/round-trips | grep . || echo 0; }
 
@@ -102,5 +110,10 @@ case $1 in
     ip link set lo up
     exec chroot "$root" bash /run/applications.sh measure "$4" "$5" ;;
   configure) configure ;;
+  time)
+    [ "$2" != samba ] || [ -d /run/files ] || samba_files "$3"
+    start=${EPOCHREALTIME/.}
+    "$2_work" "$3" >&2
+    echo $((${EPOCHREALTIME/.} - start)) ;;
   measure) measure "$2" "$3" ;;
 esac

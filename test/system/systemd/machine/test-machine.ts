@@ -3,7 +3,7 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { must } from "../../../lab/command.ts";
-import { installOnPrimary, serveRepository } from "../../../site/apt-repository.ts";
+import { serveRepository } from "../../../site/apt-repository.ts";
 import type { Site } from "../../../site/site.ts";
 
 export const SOURCE = "/srv/root.tar";
@@ -12,14 +12,10 @@ const UNIT = "[Service]\nExecStart=perl /srv/orders.pl\n[Install]\nWantedBy=mult
 export const APT_SOURCE = `rm -f /etc/apt/sources.list $(grep -rli proxy /etc/apt/apt.conf.d)
   echo 'deb [trusted=yes] http://10.77.0.10:8000 ./' >/etc/apt/sources.list.d/site.list; apt-get -q update`;
 
-/** Installs the nodes' tools, and gives node1 a tarball of `root` with the server. */
+/** Offers the packages that the template installs, and gives node1 a tarball of `root` with the server. */
 export async function prepareNodes(site: Site, root: string): Promise<void> {
-  await installOnPrimary(site, TOOLS);
-  for (const { name } of site.nodes.slice(1))
-    await site.on(
-      name,
-      `${APT_SOURCE}; apt-get install -yqq --no-install-recommends ${TOOLS.join(" ")}`,
-    );
+  await serveRepository(site, TOOLS);
+  await site.onNodes(APT_SOURCE);
   const node = site.machine("node1");
   await must("tar", ["-C", root, "--exclude=./var/cache/apt/*", "-cf", node.path(SOURCE), "."]);
   await site.on("node1", "mkdir -p /tmp/more/{srv,etc/systemd/system/multi-user.target.wants}");
@@ -48,9 +44,9 @@ export class TestMachine {
     return `/srv/machines/${this.name}/root.img`;
   }
 
-  async create(settings = `--set vip=${this.address}`): Promise<void> {
+  async create(settings = `--set vip=${this.address}`, size = "512M"): Promise<void> {
     await this.#site.cli(
-      `module create ${this.name} --template machine --set source=${SOURCE} --set size=512M \\
+      `module create ${this.name} --template machine --set source=${SOURCE} --set size=${size} \\
         --set ports=8080 ${settings} --data-from node1`,
     );
     await this.primary();

@@ -1,0 +1,159 @@
+/** A machine against the same system on a plain disk, and against the `postgresql` module. */
+import { copyFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { shellWord } from "#model/shared/shell-word.ts";
+import { must } from "../lab/command.ts";
+import { serveRepository } from "../site/apt-repository.ts";
+import { Site } from "../site/site.ts";
+import { debianRoot } from "../system/platforms/debian-root.ts";
+import { APT_SOURCE, prepareNodes, TestMachine } from "../system/systemd/machine/test-machine.ts";
+import { DelayLine } from "./replication/delay-line.ts";
+import { median } from "./statistics.ts";
+
+export const MACHINE_HELP = `npm run bench -- machine [--rounds N] [--json]
+
+  a machine with a round trip of 1 ms, in N (3) alternating rounds: ordinary servers against a plain
+  disk, their FUSE requests, pgbench against the postgresql module, and the first answer after a power cut`;
+
+type Figure = {
+  readonly title: string;
+  readonly values: readonly number[];
+  readonly goal: number;
+  readonly isMust: boolean;
+  readonly isMet: boolean;
+};
+type Report = (title: string, values: number[], goal: number, kind?: "must" | "least") => void;
+
+const SCRIPT = join(import.meta.dirname, "replication/programs/applications.sh");
+const SERVERS = "samba smbclient slapd ldap-utils postfix apache2 apache2-utils libapache2-mod-php php-sqlite3";
+/** The name in `SCRIPT`, the number of operations, and the goal for the ratio of the times. */
+const WORKLOADS = [
+  ["page", 1000, 1.2],
+  ["session", 3000, 1.2],
+  ["samba", 300, 1.2],
+  ["mail", 200, 2],
+  ["order", 200, 3.5],
+  ["ldap", 300, 4],
+] as const;
+const REQUESTS_MAX = 0.1;
+const MODULE_ADDRESS = "10.77.0.51";
+const INSTALL = "DEBIAN_FRONTEND=noninteractive apt-get install -yqq --no-install-recommends";
+const OPEN_POSTGRESQL = `cd /etc/postgresql/*/main; echo "listen_addresses = '*'" >>postgresql.conf
+  echo 'host all all 10.77.0.0/24 trust' >>pg_hba.conf; systemctl restart postgresql`;
+
+/** Returns the function that runs a script in a copy of the machine, on node1's own disk. */
+async function bootPlainCopy(site: Site): Promise<(script: string) => Promise<string>> {
+  const init = (unit: string) => `$(pgrep -P $(systemctl show -P MainPID ${unit}) -x systemd)`;
+  const inPlain = (script: string) =>
+    site.on("node1", `nsenter -at ${init("plain")} bash -ec ${shellWord(script)}`);
+  await site.on(
+    "node1",
+    `cp -ax /proc/${init("machine-box")}/root/. /srv/plain; sync -f /srv
+    systemd-run -q --unit=plain -p Delegate=yes -p Type=notify -E SYSTEMD_SECCOMP=0 systemd-nspawn -qbD /srv/plain \\
+      --keep-unit --register=no --private-network --notify-ready=yes --console=passive --resolv-conf=off`,
+  );
+  return inPlain;
+}
+
+/** Includes the writeback that the work leaves behind. */
+async function countRequests(site: Site, box: TestMachine, work: string): Promise<number> {
+  await box.run("sync -f /");
+  const device = await site.on("node1", `findmnt -nro MAJ:MIN -T ${box.image} | tail -n 1`);
+  const output = join(site.lab.folder, "requests");
+  const done = `${output}.done`;
+  const event = ["-e", "fuse:fuse_request_send", "--filter", `connection == ${device.slice(2)}`];
+  const wait = `touch ${done}.not; until [ -e ${done} ]; do sleep 0.05; done; rm ${done} ${done}.not`;
+  const counting = must("perf", ["stat", "-a", "-x,", "-o", output, ...event, "sh", "-c", wait]);
+  await must("sh", ["-c", `until [ -e ${done}.not ]; do sleep 0.05; done`]);
+  await box.run(`${work}; sync -f /`).finally(() => must("touch", [done]));
+  await counting;
+  return Number(/^(\d+),/m.exec(await must("cat", [output]))?.[1]);
+}
+
+async function measureServers(site: Site, box: TestMachine, rounds: number, report: Report) {
+  const inPlain = await bootPlainCopy(site);
+  for (const [name, count, goal] of WORKLOADS) {
+    const work = `bash /srv/applications.sh time ${name} ${count}`;
+    const ratios: number[] = [];
+    // The first round warms the caches.
+    for (let round = 0; round <= rounds; round += 1) {
+      const plain = Number(await inPlain(`sync -f /; ${work}; sync -f /`));
+      ratios.push(Number(await box.run(`sync -f /; ${work}; sync -f /`)) / plain);
+    }
+    report(`${name}: time against a plain disk`, ratios.slice(1), goal);
+    if (name !== "page" && name !== "session") continue;
+    const requests = await countRequests(site, box, work);
+    report(`${name}: FUSE requests each`, [requests / count], REQUESTS_MAX, "must");
+  }
+  await site.on("node1", "systemctl stop plain");
+}
+
+async function measurePgbench(site: Site, box: TestMachine, rounds: number, report: Report) {
+  await box.run(`systemctl disable -q --now smbd nmbd slapd postfix apache2; rm /usr/sbin/policy-rc.d
+    ${INSTALL} postgresql; ${OPEN_POSTGRESQL}`);
+  await site.onNodes(`${APT_SOURCE}; ${INSTALL} postgresql; ${OPEN_POSTGRESQL}`);
+  await site.cli(`module create db --template postgresql --set vip=${MODULE_ADDRESS} --data-from node1`);
+  await site.waitForHealth("db", "Protected");
+  const pgbench = (address: string, options: string) =>
+    site.on("client", `/usr/lib/postgresql/*/bin/pgbench -h ${address} -U postgres ${options}`);
+  const rate = async (address: string) =>
+    Number(/tps = ([\d.]+)/.exec(await pgbench(address, "-n -c 8 -T 15"))?.[1]);
+  for (const address of [box.address, MODULE_ADDRESS]) await pgbench(address, "-iq -s 10");
+  const ratios: number[] = [];
+  for (let round = 0; round < rounds; round += 1)
+    ratios.push((await rate(box.address)) / (await rate(MODULE_ADDRESS)));
+  report("pgbench: throughput against the postgresql module", ratios, 0.8, "least");
+  await site.cli("module uninstall db --yes --confirm db");
+}
+
+async function measureFailover(site: Site, box: TestMachine, rounds: number, report: Report) {
+  const seconds: number[] = [];
+  for (let round = 0; round < rounds; round += 1) {
+    const primary = await box.primary();
+    const request = `timeout 0.2 bash -c 'exec 3<>/dev/tcp/${box.address}/8080; echo >&3; read <&3'`;
+    const startMs = performance.now();
+    await site.powerOff(primary);
+    await site.on("client", `until ${request}; do sleep 0.02; done`);
+    seconds.push((performance.now() - startMs) / 1000);
+    await site.boot(primary);
+    await box.primary();
+    await sleep(5_000);
+  }
+  report("first answer after a power cut, in seconds", seconds, 5);
+}
+
+export async function benchMachine(rounds: number, print: (line: string) => void): Promise<Figure[]> {
+  const figures: Figure[] = [];
+  const report: Report = (title, values, goal, kind) => {
+    const isMet = kind === "least" ? median(values) >= goal : median(values) <= goal;
+    figures.push({ title, values, goal, isMust: kind === "must", isMet });
+    const [low, middle, high] = [Math.min(...values), median(values), Math.max(...values)].map(
+      (value) => value.toPrecision(3),
+    );
+    print(`${title}: ${middle} (${low} to ${high}); goal ${goal}: ${isMet ? "met" : "MISSED"}`);
+  };
+  const root = await debianRoot(12, "minimal");
+  const site = new Site({ root, diskMiB: 8192, commandMsMax: 900_000 });
+  const box = new TestMachine(site, "box", "10.77.0.50");
+  let line: DelayLine | undefined;
+  try {
+    await site.up();
+    await prepareNodes(site, root);
+    await serveRepository(site, [...SERVERS.split(" "), "postgresql"]);
+    await box.create(`--set vip=${box.address}`, "3G");
+    copyFileSync(SCRIPT, site.machine("node1").path("/srv/applications.sh"));
+    await site.on("node1", "mirrorfarm shell box -- tee /srv/applications.sh </srv/applications.sh");
+    await box.run(`${APT_SOURCE}; bash /srv/applications.sh configure
+      systemctl restart smbd slapd postfix apache2; sync -f /`);
+    line = await DelayLine.insert(site.lab, 1);
+    await sleep(5_000);
+    await measureServers(site, box, rounds, report);
+    await measurePgbench(site, box, rounds, report);
+    await measureFailover(site, box, rounds, report);
+    return figures;
+  } finally {
+    line?.stop();
+    await site.down();
+  }
+}
