@@ -35,15 +35,18 @@ export function sizeFile({ meta: { sizeBytes }, isSparse }: Entry, fd: number): 
   checkCall(isAllocated ? allocate(fd, 0, 0, sizeBytes) : ftruncate(fd, sizeBytes), "allocate");
 }
 
-/** Writes to a new file, which has its final size. */
+/** Writes to a new file, which has its final size. Without holes, a chunk of zeros is only reserved. */
 export function writePart(
   fd: number,
   offsetBytes: number,
   bytes: Uint8Array,
   isSparse: boolean,
 ): void {
-  if (!isSparse) writeAt(fd, bytes, offsetBytes, NO_PATH);
-  else if (!isZero(bytes)) writeSparsely(fd, bytes, offsetBytes, Number.POSITIVE_INFINITY);
+  if (isSparse) {
+    if (!isZero(bytes)) writeSparsely(fd, bytes, offsetBytes, Number.POSITIVE_INFINITY);
+  } else if (bytes.length === CHUNK_BYTES && isZero(bytes))
+    checkCall(allocate(fd, 0, offsetBytes, bytes.length), "allocate");
+  else writeAt(fd, bytes, offsetBytes, NO_PATH);
 }
 
 type Staging = {

@@ -1,6 +1,7 @@
 /**
  * Lists the files that restic would restore inexactly, one JSON line for each: sockets, hard links,
- * extended attributes of special files, bytes that are not UTF-8, far dates, and sparse files.
+ * extended attributes of special files, bytes that are not UTF-8, far dates, and files with holes
+ * or many zeros.
  */
 
 import { isUtf8 } from "node:buffer";
@@ -18,6 +19,7 @@ import {
   FileFailure,
   NO_PATH,
   OPEN_TO_CHANGE,
+  OPEN_TO_READ,
   pathKey,
   showPath,
   treeAt,
@@ -27,6 +29,8 @@ import { forEachBelow } from "../tree/visit.ts";
 /** restic restores a time as 64 bits of nanoseconds. */
 const SECONDS_MAX = 9e9;
 const LARGE_HOLES_BYTES = 16 * 1024 * 1024;
+const SAMPLED_BYTES_MIN = 256 * 1024 * 1024;
+const SAMPLES = 16;
 const PUNCH_HOLE = 0x03;
 const PAGE = Buffer.alloc(4096);
 const chunk = Buffer.alloc(1024 * 1024);
@@ -47,7 +51,7 @@ export const SupplementEntry = z.object({
   /** Absent in a supplement that does not list the hard links of regular files. */
   linkCount: z.optional(z.number()),
   isSparse: z.boolean(),
-  /** Present if sparse-files.ts can restore the file, and would save much space. */
+  /** Present if sparse-files.ts can restore the file, and would save much space. 0 for a file without holes, whose zeros need not be written. */
   holeBytes: z.optional(z.number()),
 });
 export type SupplementEntry = z.infer<typeof SupplementEntry>;
@@ -63,6 +67,17 @@ function walk(rootFd: number, top: string, visit: (fd: number, path: string) => 
       visit(fd, path.length === 0 ? top : `${top}/${pathKey(path)}`),
     ),
   );
+}
+
+/** Samples the content, because a snapshot does not show unwritten extents. */
+function hasManyZeros(fd: number, sizeBytes: number): boolean {
+  const page = chunk.subarray(0, PAGE.length);
+  let count = 0;
+  for (let index = 0; index < SAMPLES; index += 1) {
+    const offset = Math.floor(((index + 0.5) * sizeBytes) / SAMPLES);
+    if (file.pread(fd, page, page.length, offset) === page.length && page.equals(PAGE)) count += 1;
+  }
+  return count >= SAMPLES / 4;
 }
 
 export function listSupplement(
@@ -88,6 +103,11 @@ export function listSupplement(
     const holeBytes = entry.isSparse && linkCount === 1 ? sizeBytes - blocks * 512 : 0;
     if (holeBytes >= Math.max(LARGE_HOLES_BYTES, sizeBytes / 4) && isUtf8(bytesOf(path)))
       entry.holeBytes = holeBytes;
+    const isLarge = type === file.S_IFREG && linkCount === 1 && sizeBytes >= SAMPLED_BYTES_MIN;
+    if (isLarge && !entry.isSparse && isUtf8(bytesOf(path))) {
+      if (withPath(rootFd, path, (one) => hasManyZeros(one, sizeBytes), OPEN_TO_READ))
+        entry.holeBytes = 0;
+    }
     const isLinked = type !== file.S_IFDIR && linkCount > 1;
     if (isLinked) firstNames.set(inodeKey, entry.linkTo ?? path);
     // restic ignores a destination that lacks a kind of attribute. One file of each kind reveals it.
@@ -98,6 +118,7 @@ export function listSupplement(
       (isSpecial(type) && !isPlainSymlink) ||
       isLinked ||
       entry.isSparse ||
+      entry.holeBytes !== undefined ||
       namespaces.size > known ||
       Math.abs(meta.mtime.seconds) > SECONDS_MAX ||
       meta.xattrs.some(({ name }) => !isUtf8(name))
