@@ -1,10 +1,10 @@
 /** Restores large sparse files one by one, because `restic restore` needs room for their holes. */
-import { lstat, writeFile } from "node:fs/promises";
+import { lstat, mkdir, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { createGunzip } from "node:zlib";
 import * as z from "zod/mini";
-import { keepingMtime } from "../../storage/restore/restore-disk.ts";
+import { exists, keepingMtime } from "../../storage/restore/restore-disk.ts";
 import type { Restic } from "./restic.ts";
 
 /** Limited, because each file adds an argument to `restic restore` and needs its own restic run. */
@@ -31,7 +31,11 @@ export async function restoreSparseFile(
   target: string,
   { path, sizeBytes }: SparseFile,
 ): Promise<void> {
-  for (let parent = dirname(path); parent !== "/"; parent = dirname(parent)) {
+  let parent = "/";
+  for (const name of dirname(path).split("/").filter(Boolean)) {
+    parent = join(parent, name);
+    // restic creates no parents if this is the only path. They are private, as they may protect it.
+    if (!(await exists(join(target, parent)))) await mkdir(join(target, parent), 0o700);
     if (!(await lstat(join(target, parent))).isDirectory())
       throw new Error(`${parent} is not a directory in the backup`);
   }
