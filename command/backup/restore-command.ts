@@ -68,7 +68,11 @@ export function addRestoreCommand(backup: Command, session: Session): void {
         "use the files in this directory of a node instead of a backup",
       ).conflicts(["at", "id", "from", "to"]),
     )
-    .option("--path <path>", "with --to: restore only this file or folder", fullPath)
+    .option(
+      "--path <path>",
+      "with --to: restore only this file or folder; for a machine, its path inside",
+      fullPath,
+    )
     .addOption(
       new Option(
         "--undo [set]",

@@ -2,13 +2,16 @@
  * openat2(2): opens a path that must stay beneath a directory. Paths come from the peer, so the
  * kernel must refuse every escape: `..`, a symlink swapped in after a check, or a /proc magic link.
  */
+import { ERRNO } from "./errno.ts";
 import { systemCall } from "./library.ts";
 
 const SYS_OPENAT2 = 437;
 const RESOLVE_NO_MAGICLINKS = 0x02;
 const RESOLVE_NO_SYMLINKS = 0x04;
 const RESOLVE_BENEATH = 0x08;
+const RESOLVE_IN_ROOT = 0x10;
 const HOW_BYTES = 24;
+const TRIES_MAX = 100;
 
 const openat2Call = systemCall<
   [number: number, directory: number, path: Uint8Array, how: Uint8Array, size: number]
@@ -32,4 +35,14 @@ export function openBeneath(
   // The kernel returns EINVAL for a nonzero mode unless the flags can create a file.
   howWords[2] = mode;
   return openat2Call(SYS_OPENAT2, directory, path, how, HOW_BYTES);
+}
+
+/** A descriptor of `path`, or -errno. Symlinks and `..` resolve as if `root` were the root directory. */
+export function openInRoot(root: number, path: Uint8Array, flags: number): number {
+  const words = Uint32Array.of(flags, 0, 0, 0, RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS, 0);
+  // The kernel returns EAGAIN for `..` if any rename or mount happens on the node meanwhile.
+  for (let tries = 1; ; tries += 1) {
+    const fd = openat2Call(SYS_OPENAT2, root, path, new Uint8Array(words.buffer), HOW_BYTES);
+    if (fd !== -ERRNO.EAGAIN || tries === TRIES_MAX) return fd;
+  }
 }

@@ -6,6 +6,7 @@ import { readMounts } from "../../platform/proc/mounts.ts";
 import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
 import { isWithin, MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import { runInChild } from "../../storage/restore/delta-process.ts";
+import type { ImageTask } from "../../storage/restore/image-copy-main.ts";
 import type { FurtherChanges, Progress } from "../../storage/restore/origin.ts";
 import { extractPath } from "../../storage/restore/replay-step.ts";
 import {
@@ -25,6 +26,7 @@ import { EMPTY_TALLY } from "../../storage/restore/tally.ts";
 import { PARTIAL } from "../../storage/tree/copy.ts";
 import type { BackupPath } from "./backup-paths.ts";
 import type { BackupRepository } from "./backup-repository.ts";
+import { copyFromImage, copyFromMountedImage, imageWith, recordRestore } from "./machine-files.ts";
 import { backupOrigin } from "./restore-origins.ts";
 import { nameOf, type RestoreSource } from "./restore-source.ts";
 
@@ -61,7 +63,7 @@ export function requireOutside(path: string, directories: readonly string[]): vo
 type FetchOptions = {
   readonly path?: string | undefined;
   readonly onProgress?: Progress;
-  /** The module's folder in the state directory. With it, one path of an archive needs no copy of the base. */
+  /** The module's folder in the state directory. With it, one path of an archive needs no copy of the base, and may be inside a machine. */
   readonly folder?: string;
   /** Only checks the source, the destination and the space. */
   readonly isCheck?: boolean | undefined;
@@ -149,28 +151,36 @@ export async function restoreToDirectory(
   options: FetchOptions = {},
 ): Promise<string> {
   const only = options.path && resolve(options.path);
+  const { folder, isCheck, onProgress = () => undefined } = options;
+  const image = only && folder && (await imageWith(repository, source.backup, only));
+  const inside = image ? { image, folder, path: only, isCheck } : undefined;
   const singleFiles = source.backup.paths.filter(
     ({ path, kind }) => kind === "store" && isWithin(path, only ?? "/"),
   );
-  const bytes = await bytesToCopy(repository, source, only);
-  if (bytes === undefined && singleFiles.length === 0) throw new Error(`${only} ${NOT_FOUND}`);
+  const bytes = await bytesToCopy(repository, source, inside?.image ?? only);
+  if (bytes === undefined && singleFiles.length === 0 && inside === undefined)
+    throw new Error(`${only} ${NOT_FOUND}`);
   const path = resolved(destination);
   const requireRoom = async (root: string): Promise<number> => {
     await requireSpace([{ path, root }], new Map([[path, bytes ?? 0]]));
     return bytes ?? 0;
   };
-  const verb = options.isCheck ? "can be" : "is";
+  const verb = isCheck ? "can be" : "is";
   const result =
     only === undefined
       ? `${nameOf(source)} ${verb} restored below ${destination} on ${nodeId}`
       : `${nameOf(source)}: ${only} ${verb} restored as ${join(destination, only)} on ${nodeId}`;
   await using handles = new AsyncDisposableStack();
-  if (options.isCheck) {
+  if (inside) handles.use(await recordRestore(inside.folder, path));
+  if (isCheck) {
     let existing = destination;
     while (!(await exists(existing))) existing = dirname(existing);
     const root = pathOf(handles.use(await openSafely(existing, DIRECTORY)));
     if (existing === destination) await requireEmpty(root, path);
-    if (only === undefined || source.changes === undefined) await requireRoom(root);
+    if (inside) {
+      const text = await copyFromMountedImage(repository, source, { ...inside, to: root });
+      if (text === undefined) await requireRoom(root);
+    } else if (only === undefined || source.changes === undefined) await requireRoom(root);
     return result;
   }
   // The application's user may own the destination, so it is used only through a descriptor.
@@ -186,7 +196,21 @@ export async function restoreToDirectory(
       requireRoom(to),
     );
   };
+  const restoreFromImage = async (task: ImageTask): Promise<string> => {
+    await mkdir(files);
+    const text = await withCopyProgress(files, 0, onProgress, () =>
+      copyFromMountedImage(repository, source, task),
+    );
+    if (text !== undefined) return text;
+    await requireRoom(to);
+    const copy = join(files, "../image");
+    await fetch(copy, task.image);
+    const warning = await withCopyProgress(files, 0, onProgress, () => copyFromImage(copy, task));
+    await removeTree(copy);
+    return warning;
+  };
   const restore = async (): Promise<string> => {
+    if (inside) return await restoreFromImage({ ...inside, to: files });
     const text = bytes === undefined ? await mkdir(files).then(() => "") : await fetch(files, only);
     for (const one of singleFiles) {
       const from = only === undefined ? files : join(files, "../store");

@@ -16,12 +16,12 @@ const POLL_MS = 50;
 const EXIT_MS_MAX = 5_000;
 const MOUNTS_MAX = 3;
 const READ_FAILURE =
-  /(read(dir)?|open.*|getdents64|statx): E(IO|NOTCONN|CONNABORTED)$|\bE(IO|NOTCONN|CONNABORTED): /;
+  /(read(dir)?|open.*|getdents64|statx): E(IO|NOTCONN|CONNABORTED)$|\bE(IO|NOTCONN|CONNABORTED): |Input\/output error/;
 
 /** The primary has deleted an upload between the listing and the mount, because it has a longer one. */
 class Superseded extends Error {}
 
-const unmount = (path: string): Promise<unknown> =>
+export const unmount = (path: string): Promise<unknown> =>
   runProgram("umount", ["-l", path], { timeout: EXIT_MS_MAX });
 
 export const lostLog = (id: string): Error =>

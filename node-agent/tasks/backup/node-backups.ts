@@ -2,7 +2,7 @@
 
 import { rmSync } from "node:fs";
 import { uptime } from "node:os";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { isDirectoryUrl } from "#model/backup/repository-url.ts";
 import type { NodeOrder, Question } from "#model/contract/agent/node-queries.ts";
 import type { BackupRun, ModuleReport, NodeReport } from "#model/contract/agent/report.ts";
@@ -29,6 +29,7 @@ import type { NodeClock } from "./backup-record.ts";
 import { type BackupNode, BackupRepository, type RepositoryGuard } from "./backup-repository.ts";
 import { type BackupSource, backupSource } from "./backup-source.ts";
 import { requireOutside } from "./fetch-files.ts";
+import { cleanUpKilledRestore } from "./machine-files.ts";
 import { ModuleArchive } from "./module-archive.ts";
 import { ModuleBackups } from "./module-backups.ts";
 import { ModuleRestores } from "./module-restores.ts";
@@ -246,6 +247,10 @@ export class NodeBackups implements NodeTask {
   async #poll(moduleId: string, mirror: HostedMirror): Promise<void> {
     const settings = this.#settingsOf(moduleId);
     const [backups, archive] = [this.#module(moduleId), this.#archive(moduleId)];
+    if (!this.#unfinished.has(moduleId)) {
+      const folder = dirname(mirror.installed.folder);
+      void this.#enqueue(`${moduleId}/${QUEUES.fetch}`, () => cleanUpKilledRestore(folder));
+    }
     const unfinished =
       this.#unfinished.get(moduleId) ?? new UnfinishedRestore(this.#restoresOf(moduleId));
     this.#unfinished.set(moduleId, unfinished);
