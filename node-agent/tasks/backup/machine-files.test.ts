@@ -43,9 +43,12 @@ function crashImage(rig: BackupRig): string {
     echo journal >root/etc/app/flushed; sync root/etc/app/flushed; cp --sparse=always live.img crashed.img
     cd root/srv/site; ${DESCRIBE}`;
   writeFileSync(`${rig.base}/script`, script);
-  const site = rig.shell("unshare --mount bash -e script; rm live.img");
-  expect(rig.shell("debugfs -c -R 'ls /etc/app' crashed.img 2>&1")).not.toContain("flushed");
-  return site;
+  // Another process's sync(2) can write the directory before the image is copied.
+  for (let tries = 0; tries < 10; tries += 1) {
+    const site = rig.shell("unshare --mount bash -e script; rm -r live.img root");
+    if (!rig.shell("debugfs -c -R 'ls /etc/app' crashed.img 2>&1").includes("flushed")) return site;
+  }
+  throw new Error("the file is never only in the journal");
 }
 
 async function createMachine() {
