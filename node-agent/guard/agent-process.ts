@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { startFromIoFlusher } from "../platform/linux/io-flusher.ts";
 import { prioritize } from "../platform/overload/priority.ts";
 
 /** The agent's socket to the guard. The environment variable passes its number. */
@@ -26,12 +27,15 @@ export class AgentProcess {
       listeners.onEnd(this, status, code);
     };
     try {
-      this.#child = spawn(file, args, {
-        // In its own session the agent misses a terminal's Ctrl-C, so the guard can stop it gracefully.
-        detached: true,
-        stdio: ["ignore", "inherit", "inherit", "pipe"],
-        env: { ...process.env, [GUARD_DESCRIPTOR_VARIABLE]: `${GUARD_DESCRIPTOR}` },
-      });
+      // The guard ends a fence, so it must not wait for a fenced machine's writeback.
+      this.#child = startFromIoFlusher(() =>
+        spawn(file, args, {
+          // In its own session the agent misses a terminal's Ctrl-C, so the guard can stop it gracefully.
+          detached: true,
+          stdio: ["ignore", "inherit", "inherit", "pipe"],
+          env: { ...process.env, [GUARD_DESCRIPTOR_VARIABLE]: `${GUARD_DESCRIPTOR}` },
+        }),
+      );
     } catch (error) {
       // Node throws ENOMEM. If the guard exited, systemd would kill the data processes.
       setImmediate(() => onEnd(`failed to start: ${String(error)}`, null));

@@ -4,6 +4,7 @@ import { EarlyBeats } from "#model/heartbeat/early-beats.ts";
 import { assert } from "#model/shared/assert.ts";
 import { bootMs } from "../../platform/agent-host.ts";
 import type { GuardReport } from "../../platform/fence-order.ts";
+import { becomeIoFlusher } from "../../platform/linux/io-flusher.ts";
 import { DatagramCipher } from "./datagram-cipher.ts";
 import { HeartbeatCore } from "./heartbeat-core.ts";
 import { Destination, NetworkSocket } from "./network-socket.ts";
@@ -29,6 +30,8 @@ const GUARD_BACKLOG_BYTES_MAX = 65_536;
 
 const port = parentPort;
 assert(port !== null, "the heartbeat thread is started as a worker");
+// A machine's writeback waits for the lease that this thread renews.
+becomeIoFlusher();
 // Set by startHeartbeats.
 const guardDescriptor: number | null = workerData;
 const post = (event: FromThread): void => port.postMessage(event);

@@ -8,6 +8,7 @@ import type { Epoch } from "#model/shared/ids.ts";
 import { err, type Result } from "#model/shared/result.ts";
 import { LeaseCell } from "../../platform/lease-cell.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
+import { startAsIoFlusher } from "../../platform/linux/io-flusher.ts";
 import type { ModuleMemory } from "../../platform/module-memory.ts";
 import { type RunningTimeout, runningTimeout } from "../../platform/running-timeout.ts";
 import type {
@@ -310,11 +311,14 @@ export class RemoteEngine implements ReplicationEngine {
 
 function spawnDataProcess(socketPath: string, memory: ModuleMemory): DataLink | null {
   assert("descriptor" in memory, "the data process requires shared memory");
-  const child = spawn(process.execPath, [MAIN, PROCESS_MARKER, socketPath], {
-    // In its own session, it does not get the signals for the agent's process group.
-    detached: true,
-    stdio: ["ignore", "inherit", "inherit", memory.descriptor, "pipe"],
-  });
+  // It may lie beneath the writeback of a file system on a loop device, and starts no program.
+  const child = startAsIoFlusher(() =>
+    spawn(process.execPath, [MAIN, PROCESS_MARKER, socketPath], {
+      // In its own session, it does not get the signals for the agent's process group.
+      detached: true,
+      stdio: ["ignore", "inherit", "inherit", memory.descriptor, "pipe"],
+    }),
+  );
   child.on("error", () => undefined);
   child.unref();
   const socket = child.stdio[AGENT_DESCRIPTOR];
