@@ -42,7 +42,11 @@ beforeEach(() => {
     mounts: () => [{ path: join(root, "nfs[1]"), type: "nfs4", isReadOnly: false }],
     confirm: async () => undefined,
     async run(command, args) {
-      if (command === "sync") return exec(command, [root]);
+      if (command === "sync") {
+        // Without a path, it would flush every file system.
+        expect(args).toEqual(["--file-system", root]);
+        return exec(command, [root]);
+      }
       return exec(command, command === "find" ? args : ["--prefix", root, ...args]);
     },
   };

@@ -115,9 +115,19 @@ export async function settleIds(ports: AccountPorts): Promise<void> {
 
 async function finish(ports: AccountPorts, specialFiles: readonly SpecialFile[]): Promise<void> {
   for (const file of specialFiles) await restoreMode(file);
-  await ports.run("sync", []);
+  // Without a path, sync would also wait for a fenced machine's file system.
+  const local = visibleMounts(ports).filter(isSearched);
+  await ports.run("sync", ["--file-system", ports.root, ...local.map(({ path }) => path)]);
   rmSync(ports.journal);
 }
+
+/** The last mount at a path hides the others, such as an automount point. */
+const visibleMounts = (ports: AccountPorts): ReturnType<AccountPorts["mounts"]> => [
+  ...new Map(ports.mounts().map((mount) => [mount.path, mount])).values(),
+];
+
+const isSearched = ({ type, isReadOnly }: Pick<Mount, "type" | "isReadOnly">): boolean =>
+  !isReadOnly && LOCAL_FILE_SYSTEM.test(type);
 
 function unfinished({ journal }: AccountPorts, command: string): Journal | null {
   const record = readRecord(journal);
@@ -180,13 +190,8 @@ async function find(ports: AccountPorts, change: Search, ...expression: string[]
   const { root } = ports;
   const { within = [root] } = change;
   if (within.length === 0) return "";
-  // The last mount at a path hides the others, such as an automount point.
-  const visible = new Map(ports.mounts().map((mount) => [mount.path, mount]));
-  const skipped = [...visible.values()]
-    .filter(
-      ({ path, type, isReadOnly }) =>
-        path !== root && (isReadOnly || !LOCAL_FILE_SYSTEM.test(type)),
-    )
+  const skipped = visibleMounts(ports)
+    .filter((mount) => mount.path !== root && !isSearched(mount))
     .map(({ path }) => path)
     .concat(CONTAINER_STORES.split(" ").map((name) => join(root, "var/lib", name)))
     .flatMap((path) => ["-path", path.replace(/[*?[\\]/gu, "\\$&"), "-prune", "-o"]);
