@@ -25,6 +25,7 @@ import {
   type InodeRef,
   keyOf,
 } from "./dirty-set.ts";
+import { ImageWrites } from "./image-writes.ts";
 import { type InodeKey, InodeSet, RecentInodes } from "./inode-set.ts";
 import { ScatteredWrites } from "./scattered-writes.ts";
 
@@ -37,10 +38,14 @@ const RANGE_BYTES_MAX = 2 ** 40;
 /** At least this many new files are tracked. An evicted one is announced like an existing file. */
 export const CREATED_INODES_MIN = 16_384;
 const PAGE_BYTES = 4096;
+/** Bounds the memory of an image's exact intents in one interval. Later ones cover whole extents. */
+export const IMAGE_PAGES_MAX = 262_144;
 const END = Number.POSITIVE_INFINITY;
 
 /** Returns the file's path, null if it is unlinked, or -errno. */
 type CurrentPath = () => Uint8Array | null | number;
+
+export type ImageChange = "write" | "allocation";
 
 /** What an operation is about to touch. */
 export type Touch =
@@ -51,6 +56,8 @@ export type Touch =
       readonly startBytes: number;
       /** Infinity means the end of the file. */
       readonly endBytes: number;
+      /** Set if the file is a machine's image. */
+      readonly image?: ImageChange;
       readonly path: CurrentPath;
     }
   | {
@@ -142,6 +149,7 @@ export class WriteIntents {
   #unknownPathStamp: number | null = null;
   readonly #wasChanged: (tree: number, inode: InodeKey) => boolean;
   readonly #scattered: ScatteredWrites;
+  readonly #imageWrites = new ImageWrites();
   isWriteThrough = false;
 
   /** `wasChanged` reports whether a file that is no longer hot has changed. */
@@ -201,6 +209,7 @@ export class WriteIntents {
   beginPoint(): number {
     this.#stamp += 1;
     this.#scattered.beginInterval();
+    this.#imageWrites.beginInterval();
     this.forgetAnnounced();
     return this.#stamp;
   }
@@ -308,7 +317,14 @@ export class WriteIntents {
     }
     const { key } = this.#lastWritten;
     const known = this.#announced.get(key);
-    const isExact = !this.isWriteThrough && this.#scattered.observe(key, touch);
+    const hasRoom = (known?.pages?.size ?? 0) < IMAGE_PAGES_MAX;
+    if (touch.image === "allocation" && touch.endBytes !== END && !this.isWriteThrough && hasRoom)
+      return this.#touchTrimmed(key, touch);
+    const isExact =
+      !this.isWriteThrough &&
+      (touch.image === undefined
+        ? this.#scattered.observe(key, touch)
+        : hasRoom && this.#imageWrites.observe(touch));
     if (known === undefined) {
       const fields = { listing: false, subtree: false, inodes: [touch.inode] };
       return this.#add(key, touch, fields, (hot) => (isExact ? addPages : addExtents)(hot, touch));
@@ -321,6 +337,20 @@ export class WriteIntents {
       const mark = isExact && !isSequential ? addPages : addExtents;
       const marked = mark(known, { startBytes, endBytes });
       this.#append().entries.push({ ...known.entry, ranges: [marked] });
+      known.ticket = this.#lastTicket;
+    }
+    return known.ticket;
+  }
+
+  /** A trim visits all free space of an image, so rounding it out would cover the data too. */
+  #touchTrimmed(key: string, touch: Extract<Touch, { kind: "content" }>): number {
+    const known = this.#announced.get(key);
+    if (known === undefined) {
+      const fields = { listing: false, subtree: false, inodes: [touch.inode] };
+      return this.#add(key, touch, fields, (hot) => addExactly(hot, touch));
+    }
+    if (addExactly(known, touch)) {
+      this.#append().entries.push({ ...known.entry, ranges: [roundedOut(touch, PAGE_BYTES)] });
       known.ticket = this.#lastTicket;
     }
     return known.ticket;
@@ -426,6 +456,21 @@ function addPages(hot: HotEntry, range: ByteRange): ByteRange {
   for (let at = marked.startBytes; at < marked.endBytes; at += PAGE_BYTES)
     hot.pages.add(at / PAGE_BYTES);
   return marked;
+}
+
+/** Marks the extents that lie within the range, and the pages around them. False if all were marked. */
+function addExactly(hot: HotEntry, range: ByteRange): boolean {
+  let isNew = false;
+  for (let startBytes = range.startBytes; startBytes < range.endBytes; ) {
+    const endBytes = Math.min((extentOf(startBytes) + 1) * EXTENT_BYTES, range.endBytes);
+    const part = { startBytes, endBytes };
+    if (!hasExtents(hot, startBytes, endBytes) && !hasPages(hot, part)) {
+      (endBytes - startBytes === EXTENT_BYTES ? addExtents : addPages)(hot, part);
+      isNew = true;
+    }
+    startBytes = endBytes;
+  }
+  return isNew;
 }
 
 function rangesOf(units: Iterable<number>, unitBytes: number): ByteRange[] {
