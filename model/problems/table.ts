@@ -155,6 +155,9 @@ export const PROBLEMS = {
   "dataFault: disk full": service(
     "free space on the disk, outside the replicated directories; the resync is retried automatically",
   ),
+  imageUnreserved: failover(
+    "free space on the disk that holds the image, or enlarge it; the reservation is retried automatically",
+  ),
   resyncFailing: failover(
     "check the events of {peerId}; the resync is retried automatically",
     ...RESYNC,

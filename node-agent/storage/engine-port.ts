@@ -30,6 +30,8 @@ export type ReplicatedTree = {
   readonly notReplicated: readonly string[];
   /** Relative paths that must exist, or nothing is opened: a disk may not be mounted (`<tocheck>`). */
   readonly toCheck?: readonly string[];
+  /** The relative path of a machine's disk (image/). Absent otherwise, as for earlier releases. */
+  readonly image?: string;
 };
 
 export type OpenOptions = {
@@ -335,5 +337,7 @@ export type CopyNotice =
       readonly count: number;
       readonly paths: readonly string[];
     }
+  /** A primary's image lacks blocks. Repeated while it does, and sent once with 0 afterwards. */
+  | { readonly kind: "imageUnreserved"; readonly path: string; readonly missingBytes: number }
   /** If `path` is empty, earlier set-aside files in `folder` take the space that the data needs. */
   | { readonly kind: "noRoom"; readonly path: string; readonly folder: string };

@@ -26,6 +26,7 @@ import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import type { EngineEvent, ReplicationEngine } from "../../storage/engine-port.ts";
 import { encodeExclusion } from "../../storage/exclusions.ts";
 import { ReplicatedPaths } from "../../storage/files/replicated-paths.ts";
+import { withImage } from "../../storage/image/with-image.ts";
 import type { Survivor } from "../../storage/process/survivor-port.ts";
 import { type ModulePorts, openParts } from "../lifecycle/module-ports.ts";
 import { Service } from "../lifecycle/service.ts";
@@ -164,7 +165,7 @@ export function openMirror(
           moduleId,
           nodeId: ports.nodeId,
           leaseCell: cell.buffer,
-          trees: paths.trees,
+          trees: withImage(paths.trees, settingOf(config, "MACHINE_IMAGE")),
           listen: ports.replicationListen,
           stateDirectory: folder,
           syncMode: config.rfs?.sync ?? "write",

@@ -67,6 +67,7 @@ export type LoopPorts = {
   /** Absent in the simulation, which has no files. */
   readonly undo?: LoopUndoPort;
   readonly archive?: Recorder;
+  readonly reserveImage?: (tree: number) => number;
   readonly changeStore: ChangeStore;
   readonly newServers: (dependencies: ServerDependencies) => readonly FuseService[];
   readonly newBlockSource: (submit: (operation: Operation) => void) => LoopContext["blocks"];

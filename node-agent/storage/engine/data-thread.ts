@@ -20,13 +20,15 @@ import { PollSet } from "../../platform/linux/poll.ts";
 import { Recorder } from "../archive/recorder.ts";
 import { FileChangeStore } from "../change-log/change-store.ts";
 import { BlockingPool } from "../fuse/blocking-pool.ts";
-import { FileIdAllocator, type PageDropping } from "../fuse/ports.ts";
+import { FileIdAllocator, type ImageOptions, type PageDropping } from "../fuse/ports.ts";
 import { FuseServer } from "../fuse/server/server.ts";
 import { Headroom } from "../headroom.ts";
+import { reserveCopy } from "../image/reserve-copy.ts";
 import { BlockSender } from "../resync/source/block-sender.ts";
 import { HeldSpace } from "../space/held-space.ts";
 import { Applier } from "../stream/applier.ts";
 import { COMPRESSION } from "../stream/record-compression.ts";
+import { Tree } from "../tree/tree.ts";
 import { LoopUndo } from "../undo/loop-undo.ts";
 import { assembleDataLoop, type ServerDependencies } from "./assemble-data-loop.ts";
 import type { DataLoop, LoopInbox } from "./data-loop.ts";
@@ -104,6 +106,7 @@ function assemble(
       undo,
       space,
       exclusions: start.trees.map((tree) => tree.exclusions),
+      images: start.trees.map((tree) => tree.image),
     }),
     changeStore: new FileChangeStore(start.stateDirectory, rootFds, blocking, headroom),
     newServers: (services) =>
@@ -122,6 +125,10 @@ function assemble(
       space.readers.add(link);
       link.onClose = () => space.readers.delete(link);
       return link;
+    },
+    reserveImage: (index) => {
+      const tree = start.trees[index];
+      return tree === undefined ? 0 : reserveCopy(new Tree(index, tree), space);
     },
     emit: (event) => post({ kind: "event", event }),
     reply: (id, result) => post({ kind: "reply", id, result }),
@@ -187,11 +194,26 @@ function serve(
         backfillIdOf: (inode) => services.backfillIdOf(number, inode),
         headroom: services.headroom,
         pageDropping,
+        image: imageOptions(tree.image, post),
         onDiskError: services.onDiskError,
         onRefusedWrite: (processId, operation) => refusals.note(processId, operation),
         onFault: ({ operation, detail }) => services.onFault(`${operation}: ${detail}`),
       }),
   );
+}
+
+function imageOptions(
+  path: string | undefined,
+  post: (message: FromDataThread) => void,
+): ImageOptions | undefined {
+  if (path === undefined) return undefined;
+  return {
+    path: Buffer.from(path),
+    onUnreserved: (missingBytes) => {
+      const notice = { kind: "imageUnreserved", path, missingBytes } as const;
+      post({ kind: "event", event: { kind: "copyNotice", notice } });
+    },
+  };
 }
 
 /** The main thread starts the resync thread, because only it can receive that thread's errors. */
@@ -201,7 +223,7 @@ function startResync(
 ): ResyncWorkerLink {
   const { port1, port2 } = new MessageChannel();
   const words = newSharedState();
-  const trees = start.trees.map(({ rootFd, exclusions }) => ({ rootFd, exclusions }));
+  const trees = start.trees.map(({ rootFd, exclusions, image }) => ({ rootFd, exclusions, image }));
   const message: FromDataThread = {
     kind: "startResync",
     spec: { ...job, trees, wakeFd: start.wakeFd, words },

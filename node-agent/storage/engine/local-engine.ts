@@ -363,6 +363,7 @@ class MirrorEngine implements LocalEngine {
           rootFd,
           device,
           exclusions: (options.trees[index]?.notReplicated ?? []).map((path) => Buffer.from(path)),
+          image: options.trees[index]?.image,
         })),
         layout: crc32(
           JSON.stringify(options.trees.map(({ notReplicated }) => notReplicated)),

@@ -31,6 +31,8 @@ export interface LoopContext {
   readonly blocks: BlockSource;
   readonly keeper: ChangeKeeper;
   readonly undo?: LoopUndoPort;
+  /** Allocates the holes of a tree's image. Returns 0 or -errno. */
+  readonly reserveImage?: (tree: number) => number;
   readonly addresses: () => readonly PeerAddress[];
   readonly nowMs: () => BootMs;
   readonly emit: (event: EngineEvent) => void;

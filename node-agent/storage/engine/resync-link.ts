@@ -31,6 +31,7 @@ export function wake(eventfd: number): void {
 export type TreeSpec = {
   readonly rootFd: number;
   readonly exclusions: readonly Uint8Array[];
+  readonly image?: string | undefined;
 };
 
 type SourceJob = {
@@ -95,6 +96,8 @@ export type ResyncCall =
   | { readonly kind: "keepFallback"; readonly undo: SharedUndo }
   /** Makes the data thread save the blocks of `file` before the stream overwrites them. */
   | { readonly kind: "keepBlocks"; readonly file: BlocksToSave; readonly identity: string }
+  /** Allocates the holes of the tree's image. Returns 0 or -errno. */
+  | { readonly kind: "reserveImage"; readonly tree: number }
   | { readonly kind: "setBackfilling"; readonly isBackfilling: boolean };
 export type ResyncReport =
   | { readonly kind: "progress"; readonly progress: ResyncProgress }

@@ -231,6 +231,8 @@ export class SecondarySide {
         case "setBackfilling":
           this.#setBackfilling(message.isBackfilling);
           return true;
+        case "reserveImage":
+          return this.#context.reserveImage?.(message.tree) ?? 0;
         case "keepFallback":
           this.#context.undo?.start(message.undo);
           return true;

@@ -4,11 +4,13 @@
  * copies were equal) and the paths that changed since (`hot`). A checkpoint with a null `cursor`
  * was stored after the tree walk had finished.
  */
+
 import { join } from "node:path";
 import { pointOf } from "#model/replication/change-record.ts";
 import type { TargetRecord } from "#model/replication/decide-resync.ts";
 import { concatenated, EVERYTHING, NOTHING } from "#model/replication/dirty-set.ts";
 import { NO_OFFLINE_CHANGES } from "#model/replication/offline-changes.ts";
+import { ERRNO } from "../../platform/linux/errno.ts";
 import { evacuateFullDisks } from "../aside/evacuate.ts";
 import { notePointNow, readRecordNow, removeRecordNow } from "../change-log/change-store.ts";
 import {
@@ -59,6 +61,10 @@ export function targetOptions(
     // is saved before it is overwritten.
     offlineChanges: sharesHistory ? offlineChanges : { ...offlineChanges, certain: EVERYTHING },
     setBackfilling: (isBackfilling) => link.call({ kind: "setBackfilling", isBackfilling }),
+    reserveImage: (tree) => {
+      const result = link.call({ kind: "reserveImage", tree });
+      return typeof result === "number" ? result : -ERRNO.ETIMEDOUT;
+    },
     keepBlocks: (file) =>
       link.call({ kind: "keepBlocks", file, identity: identityOf(file) }) === true,
     hasUnkeptDifferences: hasUnkeptDifferences(stateDirectory),

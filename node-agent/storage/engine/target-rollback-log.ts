@@ -1,5 +1,7 @@
 /** Runs one attempt of a resync's target, with a rollback log if the copy can have one. */
+
 import { ERRNO } from "../../platform/linux/errno.ts";
+import { RESERVING } from "../image/reserve-copy.ts";
 import type { ResyncTargetOptions } from "../resync/resync.ts";
 import { ensureRollbackLog, markerWithRollbackLog } from "../rollback/rollback-log.ts";
 import { NO_ROOM } from "../undo/undo-set.ts";
@@ -29,7 +31,9 @@ export function withRollbackLog(
       trees: trees.map((tree, index) => ({ ...tree, undo: writers[index] })),
       marker,
     });
-    if (failure?.errno === ERRNO.ENOSPC || failure?.errno === ERRNO.EDQUOT) set.fail(NO_ROOM);
+    const isFull = failure?.errno === ERRNO.ENOSPC || failure?.errno === ERRNO.EDQUOT;
+    // A reservation has given up the log itself, if that could make enough room.
+    if (isFull && !failure.reason.includes(RESERVING)) set.fail(NO_ROOM);
     return failure;
   } finally {
     set.release();

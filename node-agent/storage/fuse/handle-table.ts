@@ -19,6 +19,10 @@ export class Handle {
   readonly syncPattern = { writes: 0, last: 0, repeats: 0, dataOnly: false };
   /** A flush error (-errno) that no request has received yet, or 0. */
   deferredError = 0;
+  /** Set if this handle writes to a machine's image. Call it when a change or a flush fails. */
+  onImageError: ((error: number) => void) | null = null;
+  /** The image's first failure (-errno), which every later change and flush gets, or 0. */
+  imageError = 0;
   /** Opened on a secondary, so the kernel caches none of its reads. */
   isUncached = false;
   /** The end of the file after this handle's last append, or -1. */

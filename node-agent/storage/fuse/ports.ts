@@ -107,6 +107,14 @@ export type ServedTree = {
   readonly exclusions: readonly Uint8Array[];
 };
 
+/** A machine's disk within the tree (../image). */
+export type ImageOptions = {
+  /** Relative to the root. */
+  readonly path: Uint8Array;
+  /** Called repeatedly while the image lacks blocks, and once with 0 afterwards. */
+  readonly onUnreserved: (missingBytes: number) => void;
+};
+
 export type FuseServerOptions = {
   /** /dev/fuse of the mount, non-blocking. The server closes it in `close`. */
   readonly device: number;
@@ -124,6 +132,7 @@ export type FuseServerOptions = {
   readonly backfillIdOf?: (inode: InodeKey) => FileId | undefined;
   readonly headroom?: { keep(): void; dueBytes(device: number): number };
   readonly pageDropping?: PageDropping;
+  readonly image?: ImageOptions | undefined;
   readonly onFault: (fault: FuseFault) => void;
   readonly onDiskError: (errno: number, operation: string) => void;
   readonly onRefusedWrite: (processId: number, operation: string) => void;

@@ -180,7 +180,11 @@ export class Syncs {
     const deferred = this.#replies.defer(length);
     const deferredError = handle.deferredError;
     handle.deferredError = 0;
-    return (error) => this.#replies.complete(deferred, error || deferredError);
+    return (error) => {
+      const result = error || deferredError || handle.imageError;
+      if (result < 0) handle.onImageError?.(result);
+      this.#replies.complete(deferred, result);
+    };
   }
 
   /** Starts the peer's flush and returns the callback for the local one. `done` runs after both. */

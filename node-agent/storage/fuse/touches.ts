@@ -2,7 +2,11 @@
  * Computes the *write intents* (`Touch`) of the current request: what it is about to change, which is
  * logged first. They may cover more than the request changes, but never less.
  */
-import { SMALL_FILE_BYTES, type Touch } from "#model/replication/write-intents.ts";
+import {
+  type ImageChange,
+  SMALL_FILE_BYTES,
+  type Touch,
+} from "#model/replication/write-intents.ts";
 import { S_IFDIR } from "../../platform/linux/file.ts";
 import { allocatedLength } from "../operation.ts";
 import { RENAME_EXCHANGE, RENAME_WHITEOUT } from "../rename-entry.ts";
@@ -20,10 +24,10 @@ export function touchesOf(tree: TreeContext, node: Node): Touch[] {
   const { request } = tree;
   switch (request.opcode) {
     case OPCODE.WRITE:
-      return forContent(tree, node, request.u64(48), request.u64(48) + request.u32(56));
+      return forData(tree, node, request.u64(48) + request.u32(56), "write");
     case OPCODE.FALLOCATE: {
       const endBytes = request.u64(48) + allocatedLength(request.u32(64), request.u64(56));
-      return forContent(tree, node, request.u64(48), endBytes);
+      return forData(tree, node, endBytes, "allocation");
     }
     case OPCODE.COPY_FILE_RANGE:
     case OPCODE.COPY_FILE_RANGE_64: {
@@ -75,6 +79,13 @@ function namespaceIntents(tree: TreeContext, parent: Node): Touch[] {
     default:
       return [];
   }
+}
+
+/** For a WRITE or FALLOCATE, which name a handle and an offset. */
+function forData(tree: TreeContext, node: Node, endBytes: number, image: ImageChange): Touch[] {
+  const touches = forContent(tree, node, tree.request.u64(48), endBytes);
+  const isImage = tree.image !== null && tree.handles.get(tree.request.u64(40))?.onImageError;
+  return isImage ? touches.map((touch) => ({ ...touch, image })) : touches;
 }
 
 function forContent(tree: TreeContext, node: Node, startBytes: number, endBytes: number): Touch[] {

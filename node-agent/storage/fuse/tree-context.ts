@@ -15,6 +15,7 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import { close, S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { Exclusions } from "../exclusions.ts";
+import { ServedImage } from "../image/served-image.ts";
 import type { Operation, OperationSink } from "../operation.ts";
 import { HeldSpace } from "../space/held-space.ts";
 import { joinPath } from "../tree/tree.ts";
@@ -62,6 +63,7 @@ export class TreeContext {
   readonly space: HeldSpace;
   readonly nodes: InodeTable;
   readonly duplicates: DuplicatePages | null;
+  readonly image: ServedImage | null;
   readonly paths: PathFinder;
   readonly bindings: Bindings;
   readonly times: ChangedTimes;
@@ -119,6 +121,7 @@ export class TreeContext {
     this.changes = options.changes;
     this.served = tree;
     this.number = tree.number;
+    this.image = options.image ? new ServedImage(this, options.image) : null;
   }
 
   get role(): Role {

@@ -270,6 +270,8 @@ export type ResyncTargetOptions = {
   readonly isCancelled: () => boolean;
   /** Makes the data thread save the blocks that the stream overwrites. False if it cannot. */
   readonly keepBlocks?: (file: BlocksToSave) => boolean;
+  /** Makes the data thread allocate the holes of a tree's image. Returns 0 or -errno. */
+  readonly reserveImage?: (tree: number) => number;
   /** True: the stream will start with a backfill. False: its last block has been applied. */
   readonly setBackfilling?: (isBackfilling: boolean) => void;
 };

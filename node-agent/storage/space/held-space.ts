@@ -58,6 +58,11 @@ export class HeldSpace {
     if (!this.#undo.take(fd)) this.#free(fd, isBusy || this.readers.size > 0 || this.#undo.exists);
   }
 
+  /** The space that `retry` can free by giving up the undo log. */
+  undoBytes(device: number): number {
+    return this.#undo.usage(device).bytes;
+  }
+
   isOpenLocally(fileStat: Stat): boolean {
     return this.mounts.some((mount) => mount.isOpen(fileStat));
   }

@@ -8,6 +8,7 @@
  * copy that is known to be outdated is safer than one that silently differs.
  */
 
+import { rangeAt } from "#model/replication/byte-ranges.ts";
 import type { InodeRef, MutationListener } from "#model/replication/dirty-set.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { ERRNO, isSpaceError } from "../../platform/linux/errno.ts";
@@ -49,6 +50,7 @@ import { openBeneath } from "../../platform/linux/open-beneath.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
 import { writeInPieces } from "../../platform/linux/write-in-pieces.ts";
 import { Exclusions } from "../exclusions.ts";
+import { canAllocate, changesContent } from "../image/image-space.ts";
 import { type Birth, type FileId, type Operation, UNCHANGED_ID } from "../operation.ts";
 import { renameEntry } from "../rename-entry.ts";
 import { HeldSpace } from "../space/held-space.ts";
@@ -83,6 +85,7 @@ export class Applier {
 
   readonly #space: HeldSpace;
   readonly #exclusions: readonly Exclusions[];
+  readonly #images: readonly (Buffer | null)[];
   readonly #undo: UndoSwitch;
   #orphanDirectory: FileId | null = null;
 
@@ -95,11 +98,14 @@ export class Applier {
       readonly undo?: UndoSwitch;
       /** Indexed by tree. */
       readonly exclusions?: readonly (readonly Uint8Array[])[];
+      /** Indexed by tree. */
+      readonly images?: readonly (string | undefined)[];
     } = {},
   ) {
     this.#space = options.space ?? new HeldSpace();
     this.files = new FileTable(roots, this.#space, options.pathsMax);
     this.#exclusions = (options.exclusions ?? []).map((encoded) => new Exclusions(encoded));
+    this.#images = (options.images ?? []).map((path) => (path ? Buffer.from(path) : null));
     this.#undo = options.undo ?? { trees: null };
     this.files.mustStayOpen = (tree, fd) => this.#undo.trees?.[tree]?.holdsLastLink(fd) === true;
     this.#rootCount = roots.length;
@@ -431,7 +437,16 @@ export class Applier {
     if (fd < 0) return fd;
     trimBeforeHole(fd, op.kind === "truncate" ? op.sizeBytes : op.offsetBytes);
     if (op.kind === "truncate") return ftruncate(fd, op.sizeBytes);
+    const isGrowth = !changesContent(op.mode) && this.#isImage(op.id);
+    if (isGrowth && !canAllocate(fd, this.#space, rangeAt(op.offsetBytes, op.lengthBytes)))
+      return -ERRNO.ENOSPC;
     return allocate(fd, op.mode, op.offsetBytes, op.lengthBytes);
+  }
+
+  #isImage(id: FileId): boolean {
+    const image = this.#images[this.files.treeOf(id) ?? -1];
+    const path = image ? this.#reports.pathOf(id) : null;
+    return path !== null && image?.equals(path) === true;
   }
 
   #setattr(op: OperationOf<"setattr">): number {

@@ -20,6 +20,8 @@ export type TreeRoot = {
   readonly rootFd: number;
   /** Paths relative to the root, as bytes, that stay local to each node (`<notreplicated>`). */
   readonly exclusions: readonly Uint8Array[];
+  /** The relative path of a machine's disk (../image). */
+  readonly image?: string | undefined;
   /** Saves the old state before every change. Set if an unfinished resync can be rolled back. */
   readonly undo?: TreeUndo | undefined;
 };
@@ -127,8 +129,10 @@ export class Tree {
   readonly rootFd: number;
   readonly exclusions: Exclusions;
   readonly undo: TreeUndo | null;
+  readonly image: Buffer | null;
 
-  constructor(index: number, { rootFd, exclusions, undo }: TreeRoot) {
+  constructor(index: number, { rootFd, exclusions, undo, image }: TreeRoot) {
+    this.image = image === undefined ? null : Buffer.from(image);
     this.index = index;
     this.rootFd = rootFd;
     this.undo = undo ?? null;
@@ -137,6 +141,10 @@ export class Tree {
 
   location(path: Uint8Array): FileLocation {
     return { tree: this.index, path: Uint8Array.from(path) };
+  }
+
+  isImage(path: Uint8Array): boolean {
+    return this.image?.equals(path) === true;
   }
 
   /** An excluded entry is never read, sent, changed or removed. */

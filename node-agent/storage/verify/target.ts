@@ -261,6 +261,8 @@ function compareRanges(
   return tree.with(path, OPEN_TO_READ, (fd) => {
     check(stat.of(fd), "statx", location);
     if (stat.type !== file.S_IFREG) return null;
+    // A read-ahead would make unwritten ranges look like data (../image/unwritten-pages.ts).
+    if (tree.isImage(path)) file.fadvise(fd, 0, 0, file.FADV_RANDOM);
     const [first, last] = [items[0], items.at(-1)];
     if (first === undefined || last === undefined) return new Uint8Array();
     // Drop the whole span at once, or each range would discard the previous one's readahead.

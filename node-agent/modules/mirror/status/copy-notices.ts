@@ -37,6 +37,8 @@ export function reportCopyNotices(
     }
     case "checkEnded":
       problems.clear("checkingCopy");
+      // The directories were mounted anew, so nothing has the image open.
+      problems.clear("imageUnreserved");
       if (notice.rolledBackToMs === undefined) return;
       warn(
         `rolled back to the last consistent state, from before the resync of ${utcText(notice.rolledBackToMs)}`,
@@ -55,6 +57,13 @@ export function reportCopyNotices(
         `resync set aside unreplicated data (see "mirrorfarm replication aside ls ${moduleId}"): ${listOf(notice)}`,
       );
       return;
+    case "imageUnreserved": {
+      const missingMib = Math.ceil(notice.missingBytes / 2 ** 20);
+      const text = `cannot reserve ${missingMib} MiB for the machine's disk ${notice.path}, so writes in the machine may fail`;
+      if (missingMib === 0) problems.clear("imageUnreserved");
+      else problems.set(newProblem("imageUnreserved", text));
+      return;
+    }
     case "noRoom": {
       const text =
         notice.path === ""

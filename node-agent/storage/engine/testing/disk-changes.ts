@@ -87,11 +87,31 @@ export class LoopDisk {
 
   /** Continues on a copy of the image, which lacks whatever was only in the page cache. */
   cutPower(): void {
-    const result = withDirectory(this.#path, (fd) => ioctl(fd, SHUTDOWN, WITHOUT_FLUSH));
-    if (result < 0) throw new Error(`shutdown: errno ${-result}`);
+    this.#shutDown();
     this.#run('cp "$0.img" "$0.cut"; mv "$0.cut" "$0.img"');
     this.unmount();
     this.mount();
+  }
+
+  /** Like `cutPower`, for a disk that is too large to copy. `release` closes its open files. */
+  async cutPowerInPlace(release: () => Promise<void>): Promise<void> {
+    this.#shutDown();
+    await release();
+    this.#run('umount "$0"');
+    this.mount();
+  }
+
+  /** By the counter of the block device. */
+  get bytesRead(): number {
+    const { dev } = fs.statSync(this.#path);
+    const numbers = `${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}`;
+    const fields = fs.readFileSync(`/sys/dev/block/${numbers}/stat`, "latin1").trim().split(/\s+/);
+    return Number(fields[2]) * 512;
+  }
+
+  #shutDown(): void {
+    const result = withDirectory(this.#path, (fd) => ioctl(fd, SHUTDOWN, WITHOUT_FLUSH));
+    if (result < 0) throw new Error(`shutdown: errno ${-result}`);
   }
 
   #run(script: string): void {

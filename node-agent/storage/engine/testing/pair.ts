@@ -21,6 +21,9 @@ export const canMount: boolean = process.getuid?.() === 0 && existsSync("/dev/fu
 const LEASE_MS = 3_600_000;
 const RENEW_MS = 20;
 
+/** `image` is the relative path of a machine's disk in each tree. */
+type OpenSettings = { trees?: number; image?: string; options?: Partial<OpenOptions> };
+
 export class TestNode {
   readonly name: string;
   readonly folder: string;
@@ -58,7 +61,7 @@ export class TestNode {
     return this.#rootFds[number] ?? -1;
   }
 
-  async open(settings: { trees?: number; options?: Partial<OpenOptions> } = {}): Promise<void> {
+  async open(settings: OpenSettings = {}): Promise<void> {
     const trees = Array.from({ length: settings.trees ?? 1 }, (_, number) => this.tree(number));
     for (const path of trees) {
       mkdirSync(path, { recursive: true });
@@ -67,7 +70,11 @@ export class TestNode {
     const opened = await this.engine.open({
       moduleId: "test",
       nodeId: this.name,
-      trees: trees.map((path) => ({ path, notReplicated: [] })),
+      trees: trees.map((path) => ({
+        path,
+        notReplicated: [],
+        ...(settings.image && { image: settings.image }),
+      })),
       listen: { host: "127.0.0.1", port: 0 },
       leaseCell: this.cell.buffer,
       stateDirectory: join(this.folder, "state"),
@@ -117,11 +124,11 @@ export class TestPair {
   readonly folder = mkdtempSync(join(tmpdir(), "mirrorfarm-pair-"));
   a = new TestNode("node1", join(this.folder, "a"));
   b = new TestNode("node2", join(this.folder, "b"));
-  #options: { trees?: number; options?: Partial<OpenOptions> } = {};
+  #options: OpenSettings = {};
   /** Between `a` and the replication port of `b`. */
   readonly relay = new Relay(() => this.b.port);
 
-  async open(settings: { trees?: number; options?: Partial<OpenOptions> } = {}): Promise<void> {
+  async open(settings: OpenSettings = {}): Promise<void> {
     this.#options = settings;
     await this.a.open(settings);
     await this.b.open(settings);

@@ -5,6 +5,7 @@
  * fuse_cache_write_iter() in fs/fuse/file.c. It does not after asynchronous direct I/O (libaio,
  * io_uring), copy_file_range(2) or fallocate(2), so those handlers flush before they reply.
  */
+
 import { ERRNO, isDiskError } from "../../../platform/linux/errno.ts";
 import {
   fallocate as fallocateCall,
@@ -14,6 +15,7 @@ import {
   O_SYNC,
   pread,
 } from "../../../platform/linux/file.ts";
+import { changesContent, isTooFullToZero, keepingBlocks } from "../../image/image-space.ts";
 import { allocatedLength, type Operation } from "../../operation.ts";
 import type { Handle } from "../handle-table.ts";
 import { isCachedWrite } from "../protocol/cached-requests.ts";
@@ -102,7 +104,8 @@ export const write: Handler = (tree, node) => {
     tree.reports.attributes(node);
     return written;
   }
-  if (written < size && (request.u32(FLAGS_AT) & O_DIRECT) !== 0)
+  // A loop device with direct I/O takes a short write for a complete one (lo_complete_rq()).
+  if (written < size && (handle.onImageError !== null || (request.u32(FLAGS_AT) & O_DIRECT) !== 0))
     return writeOrFail(tree, handle, { kind: "write", id, offsetBytes, data }, written);
   // A full disk can cause a short write. Replicate only the written part.
   const stored = written === size ? data : data.subarray(0, written);
@@ -211,7 +214,11 @@ export const fallocate: Handler = (tree, node) => {
   const { request } = tree;
   const handle = tree.handles.get(request.u64(40));
   if (handle === undefined) return -ERRNO.EBADF;
-  const [offsetBytes, lengthBytes, mode] = [request.u64(48), request.u64(56), request.u32(64)];
+  const [offsetBytes, lengthBytes, asked] = [request.u64(48), request.u64(56), request.u32(64)];
+  const isImage = handle.onImageError !== null;
+  const mode = isImage ? keepingBlocks(asked) : asked;
+  // A loop device then skips the trim, or writes zeros.
+  if (isImage && changesContent(mode) && isTooFullToZero(handle.fd)) return -ERRNO.EOPNOTSUPP;
   if (!Number.isSafeInteger(offsetBytes + lengthBytes)) return -ERRNO.EFBIG;
   const id = tree.bindings.idOf(node);
   if (id < 0) return tree.fault("bind", id);

@@ -60,6 +60,7 @@ export const open: Handler = (tree, node) => {
   handle.isUncached = tree.role === "secondary";
   const number = tree.handles.add(handle);
   tree.noteUse(node);
+  tree.image?.opened(handle);
   return putOpenOut(tree.reply, 0, number, tree.openFlags(node));
 };
 
@@ -103,6 +104,7 @@ export const release: Handler = (tree, node) => {
   const number = tree.request.u64(40);
   const handle = tree.handles.take(number);
   if (handle === undefined) return -ERRNO.EBADF;
+  tree.image?.released(handle);
   if (node.cachingHandle === number) node.cachingHandle = 0;
   if (node.openCount === 0) {
     tree.syncs.outdate(node);
@@ -120,6 +122,7 @@ function putEntryAndOpen(tree: TreeContext, node: Node, fd: number): number {
   const handle = new Handle(fd, node, tree.request.u32(40), tree.request.uid);
   handle.appendsAtBytes = tree.stat.sizeBytes;
   const number = tree.handles.add(handle);
+  tree.image?.opened(handle);
   return ENTRY_OUT_BYTES + putOpenOut(tree.reply, ENTRY_OUT_BYTES, number, tree.openFlags(node));
 }
 

@@ -30,6 +30,7 @@ import {
 import { cString } from "../../../platform/linux/library.ts";
 import { yieldCpu } from "../../../platform/linux/poll.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import { imageWriterOf } from "../../image/image-requests.ts";
 import type { Node } from "../inode-table.ts";
 import { getattr } from "../operations/attributes.ts";
 import { repeatsTime } from "../operations/cached-time.ts";
@@ -139,6 +140,7 @@ export class FuseServer implements FuseService {
 
   tick(): void {
     this.#tree.space.tick();
+    this.#tree.image?.tick();
     this.#tree.duplicates?.tick(performance.now());
     if (this.#hasServedSinceTick) this.#closeIdleFiles();
     this.#hasServedSinceTick = false;
@@ -251,7 +253,10 @@ export class FuseServer implements FuseService {
       outcome = this.#tree.fault(operation, error instanceof Error ? error.message : "unknown");
     }
     if (outcome >= 0) this.#tree.replies.send(outcome);
-    else if (outcome > LATER) this.#tree.replies.fail(outcome);
+    else if (outcome > LATER) {
+      imageWriterOf(this.#tree)?.onImageError?.(outcome);
+      this.#tree.replies.fail(outcome);
+    }
   }
 
   #dispatch(): number {
@@ -275,6 +280,8 @@ export class FuseServer implements FuseService {
     const node = this.#tree.nodes.get(request.nodeId);
     if (node === undefined) return -ERRNO.ESTALE;
     if (entry.mutates && role === "secondary") return -ERRNO.EROFS;
+    const imageError = imageWriterOf(this.#tree)?.imageError ?? 0;
+    if (imageError < 0) return imageError;
     const { generation, opcode } = request;
     if (role === "primary" && this.#tree.cache.isStale(node, generation, opcode, entry.mutates))
       return -ERRNO.ESTALE;

@@ -10,6 +10,7 @@ import {
 } from "#model/replication/byte-ranges.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import { exposeUnwritten } from "../../image/unwritten-pages.ts";
 import { BLOCK_BYTES, extentsOf, hashOf, PAGE_BYTES, readAt } from "../../tree/content.ts";
 import { metaOf } from "../../tree/metadata.ts";
 import type { FileLocation } from "../../tree/tree.ts";
@@ -77,6 +78,10 @@ export function sendFile(run: SourceRun, pending: PendingFile): void {
     0,
     sizeBytes,
   );
+  if (tree.isImage(source.path)) {
+    for (const { startBytes, endBytes } of eachRange(ranges))
+      exposeUnwritten(fd, startBytes, endBytes);
+  }
   const isFirstPass = run.progress.pass === 1;
   const location = tree.location(source.path);
   if (!pending.isEmpty) run.space?.postUnallocated(location, fd, pending.ranges);
@@ -137,7 +142,7 @@ function sendRanges(run: SourceRun, pending: PendingFile, fd: number, ranges: Ra
       // An empty target file needs no comparison, and already has the holes.
       if (isEmpty && isHole) continue;
       if (isEmpty) {
-        ahead.reach(offsetBytes);
+        if (!tree.isImage(path)) ahead.reach(offsetBytes);
         sendBlock(run, tree, path, fd, extent);
         sentBytes += lengthBytes;
         if (sentBytes % REQUEST_BYTES_MAX >= lengthBytes) continue;

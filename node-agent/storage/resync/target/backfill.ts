@@ -2,9 +2,11 @@
  * The target's side of checkpoints and of a *backfill*, in which large files' blocks arrive in the
  * live stream. A *pinned* file is held open for it, and messages refer to the file by number.
  */
+
 import type { DirtyEntry } from "#model/replication/dirty-set.ts";
 import * as file from "../../../platform/linux/file.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
+import { exposeUnwritten } from "../../image/unwritten-pages.ts";
 import type { Extent } from "../../tree/content.ts";
 import { BLOCK_BYTES, hasData, hashOf, nextHole, PAGE_BYTES, readAt } from "../../tree/content.ts";
 import type { FileLocation } from "../../tree/tree.ts";
@@ -81,6 +83,7 @@ export class TargetBackfill {
     const fd = run.contentFd(tree, path);
     if (fd === null) return false;
     check(stat.of(fd), "statx", tree.location(path));
+    if (tree.isImage(path)) exposeUnwritten(fd);
     const key = `${tree.index}/${stat.inodeKey}`;
     // An interrupted pass leaves its deferred files at full size, without data.
     const isUnfilled =
@@ -101,6 +104,7 @@ export class TargetBackfill {
   #pin(tree: Tree, path: Uint8Array, number: number): void {
     this.#unpin(number);
     const fd = tree.open(path, OPEN_TO_READ);
+    if (fd >= 0 && tree.isImage(path)) file.fadvise(fd, 0, 0, file.FADV_RANDOM);
     this.#pinned.set(number, fd < 0 ? null : { fd, location: tree.location(path) });
   }
 

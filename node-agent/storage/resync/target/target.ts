@@ -20,7 +20,8 @@ import { NO_OFFLINE_CHANGES } from "#model/replication/offline-changes.ts";
 import type { PossibleLoss } from "#model/replication/superseded.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import { Aside } from "../../aside/aside.ts";
-import { Tree } from "../../tree/tree.ts";
+import { RESERVING } from "../../image/reserve-copy.ts";
+import { check, Tree } from "../../tree/tree.ts";
 import { outcomeOf, Stop } from "../abort-run.ts";
 import { findNames } from "../find-names.ts";
 import type {
@@ -219,6 +220,12 @@ export class ResyncTarget {
 
   /** Flushes first, so that a power cut cannot damage a copy that is marked complete. */
   #finish(): void {
+    // A copy that could run out of space after a failover must not join the in-sync set.
+    for (const { index, image } of this.#run.trees) {
+      if (image === null) continue;
+      const result = this.#options.reserveImage?.(index) ?? 0;
+      check(result, RESERVING, { tree: index, path: image });
+    }
     this.#run.flush();
     this.#options.record.complete();
     this.#run.writer.finish();

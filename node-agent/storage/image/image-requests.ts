@@ -1,0 +1,21 @@
+import type { Handle } from "../fuse/handle-table.ts";
+import { OPCODE } from "../fuse/protocol/opcodes.ts";
+import type { TreeContext } from "../fuse/tree-context.ts";
+import { changesContent } from "./image-space.ts";
+
+/** In a tree with an image: the handle whose content the current request changes or flushes. */
+export function imageWriterOf({ image, request, handles }: TreeContext): Handle | undefined {
+  if (image === null) return undefined;
+  switch (request.opcode) {
+    case OPCODE.WRITE:
+    case OPCODE.FSYNC:
+      return handles.get(request.u64(40));
+    case OPCODE.FALLOCATE:
+      return changesContent(request.u32(64)) ? handles.get(request.u64(40)) : undefined;
+    case OPCODE.COPY_FILE_RANGE:
+    case OPCODE.COPY_FILE_RANGE_64:
+      return handles.get(request.u64(64));
+    default:
+      return undefined;
+  }
+}
