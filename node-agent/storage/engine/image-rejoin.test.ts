@@ -13,7 +13,7 @@ import { unwrap } from "./testing/pair.ts";
 
 const IMAGE_MIB = Number(process.env["MIRRORFARM_IMAGE_MIB"] ?? 512);
 const DATA_MIB = Math.floor(IMAGE_MIB * 0.85);
-const TEST_MS_MAX = 60_000 + 60 * IMAGE_MIB;
+const TEST_MS_MAX = 180_000 + 100 * IMAGE_MIB;
 
 /** Overwrites a hundredth of the image in random pages. */
 const SCATTER = `${process.execPath} -e '

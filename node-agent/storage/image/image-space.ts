@@ -54,9 +54,15 @@ function hasRoom(fd: number, space: HeldSpace, bytes: number): boolean {
   return disk === null || stat.of(fd) < 0 || bytes <= disk.freeBytes + space.undoBytes(stat.device);
 }
 
-/** False if allocating the range would fail, after which ext4 would keep all that was free. */
-export const canAllocate = (fd: number, space: HeldSpace, range: ByteRange): boolean =>
-  hasRoom(fd, space, bytesIn([...unallocatedRangesOf(fd, range)]));
+/** After a failed growth, ext4 keeps all the blocks that it found, which leaves the disk full. */
+export function allocateOrShrink(fd: number, allocate: () => number): number {
+  const statResult = stat.of(fd);
+  if (statResult < 0) return statResult;
+  const { sizeBytes } = stat;
+  const result = allocate();
+  if (result < 0) file.ftruncate(fd, sizeBytes);
+  return result;
+}
 
 const ZERO_IN_PLACE = ALLOCATE.zeroRange | ALLOCATE.keepSize;
 

@@ -8,7 +8,6 @@
  * copy that is known to be outdated is safer than one that silently differs.
  */
 
-import { rangeAt } from "#model/replication/byte-ranges.ts";
 import type { InodeRef, MutationListener } from "#model/replication/dirty-set.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { ERRNO, isSpaceError } from "../../platform/linux/errno.ts";
@@ -50,7 +49,7 @@ import { openBeneath } from "../../platform/linux/open-beneath.ts";
 import { Stat, timespecs } from "../../platform/linux/stat.ts";
 import { writeInPieces } from "../../platform/linux/write-in-pieces.ts";
 import { Exclusions } from "../exclusions.ts";
-import { canAllocate, changesContent } from "../image/image-space.ts";
+import { allocateOrShrink, changesContent } from "../image/image-space.ts";
 import { type Birth, type FileId, type Operation, UNCHANGED_ID } from "../operation.ts";
 import { renameEntry } from "../rename-entry.ts";
 import { HeldSpace } from "../space/held-space.ts";
@@ -437,9 +436,8 @@ export class Applier {
     if (fd < 0) return fd;
     trimBeforeHole(fd, op.kind === "truncate" ? op.sizeBytes : op.offsetBytes);
     if (op.kind === "truncate") return ftruncate(fd, op.sizeBytes);
-    const isGrowth = !changesContent(op.mode) && this.#isImage(op.id);
-    if (isGrowth && !canAllocate(fd, this.#space, rangeAt(op.offsetBytes, op.lengthBytes)))
-      return -ERRNO.ENOSPC;
+    if (!changesContent(op.mode) && this.#isImage(op.id))
+      return allocateOrShrink(fd, () => allocate(fd, op.mode, op.offsetBytes, op.lengthBytes));
     return allocate(fd, op.mode, op.offsetBytes, op.lengthBytes);
   }
 

@@ -97,8 +97,10 @@ export class LoopDisk {
   async cutPowerInPlace(release: () => Promise<void>): Promise<void> {
     this.#shutDown();
     await release();
-    this.#run('umount "$0"');
-    this.mount();
+    this.unmount();
+    // A new device, because another mount namespace may still hold the stopped file system.
+    this.#run(`device=$(losetup --find --show "$0.img"); trap 'losetup --detach "$device"' EXIT
+      mount "$device" "$0"`);
   }
 
   /** By the counter of the block device. */
