@@ -7,7 +7,7 @@ import { serveRepository } from "../../../site/apt-repository.ts";
 import type { Site } from "../../../site/site.ts";
 
 export const SOURCE = "/srv/root.tar";
-const TOOLS = ["systemd-container", "e2fsprogs", "conntrack"];
+export const TOOLS = ["systemd-container", "e2fsprogs", "conntrack"];
 const UNIT = "[Service]\nExecStart=perl /srv/orders.pl\n[Install]\nWantedBy=multi-user.target\n";
 export const APT_SOURCE = `rm -f /etc/apt/sources.list $(grep -rli proxy /etc/apt/apt.conf.d)
   echo 'deb [trusted=yes] http://10.77.0.10:8000 ./' >/etc/apt/sources.list.d/site.list; apt-get -q update`;
