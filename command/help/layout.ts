@@ -18,7 +18,11 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     "prod node1=10.0.0.11 node2=10.0.0.12",
     "shop --cloud aws --region eu-west-1 --template postgresql",
   ],
-  protect: ["shop nginx --vip 10.0.0.50 --dry-run", "docker --vip 10.0.0.50 --sync disk"],
+  protect: [
+    "--machine --node node1 --vip 10.0.0.50",
+    "shop nginx --vip 10.0.0.50 --dry-run",
+    "docker --vip 10.0.0.50 --sync disk",
+  ],
   apply: ["fleet.yaml --dry-run", "fleet.yaml --cluster acme --yes"],
   export: ["--output fleet.yaml --modules modules"],
   status: ["shop", "--watch", "--all --exit-code"],

@@ -9,6 +9,19 @@ export function addProtectCommand(program: Command, session: Session): void {
   program
     .command("protect [units...]")
     .description("turn running systemd units into a mirror: inspect, show the plan, and apply it")
+    .addOption(
+      new Option(
+        "--machine",
+        "move everything that runs on --node into a machine, instead of units",
+      ).conflicts(["add", "generic", "output", "cancel"]),
+    )
+    .option("--size <size>", "size of the machine's disk, such as 40G (default: with room to grow)")
+    .option("--data <path>", "directory of the machine's disk (default: /srv/machines/NAME)")
+    .option(
+      "--keep <unit>",
+      "leave this unit on the node, outside the machine (repeatable)",
+      collect,
+    )
     .option("--vip <address>", "virtual IP that moves with the application")
     .addOption(
       new Option(
@@ -25,7 +38,7 @@ export function addProtectCommand(program: Command, session: Session): void {
     .option("--clients <ranges>", "private ranges that may use it (default: the nodes' network)")
     .option("--aws-issuer <url>", "on Azure, let a control plane in AWS check the load balancer")
     .option("--directory <path>", "the project of the cloud address (default: mirrorfarm-CLUSTER)")
-    .option("--name <module>", "module name (default: derived from the first unit)")
+    .option("--name <module>", "module name (default: from the first unit, or the host name)")
     .option("--node <node>", "node that has the data (default: the only node that runs the units)")
     .option("--nodes <names>", "the two nodes, separated by a comma, if the cluster has more")
     .option("--add <path>", "also replicate this directory or file (repeatable)", collect)

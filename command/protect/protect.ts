@@ -8,6 +8,7 @@ import {
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { protectApi } from "#model/contract/routes/job.ts";
 import { planConsequences, syncModeOf } from "#model/jobs/protect-text.ts";
+import { withVirtualIp } from "#model/protect/machine/plan-machine.ts";
 import { type AddressOptions, parseAddressOptions } from "../cloud/address/options.ts";
 import { noteRemainingAddress } from "../cloud/address/remaining-address.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
@@ -20,6 +21,10 @@ import { writeVendorModule } from "./vendor-module.ts";
 
 type Options = AddressOptions & {
   readonly cloudAddress?: boolean;
+  readonly machine?: boolean;
+  readonly size?: string;
+  readonly data?: string;
+  readonly keep?: readonly string[];
   readonly vip?: string;
   readonly name?: string;
   readonly node?: string;
@@ -66,8 +71,18 @@ export async function protect(
   const wanted = parseAddressOptions(options, options.cloudAddress === true);
   const api = session.api();
   await waitForFirstReports(session);
-  terminal.err(`Inspecting ${units.join(", ")}`);
-  let plan = await api.call(inspectionApi.plan, { body: request });
+  terminal.err(`Inspecting ${options.machine ? options.node : units.join(", ")}`);
+  let plan = await api.call(inspectionApi.plan, { body: request }).catch((cause: unknown) => {
+    // An earlier control plane ignores `machine`, and rejects the empty list.
+    const isOld =
+      cause instanceof CliError && cause.status === EXIT.usage && /\bunits: /u.test(cause.message);
+    if (!options.machine || !isOld) throw cause;
+    throw new CliError(
+      EXIT.conflict,
+      "--machine needs a control plane of release 0.6.0",
+      "upgrade it",
+    );
+  });
   if (request.sync !== undefined && plan.replication === undefined)
     throw new CliError(
       EXIT.conflict,
@@ -97,8 +112,7 @@ export async function protect(
     return print(null);
   }
   if (!options.yes) plan = await confirm(session, plan, address !== null);
-  if (wanted.routedAddress !== undefined)
-    plan = { ...plan, values: { ...plan.values, vip: wanted.routedAddress } };
+  if (wanted.routedAddress !== undefined) plan = withVirtualIp(plan, wanted.routedAddress);
   const runJob = async (endpoint?: Endpoint): Promise<void> => {
     const started = await api.call(protectApi.start, { body: { plan, timeoutMs } });
     const job = await follow(session, started, options);
@@ -126,19 +140,46 @@ function blockersOf({ blockers }: ProtectionPlan, { output }: Options): PlanFind
 const resultLine = ({ id, state, text }: ReceivedJob): string =>
   state === "running" ? `Follow the job with mirrorfarm job ${id} --wait` : plain(text);
 
+function parseSize(text: string): number {
+  const [, count, unit = ""] =
+    /^(\d{1,7}(?:\.\d+)?) ?([MGT])(?:I?B)?$/u.exec(text.toUpperCase()) ?? [];
+  if (count === undefined)
+    throw new CliError(EXIT.usage, plain(`invalid --size "${text}": use a size such as 40G`));
+  return Math.ceil(Number(count) * 1024 ** (2 + "MGT".indexOf(unit)));
+}
+
+function machineRequest(units: readonly string[], options: Options): PlanRequest["machine"] {
+  const { machine, node, size, data, keep } = options;
+  if (!machine) {
+    const stray = (["size", "data", "keep"] as const).find((name) => options[name] !== undefined);
+    if (stray !== undefined) throw new CliError(EXIT.usage, `--${stray} needs --machine`);
+    return undefined;
+  }
+  if (units.length > 0)
+    throw new CliError(EXIT.usage, "--machine takes no units, because all of them move");
+  if (node === undefined)
+    throw new CliError(EXIT.usage, "name the node whose system moves", "add --node NODE");
+  return {
+    sizeBytes: size === undefined ? undefined : parseSize(size),
+    data,
+    keep: keep && [...keep],
+  };
+}
+
 function planRequest(units: readonly string[], options: Options): PlanRequest {
-  if (units.length === 0) {
+  const machine = machineRequest(units, options);
+  if (units.length === 0 && machine === undefined) {
     const example = "for example: mirrorfarm protect rabbitmq-server --vip 10.0.0.50";
     throw new CliError(EXIT.usage, "name the application's systemd units", example);
   }
   const { vip, name, node: dataFrom, add, exclude, generic, sync } = options;
   const nodes = options.nodes?.split(",");
-  const request = { units, vip, name, dataFrom, nodes, add, exclude, generic, sync };
+  const request = { units, machine, vip, name, dataFrom, nodes, add, exclude, generic, sync };
   const parsed = PlanRequest.safeParse(request, { reportInput: true });
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
-  const field = String(issue?.path[0]);
-  const subject = { units: "unit", dataFrom: "--node" }[field] ?? `--${field}`;
+  const field = String(issue?.path.findLast((key) => typeof key === "string"));
+  const subject = { units: "unit", dataFrom: "--node", sizeBytes: "--size" }[field] ?? `--${field}`;
   throw new CliError(EXIT.usage, plain(`invalid ${subject} "${issue?.input}": ${issue?.message}`));
 }
 

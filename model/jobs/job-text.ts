@@ -69,6 +69,10 @@ export function stepTitle({ kind, node, module, isUndo }: ReceivedStep): string 
     restart: `Restart Mirrorfarm on ${node}`,
     template: node === undefined ? "Update the template" : `Update the template on ${node}`,
     review: "Check the result",
+    equip: `Install the tools on ${node}`,
+    copy: `Copy the system of ${node}`,
+    confirm: "Check the services in the machine",
+    conclude: `Clean up on ${node}`,
   };
   const title = titleIn(titles, kind) ?? (node === undefined ? kind : `${kind} on ${node}`);
   return module === undefined ? title : `${title} (${module})`;

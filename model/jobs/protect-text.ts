@@ -1,4 +1,5 @@
 /** How the CLI and the console present a protection plan. */
+import type { PlannedMachine } from "../contract/protect/machine.ts";
 import type { PlannedAccount, ProtectionPlan } from "../contract/protect/protect.ts";
 import { SYNC_MODE_TEXTS, SYNC_MODES } from "../replication/sync-modes.ts";
 import { bytesText } from "../shared/quantity-text.ts";
@@ -73,10 +74,82 @@ function provisionLines({ provision }: ProtectionPlan): PlanLine[] {
   ];
 }
 
+type Sections = Record<string, readonly PlanLine[]>;
+
+const NAMES_MAX = 24;
+
+/** A whole system must fit one screen, so a line lists many names. Its evidence has them all. */
+function listLine(subject: string, names: readonly string[], suffix = ""): PlanLine[] {
+  const short = [
+    ...new Set(names.map((name) => name.replace(/\.(?:service|socket|timer|path)$/u, ""))),
+  ];
+  const more = short.length > NAMES_MAX ? ` and ${short.length - NAMES_MAX} more` : "";
+  const detail = short.slice(0, NAMES_MAX).join(", ") + more + suffix;
+  const evidence = short.join() === names.join() && more === "" ? [] : [names.join(", ")];
+  return names.length === 0 ? [] : [{ subject, detail, evidence }];
+}
+
+function machineSections(plan: ProtectionPlan, machine: PlannedMachine): Sections {
+  const { primary, standby, values } = plan;
+  const { disks, freeBytes, install } = machine;
+  const line = (subject: string, detail: string): PlanLine => ({ subject, detail, evidence: [] });
+  const ports = (reach: string): string[] =>
+    plan.ports
+      .filter((one) => one.reach === reach)
+      .map(
+        ({ protocol, port }) =>
+          `${protocol.toUpperCase()} ${port}${`${port}` === values["ssh_port"] ? " (SSH)" : ""}`,
+      );
+  return {
+    "Moves into the machine": [
+      ...listLine(
+        "units",
+        plan.units.map(({ unit }) => unit),
+      ),
+      ...listLine("newly enabled", machine.enabled, " (running, but no boot would start them)"),
+      line("files", `${bytesText(machine.usedBytes)} from ${disks.join(", ")}`),
+      ...listLine("ports", ports("all")),
+      ...listLine("loopback ports", ports("loopback")),
+      line(
+        "identity",
+        `host name ${plan.hostname.value}, ${values["address"]} on ${values["interface"]}`,
+      ),
+    ],
+    [`Stays with ${primary}`]: [
+      ...listLine("units", machine.staying),
+      line(
+        "files",
+        [
+          "Mirrorfarm's state and keys, the journal, swap",
+          ...plan.omitted.map(({ path }) => path),
+        ].join(", "),
+      ),
+      line("on both", "systemd, D-Bus, SSH, syslog, the firewall, package and log maintenance"),
+    ],
+    "The machine's disk": [
+      line("size", `${bytesText(machine.sizeBytes)}, reserved on both nodes in ${machine.data}`),
+      line(
+        "free now",
+        `${bytesText(freeBytes.primary)} on ${primary}, ${bytesText(freeBytes.standby)} on ${standby}`,
+      ),
+      ...listLine("replication mode", [syncModeOf(plan) ?? []].flat()),
+    ],
+    "Packages to install": [
+      ...listLine(primary, install.primary),
+      ...listLine(standby, install.standby),
+    ],
+  };
+}
+
 /** Leaves out empty sections. */
-export function planSections(plan: ProtectionPlan): PlanSection[] {
+export const planSections = (plan: ProtectionPlan): PlanSection[] =>
+  Object.entries(plan.machine ? machineSections(plan, plan.machine) : unitSections(plan))
+    .map(([title, lines]) => ({ title, lines }))
+    .filter(({ lines }) => lines.length > 0);
+
+function unitSections(plan: ProtectionPlan): Sections {
   const { standby } = plan;
-  const sections: Record<string, readonly PlanLine[]> = {
+  return {
     Units: plan.units.map(({ unit, isRunning, evidence }) => ({
       subject: unit,
       detail: isRunning ? "running" : "not running",
@@ -110,9 +183,6 @@ export function planSections(plan: ProtectionPlan): PlanSection[] {
         evidence: [],
       })),
   };
-  return Object.entries(sections)
-    .map(([title, lines]) => ({ title, lines }))
-    .filter(({ lines }) => lines.length > 0);
 }
 
 export function planTitle({ name, template, primary, standby, values }: ProtectionPlan): string {
@@ -123,6 +193,12 @@ export function planTitle({ name, template, primary, standby, values }: Protecti
 /** The effects that the operator confirms. */
 export function planConsequences(plan: ProtectionPlan): string[] {
   const { primary, standby } = plan;
+  if (plan.machine !== undefined) {
+    return [
+      `The files are copied while the services run. Then the services restart once, in the machine.`,
+      `The originals stay on ${primary}, and no longer start there.`,
+    ];
+  }
   const stopped = plan.units.filter((unit) => unit.isRunningOnStandby).map(({ unit }) => unit);
   const changesIds = plan.accounts.some(
     ({ action, displaces }) => action === "renumber" || displaces !== null,

@@ -11,7 +11,7 @@ export type PortPlan = {
 };
 
 /** Linux's default ip_local_port_range. */
-const isEphemeral = (port: number): boolean => port >= 32_768 && port <= 60_999;
+export const isEphemeral = (port: number): boolean => port >= 32_768 && port <= 60_999;
 const WILDCARDS = ["*", "0.0.0.0", "::"];
 /** Checkers connect to 127.0.0.1. */
 const CHECKABLE = ["*", "0.0.0.0", "127.0.0.1"];

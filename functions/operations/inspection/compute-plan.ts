@@ -19,6 +19,7 @@ import { routedAddressOf } from "#model/states/address-gap.ts";
 import { cloudArpRefusal } from "../configuration/cloud-arp-refusal.ts";
 import { templates, validateDraft } from "../drafts/drafts.ts";
 import { requireAnswer } from "./ask-node.ts";
+import { computeMachinePlan } from "./compute-machine-plan.ts";
 import { type InspectionTarget, installedModules } from "./installed-modules.ts";
 
 /** The nodes' share of the time of a request that cannot be resumed. */
@@ -43,11 +44,16 @@ export async function computePlan(
       1_000,
       Math.floor((endMs - cp.clock.nowMs() - surveys * SURVEY_MS_MIN) / 1_000) * 1_000,
     );
-  const request = {
-    ...given,
-    vip: given.vip ?? routedAddressOf(cluster.settings, moduleNameOf(given)),
-    exclude: given.exclude?.map((path) => path.replace(/\/+/gu, "/").replace(/(?<=.)\/$/u, "")),
-  };
+  const exclude = given.exclude?.map(normalPath);
+  if (given.machine !== undefined) {
+    const machine = {
+      ...given.machine,
+      data: given.machine.data && normalPath(given.machine.data),
+    };
+    return await planWholeNode(target, { ...given, exclude, machine }, leftMs);
+  }
+  const vip = given.vip ?? routedAddressOf(cluster.settings, moduleNameOf(given));
+  const request = { ...given, vip, exclude };
   const inspected = await inspect(target, request, leftMs(2));
   if (!inspected.ok) return inspected;
   const { nodes, inspection, isAmbiguous } = inspected.value;
@@ -82,14 +88,7 @@ export async function computePlan(
     modules,
     isCloudAddress,
   });
-  plan.replication = await replicationOf(target, plan);
-  const planned = { moduleId: name, address: request.vip, nodes: [nodes.primary, nodes.standby] };
-  const refusal = await cloudArpRefusal(cp, cluster.settings, planned);
-  if (refusal !== null) {
-    const { message: text, remedy = "" } = refusal;
-    plan.blockers.unshift({ code: "arp-in-cloud", text, remedy });
-  }
-  if (plan.blockers.length === 0) plan.blockers.push(...(await moduleErrors(target, plan)));
+  await completePlan(target, plan, vip);
   if (isAmbiguous) {
     plan.blockers.unshift({
       code: "runs-on-both",
@@ -98,6 +97,39 @@ export async function computePlan(
     });
   }
   return ok(plan);
+}
+
+const normalPath = (path: string): string => path.replace(/\/+/gu, "/").replace(/(?<=.)\/$/u, "");
+
+async function planWholeNode(
+  target: InspectionTarget,
+  request: PlanRequest,
+  leftMs: (questions: number) => number,
+): Promise<Result<ProtectionPlan, ApiFailure>> {
+  if (request.dataFrom === undefined)
+    return err(failure("badRequest", "name the node whose system moves", "add --node NODE"));
+  const pair = pairOf(target, request);
+  if (!pair.ok) return pair;
+  const [primary, standby] = pair.value;
+  const plan = await computeMachinePlan(target, request, { primary, standby }, leftMs);
+  if (plan.ok) await completePlan(target, plan.value, plan.value.values["vip"]);
+  return plan;
+}
+
+/** Adds what only the control plane knows. */
+async function completePlan(
+  target: InspectionTarget,
+  plan: ProtectionPlan,
+  address: string | undefined,
+): Promise<void> {
+  plan.replication = await replicationOf(target, plan);
+  const planned = { moduleId: plan.name, address, nodes: [plan.primary, plan.standby] };
+  const refusal = await cloudArpRefusal(target.cp, target.cluster.settings, planned);
+  if (refusal !== null) {
+    const { message: text, remedy = "" } = refusal;
+    plan.blockers.unshift({ code: "arp-in-cloud", text, remedy });
+  }
+  if (plan.blockers.length === 0) plan.blockers.push(...(await moduleErrors(target, plan)));
 }
 
 async function replicationOf(

@@ -40,6 +40,8 @@ const AGENT = {
   manifest: () => false,
   /** Continues an inspection for a query with the same `resumeKey`. */
   resume: () => false,
+  /** Moves its system into a machine, or is the standby of one. */
+  machine: () => false,
 } satisfies Record<string, (report: Report) => boolean>;
 export type AgentCapability = keyof typeof AGENT;
 

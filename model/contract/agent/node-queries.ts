@@ -14,6 +14,7 @@ import { DiskOrder } from "../jobs/updates.ts";
 import { FilesQuestion } from "../protect/added-paths.ts";
 import { InspectionQuestion, ServicesQuestion, SurveyQuestion } from "../protect/inspection.ts";
 import { DiscoverableTemplate } from "../protect/installations.ts";
+import { MachineQuestion } from "../protect/machine.ts";
 import { ProtectOrder } from "../protect/protect-job.ts";
 import { OfferOrder, RehearsalOrder, RunQuestion, SyncOrder } from "../protect/standby.ts";
 
@@ -42,6 +43,7 @@ export const Question = z.discriminatedUnion("kind", [
   ServicesQuestion,
   InspectionQuestion,
   SurveyQuestion,
+  MachineQuestion,
   FilesQuestion,
   RunQuestion,
   z.object({ kind: z.literal("snapshot"), bytesMax: Count }),
@@ -72,6 +74,7 @@ export const INSPECTIONS: Readonly<Partial<Record<NodeRequest["kind"], string>>>
   services: "listing its services",
   inspection: "inspecting the application",
   survey: "checking paths, accounts and packages",
+  machine: "surveying its system",
   files: "checking the files",
   installation: "searching for the application's settings",
   moveSource: "measuring its copy",

@@ -80,6 +80,10 @@ export const StepKind = z.enum([
   "restart",
   "template",
   "review",
+  "equip",
+  "copy",
+  "confirm",
+  "conclude",
 ]);
 export type StepKind = z.infer<typeof StepKind>;
 

@@ -3,6 +3,7 @@
 import * as z from "zod/mini";
 import { allowing } from "../../shared/validation.ts";
 import { Count, Epoch, Id, ModuleName, Sentence } from "../common.ts";
+import { MachineSettings } from "./machine.ts";
 import { PlannedAccount, ProtectionPlan } from "./protect.ts";
 import { listOf, UnitName } from "./protect-terms.ts";
 import { ManifestScope } from "./standby.ts";
@@ -55,6 +56,8 @@ export const ProtectSettings = z.extend(
     baseEpoch: Epoch,
     /** Present if the job brings the standby to the application's manifest. */
     manifest: z.optional(ManifestScope),
+    /** Present if the whole system moves. The node then finds the units itself. */
+    machine: z.optional(MachineSettings),
     timeoutMs: z.optional(Count),
   },
 );
@@ -66,15 +69,34 @@ export type ProtectSettings = z.infer<typeof ProtectSettings>;
  * - `handback` waits until the standby is stopped. The node then runs `restore` by itself.
  * - `restore` starts the noted units, once the module is uninstalled.
  * - `disable` keeps the units from starting on a copy of the primary's data.
+ *
+ * Only for a machine:
+ * - `equipSource` and `equipStandby` install the tools that the node lacks.
+ * - `copy` fills the image while the services run. The module's `prestart` completes it.
+ * - `confirm` compares the started machine with what ran before.
+ * - `conclude` deletes the records for a rollback, and `discard` the standby's copy of the image.
  */
 export const ProtectOrder = z.object({
   kind: z.literal("protect"),
-  action: z.enum(["record", "prepare", "handback", "restore", "disable"]),
+  action: z.enum([
+    "record",
+    "prepare",
+    "handback",
+    "restore",
+    "disable",
+    "equipSource",
+    "equipStandby",
+    "copy",
+    "confirm",
+    "conclude",
+    "discard",
+  ]),
   jobId: Id,
   moduleId: ModuleName,
   units: ProtectSettings.shape.units,
   expected: ProtectSettings.shape.expected,
   accounts: ProtectSettings.shape.accounts,
+  machine: ProtectSettings.shape.machine,
 });
 export type ProtectOrder = z.infer<typeof ProtectOrder>;
 

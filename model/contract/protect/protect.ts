@@ -4,6 +4,7 @@ import * as z from "zod/mini";
 import { SYNC_MODES } from "../../replication/sync-modes.ts";
 import { allowing } from "../../shared/validation.ts";
 import { Address, Count, ModuleName, NodeName, Sentence, Word } from "../common.ts";
+import { PlannedMachine } from "./machine.ts";
 import { AbsolutePath, listOf, Port, UnitName } from "./protect-terms.ts";
 import { Provision } from "./standby.ts";
 
@@ -27,9 +28,17 @@ export const ServiceList = z.object({
 });
 export type ServiceList = z.infer<typeof ServiceList>;
 
-export const PlanRequest = z.object({
-  /** In start order. `.service` may be omitted. */
-  units: z.array(UnitName).check(z.minLength(1), z.maxLength(16)),
+const PlanFields = z.object({
+  /** In start order. `.service` may be omitted. Empty with `machine`. */
+  units: listOf(UnitName, 16),
+  /** Since 0.6.0. Moves the whole system of `dataFrom` into a machine. `keep`: units that stay. */
+  machine: z.optional(
+    z.object({
+      sizeBytes: z.optional(Count),
+      data: z.optional(AbsolutePath),
+      keep: z.optional(listOf(UnitName, 64)),
+    }),
+  ),
   vip: z.optional(Address),
   /** By default derived from the first unit. */
   name: z.optional(ModuleName),
@@ -46,6 +55,12 @@ export const PlanRequest = z.object({
   /** By default the template's. */
   sync: z.optional(z.enum(SYNC_MODES)),
 });
+export const PlanRequest = PlanFields.check(
+  z.refine(({ units, machine }) => (units.length === 0) === (machine !== undefined), {
+    path: ["units"],
+    error: "name either units or a machine",
+  }),
+);
 export type PlanRequest = z.infer<typeof PlanRequest>;
 
 /** Short phrases, such as "open for writing by smbd" or "in package samba". */
@@ -170,6 +185,8 @@ export const ProtectionPlan = z.object({
   /** The host name that the units see on either node. Null: each node's own. */
   hostname: z.object({ value: z.nullable(z.string()), evidence: Evidence }),
   sourceAddress: z.object({ isVirtual: z.boolean(), evidence: Evidence }),
+  /** Since 0.6.0, if the whole system moves. `units` are then those that move. */
+  machine: z.optional(PlannedMachine),
   /** A plan with a blocker must not be carried out. */
   blockers: z.array(PlanFinding),
   warnings: z.array(PlanFinding),

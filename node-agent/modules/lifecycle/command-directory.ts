@@ -8,7 +8,7 @@ const NAMES = ["safekit", "mirrorfarm"] as const;
 const HELPERS = ["xpathGet", "boundcmd", "gencron"];
 /** Programs, relative to the `safekit` command. */
 const SYSTEM_COMMANDS = {
-  linux: { "mirrorfarm-units": "../units-main.ts" },
+  linux: { "mirrorfarm-units": "../units-main.ts", "mirrorfarm-machine": "../machine-main.ts" },
   windows: { "mirrorfarm-services": "../windows/services-main.ts" },
 };
 

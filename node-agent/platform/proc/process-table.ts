@@ -86,6 +86,10 @@ export function commandLineOf(processId: number): string {
 /** Like `readEnvironment`, but blocks. Empty if it is unreadable. */
 export const environmentOf = (processId: number): string => readProc(`${processId}/environ`);
 
+/** The AppArmor profile or SELinux context. Empty without either. */
+export const securityLabelOf = (processId: number): string =>
+  readProc(`${processId}/attr/current`).replaceAll("\0", "").trim();
+
 export const hasEnvironmentEntry = (processId: number, entry: string): boolean =>
   environmentOf(processId).split("\0").includes(entry);
 

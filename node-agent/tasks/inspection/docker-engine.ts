@@ -40,14 +40,38 @@ async function listContainers(): Promise<z.infer<typeof Container>[]> {
   return z.array(Container).parse(JSON.parse(await docker("inspect", ...ids)));
 }
 
+const readInfo = async () => Info.parse(JSON.parse(await docker("info", "--format={{json .}}")));
+
+const isUnrestarted = ({ State, HostConfig }: z.infer<typeof Container>): boolean =>
+  State.Running && !["always", "unless-stopped"].includes(HostConfig.RestartPolicy.Name);
+
+export const inspectRestarts = async () => ({
+  hasLiveRestore: (await readInfo()).LiveRestoreEnabled === true,
+  unrestarted: (await listContainers())
+    .filter(isUnrestarted)
+    .map(({ Name }) => Name.replace(/^\//u, ""))
+    .slice(0, SURVEY_ITEMS_MAX),
+});
+
+export const runningContainers = async (): Promise<string[]> =>
+  linesOf(await docker("ps", "--quiet"));
+
+/** Skips those that no longer exist. */
+export async function startContainers(ids: readonly string[]): Promise<void> {
+  const all = ids.length === 0 ? [] : linesOf(await docker("ps", "--all", "--quiet"));
+  const existing = ids.filter((id) => all.includes(id));
+  if (existing.length > 0) await docker("start", ...existing);
+}
+
 /** Also adds the stores, the bind mounts of all containers, and the folders of Compose projects. */
 export async function inspectDocker(sightings: Sightings): Promise<DockerFacts> {
-  const info = Info.parse(JSON.parse(await docker("info", "--format={{json .}}")));
+  const info = await readInfo();
   const stores: string[] = [];
   for (const path of [info.DockerRootDir, ...OTHER_STORES].filter(existsSync))
     stores.push((await sightings.add(path, "unit-directory", DOCKER))?.path ?? path);
   const unrestarted: string[] = [];
-  for (const { Name, State, HostConfig, Config, Mounts } of await listContainers()) {
+  for (const container of await listContainers()) {
+    const { Name, Config, Mounts } = container;
     const name = Name.replace(/^\//u, "");
     for (const { Type, Source = "" } of Mounts)
       if (Type === "bind") await sightings.add(Source, "volume", name);
@@ -56,8 +80,7 @@ export async function inspectDocker(sightings: Sightings): Promise<DockerFacts> 
     await sightings.add(label("working_dir"), "working-directory", name);
     for (const path of label("config_files").split(","))
       await sightings.add(path, "argument", name);
-    if (State.Running && !["always", "unless-stopped"].includes(HostConfig.RestartPolicy.Name))
-      unrestarted.push(name);
+    if (isUnrestarted(container)) unrestarted.push(name);
   }
   return {
     stores,

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod/mini";
-import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
+import type { NodeOrder, Question } from "#model/contract/agent/node-queries.ts";
 import type { ProtectOrder, ProtectProgress } from "#model/contract/protect/protect-job.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
@@ -14,6 +14,8 @@ import { sentence } from "../../platform/reports/sentence.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
 import { IdChangeError } from "./account-ids.ts";
 import { type AlignPorts, alignAccounts, outdated } from "./align-accounts.ts";
+import { MachineOrders } from "./machine/machine-orders.ts";
+import { surveyMachine } from "./machine/survey-machine.ts";
 import { nodeAccounts } from "./node-accounts.ts";
 import { systemdUnits } from "./systemd-units.ts";
 
@@ -32,6 +34,8 @@ const Before = z.object({
   /** The units start by themselves if the module's removal begins before `untilMs`. */
   handback: z.optional(z.object({ moduleId: z.string(), untilMs: z.number() })),
   mayHaveFailedOver: z.optional(z.boolean()),
+  /** The directory of the image, if the whole system moves. */
+  machineData: z.optional(z.string()),
 });
 type Before = z.infer<typeof Before>;
 
@@ -55,10 +59,15 @@ function pairOf(hosted: HostedModule): Pair | null {
 const SYSTEM = { units: systemdUnits, accounts: nodeAccounts, pairOf };
 
 export class ProtectTask implements NodeTask {
+  readonly capabilities = process.platform === "linux" ? (["machine"] as const) : [];
+  readonly questions: Handlers<Question> = {
+    machine: (question) => surveyMachine(question, this.#stateDirectory),
+  };
   readonly orders: Handlers<NodeOrder> = { protect: (order) => this.accept(order) };
   readonly #stateDirectory: string;
   readonly #host: () => Host;
   readonly #system: typeof SYSTEM;
+  readonly #machine: MachineOrders;
   /** Only one protect job runs in a cluster at a time, so one record is enough. */
   readonly #path: string;
   #latest: { readonly key: string; readonly result: Promise<ProtectProgress> } | null = null;
@@ -70,6 +79,7 @@ export class ProtectTask implements NodeTask {
     this.#stateDirectory = stateDirectory;
     this.#host = host;
     this.#system = system;
+    this.#machine = new MachineOrders(stateDirectory);
     this.#path = join(stateDirectory, "protect.json");
   }
 
@@ -106,7 +116,8 @@ export class ProtectTask implements NodeTask {
     const { action, jobId, moduleId } = order;
     if (action === "handback") return await this.#handBack(order);
     const { modules, configuredModules } = this.#host();
-    if (modules.has(moduleId) || configuredModules.includes(moduleId)) {
+    const needsModule = action === "confirm" || action === "conclude";
+    if (!needsModule && (modules.has(moduleId) || configuredModules.includes(moduleId))) {
       return { state: "running", text: `Waiting until ${moduleId} is uninstalled.` };
     }
     const actions = {
@@ -114,14 +125,22 @@ export class ProtectTask implements NodeTask {
       prepare: () => this.#prepare(order),
       restore: () => this.#restore(jobId, moduleId),
       disable: () => this.#disable(order),
+      equipSource: () => this.#remember(order).then(() => this.#machine.equip(order, true)),
+      equipStandby: () => this.#machine.equip(order, false),
+      copy: () => this.#machine.copy(order),
+      confirm: () => this.#machine.confirm(order),
+      conclude: () => this.#machine.conclude(order),
+      discard: () => this.#machine.discard(order),
     };
+    if (action === "restore") this.#machine.cancel(jobId);
     const result = this.#once(`${jobId}/${action}`, actions[action]);
-    const running = { state: "running", text: "" } as const;
-    return await Promise.race([result, sleep(ANSWER_WAIT_MS, running)]);
+    const ended = await Promise.race([result, sleep(ANSWER_WAIT_MS, null)]);
+    return ended ?? { state: "running", text: this.#machine.progress.slice(0, 900) };
   }
 
   /** A standby that the control plane cannot reach would take over when this node stops. */
   async #handBack({ jobId, moduleId }: ProtectOrder): Promise<ProtectProgress> {
+    this.#machine.cancel(jobId);
     const hosted = this.#host().modules.get(moduleId) ?? null;
     const pair = hosted && this.#system.pairOf(hosted);
     if (pair?.isPeerStarted === true)
@@ -144,6 +163,7 @@ export class ProtectTask implements NodeTask {
   }
 
   async #run(action: () => Promise<string>): Promise<ProtectProgress> {
+    this.#machine.progress = "";
     try {
       return { state: "done", text: sentence(await action()) };
     } catch (error) {
@@ -167,12 +187,12 @@ export class ProtectTask implements NodeTask {
   }
 
   /** A repeated order keeps the first record, because the units may have been stopped since. */
-  async #remember({ jobId, units }: ProtectOrder): Promise<Before> {
+  async #remember({ jobId, units, machine }: ProtectOrder): Promise<Before> {
     const known = this.#read(jobId);
     if (known !== undefined) return known;
     const active = await this.#system.units.active(units);
     const dependents = await this.#system.units.dependents(units);
-    const before = { jobId, active, dependents, paused: [] };
+    const before = { jobId, active, dependents, paused: [], machineData: machine?.data };
     await writeRecordAsync(this.#path, before);
     return before;
   }
@@ -232,7 +252,14 @@ export class ProtectTask implements NodeTask {
       dependents = [],
       paused = [],
       mayHaveFailedOver,
+      machineData,
     } = this.#read(jobId) ?? {};
+    if (machineData !== undefined) {
+      if (mayHaveFailedOver !== true) return await this.#machine.rollBack(jobId);
+      throw new Error(
+        `The standby may have taken over during the removal, so the services stay stopped. Both nodes keep the machine's disk in ${machineData}.`,
+      );
+    }
     if (mayHaveFailedOver === true) {
       throw new Error(
         "The standby may have taken over during the removal. Start the units here only if they have not run there.",

@@ -62,7 +62,8 @@ export async function evaluateStep(
   const nowMs = cp.clock.nowMs();
   const { startedAtMs = nowMs } = step;
   const context = { ...observed, ...position, view, operation, events, startedAtMs, nowMs };
-  return withTimeLimit(rule.check(context), rule.limitMs, context);
+  const limitMs = typeof rule.limitMs === "function" ? rule.limitMs(position.job) : rule.limitMs;
+  return withTimeLimit(rule.check(context), limitMs, context);
 }
 
 function withTimeLimit(

@@ -65,7 +65,7 @@ export type Verdict =
 /** A step that concerns one module. */
 export interface StepRule<Observed = object> {
   /** Timeout from the step's start; null if `check` enforces its own. */
-  readonly limitMs: number | null;
+  readonly limitMs: number | null | ((job: Job) => number);
   readonly readsEvents?: boolean;
   /** The result if the module has been removed. By default the step fails. */
   readonly ifRemoved?: StepResult["kind"];

@@ -24,6 +24,7 @@ import {
   type StepResult,
   type StepRule,
   serviceFailure,
+  skipped,
   type Verdict,
   wait,
 } from "../../engine/step-rule.ts";
@@ -37,21 +38,30 @@ const MINUTE_MS = 60_000;
 const ACCOUNTS_MS_MAX = 30 * MINUTE_MS;
 /** Longer than the templates' `start_timeout`, whose error is more precise. */
 const START_MS_MAX = 15 * MINUTE_MS;
+/** Longer than the `start_timeout` of a large machine, whose start includes the last copy. */
+const CUT_OVER_MS_MAX = 125 * MINUTE_MS;
+const CONCLUDE_MS_MAX = 2 * MINUTE_MS;
 const RESYNC_MS_MAX = 48 * 60 * MINUTE_MS;
 
 /** The primary starts alone first, so an application that fails leaves the standby's files intact. */
 export const protectSteps = (
-  { primary, standby, manifest }: ProtectSettings,
+  { primary, standby, manifest, machine }: ProtectSettings,
   rehearses: boolean,
 ): JobStep[] => [
-  step("record", primary),
-  ...(manifest ? [step("obtain", standby)] : []),
-  step("accounts", standby),
-  ...(manifest ? [step("provision", standby)] : []),
+  ...(machine
+    ? [step("equip", primary), step("equip", standby), step("copy", primary)]
+    : [
+        step("record", primary),
+        ...(manifest ? [step("obtain", standby)] : []),
+        step("accounts", standby),
+        ...(manifest ? [step("provision", standby)] : []),
+      ]),
   step("create"),
   step("handover", primary),
+  ...(machine ? [step("confirm", primary)] : []),
   step("resume", standby),
   step("protected"),
+  ...(machine ? [step("conclude", primary)] : []),
   ...(rehearses ? [step("rehearse", standby)] : []),
   undo("recall", primary),
   undo("retire", standby),
@@ -91,12 +101,33 @@ const clusterStep = (
   },
 });
 
-const orderStep = (limitMs: number, action: "record" | "prepare"): ClusterStep =>
+const orderStep = (
+  limitMs: number,
+  action: "record" | "prepare" | "copy" | "confirm",
+): ClusterStep =>
   clusterStep(
     limitMs,
     async () => ACT,
     (deps, position) => pollOrder(deps, position, action),
   );
+
+const equip = clusterStep(
+  SYNC_MS_MAX,
+  async () => ACT,
+  (deps, position) => {
+    const isSource = position.step.node === settingsOf(position.job).primary;
+    return pollOrder(deps, position, isSource ? "equipSource" : "equipStandby");
+  },
+);
+
+/** The module is Protected by now, so leftover records must not cause a rollback. */
+const conclude: ClusterStep = {
+  evaluate: async ({ cp }, position) =>
+    isOverdue(position, CONCLUDE_MS_MAX, cp.clock.nowMs())
+      ? skipped(`No result. ${position.step.text}`)
+      : ACT,
+  act: (deps, position) => pollOrder(deps, position, "conclude"),
+};
 
 const syncStep = (action: "download" | "apply"): ClusterStep =>
   clusterStep(
@@ -105,7 +136,10 @@ const syncStep = (action: "download" | "apply"): ClusterStep =>
     (deps, position) => pollSync(deps, position, settingsOf(position.job), action),
   );
 
-const moduleStep = (limitMs: number, check: (context: StepContext) => Verdict): StepRule => ({
+const moduleStep = (
+  limitMs: StepRule["limitMs"],
+  check: (context: StepContext) => Verdict,
+): StepRule => ({
   limitMs,
   check(context) {
     const verdict = check(context);
@@ -188,8 +222,15 @@ export const PROTECT_STEPS = {
   obtain: syncStep("download"),
   provision: syncStep("apply"),
   create: clusterStep(WORK_MS_MAX, checkCreate, install),
-  handover: moduleStep(START_MS_MAX, checkHandover),
+  handover: moduleStep(
+    (job) => (job.protect?.machine ? CUT_OVER_MS_MAX : START_MS_MAX),
+    checkHandover,
+  ),
   resume: moduleStep(START_MS_MAX, checkResume),
   protected: moduleStep(RESYNC_MS_MAX, checkResync),
+  equip,
+  copy: orderStep(RESYNC_MS_MAX, "copy"),
+  confirm: orderStep(WORK_MS_MAX, "confirm"),
+  conclude,
   rehearse: REHEARSAL_STEP,
 };

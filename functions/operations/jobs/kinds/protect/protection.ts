@@ -73,8 +73,8 @@ export async function pollOrder(
   onDone?: () => Promise<TaskUpdate>,
 ): Promise<TaskUpdate> {
   const { job, step, moduleId } = position;
-  const { units, expected, accounts, primary } = settingsOf(job);
-  const plan = { units, expected, accounts };
+  const { units, expected, accounts, machine, primary } = settingsOf(job);
+  const plan = { units, expected, accounts, machine };
   const order = { kind: "protect", action, jobId: job.id, moduleId, ...plan } as const;
   const response = await askOrder(deps, position, step.node ?? primary, order, ProtectProgress);
   if (!response.ok) {

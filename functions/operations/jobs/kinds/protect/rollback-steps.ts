@@ -4,7 +4,9 @@
  */
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { ProtectOrder } from "#model/contract/protect/protect-job.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { IMAGE } from "#model/protect/machine/divide-files.ts";
 import { removeModule } from "../../../configuration/configure.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";
 import { type JobDeps, readView } from "../../engine/job-deps.ts";
@@ -39,6 +41,8 @@ import {
 
 /** Long enough for the original node to reboot. */
 const RESTORE_MS_MAX = 30 * 60_000;
+/** A machine's changed files are copied back. */
+const COPY_BACK_MS_MAX = 12 * 60 * 60_000;
 const RELEASE_MS_MAX = 3 * 60_000;
 
 type Witness = { readonly epoch: number; readonly primary: string | null } | null;
@@ -163,33 +167,47 @@ const restore: ClusterStep = {
     const { job, task, step } = position;
     // A module that exists now belongs to a user, who installed it while the job was running.
     const isForeign = (await readView(deps, position.clusterId, position.moduleId)) !== null;
-    if (!hasBegun(task, "create") || (isForeign && !hasBegun(task, "handover")))
+    const hasChanged = hasBegun(task, "create") || hasBegun(task, "copy");
+    if (!hasChanged || (isForeign && !hasBegun(task, "handover")))
       return done("The application was not stopped.");
     if (await readHasFailedOver(deps, position)) {
-      return failed(`${newerDataText(job)}. Start the application there, and not on ${step.node}.`);
+      const { machine } = settingsOf(job);
+      const advice = machine
+        ? `It is in ${machine.data}/${IMAGE} there`
+        : `Start the application there, and not on ${step.node}`;
+      return failed(`${newerDataText(job)}. ${advice}.`);
     }
     return ACT;
   },
   // The limit applies only to an order that was sent: it may have passed in a control plane outage.
   act(deps, position) {
-    const advice = `Start the units on ${position.step.node}, which has the newest data.`;
-    return isOverdue(position, RESTORE_MS_MAX, deps.cp.clock.nowMs())
+    const { job, task, step } = position;
+    const [limitMs, advice] =
+      settingsOf(job).machine && hasBegun(task, "handover")
+        ? [COPY_BACK_MS_MAX, `${step.node} continues the rollback when its agent runs.`]
+        : [RESTORE_MS_MAX, `Start the units on ${step.node}, which has the newest data.`];
+    return isOverdue(position, limitMs, deps.cp.clock.nowMs())
       ? pollOrder(deps, position, "restore", (text) => failed(`${text} ${advice}`))
       : pollOrder(deps, position, "restore");
   },
 };
 
+function releaseOrder({ job, task }: StepPosition): readonly [ProtectOrder["action"], string] {
+  const { machine } = settingsOf(job);
+  if (machine) return ["discard", `Delete ${machine.data}/${IMAGE} there, which is an old copy`];
+  return hasBegun(task, "resume")
+    ? ["disable", "Disable the units there, because they would start on an old copy of the data"]
+    : ["restore", "Its units may be stopped"];
+}
+
 /** Once its resync may have begun, the standby has a copy that must not run beside the original. */
 const release: ClusterStep = {
-  evaluate: async (_deps, { task }) =>
-    hasBegun(task, "accounts") ? ACT : done("Nothing was changed."),
+  async evaluate(_deps, { job, task }) {
+    if (hasBegun(task, "accounts") || hasBegun(task, "resume")) return ACT;
+    return done(settingsOf(job).machine ? "No data was copied." : "Nothing was changed.");
+  },
   act(deps, position) {
-    const [action, advice] = hasBegun(position.task, "resume")
-      ? ([
-          "disable",
-          "Disable the units there, because they would start on an old copy of the data",
-        ] as const)
-      : (["restore", "Its units may be stopped"] as const);
+    const [action, advice] = releaseOrder(position);
     const noResult = done(`No result within ${RELEASE_MS_MAX / 60_000} min. ${advice}.`);
     return isOverdue(position, RELEASE_MS_MAX, deps.cp.clock.nowMs())
       ? pollOrder(deps, position, action, () => noResult)

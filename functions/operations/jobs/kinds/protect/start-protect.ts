@@ -7,6 +7,7 @@ import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ClusterRecord } from "../../../../state/records.ts";
 import { isReportStale } from "../../../../witness/reports.ts";
 import { validateDraft } from "../../../drafts/drafts.ts";
+import { machineRefusal } from "../../../inspection/compute-machine-plan.ts";
 import { installedModules } from "../../../inspection/installed-modules.ts";
 import type { JobDeps } from "../../engine/job-deps.ts";
 import type { JobPlan } from "../../engine/job-kind.ts";
@@ -46,8 +47,12 @@ async function planProtect(
     return err(failure("conflict", `module ${moduleId} already exists`, "choose another --name"));
   }
   const baseEpoch = (await deps.arbiter.record(clusterId, moduleId))?.epoch ?? 0;
-  const units = plan.units.map(({ unit }) => unit);
-  const requested = plan.units.filter(({ isRequested }) => isRequested);
+  const refusal = plan.machine ? await machineRefusal({ ...deps, cluster }, plan) : null;
+  if (refusal !== null) return err(refusal);
+  // The cut-over finds a machine's units itself, so that it misses none that were added since the plan.
+  const listed = plan.machine ? [] : plan.units;
+  const units = listed.map(({ unit }) => unit);
+  const requested = listed.filter(({ isRequested }) => isRequested);
   const expected = {
     runningOnPrimary: requested.filter((one) => one.isRunning).map(({ unit }) => unit),
     stoppedOnStandby: requested.filter((one) => !one.isRunningOnStandby).map(({ unit }) => unit),

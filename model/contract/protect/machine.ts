@@ -1,0 +1,117 @@
+/** Moving all that runs on a node into a machine: the nodes' evidence, and the plan's section. */
+import * as z from "zod/mini";
+import { Count, Sentence, Word } from "../common.ts";
+import { AbsolutePath, listOf, Port, UnitName } from "./protect-terms.ts";
+
+export const MACHINE_UNITS_MAX = 2_000;
+export const MACHINE_ITEMS_MAX = 256;
+
+const Units = listOf(UnitName, MACHINE_UNITS_MAX);
+const Paths = listOf(AbsolutePath, MACHINE_ITEMS_MAX);
+const Texts = listOf(Sentence, MACHINE_ITEMS_MAX);
+
+export const MachineQuestion = z.object({
+  kind: z.literal("machine"),
+  /** The directory of the machine's disk. */
+  data: AbsolutePath,
+  /** Present for the node whose system moves: the paths that stay with it. */
+  leftOut: z.optional(Paths),
+  vip: z.optional(z.object({ address: Word, probes: z.boolean() })),
+});
+export type MachineQuestion = z.infer<typeof MachineQuestion>;
+
+export const SystemUnit = z.object({
+  unit: UnitName,
+  isRunning: z.boolean(),
+  /** `boot`: the default target leads to it. `demand`: D-Bus, a connection or a login starts it. */
+  start: z.enum(["boot", "demand", "manual", "transient"]),
+  isEnabled: z.boolean(),
+  /** A stage of the boot before basic.target needs it. */
+  isEarly: z.boolean(),
+  /** A module controls it, or has retired it. */
+  isClaimed: z.boolean(),
+  /** A lingering user's manager, or the name server that the node's resolv.conf points to. */
+  role: z.optional(z.enum(["lingering", "resolver"])),
+  triggers: Units,
+});
+export type SystemUnit = z.infer<typeof SystemUnit>;
+
+export const SystemListener = z.object({
+  protocol: z.enum(["tcp", "udp"]),
+  address: Word,
+  port: Port,
+  /** Empty if the process belongs to no unit. */
+  unit: z.string(),
+  program: z.string(),
+});
+export type SystemListener = z.infer<typeof SystemListener>;
+
+export const RunningSystem = z.object({
+  units: listOf(SystemUnit, MACHINE_UNITS_MAX),
+  listeners: listOf(SystemListener, MACHINE_UNITS_MAX),
+});
+export type RunningSystem = z.infer<typeof RunningSystem>;
+
+const UnitDetails = listOf(z.object({ unit: z.string(), text: Sentence }), MACHINE_UNITS_MAX);
+
+export const SourceSurvey = z.extend(RunningSystem, {
+  /** Of the interface with the default route. `address` has its prefix length. */
+  network: z.nullable(z.object({ interface: Word, address: Word })),
+  otherAddresses: Texts,
+  /** The mount points of the file systems that the machine's disk replaces. */
+  disks: Paths,
+  /** Mounts that the machine will lack. */
+  lostMounts: Paths,
+  usedBytes: Count,
+  files: Count,
+  devices: UnitDetails,
+  confined: UnitDetails,
+  /** Processes that have left their login session's terminal. */
+  daemons: UnitDetails,
+  ipv6Ports: listOf(Port, MACHINE_ITEMS_MAX),
+  docker: z.optional(z.object({ unrestarted: Texts, hasLiveRestore: z.boolean() })),
+});
+export type SourceSurvey = z.infer<typeof SourceSurvey>;
+
+export const MachineSurvey = z.object({
+  hostname: Word,
+  hasCgroup2: z.boolean(),
+  /** The markers of the machines into which this node's services have moved. */
+  markers: Paths,
+  data: z.object({
+    freeBytes: Count,
+    entries: Texts,
+    /** A step of the path that is a link, or that another account can change. */
+    unsafe: z.optional(AbsolutePath),
+  }),
+  missingPackages: listOf(Word, 8),
+  canInstall: z.boolean(),
+  vipError: z.optional(Sentence),
+  source: z.optional(SourceSurvey),
+});
+export type MachineSurvey = z.infer<typeof MachineSurvey>;
+
+/** What the job's orders need. */
+export const MachineSettings = z.object({
+  data: AbsolutePath,
+  sizeBytes: Count,
+  leftOut: Paths,
+  /** Units that stay with the node, besides those that always do. */
+  kept: Units,
+});
+export type MachineSettings = z.infer<typeof MachineSettings>;
+
+const OnNodes = <Value extends z.ZodMiniType>(value: Value) =>
+  z.object({ primary: value, standby: value });
+
+export const PlannedMachine = z.extend(MachineSettings, {
+  disks: Paths,
+  usedBytes: Count,
+  freeBytes: OnNodes(Count),
+  install: OnNodes(z.array(Word)),
+  /** Masked in the machine. */
+  staying: Units,
+  /** They run, but no boot would start them. The machine enables them. */
+  enabled: Units,
+});
+export type PlannedMachine = z.infer<typeof PlannedMachine>;

@@ -1,0 +1,91 @@
+/**
+ * `mirrorfarm-machine cut-over|roll-back`: the steps of `protect --machine` on the original node.
+ * Each runs again below `adopt.sh isolate`, in a mount namespace of its own.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { describeError } from "#model/shared/describe-error.ts";
+import {
+  ADOPT,
+  Adoption,
+  type AdoptionRecord,
+  imageOf,
+  partialOf,
+} from "../tasks/protect/machine/adoption.ts";
+
+/** A later start does not belong to the job, whose rollback has not reached this node. */
+const COPY_VALID_MS = 2 * 3_600_000;
+
+const [action = "", ...flags] = process.argv.slice(2);
+const adoption = new Adoption(process.env["SAFEVAR"] ?? "/var/lib/mirrorfarm");
+
+function isCutOverDue(record: AdoptionRecord): boolean {
+  const { moduleId, phase, atMs, error } = record;
+  if (moduleId !== process.env["SAFEMODULE"] || imageOf(record) !== process.env["MACHINE_IMAGE"])
+    return false;
+  if (phase === "returned" && error !== undefined) throw new Error(error);
+  if (phase === "returning")
+    throw new Error("a rollback of protect is incomplete: run mirrorfarm-machine roll-back");
+  if (phase === "copied") return Date.now() < atMs + COPY_VALID_MS;
+  return phase === "stopping" || (phase === "switched" && existsSync(partialOf(record)));
+}
+
+async function run(): Promise<string> {
+  const record = adoption.read();
+  const isSupervised = flags.includes("--supervised");
+  if (action === "cut-over") {
+    if (record === undefined || !isCutOverDue(record)) return "";
+  } else if (!isSupervised && action !== "roll-back") {
+    throw new Error("usage: mirrorfarm-machine cut-over|roll-back");
+  } else if (
+    record === undefined ||
+    !(isSupervised || ["returning", "returned"].includes(record.phase))
+  ) {
+    // Only the job knows whether this node has the newest data.
+    throw new Error("no rollback is incomplete on this node");
+  }
+  if (!flags.includes("--isolated")) {
+    const command = [
+      ADOPT,
+      "isolate",
+      process.execPath,
+      import.meta.filename,
+      action,
+      "--isolated",
+    ];
+    const [code] = await once(
+      spawn("bash", command, { cwd: adoption.folder, stdio: "inherit" }),
+      "exit",
+    );
+    process.exitCode = code ?? 1;
+    return "";
+  }
+  process.umask(0o022);
+  if (isSupervised)
+    process.stdin
+      .on("end", () => process.kill(0, "SIGKILL"))
+      .resume()
+      .unref();
+  if (action === "cut-over")
+    return await (await import("../tasks/protect/machine/cut-over.ts")).cutOver(adoption, record);
+  if (action === "copy")
+    return await (await import("../tasks/protect/machine/copy-system.ts")).copyLive(
+      adoption,
+      record,
+      console.log,
+    );
+  return await (await import("../tasks/protect/machine/roll-back.ts")).rollBack(
+    adoption,
+    record,
+    console.log,
+  );
+}
+
+try {
+  const output = await run();
+  if (output !== "") console.log(output.replaceAll("\n", " "));
+} catch (error) {
+  console.error(describeError(error).replaceAll("\n", " "));
+  process.exitCode = 1;
+}

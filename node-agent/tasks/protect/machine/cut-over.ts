@@ -1,0 +1,109 @@
+/** Stops the node's services and completes the image. It runs in the module's `prestart`. */
+import { existsSync, renameSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Division, divideUnits } from "#model/protect/machine/divide-units.ts";
+import { describeError } from "#model/shared/describe-error.ts";
+import { retiredPath } from "#model/states/retirement.ts";
+import { isRunning, readUnits } from "../../../modules/processes/unit-facts.ts";
+import { RetiredUnits } from "../../../modules/retirement/retired-units.ts";
+import { syncDirectory } from "../../../platform/atomic-file.ts";
+import { bootId } from "../../../platform/proc/machine.ts";
+import { signal } from "../../../platform/proc/process-table.ts";
+import { systemctl } from "../../../platform/systemd/tools.ts";
+import { runningContainers } from "../../inspection/docker-engine.ts";
+import { systemdUnits } from "../systemd-units.ts";
+import { type Adoption, type AdoptionRecord, imageOf, markerOf, partialOf } from "./adoption.ts";
+import { adaptImage, copyPass, openViews } from "./copy-system.ts";
+import { BASELINE, startOriginals } from "./roll-back.ts";
+import { listProcesses, readRunningSystem } from "./running-system.ts";
+import { adopt, commitList, IMAGE_VIEW, leftOutOf } from "./views.ts";
+
+const POLL_MS = 100;
+const SIGNAL_MS_MAX = 30_000;
+
+const noticeOf = (record: AdoptionRecord): string =>
+  `This node's services have moved into the machine ${record.moduleId}, whose disk is ${imageOf(record)}.
+Their files on this node date from ${new Date().toISOString()}, and lack all later changes.
+To start the services on those old files anyway, stop the machine and run: rm ${retiredPath(markerOf(record.moduleId))}`;
+
+async function stopUnits(units: readonly string[]): Promise<void> {
+  const isScope = (unit: string): boolean => unit.endsWith(".scope");
+  // An engine stops its own containers gracefully. What counts is the state afterwards.
+  for (const some of [units.filter((unit) => !isScope(unit)), units.filter(isScope)])
+    await systemdUnits.stop(some).catch(() => undefined);
+  const active = (await readUnits(units)).filter(isRunning).map(({ Id }) => Id);
+  if (active.length > 0) throw new Error(`cannot stop ${active.join(", ")}`);
+  // With KillMode=process, cron's jobs and containerd's shims outlive their unit.
+  const leftovers = async () => (await listProcesses()).filter(({ unit }) => units.includes(unit));
+  let left = await leftovers();
+  for (const name of ["SIGTERM", "SIGKILL"] as const) {
+    for (const { id } of left) signal(id, name);
+    for (
+      const endMs = Date.now() + SIGNAL_MS_MAX;
+      left.length > 0 && Date.now() < endMs;
+      left = await leftovers()
+    )
+      await sleep(POLL_MS);
+  }
+  if (left[0] !== undefined) throw new Error(`cannot stop ${left[0].name} of ${left[0].unit}`);
+}
+
+async function describe({ moving, listeners }: Division): Promise<AdoptionRecord["before"]> {
+  const running = moving
+    .filter(
+      ({ unit, isRunning, start }) => isRunning && start !== "transient" && !/@\d+-/u.test(unit),
+    )
+    .map(({ unit }) => unit);
+  const ports = listeners.filter(({ protocol }) => protocol === "tcp").map(({ port }) => port);
+  const containers = running.includes("docker.service") ? await runningContainers() : [];
+  return { running, containers, ports: [...new Set(ports)].sort((a, b) => a - b) };
+}
+
+async function completeImage(adoption: Adoption, first: AdoptionRecord): Promise<void> {
+  await openViews(first);
+  // This pass also fills the caches, which shortens the last one.
+  if (first.phase === "copied") await copyPass(first, true);
+  const marker = markerOf(first.moduleId);
+  const system = await readRunningSystem(retiredPath(marker));
+  // After a crash, the units that ran before are stopped.
+  const units = system.units.map((one) =>
+    first.before?.running.includes(one.unit) ? { ...one, isRunning: true } : one,
+  );
+  const division = divideUnits({ ...system, units }, first.kept);
+  const record = adoption.save({
+    ...first,
+    phase: "stopping",
+    before: first.before ?? (await describe(division)),
+  });
+  const lasting = division.moving
+    .filter(({ start }) => start !== "transient")
+    .map(({ unit }) => unit);
+  new RetiredUnits().retire(marker, lasting, [], noticeOf(record));
+  await systemctl.output(["daemon-reload"]);
+  await stopUnits(division.moving.map(({ unit }) => unit));
+  const atMs = Date.now();
+  await copyPass(record, false);
+  const adapted = await adaptImage(record, division, system.files);
+  await adopt("scan", IMAGE_VIEW, "scanned", ...leftOutOf(record).globs);
+  await adopt("close", partialOf(record));
+  await commitList("scanned", BASELINE);
+  adoption.save({ ...record, phase: "switched", atMs, adapted, bootId: bootId() });
+}
+
+export async function cutOver(adoption: Adoption, record: AdoptionRecord): Promise<string> {
+  if (existsSync(imageOf(record)))
+    throw new Error(`${imageOf(record)} has appeared during the job`);
+  try {
+    if (record.phase !== "switched") await completeImage(adoption, record);
+  } catch (cause) {
+    // The originals are still current, so they need not wait for the control plane's rollback.
+    const error = `the cut-over failed: ${describeError(cause)}`;
+    await startOriginals(
+      adoption.save({ ...(adoption.read() ?? record), phase: "returned", error }),
+    );
+    throw new Error(error, { cause });
+  }
+  renameSync(partialOf(record), imageOf(record));
+  syncDirectory(record.data);
+  return "";
+}

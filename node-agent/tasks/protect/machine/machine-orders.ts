@@ -1,0 +1,171 @@
+/** Runs the orders of a protect job for a machine. Other processes do whatever needs a mount. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { MachineSettings } from "#model/contract/protect/machine.ts";
+import type { ProtectOrder } from "#model/contract/protect/protect-job.ts";
+import { compareMachine, type MachineState } from "#model/protect/machine/divide-units.ts";
+import { foreignEntries } from "#model/protect/machine/plan-machine.ts";
+import { describeError } from "#model/shared/describe-error.ts";
+import { parseUnitSettings } from "../../../platform/systemd/unit-properties.ts";
+import { parseSockets } from "../../inspection/listeners.ts";
+import { query } from "../../inspection/tools.ts";
+import { downloadPackages, installPackages } from "../../standby/install-packages.ts";
+import { ADOPT, Adoption, imageOf, partialOf } from "./adoption.ts";
+import { findFiles, machineMarkers, missingPackages, surveyData } from "./survey-machine.ts";
+
+const MAIN = join(import.meta.dirname, "../../../cli/machine-main.ts");
+const CONFIRM_POLL_MS = 1_000;
+/** For a server that opens its port long after its unit has started. */
+const CONFIRM_MS_MAX = 5 * 60_000;
+
+function settingsOf({ machine }: ProtectOrder): MachineSettings {
+  if (machine === undefined) throw new Error("the order has no machine");
+  return machine;
+}
+
+async function readMachine(moduleId: string, units: readonly string[]): Promise<MachineState> {
+  const output = await query("bash", [ADOPT, "inspect", moduleId, "default.target", ...units]);
+  const [sockets = "", ...blocks] = `\n${output}`.split("\n\n");
+  return {
+    ports: parseSockets(sockets).flatMap(({ protocol, port }) => (protocol === "tcp" ? port : [])),
+    units: blocks.map(parseUnitSettings).map((settings) => {
+      const [unit = "", state = "", subState = ""] = ["Id", "ActiveState", "SubState"].flatMap(
+        settings,
+      );
+      return { unit, state, subState };
+    }),
+  };
+}
+
+export class MachineOrders {
+  /** Of the running order. */
+  progress = "";
+  readonly #adoption: Adoption;
+  #copier: ChildProcess | null = null;
+  #cancelledJob = "";
+
+  constructor(stateDirectory: string) {
+    this.#adoption = new Adoption(stateDirectory);
+  }
+
+  /** Ends the job's copy or check, which its rollback must not wait for. */
+  cancel(jobId: string): void {
+    this.#cancelledJob = jobId;
+    this.#copier?.stdin?.end();
+  }
+
+  async equip(order: ProtectOrder, isSource: boolean): Promise<string> {
+    await this.#requireUnused(order);
+    const names = missingPackages(isSource);
+    if (names.length === 0) return "Nothing is missing.";
+    this.progress = `Installing ${names.join(", ")}.`;
+    const log = join(this.#adoption.stateDirectory, "machine-packages.log");
+    const ports = { peerId: "that node", log, addRepositories: async () => false };
+    const packages = names.map((name) => ({ name, version: "any", role: "needed" as const }));
+    await installPackages(await downloadPackages(packages, ports), ports);
+    const missing = missingPackages(isSource);
+    if (missing.length > 0)
+      throw new Error(`reinstall ${missing.join(", ")}, whose programs are missing`);
+    return `Installed ${names.join(", ")}.`;
+  }
+
+  async copy(order: ProtectOrder): Promise<string> {
+    const { jobId, moduleId } = order;
+    if (this.#adoption.read()?.jobId !== jobId) {
+      const [marker] = machineMarkers();
+      if (marker !== undefined) throw new Error(`the services have already moved: see ${marker}`);
+      await this.#requireUnused(order);
+      const settings = settingsOf(order);
+      const { leftOut, disks } = await findFiles(
+        [settings.data, ...settings.leftOut],
+        this.#adoption.stateDirectory,
+      );
+      // An earlier job's lists must not outlive its record.
+      await rm(this.#adoption.folder, { recursive: true, force: true });
+      const rest = { atMs: Date.now(), adapted: [], bootId: "", result: "" };
+      this.#adoption.save({
+        ...settings,
+        jobId,
+        moduleId,
+        phase: "copying",
+        leftOut,
+        disks,
+        ...rest,
+      });
+    }
+    if (this.#cancelledJob === jobId) throw new Error("cancelled");
+    return await this.#run("copy");
+  }
+
+  async confirm({ jobId, moduleId }: ProtectOrder): Promise<string> {
+    const record = this.#adoption.read();
+    if (record?.jobId !== jobId || record.phase !== "switched" || record.before === undefined)
+      throw new Error(record?.error ?? "the cut-over has not taken place");
+    const { before } = record;
+    for (const endMs = Date.now() + CONFIRM_MS_MAX; ; await sleep(CONFIRM_POLL_MS)) {
+      const { kind, text } = await readMachine(moduleId, before.running).then(
+        (state) => compareMachine(before, state),
+        (error: unknown) => ({ kind: "wait", text: describeError(error) }),
+      );
+      if (kind === "done") return text;
+      if (kind === "failed" || Date.now() > endMs || this.#cancelledJob === jobId)
+        throw new Error(text);
+      this.progress = text;
+    }
+  }
+
+  /** Never fails, because the module is Protected by now. */
+  async conclude({ jobId }: ProtectOrder): Promise<string> {
+    try {
+      if (this.#adoption.read()?.jobId === jobId)
+        await rm(this.#adoption.folder, { recursive: true });
+      return "The records for a rollback are deleted.";
+    } catch (error) {
+      return `${this.#adoption.folder} remains: ${describeError(error)}`;
+    }
+  }
+
+  async rollBack(jobId: string): Promise<string> {
+    const isOwn = this.#adoption.read()?.jobId === jobId;
+    return isOwn ? await this.#run("roll-back") : "The services were not stopped.";
+  }
+
+  /** `equip` has found no image here, so this one is the job's. */
+  async discard(order: ProtectOrder): Promise<string> {
+    const settings = settingsOf(order);
+    for (const path of [imageOf(settings), partialOf(settings)]) await rm(path, { force: true });
+    return "Its copy of the machine's disk is deleted.";
+  }
+
+  async #requireUnused(order: ProtectOrder): Promise<void> {
+    const { data } = settingsOf(order);
+    const { entries, unsafe } = await surveyData(data);
+    const [entry] = foreignEntries(entries);
+    if (entry !== undefined) throw new Error(`${join(data, entry)} exists, and is left as it is`);
+    if (unsafe !== undefined)
+      throw new Error(`${unsafe} is not a directory that only root can change`);
+  }
+
+  /** The process ends when its input closes, and so with the agent. Its last line is the result. */
+  async #run(action: "copy" | "roll-back"): Promise<string> {
+    const { folder, stateDirectory } = this.#adoption;
+    const command = [process.execPath, MAIN, action, "--isolated", "--supervised"];
+    const child = spawn("bash", [ADOPT, "isolate", ...command], {
+      cwd: folder,
+      detached: true,
+      env: { PATH: process.env["PATH"], SAFEVAR: stateDirectory },
+    });
+    if (action === "copy") this.#copier = child;
+    let error = "";
+    child.stdin.on("error", () => undefined);
+    createInterface(child.stdout).on("line", (line) => (this.progress = line));
+    createInterface(child.stderr).on("line", (line) => (error = line));
+    const [code, signal] = await once(child, "close").finally(() => (this.#copier = null));
+    if (code !== 0) throw new Error(error || `the ${action} ended with ${signal ?? code}`);
+    return this.progress;
+  }
+}
