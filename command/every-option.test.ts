@@ -439,6 +439,16 @@ const CASES: readonly Case[] = [
   ].map(
     (line): Case => [`address ${line} --directory $FOLDER/none`, 3, "has no cloud address of shop"],
   ),
+  [
+    "protect --machine --node node1 --size 1.5G --data /data/m --keep vpn --dry-run",
+    0,
+    '"units":[],"machine":{"sizeBytes":1610612736,"data":"/data/m","keep":["vpn"]}',
+  ],
+  ["protect --machine", 2, "add --node NODE"],
+  ["protect shop --machine --node node1", 2, "--machine takes no units"],
+  ["protect --machine --node node1 --size 40", 2, 'invalid --size "40"'],
+  ["protect --machine --node node1 --data srv", 2, 'invalid --data "srv"'],
+  ["protect shop --size 1G", 2, "--size needs --machine"],
   ["protect shop --sync fast", 2, "write, fsync, disk"],
   ["protect shop", 2, "add --yes"],
   ["protect shop --add var", 2, 'invalid --add "var"'],

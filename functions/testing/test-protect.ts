@@ -35,6 +35,7 @@ export class TestProtect extends TestAgents {
   readonly problems = new Map<string, NodeProblem[]>();
   /** The failover rule that keeps a started node waiting. */
   blocker: string | null = null;
+  capabilities: string[] | undefined;
   /** False: a started secondary never finishes its resync. */
   canResync = true;
   /** False: the witness has not yet recorded what the nodes decided without it. */
@@ -159,6 +160,7 @@ export class TestProtect extends TestAgents {
     await processReport(this.cp, "prod", nodeId, {
       ...base,
       sentAtMs: this.cp.clock.nowMs(),
+      capabilities: this.capabilities,
       configurationVersion: version,
       modules: isInstalled ? modules : [],
     });

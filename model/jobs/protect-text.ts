@@ -116,7 +116,10 @@ function machineSections(plan: ProtectionPlan, machine: PlannedMachine): Section
       ),
     ],
     [`Stays with ${primary}`]: [
-      ...listLine("units", machine.staying),
+      ...listLine(
+        "units",
+        machine.staying.filter((unit) => !unit.startsWith("mirrorfarm-")),
+      ),
       line(
         "files",
         [

@@ -12,7 +12,7 @@ import {
   type AdoptionRecord,
   imageOf,
   partialOf,
-} from "../tasks/protect/machine/adoption.ts";
+} from "../tasks/adoption/adoption.ts";
 
 /** A later start does not belong to the job, whose rollback has not reached this node. */
 const COPY_VALID_MS = 2 * 3_600_000;
@@ -68,14 +68,14 @@ async function run(): Promise<string> {
       .resume()
       .unref();
   if (action === "cut-over")
-    return await (await import("../tasks/protect/machine/cut-over.ts")).cutOver(adoption, record);
+    return await (await import("../tasks/adoption/cut-over.ts")).cutOver(adoption, record);
   if (action === "copy")
-    return await (await import("../tasks/protect/machine/copy-system.ts")).copyLive(
+    return await (await import("../tasks/adoption/copy-system.ts")).copyLive(
       adoption,
       record,
       console.log,
     );
-  return await (await import("../tasks/protect/machine/roll-back.ts")).rollBack(
+  return await (await import("../tasks/adoption/roll-back.ts")).rollBack(
     adoption,
     record,
     console.log,

@@ -24,12 +24,12 @@ const STAYS = named(
 
 /** Every system needs these, and they keep no application's data. */
 const BOTH = named(
-  "systemd-(?!nspawn).* dbus.* polkit modprobe kmod.* ldconfig user user-runtime-dir dracut-.*",
+  "systemd-(?!nspawn).* dbus(?:-broker)? polkit modprobe kmod(?:-static-nodes)? ldconfig user user-runtime-dir dracut-.*",
   "sshd?(?:-keygen)? dropbear r?syslog syslog-ng sssd.* nscd nslcd",
-  "rpcbind rpc-.* nfs-(?:common|utils) auth-rpcgss-module gssproxy",
+  "rpcbind rpc-(?:statd.*|gssd|svcgssd) nfs-(?:common|utils) auth-rpcgss-module gssproxy",
   "nftables ip6?tables netfilter-persistent ufw firewalld",
-  "apt-daily.* unattended-upgrades dpkg-db-backup dnf-.* packagekit update-notifier-.* motd-news",
-  "ua-.* ubuntu-advantage apport.* logrotate man-db sysstat.*",
+  "apt-daily.* unattended-upgrades dpkg-db-backup dnf-(?:makecache|automatic.*) packagekit update-notifier-.* motd-news",
+  "ua-(?:timer|reboot-cmds|auto-attach) ubuntu-advantage apport.* logrotate man-db sysstat.*",
 );
 
 const SSH = named("sshd? dropbear");
@@ -61,10 +61,11 @@ export const isOutsideUnits = (unit: string, { moving }: Pick<Division, "moving"
 
 export function divideUnits(system: RunningSystem, kept: readonly string[]): Division {
   const sides = new Map(system.units.map((one) => [one.unit, sideOf(one, kept)]));
-  // A socket or timer belongs where its service runs.
+  // A socket or timer and its service are never separated.
   for (const { unit, triggers } of system.units) {
-    const side = triggers.map((name) => sides.get(name)).find((one) => one && one !== "machine");
-    if (side !== undefined && sides.get(unit) === "machine") sides.set(unit, side);
+    const group = [unit, ...triggers];
+    const side = group.map((name) => sides.get(name)).find((one) => one && one !== "machine");
+    for (const name of group) if (side && sides.get(name) === "machine") sides.set(name, side);
   }
   const used = system.units.filter(({ isRunning, isEnabled }) => isRunning || isEnabled);
   const triggered = new Set(used.flatMap(({ triggers }) => triggers));

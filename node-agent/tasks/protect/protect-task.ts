@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod/mini";
-import type { NodeOrder, Question } from "#model/contract/agent/node-queries.ts";
+import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { ProtectOrder, ProtectProgress } from "#model/contract/protect/protect-job.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
@@ -14,8 +14,6 @@ import { sentence } from "../../platform/reports/sentence.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
 import { IdChangeError } from "./account-ids.ts";
 import { type AlignPorts, alignAccounts, outdated } from "./align-accounts.ts";
-import { MachineOrders } from "./machine/machine-orders.ts";
-import { surveyMachine } from "./machine/survey-machine.ts";
 import { nodeAccounts } from "./node-accounts.ts";
 import { systemdUnits } from "./systemd-units.ts";
 
@@ -45,6 +43,19 @@ type Host = {
   readonly isStopping: boolean;
 };
 
+/** The orders of a job that moves the whole system. Each resolves with the text of its result. */
+export type MachineOrders = Record<
+  "copy" | "confirm" | "conclude" | "discard",
+  (order: ProtectOrder) => Promise<string>
+> & {
+  /** Of the running order. */
+  progress: string;
+  equip(order: ProtectOrder, isSource: boolean): Promise<string>;
+  rollBack(jobId: string): Promise<string>;
+  /** Ends the job's copy or check, which its rollback must not wait for. */
+  cancel(jobId: string): void;
+};
+
 /** The standby as this node sees it. */
 type Pair = { readonly isPeerStarted: boolean; readonly isPeerCurrent: boolean };
 
@@ -59,10 +70,6 @@ function pairOf(hosted: HostedModule): Pair | null {
 const SYSTEM = { units: systemdUnits, accounts: nodeAccounts, pairOf };
 
 export class ProtectTask implements NodeTask {
-  readonly capabilities = process.platform === "linux" ? (["machine"] as const) : [];
-  readonly questions: Handlers<Question> = {
-    machine: (question) => surveyMachine(question, this.#stateDirectory),
-  };
   readonly orders: Handlers<NodeOrder> = { protect: (order) => this.accept(order) };
   readonly #stateDirectory: string;
   readonly #host: () => Host;
@@ -75,11 +82,11 @@ export class ProtectTask implements NodeTask {
   #leaving: HostedModule | null = null;
   #isFollowing = false;
 
-  constructor(stateDirectory: string, host: () => Host, system = SYSTEM) {
+  constructor(stateDirectory: string, host: () => Host, machine: MachineOrders, system = SYSTEM) {
     this.#stateDirectory = stateDirectory;
     this.#host = host;
     this.#system = system;
-    this.#machine = new MachineOrders(stateDirectory);
+    this.#machine = machine;
     this.#path = join(stateDirectory, "protect.json");
   }
 

@@ -10,13 +10,13 @@ import {
   isRunning,
   readUnits,
   type UnitFacts,
-} from "../../../modules/processes/unit-facts.ts";
-import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
-import { systemctl } from "../../../platform/systemd/tools.ts";
-import { showUnits } from "../../../platform/systemd/unit-properties.ts";
-import { listSockets, parseListen } from "../../inspection/listeners.ts";
-import { listNodeProcesses, type NodeProcess } from "../../inspection/process-list.ts";
-import { linesOf, query } from "../../inspection/tools.ts";
+} from "../../modules/processes/unit-facts.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
+import { showUnits } from "../../platform/systemd/unit-properties.ts";
+import { listSockets, parseListen } from "../inspection/listeners.ts";
+import { listNodeProcesses, type NodeProcess } from "../inspection/process-list.ts";
+import { linesOf, query } from "../inspection/tools.ts";
 
 const EARLY_BOOT = ["sysinit.target", "local-fs.target"];
 
@@ -92,10 +92,10 @@ function startOf(facts: UnitFacts, booted: ReadonlySet<string>): SystemUnit["sta
   return isActivated || /^user@|@\d+-/u.test(facts.Id) ? "demand" : "manual";
 }
 
-export async function readRunningSystem(
-  ownMarker = "",
-): Promise<RunningSystem & { readonly files: ReadonlyMap<string, string> }> {
-  const names = await listUnits("service,socket,timer,path,scope,target");
+/** `earlier` are units to include even if systemd has not loaded them since a reboot. */
+export async function readRunningSystem(ownMarker = "", earlier: readonly string[] = []): Promise<RunningSystem & { readonly files: ReadonlyMap<string, string> }> {
+  const loaded = await listUnits("service,socket,timer,path,scope,target");
+  const names = [...new Set([...loaded, ...earlier])];
   const [[first, ...all], listeners, lingering] = await Promise.all([
     readUnits(["default.target", ...names]),
     listListeners(names),

@@ -11,15 +11,15 @@ import {
 } from "#model/contract/protect/machine.ts";
 import { divideMounts, LeftOut } from "#model/protect/machine/divide-files.ts";
 import { retiredPath } from "#model/states/retirement.ts";
-import { checkNewAddress } from "../../../modules/vip/check-new-address.ts";
-import { scanDescriptors } from "../../../platform/proc/descriptors.ts";
-import { readMounts } from "../../../platform/proc/mounts.ts";
-import { defaultRouteInterfaces } from "../../../platform/proc/network.ts";
-import { securityLabelOf } from "../../../platform/proc/process-table.ts";
-import { resolveSafely } from "../../../platform/safe-path.ts";
-import { inspectRestarts } from "../../inspection/docker-engine.ts";
-import { packageDatabase } from "../../inspection/package-database.ts";
-import { linesOf, query } from "../../inspection/tools.ts";
+import { checkNewAddress } from "../../modules/vip/check-new-address.ts";
+import { scanDescriptors } from "../../platform/proc/descriptors.ts";
+import { readMounts } from "../../platform/proc/mounts.ts";
+import { defaultRouteInterfaces } from "../../platform/proc/network.ts";
+import { securityLabelOf } from "../../platform/proc/process-table.ts";
+import { resolveSafely } from "../../platform/safe-path.ts";
+import { inspectRestarts } from "../inspection/docker-engine.ts";
+import { packageDatabase } from "../inspection/package-database.ts";
+import { linesOf, query } from "../inspection/tools.ts";
 import { markerOf } from "./adoption.ts";
 import { listProcesses, readDeclaredMounts, readRunningSystem } from "./running-system.ts";
 

@@ -6,9 +6,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { adaptFstab, gainsFromPass, isNodeDevice } from "#model/protect/machine/divide-files.ts";
 import type { Division } from "#model/protect/machine/divide-units.ts";
 import { bytesText, durationText } from "#model/shared/quantity-text.ts";
-import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
-import { removeEntry } from "../../../storage/tree/remove.ts";
-import { bytesOf } from "../../../storage/tree/tree.ts";
+import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
+import { removeEntry } from "../../storage/tree/remove.ts";
+import { bytesOf } from "../../storage/tree/tree.ts";
 import { type Adoption, type AdoptionRecord, partialOf } from "./adoption.ts";
 import { readDeclaredMounts } from "./running-system.ts";
 import {

@@ -1,10 +1,10 @@
 /** The node's files and the image, as a process below `adopt.sh isolate` sees them. */
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { LeftOut } from "#model/protect/machine/divide-files.ts";
-import { syncDirectory } from "../../../platform/atomic-file.ts";
-import { runProgram } from "../../../platform/exec-file.ts";
-import { type Tree, treeAt } from "../../../storage/tree/tree.ts";
-import { withDirectory } from "../../../storage/tree/with-directory.ts";
+import { syncDirectory } from "../../platform/atomic-file.ts";
+import { runProgram } from "../../platform/exec-file.ts";
+import { type Tree, treeAt } from "../../storage/tree/tree.ts";
+import { withDirectory } from "../../storage/tree/with-directory.ts";
 import { ADOPT, type AdoptionRecord } from "./adoption.ts";
 
 export const NODE_VIEW = "/run/mirrorfarm-adoption/node";

@@ -4,7 +4,7 @@
 set -euo pipefail
 export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
 
-template=${0%/*}/../../../../modules/machine/bin
+template=${0%/*}/../../../modules/machine/bin
 views=/run/mirrorfarm-adoption
 node=$views/node
 image=$views/image

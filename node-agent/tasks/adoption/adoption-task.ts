@@ -5,19 +5,22 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Question } from "#model/contract/agent/node-queries.ts";
 import type { MachineSettings } from "#model/contract/protect/machine.ts";
 import type { ProtectOrder } from "#model/contract/protect/protect-job.ts";
 import { compareMachine, type MachineState } from "#model/protect/machine/divide-units.ts";
 import { foreignEntries } from "#model/protect/machine/plan-machine.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { parseUnitSettings } from "../../../platform/systemd/unit-properties.ts";
-import { parseSockets } from "../../inspection/listeners.ts";
-import { query } from "../../inspection/tools.ts";
-import { downloadPackages, installPackages } from "../../standby/install-packages.ts";
+import { parseUnitSettings } from "../../platform/systemd/unit-properties.ts";
+import { parseSockets } from "../inspection/listeners.ts";
+import { query } from "../inspection/tools.ts";
+import type { Handlers, NodeTask } from "../node-task.ts";
+import type { MachineOrders } from "../protect/protect-task.ts";
+import { downloadPackages, installPackages } from "../standby/install-packages.ts";
 import { ADOPT, Adoption, imageOf, partialOf } from "./adoption.ts";
-import { findFiles, machineMarkers, missingPackages, surveyData } from "./survey-machine.ts";
+import { findFiles, machineMarkers, missingPackages, surveyData, surveyMachine } from "./survey-machine.ts";
 
-const MAIN = join(import.meta.dirname, "../../../cli/machine-main.ts");
+const MAIN = join(import.meta.dirname, "../../cli/machine-main.ts");
 const CONFIRM_POLL_MS = 1_000;
 /** For a server that opens its port long after its unit has started. */
 const CONFIRM_MS_MAX = 5 * 60_000;
@@ -41,8 +44,11 @@ async function readMachine(moduleId: string, units: readonly string[]): Promise<
   };
 }
 
-export class MachineOrders {
-  /** Of the running order. */
+export class AdoptionTask implements NodeTask, MachineOrders {
+  readonly capabilities = process.platform === "linux" ? (["machine"] as const) : [];
+  readonly questions: Handlers<Question> = {
+    machine: (question) => surveyMachine(question, this.#adoption.stateDirectory),
+  };
   progress = "";
   readonly #adoption: Adoption;
   #copier: ChildProcess | null = null;
@@ -52,7 +58,6 @@ export class MachineOrders {
     this.#adoption = new Adoption(stateDirectory);
   }
 
-  /** Ends the job's copy or check, which its rollback must not wait for. */
   cancel(jobId: string): void {
     this.#cancelledJob = jobId;
     this.#copier?.stdin?.end();

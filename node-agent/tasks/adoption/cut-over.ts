@@ -4,14 +4,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Division, divideUnits } from "#model/protect/machine/divide-units.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { retiredPath } from "#model/states/retirement.ts";
-import { isRunning, readUnits } from "../../../modules/processes/unit-facts.ts";
-import { RetiredUnits } from "../../../modules/retirement/retired-units.ts";
-import { syncDirectory } from "../../../platform/atomic-file.ts";
-import { bootId } from "../../../platform/proc/machine.ts";
-import { signal } from "../../../platform/proc/process-table.ts";
-import { systemctl } from "../../../platform/systemd/tools.ts";
-import { runningContainers } from "../../inspection/docker-engine.ts";
-import { systemdUnits } from "../systemd-units.ts";
+import { isRunning, readUnits } from "../../modules/processes/unit-facts.ts";
+import { RetiredUnits } from "../../modules/retirement/retired-units.ts";
+import { syncDirectory } from "../../platform/atomic-file.ts";
+import { bootId } from "../../platform/proc/machine.ts";
+import { signal } from "../../platform/proc/process-table.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
+import { runningContainers } from "../inspection/docker-engine.ts";
+import { systemdUnits } from "../protect/systemd-units.ts";
 import { type Adoption, type AdoptionRecord, imageOf, markerOf, partialOf } from "./adoption.ts";
 import { adaptImage, copyPass, openViews } from "./copy-system.ts";
 import { BASELINE, startOriginals } from "./roll-back.ts";
@@ -64,7 +64,7 @@ async function completeImage(adoption: Adoption, first: AdoptionRecord): Promise
   // This pass also fills the caches, which shortens the last one.
   if (first.phase === "copied") await copyPass(first, true);
   const marker = markerOf(first.moduleId);
-  const system = await readRunningSystem(retiredPath(marker));
+  const system = await readRunningSystem(retiredPath(marker), first.before?.running);
   // After a crash, the units that ran before are stopped.
   const units = system.units.map((one) =>
     first.before?.running.includes(one.unit) ? { ...one, isRunning: true } : one,

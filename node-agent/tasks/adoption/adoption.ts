@@ -4,7 +4,7 @@ import { join } from "node:path";
 import * as z from "zod/mini";
 import { MachineSettings } from "#model/contract/protect/machine.ts";
 import { IMAGE, PARTIAL_IMAGE } from "#model/protect/machine/divide-files.ts";
-import { readRecord, syncDirectory, writeRecord } from "../../../platform/atomic-file.ts";
+import { readRecord, syncDirectory, writeRecord } from "../../platform/atomic-file.ts";
 
 export const ADOPT = join(import.meta.dirname, "adopt.sh");
 const RECORD = "adoption.json";

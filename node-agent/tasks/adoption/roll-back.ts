@@ -5,22 +5,22 @@ import { isInside } from "#model/module/directory.ts";
 import { listText } from "#model/protect/findings.ts";
 import { REPLACED_FOLDER } from "#model/protect/machine/divide-files.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { isTrigger } from "../../../modules/processes/unit-facts.ts";
-import { syncDirectory } from "../../../platform/atomic-file.ts";
-import { bootId } from "../../../platform/proc/machine.ts";
-import { systemctl } from "../../../platform/systemd/tools.ts";
-import { parentOf } from "../../../storage/tree/entries.ts";
-import { removeEntry } from "../../../storage/tree/remove.ts";
+import { isTrigger } from "../../modules/processes/unit-facts.ts";
+import { syncDirectory } from "../../platform/atomic-file.ts";
+import { bootId } from "../../platform/proc/machine.ts";
+import { systemctl } from "../../platform/systemd/tools.ts";
+import { parentOf } from "../../storage/tree/entries.ts";
+import { removeEntry } from "../../storage/tree/remove.ts";
 import {
   bytesOf,
   OPEN_ENTRY,
   OPEN_TO_READ,
   pathKey,
   type Tree,
-} from "../../../storage/tree/tree.ts";
-import { childrenOf } from "../../../storage/tree/visit.ts";
-import { startContainers } from "../../inspection/docker-engine.ts";
-import { systemdUnits } from "../systemd-units.ts";
+} from "../../storage/tree/tree.ts";
+import { childrenOf } from "../../storage/tree/visit.ts";
+import { startContainers } from "../inspection/docker-engine.ts";
+import { systemdUnits } from "../protect/systemd-units.ts";
 import { type Adoption, type AdoptionRecord, imageOf, markerOf, partialOf } from "./adoption.ts";
 import {
   adopt,
@@ -178,7 +178,7 @@ export async function rollBack(
     record = adoption.save({ ...record, phase: "returning" });
     report("Copying the machine's changes back.");
     const result = await copyBack(record).catch((cause: unknown) => {
-      const command = join(adoption.stateDirectory, "bin/mirrorfarm-machine");
+      const command = join(adoption.stateDirectory, "commands/mirrorfarm-machine");
       throw new Error(
         `The services stay stopped, because only ${imageOf(record)} has the newest data. To retry, run on that node: ${command} roll-back. Cause: ${describeError(cause)}`,
       );

@@ -1,0 +1,73 @@
+import { beforeEach, expect, test } from "vitest";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import { machinePlan } from "#model/testing/machine-plan.ts";
+import { TestProtect } from "../../../../testing/test-protect.ts";
+import { cancelProtect } from "./start-protect.ts";
+
+const UNTIL_COPY = ["equipSource node1", "equipStandby node2", "copy node1"];
+const UNTIL_CHECK = [...UNTIL_COPY, "start node1", "confirm node1"];
+
+let site: TestProtect;
+beforeEach(async () => {
+  site = await TestProtect.open();
+  site.capabilities = ["machine"];
+  await site.act();
+});
+
+const start = (): Promise<Job> => site.start({ plan: machinePlan() });
+const run = async (): Promise<Job> => site.until(await start());
+
+async function cancelResync(): Promise<Job> {
+  site.canResync = false;
+  const job = await site.until(await start(), ({ tasks }) =>
+    tasks.some(({ steps }) =>
+      steps.some(({ kind, state }) => kind === "protected" && state === "running"),
+    ),
+  );
+  await site.answering(cancelProtect(site.deps, "prod", job.id, "person:bob"));
+  return await site.until(job);
+}
+
+test("the standby starts only once the machine has been checked", async () => {
+  expect((await run()).state).toBe("done");
+  expect(site.actions).toEqual([...UNTIL_CHECK, "start node2", "conclude node1"]);
+});
+
+test("a node of an earlier release is refused", async () => {
+  site.capabilities = [];
+  await site.act();
+  await expect(start()).rejects.toThrow("node1 cannot run a machine");
+});
+
+test("a failed copy is cleaned up, and no module is created", async () => {
+  site.errors.set("copy node1", "No space left on device");
+  expect((await run()).text).toContain("No space left on device");
+  expect(site.actions).toEqual([...UNTIL_COPY, "restore node1"]);
+});
+
+test("a service that fails in the machine returns the node to its originals", async () => {
+  site.errors.set("confirm node1", "db.service failed");
+  expect((await run()).text).toContain("db.service failed");
+  expect(site.actions).toEqual([...UNTIL_CHECK, "handback node1", "restore node1"]);
+});
+
+test("the standby's image is deleted after the changes have been copied back", async () => {
+  await cancelResync();
+  expect(site.actions.slice(-4)).toEqual([
+    "stop node2",
+    "handback node1",
+    "restore node1",
+    "discard node2",
+  ]);
+});
+
+test("the standby keeps its image if the changes cannot be copied back", async () => {
+  site.errors.set("restore node1", "No space left on device");
+  expect((await cancelResync()).text).toContain("The rollback stopped");
+  expect(site.actions.at(-1)).toBe("restore node1");
+});
+
+test("a node that does not clean up causes no rollback", async () => {
+  site.pending.add("conclude node1");
+  expect((await run()).state).toBe("done");
+});

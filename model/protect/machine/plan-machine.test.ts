@@ -1,0 +1,114 @@
+import { expect, test } from "vitest";
+import { ProtectionPlan } from "../../contract/protect/protect.ts";
+import { planSections } from "../../jobs/protect-text.ts";
+import {
+  GIB,
+  listener,
+  type MachineChange,
+  machinePlan,
+  systemUnit,
+} from "../../testing/machine-plan.ts";
+import { chooseSize, machineNameOf, withVirtualIp } from "./plan-machine.ts";
+
+test("the machine keeps the node's address, and opens only the ports of what moves", () => {
+  const plan = ProtectionPlan.parse(machinePlan());
+  expect([plan.blockers, plan.warnings, plan.template]).toEqual([[], [], "machine"]);
+  expect(plan.values).toEqual({
+    ...{ name: "shop", data: "/srv/machines/shop", vip: "10.0.0.50", ports: "80" },
+    ...{ interface: "ens5", address: "10.0.0.11/24" },
+  });
+  expect(plan.machine).toMatchObject({
+    staying: ["chrony.service"],
+    leftOut: ["/srv/machines/shop"],
+  });
+});
+
+test("without a virtual IP, a port leads to SSH until the plan gets one", () => {
+  const plan = machinePlan({ request: { vip: undefined } });
+  expect(plan.values).toMatchObject({ ports: "80,2222", ssh_port: "2222" });
+  expect(withVirtualIp(plan, "10.0.0.50").values).toEqual(machinePlan().values);
+});
+
+test("the plan of a node with many units has few lines", () => {
+  const units = Array.from({ length: 200 }, (_, index) => systemUnit(`app${index}.service`));
+  const lines = planSections(machinePlan({ source: { units } })).flatMap((one) => one.lines);
+  expect(lines.length).toBeLessThan(16);
+  expect(lines[0]?.detail).toMatch(/^app0, app1, .* and 176 more$/u);
+});
+
+test("the default size has room to grow, within the free space and with enough inodes", () => {
+  const sizeOf = (usedGiB: number, freeGiB: number, files = 0): number =>
+    chooseSize({ usedBytes: usedGiB * GIB, files }, freeGiB * GIB).sizeBytes / GIB;
+  expect([sizeOf(2, 100), sizeOf(100, 1000), sizeOf(2, 5)]).toEqual([10, 220, 4]);
+  expect(sizeOf(2, 1)).toBeGreaterThan(2);
+  expect(sizeOf(2, 1, 1_000_000)).toBeGreaterThan(15);
+});
+
+test.each([
+  ["ip-10-0-0-11.ec2.internal", "ip-10-0-0-11"],
+  ["_", "machine"],
+])("the host name %s gives the module name %s", (hostname, name) => {
+  expect(machineNameOf(hostname)).toBe(name);
+});
+
+const data = (...entries: string[]) => ({ data: { freeBytes: 100 * GIB, entries } });
+const transient = [systemUnit("run-1.service", { start: "transient" })];
+const nginx = [{ unit: "nginx.service", text: "x" }];
+
+test.each<[string, "blockers" | "warnings", MachineChange]>([
+  ["image-exists", "blockers", { primary: data("root.img") }],
+  ["image-exists", "blockers", { standby: data("root.img", "other") }],
+  ["data-not-empty", "blockers", { primary: data("lost+found", "orders") }],
+  ["data-unsafe", "blockers", { standby: { data: { ...data().data, unsafe: "/srv" } } }],
+  ["disk-full", "blockers", { standby: { data: { freeBytes: GIB, entries: [] } } }],
+  ["size-too-small", "blockers", { request: { machine: { sizeBytes: GIB } } }],
+  [
+    "already-protected",
+    "blockers",
+    { primary: { markers: ["/etc/mirrorfarm/a.machine.retired"] } },
+  ],
+  ["vip-unusable", "blockers", { request: { vip: "fd00::50" } }],
+  ["vip-unusable", "blockers", { standby: { vipError: "no subnet" } }],
+  ["no-cgroup2", "blockers", { standby: { hasCgroup2: false } }],
+  ["no-ipv4", "blockers", { source: { network: null } }],
+  ["package-missing", "blockers", { standby: { canInstall: false } }],
+  ["system-excluded", "blockers", { request: { exclude: ["/usr"] } }],
+  ["unit-unknown", "blockers", { request: { machine: { keep: ["ngnix"] } } }],
+  [
+    "listener-without-unit",
+    "blockers",
+    { source: { listeners: [listener("session-3.scope", 3000)] } },
+  ],
+  [
+    "listener-without-unit",
+    "blockers",
+    { source: { units: transient, listeners: [listener("run-1.service", 81)] } },
+  ],
+  ["transient-unit", "warnings", { source: { units: transient } }],
+  [
+    "process-without-unit",
+    "warnings",
+    { source: { daemons: [{ unit: "session-3.scope", text: "pm2" }] } },
+  ],
+  [
+    "container-not-restarted",
+    "warnings",
+    { source: { docker: { unrestarted: ["db"], hasLiveRestore: false } } },
+  ],
+  [
+    "docker-live-restore",
+    "warnings",
+    { source: { docker: { unrestarted: [], hasLiveRestore: true } } },
+  ],
+  ["snap", "warnings", { source: { units: [systemUnit("snap.wekan.wekan.service")] } }],
+  ["kernel-server", "warnings", { source: { units: [systemUnit("nfs-server.service")] } }],
+  ["device", "warnings", { source: { devices: nginx } }],
+  ["confinement", "warnings", { source: { confined: nginx } }],
+  ["mount-lost", "warnings", { source: { lostMounts: ["/mnt/share"] } }],
+  ["address-lost", "warnings", { source: { otherAddresses: ["10.8.0.1/24 on wg0"] } }],
+  ["ipv6-clients", "warnings", { source: { ipv6Ports: [80] } }],
+])("%s is among the %s, with a remedy that fits a line", (code, kind, change) => {
+  const findings = machinePlan(change)[kind];
+  expect(findings.map((one) => one.code)).toEqual([code]);
+  expect(`  -> ${findings[0]?.remedy}`.length).toBeLessThanOrEqual(100);
+});
