@@ -59,6 +59,7 @@ import { systemReboot } from "../platform/service/reboot.ts";
 import { hasSystemd } from "../platform/systemd/tools.ts";
 import { systemTimers } from "../platform/timers.ts";
 import { DataProcesses } from "../storage/process/survivor.ts";
+import { AdoptionTask } from "../tasks/adoption/adoption-task.ts";
 import { NO_BACKUPS, NodeBackups } from "../tasks/backup/node-backups.ts";
 import { diagnosticsTask } from "../tasks/diagnostics/node-diagnostics.ts";
 import { diskTask } from "../tasks/disks/disk-task.ts";
@@ -300,6 +301,7 @@ function nodeTasks(
   const backups = SYSTEM.hasMirrors
     ? new NodeBackups(resolve(stateDirectory), { ...node, serverOffsetMs }, agent)
     : null;
+  const adoption = new AdoptionTask(resolve(stateDirectory));
   return [
     ...(IS_SYSTEMD_SERVICE ? [patcher(), new PathWatch(node.nodeId, agent, log)] : []),
     backups ?? NO_BACKUPS,
@@ -310,7 +312,8 @@ function nodeTasks(
     moveTask({ ...node, modules, client, portCheck, reload: reloadOf(runtime) }, agent),
     ...(SYSTEM.hasMirrors
       ? [
-          new ProtectTask(resolve(stateDirectory), agent),
+          new ProtectTask(resolve(stateDirectory), agent, adoption),
+          adoption,
           new PasswordWatch(agent),
           machineStatusTask(node.nodeId),
           diskTask(modules, agent),

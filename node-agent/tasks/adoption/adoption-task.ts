@@ -18,7 +18,13 @@ import type { Handlers, NodeTask } from "../node-task.ts";
 import type { MachineOrders } from "../protect/protect-task.ts";
 import { downloadPackages, installPackages } from "../standby/install-packages.ts";
 import { ADOPT, Adoption, imageOf, partialOf } from "./adoption.ts";
-import { findFiles, machineMarkers, missingPackages, surveyData, surveyMachine } from "./survey-machine.ts";
+import {
+  findFiles,
+  machineMarkers,
+  missingPackages,
+  surveyData,
+  surveyMachine,
+} from "./survey-machine.ts";
 
 const MAIN = join(import.meta.dirname, "../../cli/machine-main.ts");
 const CONFIRM_POLL_MS = 1_000;

@@ -1,5 +1,5 @@
 /** Returns to the node's own services, with all that the machine has written. Safe to repeat. */
-import { existsSync, fstatSync, readSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, fstatSync, readFileSync, readSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { isInside } from "#model/module/directory.ts";
 import { listText } from "#model/protect/findings.ts";
@@ -11,13 +11,7 @@ import { bootId } from "../../platform/proc/machine.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
 import { parentOf } from "../../storage/tree/entries.ts";
 import { removeEntry } from "../../storage/tree/remove.ts";
-import {
-  bytesOf,
-  OPEN_ENTRY,
-  OPEN_TO_READ,
-  pathKey,
-  type Tree,
-} from "../../storage/tree/tree.ts";
+import { bytesOf, OPEN_ENTRY, OPEN_TO_READ, pathKey, type Tree } from "../../storage/tree/tree.ts";
 import { childrenOf } from "../../storage/tree/visit.ts";
 import { startContainers } from "../inspection/docker-engine.ts";
 import { systemdUnits } from "../protect/systemd-units.ts";
@@ -37,8 +31,8 @@ import {
 
 /** The stamps of the image's files at the cut-over. */
 export const BASELINE = "baseline.stamps";
-/** How the image differs from the baseline. It is fixed before any original changes. */
-const CHANGES = "changes.stamps";
+/** The files whose content alone has changed. Once their originals are replaced, nothing else shows that. */
+const OVERWRITTEN = "overwritten.paths";
 const PIECE_BYTES = 2 ** 20;
 const [one, other] = [Buffer.alloc(PIECE_BYTES), Buffer.alloc(PIECE_BYTES)];
 
@@ -51,39 +45,39 @@ function isSameContent(a: number, b: number): boolean {
 }
 
 /** fdatasync does not flush the ctime, so after a crash a file can have new data and its old stamp. */
-export function findOverwritten(
-  node: Tree,
-  image: Tree,
-  stamps: Iterable<Stamp>,
-  copiedAtMs: number,
-): string[] {
-  const differs = (path: Buffer): boolean | null =>
-    node.with(path, OPEN_TO_READ, (original) => {
-      const status = fstatSync(original);
-      // A file that the node has changed since says nothing about the machine.
-      if (!status.isFile() || status.ctimeMs > copiedAtMs) return false;
-      return image.with(path, OPEN_TO_READ, (copy) => !isSameContent(original, copy));
-    });
-  return Array.from(stamps).flatMap(({ type, path }) =>
-    type === "f" && differs(bytesOf(path)) ? path : [],
+export function isOverwritten(node: Tree, image: Tree, path: string, copiedAtMs: number): boolean {
+  // A file that the node has changed since says nothing about the machine.
+  const isAsCopied = node.with(bytesOf(path), OPEN_ENTRY, (fd) => {
+    const status = fstatSync(fd);
+    return status.isFile() && status.ctimeMs <= copiedAtMs;
+  });
+  if (!isAsCopied) return false;
+  const isSame = node.with(bytesOf(path), OPEN_TO_READ, (original) =>
+    image.with(bytesOf(path), OPEN_TO_READ, (copy) => isSameContent(original, copy)),
   );
+  return isSame === false;
 }
 
-async function listChanges(record: AdoptionRecord, isClean: boolean): Promise<void> {
+/** Each attempt compares anew, in case the image was used since the last one. */
+async function listChanges(record: AdoptionRecord, isClean: boolean): Promise<Stamp[]> {
   await adopt("scan", IMAGE_VIEW, "scanned", ...leftOutOf(record).globs);
   await adopt("compare", BASELINE, "scanned", "changed");
-  if (!isClean) {
-    const paths = withTree(NODE_VIEW, (node) =>
-      withTree(IMAGE_VIEW, (image) =>
-        findOverwritten(node, image, readStamps("scanned"), record.atMs),
-      ),
-    );
-    writeFileSync("changed", paths.map((path) => `\tf 0 0 /${path}\0`).join(""), {
-      encoding: "latin1",
-      flag: "a",
-    });
-  }
-  await commitList("changed", CHANGES);
+  const changes = Array.from(readStamps("changed"));
+  if (isClean) return changes;
+  const earlier = new Set(
+    existsSync(OVERWRITTEN) ? readFileSync(OVERWRITTEN, "latin1").split("\0") : [],
+  );
+  const paths = withTree(NODE_VIEW, (node) =>
+    withTree(IMAGE_VIEW, (image) =>
+      Array.from(readStamps("scanned"))
+        .filter(({ type }) => type === "f")
+        .map(({ path }) => path)
+        .filter((path) => earlier.has(path) || isOverwritten(node, image, path, record.atMs)),
+    ),
+  );
+  writeList("found", paths);
+  await commitList("found", OVERWRITTEN);
+  return [...changes, ...paths.map((path) => ({ isNew: true, type: "f", path }))];
 }
 
 /** Links the originals into a folder on each disk, which takes no time. Returns the folders. */
@@ -125,9 +119,8 @@ async function copyBack(record: AdoptionRecord): Promise<string> {
     (await adopt("state", imageOf(record))).trim() === "clean" && record.bootId === bootId();
   await adopt("view", "rw", ...record.disks);
   await adopt("open", imageOf(record));
-  if (!existsSync(CHANGES)) await listChanges(record, isClean);
   const leftOut = leftOutOf(record);
-  const stamps = Array.from(readStamps(CHANGES)).filter(({ path }) => {
+  const stamps = (await listChanges(record, isClean)).filter(({ path }) => {
     const name = `/${bytesOf(path)}`;
     return !leftOut.has(name) && !record.adapted.includes(name);
   });

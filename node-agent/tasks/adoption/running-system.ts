@@ -93,7 +93,10 @@ function startOf(facts: UnitFacts, booted: ReadonlySet<string>): SystemUnit["sta
 }
 
 /** `earlier` are units to include even if systemd has not loaded them since a reboot. */
-export async function readRunningSystem(ownMarker = "", earlier: readonly string[] = []): Promise<RunningSystem & { readonly files: ReadonlyMap<string, string> }> {
+export async function readRunningSystem(
+  ownMarker = "",
+  earlier: readonly string[] = [],
+): Promise<RunningSystem & { readonly files: ReadonlyMap<string, string> }> {
   const loaded = await listUnits("service,socket,timer,path,scope,target");
   const names = [...new Set([...loaded, ...earlier])];
   const [[first, ...all], listeners, lingering] = await Promise.all([

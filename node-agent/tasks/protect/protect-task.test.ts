@@ -3,6 +3,7 @@ import type { AccountChange, ProtectOrder } from "#model/contract/protect/protec
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import type { Account } from "../../platform/account.ts";
+import { AdoptionTask } from "../adoption/adoption-task.ts";
 import { ProtectTask } from "./protect-task.ts";
 
 let folder: string;
@@ -34,7 +35,7 @@ const host = () => ({
 
 /** A new task stands for a restarted agent. Each group has a service of its name. */
 const newTask = (): ProtectTask =>
-  new ProtectTask(folder, host, {
+  new ProtectTask(folder, host, new AdoptionTask(folder), {
     pairOf: () => pair,
     units: {
       active: async (units) => units.filter((unit) => active.has(unit)),

@@ -94,7 +94,10 @@ test("if a service fails in the machine, the originals get all its writes, despi
   );
   await site.on("node1", "systemctl start picky; sync");
   const job = site.tryCli(PROTECT);
-  await site.on("node1", `timeout 300 sh -c 'until grep -qs returning ${RECORD}; do sleep 0.1; done'`);
+  await site.on(
+    "node1",
+    `timeout 300 sh -c 'until grep -qs returning ${RECORD}; do sleep 0.1; done'`,
+  );
   await site.powerOff("node1");
   await site.boot("node1");
   const { code, stderr } = await job;
