@@ -25,6 +25,8 @@ export default defineConfig({
     outDir: "dist",
     emptyOutDir: true,
     target: "es2022",
+    // Current browsers preload modules natively, and the others only load the pages more slowly.
+    modulePreload: { polyfill: false },
     // A data URL in a script would need a looser content security policy than the server sends.
     assetsInlineLimit: 0,
     chunkSizeWarningLimit: 900,
