@@ -51,7 +51,14 @@ export function SourceStep({ choice, nameError, sourceError, onChange }: SourceS
           />
         </FormField>
         <ProblemAlert problem={problem} />
-        <FormField label="Source" description="Install the application on the nodes first.">
+        <FormField
+          label="Source"
+          description={
+            choice.template === "machine"
+              ? "Copy a root tarball or directory to the first primary. To move a running system instead, use Protect a service."
+              : "Install the application on the nodes first."
+          }
+        >
           <RadioGroup
             value={isUpload ? UPLOAD : ""}
             items={SOURCES}

@@ -1,4 +1,4 @@
-/** Turns a node's running services into a mirror: select them, review the plan, follow the job. */
+/** Turns a node's system or some of its services into a mirror: select, review the plan, follow the job. */
 import Alert from "@cloudscape-design/components/alert";
 import ContentLayout from "@cloudscape-design/components/content-layout";
 import Header from "@cloudscape-design/components/header";

@@ -10,6 +10,7 @@ import RadioGroup from "@cloudscape-design/components/radio-group";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Textarea from "@cloudscape-design/components/textarea";
+import Tiles from "@cloudscape-design/components/tiles";
 import type { ReactNode } from "react";
 import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
@@ -17,7 +18,7 @@ import { isSyncMode, SYNC_MODE_TEXTS, SYNC_MODES } from "#model/replication/sync
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import type { Request } from "../../shell/use-request.ts";
-import { type ProtectForm, withNode } from "../../view/protect-form.ts";
+import { obstacleOf, type ProtectForm, sizeError, withNode } from "../../view/protect-form.ts";
 import { ServicesTable } from "./services-table.tsx";
 
 interface ServicesFormProps {
@@ -31,6 +32,19 @@ interface ServicesFormProps {
 
 const choices = (nodes: readonly string[]) => nodes.map((id) => ({ value: id, label: id }));
 
+const SCOPES = [
+  {
+    value: "machine",
+    label: "Whole machine (recommended)",
+    description: "All services, files and settings of a node move into a replicated container.",
+  },
+  {
+    value: "services",
+    label: "Selected services",
+    description: "Mirrorfarm finds the data of the services that you select, and replicates it.",
+  },
+];
+
 const MODES = SYNC_MODES.toReversed().map((mode) => ({
   value: mode,
   label: mode === "disk" ? "disk (recommended)" : mode,
@@ -39,7 +53,9 @@ const MODES = SYNC_MODES.toReversed().map((mode) => ({
 
 export function ServicesForm(props: ServicesFormProps): ReactNode {
   const { nodes, form, request, runningJob, onChange, onSubmit } = props;
-  const text = (name: "vip" | "name" | "add" | "exclude") => ({
+  const { isMachine } = form;
+  const obstacle = obstacleOf(form);
+  const text = (name: "vip" | "name" | "add" | "exclude" | "size" | "data") => ({
     value: form[name],
     onChange: ({ detail }: { detail: { value: string } }) =>
       onChange({ ...form, [name]: detail.value }),
@@ -49,8 +65,8 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
       variant="primary"
       loading={request.isSending}
       loadingText="Inspecting"
-      disabled={form.units.length === 0}
-      disabledReason="Select a node and a service."
+      disabled={obstacle !== null}
+      disabledReason={obstacle ?? ""}
       onClick={onSubmit}
     >
       Inspect
@@ -64,11 +80,27 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
             {jobTitle(runningJob)} is running.
           </Alert>
         )}
+        <FormField
+          label="Scope"
+          description="Choose the whole machine unless only some services should fail over, or the application cannot run in a container."
+          stretch
+        >
+          <Tiles
+            columns={2}
+            value={isMachine ? "machine" : "services"}
+            items={SCOPES}
+            onChange={({ detail }) => onChange({ ...form, isMachine: detail.value === "machine" })}
+          />
+        </FormField>
         <Container header={<Header variant="h2">Nodes</Header>}>
           <ColumnLayout columns={2}>
             <FormField
               label="Node with the data"
-              description="Its files are copied to the standby."
+              description={
+                isMachine
+                  ? "Its system moves into the machine."
+                  : "Its files are copied to the standby."
+              }
             >
               <RadioGroup
                 value={form.node}
@@ -87,7 +119,7 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
             )}
           </ColumnLayout>
         </Container>
-        {form.node !== null && (
+        {form.node !== null && !isMachine && (
           <ServicesTable
             key={form.node}
             node={form.node}
@@ -100,24 +132,48 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
             <FormField label="Virtual IP" description="Not needed behind a load balancer.">
               <Input {...text("vip")} />
             </FormField>
-            <FormField label="Module name" description="By default, the first service's name.">
+            <FormField
+              label="Module name"
+              description={`By default, ${isMachine ? "the node's host name" : "the first service's name"}.`}
+            >
               <Input {...text("name")} />
             </FormField>
-            <FormField label="Additional paths" description="Optional, one path per line.">
-              <Textarea rows={2} {...text("add")} />
-            </FormField>
+            {isMachine && (
+              <FormField
+                label="Disk size in GiB"
+                description="By default, the used space with room to grow."
+                errorText={sizeError(form)}
+              >
+                <Input inputMode="numeric" {...text("size")} />
+              </FormField>
+            )}
+            {isMachine && (
+              <FormField
+                label="Data directory"
+                description="Holds the machine's disk. By default, /srv/machines/NAME."
+              >
+                <Input {...text("data")} />
+              </FormField>
+            )}
+            {!isMachine && (
+              <FormField label="Additional paths" description="Optional, one path per line.">
+                <Textarea rows={2} {...text("add")} />
+              </FormField>
+            )}
             <FormField label="Excluded paths" description="Optional, one path per line.">
               <Textarea rows={2} {...text("exclude")} />
             </FormField>
-            <FormField label="Replication mode">
-              <RadioGroup
-                value={form.sync}
-                items={MODES}
-                onChange={({ detail: { value } }) =>
-                  isSyncMode(value) && onChange({ ...form, sync: value })
-                }
-              />
-            </FormField>
+            {!isMachine && (
+              <FormField label="Replication mode">
+                <RadioGroup
+                  value={form.sync}
+                  items={MODES}
+                  onChange={({ detail: { value } }) =>
+                    isSyncMode(value) && onChange({ ...form, sync: value })
+                  }
+                />
+              </FormField>
+            )}
           </ColumnLayout>
         </Container>
         {request.progress !== null && (

@@ -67,6 +67,11 @@ const source = async (module: string) =>
   ModuleSource.parse(
     (await server.admin("GET", `/v1/clusters/prod/modules/${module}/source`)).json,
   );
+let enrolled: TestNode[] | undefined;
+async function enrolNodes(): Promise<TestNode[]> {
+  enrolled ??= [await TestNode.enrolled(server, "node1"), await TestNode.enrolled(server, "node2")];
+  return enrolled;
+}
 
 describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
   test("a cluster is created, gets a node and is deleted", async () => {
@@ -196,6 +201,22 @@ describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
     expect((await source("app")).values).toEqual({ owner: "bob" });
   });
 
+  test("a machine is drafted from its template", async () => {
+    await visit("/c/prod/create-module");
+    await field("Module name").fill("vm");
+    await page.getByRole("radio", { name: "machine", exact: true }).check();
+    await visibleText(page, "Copy a root tarball or directory").waitFor();
+    await checkPage("machine-template");
+    await click("Next");
+    await field("source").fill("/root/system.tar");
+    await checkPage("machine-parameters");
+    await click("Next");
+    await page.getByRole("button", { name: /^File / }).waitFor();
+    await click("Next");
+    await visibleText(page, "--set source=/root/system.tar").waitFor();
+    await checkPage("machine-review");
+  });
+
   test("the timer profile is changed in the settings", async () => {
     await visit("/c/prod/settings");
     await click("Change profile");
@@ -242,10 +263,7 @@ describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
   });
 
   test("a running service is inspected, and its protection is started and cancelled", async () => {
-    const nodes = [
-      await TestNode.enrolled(server, "node1"),
-      await TestNode.enrolled(server, "node2"),
-    ];
+    const nodes = await enrolNodes();
     await visit("/c/prod");
     const service = {
       description: MARKUP,
@@ -261,6 +279,7 @@ describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
     await page.route("**/nodes/node1/services", (route) => route.fulfill({ json: { services } }));
     await page.route("**/protection-plan", (route) => route.fulfill({ json: SHOP_PLAN }));
     await click("Protect a service");
+    await page.getByRole("radio", { name: "Selected services" }).check();
     await page.getByRole("radio", { name: "node1" }).check();
     await page.getByRole("checkbox", { name: "shop.service" }).check();
     expect(await page.getByRole("checkbox", { name: "ssh.service" }).isDisabled()).toBe(true);
@@ -279,5 +298,46 @@ describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
     await click("Cancel and roll back");
     await visibleText(page, /cancelled by .*The application was not stopped/).waitFor();
     await checkPage("protect-job");
+  });
+
+  test("the whole machine is the default, and its plan is shown and sent", async () => {
+    await enrolNodes();
+    await visit("/c/prod/protect");
+    const machine = {
+      data: "/data/shop",
+      sizeBytes: 40 * 2 ** 30,
+      leftOut: [],
+      kept: [],
+      disks: ["/"],
+      usedBytes: 2 ** 31,
+      freeBytes: { primary: 2 ** 36, standby: 2 ** 36 },
+      install: { primary: ["systemd-container"], standby: [] },
+      staying: ["chrony.service"],
+      enabled: [],
+    };
+    const values = { vip: "10.0.0.50", address: "10.0.0.11/24", interface: "eth0" };
+    const hostname = { value: "node1", evidence: [] };
+    const plan = { ...SHOP_PLAN, template: "machine", machine, values, hostname };
+    await page.route("**/protection-plan", (route) => route.fulfill({ json: plan }));
+    await page.getByRole("radio", { name: "node1" }).check();
+    await field("Virtual IP").fill("10.0.0.50");
+    await field("Disk size in GiB").fill("large");
+    await visibleText(page, "Enter a whole number").waitFor();
+    await field("Disk size in GiB").fill("40");
+    await field("Data directory").fill(machine.data);
+    expect(await page.getByText(/Services on node1|Additional paths/).count()).toBe(0);
+    await checkPage("protect-machine");
+    const posted = () => page.waitForRequest((request) => request.method() === "POST");
+    const [inspection] = await Promise.all([posted(), click("Inspect")]);
+    expect(inspection.postDataJSON()).toMatchObject({
+      units: [],
+      dataFrom: "node1",
+      machine: { sizeBytes: machine.sizeBytes, data: machine.data },
+    });
+    await visibleText(page, "Moves into the machine").waitFor();
+    await visibleText(page, "protect --machine --vip 10.0.0.50 --node node1").waitFor();
+    await checkPage("protect-machine-plan");
+    const [start] = await Promise.all([posted(), click("Protect")]);
+    expect(start.postDataJSON().plan.machine).toEqual(machine);
   });
 });
