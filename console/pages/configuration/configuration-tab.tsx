@@ -7,6 +7,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { DeleteDialog } from "../../shell/delete-dialog.tsx";
+import { isMachine } from "../../view/machine-facts.ts";
 import { HostNameWarning } from "./host-name-warning.tsx";
 import { ModuleEditor } from "./module-editor.tsx";
 import { useUnsavedDraft } from "./use-unsaved-draft.ts";
@@ -62,6 +63,12 @@ export function ConfigurationTab({ module }: { readonly module: ModuleView }) {
           onClose={() => setUninstalling(false)}
         >
           <HostNameWarning module={module} />
+          {isMachine(module) && (
+            <Alert>
+              The machine's files stay in its disk image. If you uninstall with the command instead,
+              it prints how to boot the image without Mirrorfarm.
+            </Alert>
+          )}
         </DeleteDialog>
       )}
     </SpaceBetween>

@@ -6,11 +6,14 @@ import type { ReactNode } from "react";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { CommandLine } from "../../shell/command-line.tsx";
 import { Facts } from "../../shell/facts.tsx";
 import { usePolledRoute } from "../../shell/use-polled-route.ts";
 import { keyFacts } from "../../view/key-facts.ts";
 import { leadingFacts } from "../../view/leading-facts.ts";
+import { isMachine, machineFacts } from "../../view/machine-facts.ts";
 import { moduleProblems } from "../../view/module-problems.ts";
+import { servingNodeOf } from "../../view/node-appearance.ts";
 import { topologyOf } from "../../view/topology.ts";
 import { useJobs } from "../jobs/use-jobs.ts";
 import { NextStep } from "./problem-alerts.tsx";
@@ -35,7 +38,9 @@ export function OverviewTab({ module }: { readonly module: ModuleView }): ReactN
       readiness: isStale || problem !== null ? "unknown" : (preflight ?? "checking"),
       nowMs,
     }),
+    ...machineFacts(module),
   ];
+  const servingNode = isStale ? null : servingNodeOf(module);
   const warnings = module.nodes.flatMap(({ nodeId, report }) =>
     (report?.warnings ?? []).map((text) => `${nodeId}: ${text}`),
   );
@@ -48,6 +53,12 @@ export function OverviewTab({ module }: { readonly module: ModuleView }): ReactN
           jobs={jobs}
         />
         <Facts facts={facts} />
+        {isMachine(module) && (
+          <div className="any-text">
+            For a root shell in the machine, run on {servingNode?.nodeId ?? "the serving node"}:{" "}
+            <CommandLine line={`mirrorfarm shell ${module.id}`} />
+          </div>
+        )}
         {warnings.length + notices.length > 0 && (
           <SpaceBetween size="xxs">
             {warnings.map((text) => (

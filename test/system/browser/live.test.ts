@@ -1,5 +1,6 @@
 /** Live updates, and the display while the control plane is unreachable. */
 import { describe, expect, test } from "vitest";
+import { asMachine } from "../../../console/testing/machine-example.ts";
 import { connection, HAS_CHROMIUM, problemsOn, SKIP_NOTE, visibleText } from "./browser.ts";
 import { serveConsole, useBrowser } from "./use-browser.ts";
 
@@ -48,6 +49,29 @@ describe.skipIf(!HAS_CHROMIUM)(`live${SKIP_NOTE}`, () => {
     expect(await page.getByText("A failover would work.").count()).toBe(0);
     await page.getByText(red.text).waitFor();
     expect(await problemsOn(page)).toEqual([]);
+    expect(errors).toEqual([]);
+  });
+
+  test("a machine shows its inside and its shell command, until its node is silent", async () => {
+    const { fake, url } = await serveConsole("normal");
+    const { page, errors } = await openPage({ allowed: /status of 404/ });
+    await page.goto(`${url}${MODULE}`);
+    await page.getByText("Protected").first().waitFor();
+    expect(await page.getByText("in the machine").count()).toBe(0);
+    for (const module of fake.snapshot.modules)
+      fake.change({ ...asMachine(module, ["cron.service"]), revision: 60 });
+    await visibleText(page, "cron.service").waitFor();
+    await page.getByText(/run on node1: .*mirrorfarm shell shop/).waitFor();
+    expect(await problemsOn(page)).toEqual([]);
+    for (const module of fake.snapshot.modules) {
+      const nodes = module.nodes.map((node) => ({ ...node, silent: true }));
+      fake.change({ ...module, revision: 61, nodes });
+    }
+    await page.getByText("run on the serving node").waitFor();
+    expect(await page.getByText("cron.service").count()).toBe(0);
+    await page.getByRole("tab", { name: "Configuration" }).click();
+    await page.getByRole("button", { name: "Uninstall module" }).click();
+    await visibleText(page, "how to boot the image").waitFor();
     expect(errors).toEqual([]);
   });
 
