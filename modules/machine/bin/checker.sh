@@ -25,10 +25,9 @@ check_machine() {
 
 # The agent reads this file.
 write_status() {
-  {
-    inside stat -fc 'disk %S %b %a' /
-    inside systemctl list-units --state=failed --plain --no-legend | awk 'NR <= 100 { print "failed", $1 }'
-  } > "$run/status.$$"
+  disk=$(inside stat -fc 'disk %S %b %a' /)
+  failed=$(inside systemctl list-units --state=failed --plain --no-legend)
+  printf '%s\n' "$failed" | awk -v disk="$disk" 'BEGIN { print disk } NF > 0 && NR <= 100 { print "failed", $1 }' > "$run/status.$$"
   mv "$run/status.$$" "$run/status"
 }
 

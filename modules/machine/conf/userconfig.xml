@@ -1,7 +1,7 @@
 <!DOCTYPE safe>
 <safe>
   <parameter name="vip" type="address" default="" description="virtual IP, all of whose traffic reaches the machine; not needed behind a load balancer"/>
-  <parameter name="source" type="text" default="" description="root tarball or directory on the first primary, from which the first start builds the machine"/>
+  <parameter name="source" type="text" default="" description="for a new machine: root tarball or directory on the first primary"/>
   <parameter name="size" type="name" default="10G" description="size of a new machine's disk"/>
   <parameter name="name" type="name" default="%module%" description="names the machine's unit on the nodes, and is a new machine's host name"/>
   <parameter name="data" type="directory" default="/srv/machines/%name%" description="directory of the machine's disk, root.img"/>

@@ -15,7 +15,7 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import { close, S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { Exclusions } from "../exclusions.ts";
-import { ServedImage } from "../image/served-image.ts";
+import { ServedImage } from "./served-image.ts";
 import type { Operation, OperationSink } from "../operation.ts";
 import { HeldSpace } from "../space/held-space.ts";
 import { joinPath } from "../tree/tree.ts";

@@ -30,7 +30,7 @@ import {
 import { cString } from "../../../platform/linux/library.ts";
 import { yieldCpu } from "../../../platform/linux/poll.ts";
 import { Stat } from "../../../platform/linux/stat.ts";
-import { imageWriterOf } from "../../image/image-requests.ts";
+import { imageWriterOf } from "../image-requests.ts";
 import type { Node } from "../inode-table.ts";
 import { getattr } from "../operations/attributes.ts";
 import { repeatsTime } from "../operations/cached-time.ts";
