@@ -2,6 +2,7 @@
 /** `protect --machine`, while a client writes throughout. The tests build on each other. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { serveRepository, WITHOUT_SOURCES } from "../../site/apt-repository.ts";
+import { Guide } from "../../site/guide.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 import { debianRoot } from "../platforms/debian-root.ts";
 
@@ -121,6 +122,8 @@ test("if a service fails in the machine, the originals get all its writes, despi
 }, 600_000);
 
 test("the whole system moves into a machine, and its originals no longer start", async () => {
+  const plan = await new Guide(site, "machine").follow("Move a node into a machine");
+  expect(plan).toContain("Dry run: nothing has been changed.");
   const { code, stdout, stderr } = await site.tryCli(PROTECT);
   if (process.env["MIRRORFARM_TRANSCRIPT"]) console.log(stdout, stderr);
   expect([code, stdout]).toEqual([

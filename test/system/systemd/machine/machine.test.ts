@@ -1,6 +1,7 @@
 /** The template `machine`, administered as one VM. */
 import { beforeAll, expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
+import { Guide } from "../../../site/guide.ts";
 import { LOOP_DEVICES } from "../../../site/site.ts";
 import { eventually, useSite } from "../../../site/use-site.ts";
 import { debianRoot } from "../../platforms/debian-root.ts";
@@ -17,7 +18,10 @@ beforeAll(() => prepareNodes(site, root), 300_000);
 const epoch = async () => (await site.module("box").view()).witness?.epoch;
 
 test("a machine from a tarball serves its clients, and keeps a change through a power cut", async () => {
-  await box.create();
+  const guide = new Guide(site, "machine");
+  await guide.follow("Build a machine from a tarball");
+  expect(await box.primary()).toBe("node1");
+  expect(await guide.follow("Administer the machine")).toBe("running");
   expect(await box.order("first")).toBe(CLIENT);
   await box.run("useradd late; ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime; sync -f /");
   const id = await box.run("cat /etc/machine-id");
