@@ -4,15 +4,16 @@ import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { shellWord } from "#model/shared/shell-word.ts";
-import { must } from "../../../lab/command.ts";
+import { must, waitFor } from "../../../lab/command.ts";
 import { serveRepository } from "../../../site/apt-repository.ts";
 import { CACHE, installPackages } from "../../../site/packages.ts";
-import { eventually, useSite } from "../../../site/use-site.ts";
+import { useSite } from "../../../site/use-site.ts";
 import { debianRoot } from "../../platforms/debian-root.ts";
 import { PM2, STACKS } from "./stacks.ts";
 import { APT_SOURCE, TOOLS } from "./test-machine.ts";
 
 const STEP_MS_MAX = 900_000;
+const ANSWER_MS_MAX = 120_000;
 const [NODE, VIP] = ["10.77.0.11", "10.77.0.50"];
 const INSTALL = "DEBIAN_FRONTEND=noninteractive apt-get install -yqq --no-install-recommends";
 const stacks = Object.values(STACKS);
@@ -36,10 +37,12 @@ const overSsh = (address: string, script: string, options = "-o StrictHostKeyChe
     `ssh -i key -o UserKnownHostsFile=hosts -o HostKeyAlias=server ${options} root@${address} ${shellWord(`set -e; ${script}`)}`,
   );
 
+const awaitUpdate = (check: string) => waitFor(check, () => asClient(VIP, check), ANSWER_MS_MAX, 500);
+
 async function checkRecords(address: string): Promise<void> {
   for (const { read, write } of stacks) {
-    await eventually(() => asClient(address, `${read} && echo`).then(() => true)).toBe(true);
-    expect((await asClient(address, read)).split("\n")).toEqual(expect.arrayContaining(records));
+    const found = await waitFor(read, () => asClient(address, read), ANSWER_MS_MAX, 500);
+    expect(found.split("\n")).toEqual(expect.arrayContaining(records));
     await asClient(address, write);
   }
   records.push(String(records.length));
@@ -59,7 +62,8 @@ beforeAll(async () => {
   const key = await site.on("control", "ssh-keygen -q -N '' -f key; cat key.pub");
   await site.on("node1", `mkdir -p /root/.ssh; echo '${key}' >/root/.ssh/authorized_keys`);
   for (const { install } of stacks) await overSsh(NODE, install, "-o StrictHostKeyChecking=accept-new");
-  await checkRecords(NODE);
+  for (const { write } of stacks) await waitFor(write, () => asClient(NODE, write), ANSWER_MS_MAX, 500);
+  records.push("0");
 }, 2 * STEP_MS_MAX);
 
 test("protect --machine keeps every record", { timeout: STEP_MS_MAX }, async () => {
@@ -72,7 +76,7 @@ test("protect --machine keeps every record", { timeout: STEP_MS_MAX }, async () 
 test("an update with a new package works over SSH", { timeout: STEP_MS_MAX }, async () => {
   for (const { newPackage, update, isUpdated } of stacks) {
     await overSsh(VIP, `${INSTALL} ${newPackage}\n${update}`);
-    await eventually(() => asClient(VIP, isUpdated)).not.toBe("");
+    await awaitUpdate(isUpdated);
   }
   // As on one VM, the updates are durable once they are flushed.
   await overSsh(VIP, "sync -f /");
@@ -82,6 +86,6 @@ test("an update with a new package works over SSH", { timeout: STEP_MS_MAX }, as
 test("after a power cut, the empty node serves the updates and every record", async () => {
   await site.powerOff("node1");
   await checkRecords(VIP);
-  for (const { isUpdated } of stacks) await eventually(() => asClient(VIP, isUpdated)).not.toBe("");
+  for (const { isUpdated } of stacks) await awaitUpdate(isUpdated);
   expect(await overSsh(VIP, "hostname; systemctl is-system-running --wait")).toBe("node1\nrunning");
 });
