@@ -12,6 +12,12 @@ const SUITES = {
   13: "trixie",
 } as const;
 export type DebianRelease = keyof typeof SUITES;
+/** Each version of Linux, with the release that ships it. */
+export const KERNELS = [
+  ["5.10", 11],
+  ["6.1", 12],
+  ["6.12", 13],
+] as const;
 
 /** The dependencies of the .deb and of the join line, and `ps`. */
 const NODE = ["systemd-sysv", "dbus", "nftables", "iproute2", "curl", "procps"];

@@ -34,11 +34,13 @@ export class Guest {
   readonly #root: string;
   readonly #folder: string;
   readonly #cpus: number;
+  readonly #memoryMiB: number;
   readonly #uuid = randomUUID();
   #qemu: ChildProcess | null = null;
 
-  constructor(lab: Lab, root: string, cpus = 1) {
+  constructor(lab: Lab, root: string, cpus = 1, memoryMiB = 1024) {
     this.#cpus = cpus;
+    this.#memoryMiB = memoryMiB;
     this.#lab = lab;
     this.#root = root;
     this.#folder = join(lab.folder, GUEST);
@@ -69,8 +71,8 @@ export class Guest {
 
   async boot(): Promise<void> {
     const qemu =
-      `qemu-system-x86_64 -accel tcg -cpu Westmere -smp ${this.#cpus} -m 1024 -uuid ${this.#uuid}
-      -nodefaults -display none -serial stdio -monitor unix:monitor,server,nowait
+      `qemu-system-x86_64 -accel tcg -cpu Westmere -smp ${this.#cpus} -m ${this.#memoryMiB}
+      -uuid ${this.#uuid} -nodefaults -display none -serial stdio -monitor unix:monitor,server,nowait
       -drive file=disk,format=raw,if=none,id=disk,cache=unsafe -device nvme,drive=disk,serial=1
       -netdev tap,id=lab,ifname=${TAP},script=no,downscript=no
       -device virtio-net-pci,netdev=lab,romfile= -device virtio-rng-pci`.split(/\s+/);

@@ -8,15 +8,11 @@ import { bundlePrograms } from "../../../packaging/bundle.ts";
 import { ROOT } from "../../../packaging/sources.ts";
 import { NODE } from "../../site/site.ts";
 import { DURABILITY_FILES } from "../operations/durable-writes.ts";
+import { KERNELS } from "./debian-root.ts";
 import { EMULATED_MS_MAX, GUEST, type Guest } from "./guest.ts";
 import type { PosixResult } from "./posix-main.ts";
 import { createCluster, useGuest, waitUntilProtected } from "./use-guest.ts";
 
-const KERNELS = [
-  ["5.10", 11],
-  ["6.1", 12],
-  ["6.12", 13],
-] as const;
 const PROGRAMS = [
   "test/system/platforms/posix-main.ts",
   "test/system/posix/calls/actor-process.ts",

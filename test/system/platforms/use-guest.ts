@@ -15,6 +15,7 @@ export type GuestSite = {
 export function useGuest(
   release: DebianRelease,
   create: (guest: Guest) => Promise<void>,
+  memoryMiB?: number,
 ): GuestSite {
   const root = { node1: "" };
   let guest: Guest;
@@ -26,7 +27,7 @@ export function useGuest(
   );
   beforeAll(async () => {
     // On a slow host, the timers of an idle node alone take most of one emulated CPU.
-    guest = new Guest(site.lab, root.node1, 2);
+    guest = new Guest(site.lab, root.node1, 2, memoryMiB);
     await create(guest);
     await guest.boot();
   });
