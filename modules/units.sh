@@ -24,6 +24,8 @@ print_version() { :; }
 print_recovery_seconds() { :; }
 # is_superseded UNIT. Succeeds if a unit that only an earlier version of the module ran must not start again.
 is_superseded() { false; }
+# Runs before the units stop, also after a fence has killed them. A failure is ignored.
+before_stop() { :; }
 # Runs at an uninstall, after the stop.
 remove_files() { :; }
 # yes: `prepare` calls `define_unit`, so the unit need not exist at installation.
@@ -396,6 +398,7 @@ wait_until_ready() {
 
 stop_units() {
   rm -f "$permit"
+  before_stop || true
   status=0
   containers=
   # The link between a unit and its containers ends with the unit.

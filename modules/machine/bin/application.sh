@@ -88,6 +88,8 @@ before_start() {
   unshare --mount bash "$SAFEUSERBIN/image.sh" build "$MACHINE_IMAGE" "$SIZE" "$SOURCE" "$NAME"
 }
 
+before_stop() { bash "$SAFEUSERBIN/image.sh" thaw "$MACHINE_IMAGE"; }
+
 is_ready() {
   find_machine || return 1
   case $(inside systemctl is-system-running) in

@@ -1,6 +1,6 @@
 #!/bin/bash
 # A machine's disk, which is an ext4 file system in a file.
-#   image.sh bytes SIZE | create FILE SIZE | mount FILE DIRECTORY | await-release FILE
+#   image.sh bytes SIZE | create FILE SIZE | mount FILE DIRECTORY | thaw FILE | await-release FILE
 #   image.sh build FILE SIZE SOURCE HOSTNAME     (in a private mount namespace)
 set -euo pipefail
 
@@ -35,17 +35,27 @@ create() {
   fail "cannot create a disk of $2 in ${1%/*}: free some space there, or choose a smaller size"
 }
 
-# Another container's file can have the same path, but not the same file system.
+# Sets $attached to the loop device's name. Another container's file can have the same path, but
+# not the same file system.
 is_attached() {
   local entry path owner
   for entry in /sys/block/loop*/loop/backing_file; do
     if ! read -r path 2> /dev/null < "$entry" || [ "$path" != "$1" ]; then continue; fi
-    entry=${entry#/sys/block/}
-    add_node "/dev/${entry%%/*}"
-    owner=$(timeout -s KILL 2 losetup --noheadings --raw --output=BACK-MAJ:MIN "/dev/${entry%%/*}" 2> /dev/null) || continue
+    attached=${entry#/sys/block/}
+    attached=${attached%%/*}
+    add_node "/dev/$attached"
+    owner=$(timeout -s KILL 2 losetup --noheadings --raw --output=BACK-MAJ:MIN "/dev/$attached" 2> /dev/null) || continue
     if [ "${owner//\\x20/}" = "$(findmnt --noheadings --raw --output=MAJ:MIN --target "$1" | tail -n 1)" ]; then return; fi
   done
   return 1
+}
+
+# After an fsfreeze inside, the writers cannot be killed, and the file system outlives its last mount.
+thaw() {
+  is_attached "$(realpath -m -- "$1")" && [ -e "/sys/fs/ext4/$attached" ] || return 0
+  # shellcheck disable=SC2016
+  unshare --mount sh -c 'mount -n -t ext4 "$0" "$1" && fsfreeze --unfreeze "$1"' \
+    "/dev/$attached" "/run/mirrorfarm-$SAFEMODULE.machine/root" 2> /dev/null || true
 }
 
 # The kernel writes the last dirty pages after the machine's last process has ended.
@@ -153,7 +163,8 @@ case ${1-} in
   bytes) bytes "$2" ;;
   create) create "$2" "$3" ;;
   mount) mount_image "$2" "$3" ;;
+  thaw) thaw "$2" ;;
   await-release) await_release "$2" ;;
   build) build "${@:2}" ;;
-  *) fail "usage: image.sh bytes|create|mount|await-release|build" ;;
+  *) fail "usage: image.sh bytes|create|mount|thaw|await-release|build" ;;
 esac

@@ -31,6 +31,7 @@ boot() {
 clean_up() {
   rm -f "$run/cgroup" "$run/status"
   bash "$bin/network.sh" disconnect
+  bash "$bin/image.sh" thaw "$1"
   bash "$bin/image.sh" await-release "$1"
 }
 
