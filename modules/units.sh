@@ -26,6 +26,8 @@ print_recovery_seconds() { :; }
 is_superseded() { false; }
 # Runs before the units stop, also after a fence has killed them. A failure is ignored.
 before_stop() { :; }
+# Runs after the units have stopped, also after a fence has killed them.
+after_stop() { :; }
 # Runs at an uninstall, after the stop.
 remove_files() { :; }
 # yes: `prepare` calls `define_unit`, so the unit need not exist at installation.
@@ -410,6 +412,7 @@ stop_units() {
   for unit in $(echo "$units" | tac); do stop_unit "$unit" "${1-}" || status=$?; done
   related=$(claimed_units '[a-z]*' '\(part\|trigger\|triggered\|dependency\|job\)' | tac)
   for unit in $related $containers; do stop_unit "$unit" "${1-}" 2> /dev/null || true; done
+  after_stop || status=$?
   return "$status"
 }
 

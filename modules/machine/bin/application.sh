@@ -90,6 +90,13 @@ before_start() {
 
 before_stop() { bash "$SAFEUSERBIN/image.sh" thaw "$MACHINE_IMAGE"; }
 
+# A fence also kills the unit's ExecStopPost. The remaining rules would divert this node's
+# connections to the virtual IP, such as its probes of the new primary.
+after_stop() {
+  rm -f "$run/cgroup" "$run/status"
+  bash "$SAFEUSERBIN/network.sh" disconnect
+}
+
 is_ready() {
   find_machine || return 1
   case $(inside systemctl is-system-running) in
