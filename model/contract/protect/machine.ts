@@ -33,6 +33,8 @@ export const SystemUnit = z.object({
   /** A lingering user's manager, or the name server that the node's resolv.conf points to. */
   role: z.optional(z.enum(["lingering", "resolver"])),
   triggers: Units,
+  /** The units whose stop also stops it. For a scope: those that have started its processes. */
+  needs: z.optional(Units),
 });
 export type SystemUnit = z.infer<typeof SystemUnit>;
 

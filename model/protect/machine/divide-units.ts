@@ -67,6 +67,10 @@ export function divideUnits(system: RunningSystem, kept: readonly string[]): Div
     const side = group.map((name) => sides.get(name)).find((one) => one && one !== "machine");
     for (const name of group) if (side && sides.get(name) === "machine") sides.set(name, side);
   }
+  if (sides.get("docker.service") === "node") sides.set("containerd.service", "node");
+  for (const { unit, needs = [] } of system.units)
+    if (CONTAINER.test(unit) && needs.some((name) => sides.get(name) === "node"))
+      sides.set(unit, "node");
   const used = system.units.filter(({ isRunning, isEnabled }) => isRunning || isEnabled);
   const triggered = new Set(used.flatMap(({ triggers }) => triggers));
   const on = (side: string): SystemUnit[] =>
@@ -80,7 +84,7 @@ export function divideUnits(system: RunningSystem, kept: readonly string[]): Div
     .map(({ unit }) => unit)
     .filter((unit) => !isOutsideUnits(unit, { moving }));
   return {
-    staying: on("node"),
+    staying: on("node").filter(({ unit }) => !CONTAINER.test(unit)),
     moving,
     toEnable: moving.filter(
       ({ unit, isRunning, start }) => isRunning && start === "manual" && !triggered.has(unit),

@@ -135,3 +135,17 @@ test.each([
 ])("after passes of %j ms, another gains: %s", (durationsMs, gains) => {
   expect(gainsFromPass(durationsMs)).toBe(gains);
 });
+
+test("a container stays with the unit that runs it", () => {
+  const scope = (unit: string, ...needs: string[]) =>
+    systemUnit(unit, { start: "transient", needs });
+  const units = [
+    ...["docker.service", "containerd.service", "blog.service"].map((unit) => systemUnit(unit)),
+    systemUnit("shop.service", { isClaimed: true }),
+    scope("docker-1.scope", "containerd.service"),
+    scope("libpod-2.scope", "shop.service"),
+    scope("libpod-3.scope", "blog.service"),
+  ];
+  const { moving } = divideUnits({ units, listeners: [] }, ["docker.service"]);
+  expect(names(moving)).toEqual(["blog.service", "libpod-3.scope"]);
+});

@@ -92,6 +92,15 @@ function startOf(facts: UnitFacts, booted: ReadonlySet<string>): SystemUnit["sta
   return isActivated || /^user@|@\d+-/u.test(facts.Id) ? "demand" : "manual";
 }
 
+function needsOf(facts: UnitFacts, processes: readonly NodeProcess[]): string[] {
+  const { Id, Requires, Requisite, BindsTo, PartOf } = facts;
+  if (!Id.endsWith(".scope")) return [...Requires, ...Requisite, ...BindsTo, ...PartOf];
+  const parents = new Set(
+    processes.filter(({ unit }) => unit === Id).map(({ parentId }) => parentId),
+  );
+  return processes.filter(({ id, unit }) => parents.has(id) && unit !== Id).map(({ unit }) => unit);
+}
+
 /** `earlier` are units to include even if systemd has not loaded them since a reboot. */
 export async function readRunningSystem(
   ownMarker = "",
@@ -99,10 +108,11 @@ export async function readRunningSystem(
 ): Promise<RunningSystem & { readonly files: ReadonlyMap<string, string> }> {
   const loaded = await listUnits("service,socket,timer,path,scope,target");
   const names = [...new Set([...loaded, ...earlier])];
-  const [[first, ...all], listeners, lingering] = await Promise.all([
+  const [[first, ...all], listeners, lingering, processes] = await Promise.all([
     readUnits(["default.target", ...names]),
     listListeners(names),
     findLingering(),
+    listProcesses(),
   ]);
   const dependencies = new Map(
     all.map((one) => [one.Id, [...dependenciesOf(one), ...one.Triggers]]),
@@ -122,6 +132,7 @@ export async function readRunningSystem(
         ...(resolvers.includes(facts.Id) && { role: "resolver" }),
         ...(lingering.includes(facts.Id) && { role: "lingering" }),
         triggers: facts.Triggers.filter((unit) => names.includes(unit)),
+        needs: [...new Set(needsOf(facts, processes))].filter((unit) => names.includes(unit)),
       }),
     );
   return {
