@@ -84,6 +84,16 @@ test.each<[string, "blockers" | "warnings", MachineChange]>([
     "blockers",
     { source: { units: transient, listeners: [listener("run-1.service", 81)] } },
   ],
+  [
+    "unit-needed",
+    "blockers",
+    {
+      request: { machine: { keep: ["report"] } },
+      source: {
+        units: [systemUnit("db.service"), systemUnit("report.service", { needs: ["db.service"] })],
+      },
+    },
+  ],
   ["transient-unit", "warnings", { source: { units: transient } }],
   [
     "process-without-unit",

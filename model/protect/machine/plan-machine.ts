@@ -125,6 +125,7 @@ export function planMachine(input: MachineInput): ProtectionPlan {
       ),
     ...checkRequest(input, size),
     ...ROLES.flatMap((role) => checkNode(nodes[role], surveys[role], data, size.sizeBytes)),
+    ...checkNeeds(source, division, kept),
     ...checkProcesses(source, division),
     ...checkContainer(source, division, nodes.primary),
   ];
@@ -297,6 +298,30 @@ export const foreignEntries = (entries: readonly string[]): string[] =>
   entries.filter(
     (name) => ![PARTIAL_IMAGE, "lost+found"].includes(name) && !name.startsWith(".mirrorfarm"),
   );
+
+/** systemd would stop such a unit at the cut-over, and refuse each later start. */
+function checkNeeds(
+  source: SourceSurvey,
+  { moving }: Division,
+  kept: readonly string[],
+): Finding[] {
+  const moves = (name: string): boolean => moving.some(({ unit }) => unit === name);
+  const pairs = source.units
+    .filter(
+      ({ unit, isRunning }) =>
+        (isRunning || kept.includes(unit)) && !moves(unit) && !unit.endsWith(".scope"),
+    )
+    .flatMap(({ unit, needs = [] }) => needs.filter(moves).map((name) => `${name} (for ${unit})`));
+  return present(
+    about(pairs, (list) =>
+      blocker(
+        "unit-needed",
+        `units that stay with the node need units that would move: ${list}`,
+        "leave those on the node too with --keep UNIT, or remove the dependency",
+      ),
+    ),
+  );
+}
 
 /** What a boot would not start again. */
 function checkProcesses(source: SourceSurvey, division: Division): Finding[] {
