@@ -205,9 +205,13 @@ pass_firewall() {
 
 # A reload of the node's firewall deletes the rules.
 repair() {
+  local known
   [ -e "/proc/sys/net/ipv4/conf/$link" ] || fail "the machine's link $link is missing: restart the module"
   choose_link_addresses
-  if [[ $(nft list chain ip "$table" source 2> /dev/null) == *masquerade* ]]; then enable_forwarding; else write_rules; fi
+  known=$(cat "$FORWARDING" 2> /dev/null) || true
+  enable_forwarding
+  # A new interface now forwards too, and needs its rule in `no_routing`.
+  [[ $(< "$FORWARDING") == "$known" && $(nft list chain ip "$table" source 2> /dev/null) == *masquerade* ]] || write_rules
   pass_firewall
 }
 

@@ -1,0 +1,65 @@
+/** The scripts of the template `machine`, in namespaces of their own. */
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { folderForTest } from "./setup/temporary-folder.ts";
+
+const BIN = join(import.meta.dirname, "../modules/machine/bin");
+const canIsolate = process.getuid?.() === 0 && existsSync("/usr/sbin/nft");
+
+/** Runs in an empty folder, with an empty network and an empty /run. */
+function isolated(script: string, variables: Record<string, string> = {}): string {
+  const { stdout, stderr } = spawnSync(
+    "unshare",
+    [
+      "--mount",
+      "--net",
+      "bash",
+      "-ec",
+      `mount -n -t tmpfs tmpfs /run; ip link set lo up\n${script}`,
+    ],
+    {
+      cwd: folderForTest("machine-scripts-"),
+      encoding: "utf8",
+      stdio: ["ignore", "pipe", "pipe"],
+      env: {
+        PATH: "/usr/sbin:/usr/bin:/sbin:/bin",
+        SAFEMODULE: "box",
+        SAFEUSERBIN: BIN,
+        ...variables,
+      },
+    },
+  );
+  return (stdout + stderr).trim();
+}
+
+const NETWORK = {
+  VIP: "",
+  ADDRESS: "",
+  INTERFACE: "eth0",
+  SERVICE_PORTS: "",
+  UDP_PORTS: "",
+  SSH_PORT: "2222",
+};
+const CONNECT = `run=/run/mirrorfarm-box.machine; mkdir -p $run/shared; echo /dev/loop0 >$run/device
+  echo 'nameserver 127.0.0.53' >resolv.conf; mount -n --bind resolv.conf /etc/resolv.conf
+  echo 0 >/proc/sys/net/ipv4/ip_forward
+  neighbour() {
+    touch /run/$1; unshare --net=/run/$1 true
+    ip link add name $1 up type veth peer name eth0 netns /run/$1; ip address add $2.1/24 dev $1
+    nsenter --net=/run/$1 sh -c "ip link set eth0 up; ip address add $2.2/24 dev eth0; ip route add default via $2.1"
+  }
+  neighbour lan 10.1.0
+  bash $SAFEUSERBIN/network.sh connect
+  count() { nsenter --net=$1 nft "table ip seen { chain in { type filter hook input priority 0; udp dport 53 counter; }; }"; }
+  seen() { sleep 0.2; nsenter --net=$1 nft list table ip seen | grep -o 'packets [0-9]*'; }`;
+
+describe.runIf(canIsolate)("a machine's network", () => {
+  test("an interface that appears later does not make the node a router", () => {
+    const script = `${CONNECT}
+      neighbour vpn 10.2.0; bash $SAFEUSERBIN/network.sh repair; count /run/lan
+      nsenter --net=/run/vpn bash -c 'echo >/dev/udp/10.1.0.2/53'; seen /run/lan`;
+    expect(isolated(script, NETWORK)).toBe("packets 0");
+  });
+});
