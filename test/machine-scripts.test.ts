@@ -62,4 +62,12 @@ describe.runIf(canIsolate)("a machine's network", () => {
       nsenter --net=/run/vpn bash -c 'echo >/dev/udp/10.1.0.2/53'; seen /run/lan`;
     expect(isolated(script, NETWORK)).toBe("packets 0");
   });
+
+  test("a name server inside gets its clients' queries, but not those to the node's resolver", () => {
+    const script = `${CONNECT}
+      count $run/network
+      echo >/dev/udp/127.0.0.53/53; seen $run/network
+      nsenter --net=/run/lan bash -c 'echo >/dev/udp/10.1.0.1/53'; seen $run/network`;
+    expect(isolated(script, { ...NETWORK, UDP_PORTS: "53" })).toBe("packets 0\npackets 1");
+  });
 });

@@ -136,7 +136,9 @@ table ip $table {
   chain ports_in { type nat hook prerouting priority -110
     $(port_rules)
   }
+  # The agent needs the node's resolvers, even if the machine serves port 53.
   chain ports_out { type nat hook output priority -110
+    ip daddr { $(name_servers | paste -sd ,) } meta l4proto { tcp, udp } th dport 53 return
     $(port_rules)
   }
   chain source { type nat hook postrouting priority 90
