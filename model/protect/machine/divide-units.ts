@@ -57,7 +57,9 @@ export const isSsh = ({ unit, program }: SystemListener): boolean =>
 
 /** A login's processes, and those of its user's manager, end with the node. */
 export const isOutsideUnits = (unit: string, { moving }: Pick<Division, "moving">): boolean =>
-  /^$|\.scope$|^user@/u.test(unit) && !moving.some((one) => one.unit === unit);
+  /^$|\.scope$|^user@/u.test(unit) &&
+  !CONTAINER.test(unit) &&
+  !moving.some((one) => one.unit === unit);
 
 export function divideUnits(system: RunningSystem, kept: readonly string[]): Division {
   const sides = new Map(system.units.map((one) => [one.unit, sideOf(one, kept)]));

@@ -29,6 +29,15 @@ test("without a virtual IP, a port leads to SSH until the plan gets one", () => 
   expect(withVirtualIp(plan, "10.0.0.50").values).toEqual(machinePlan().values);
 });
 
+test("the listener of a container that stays is no blocker", () => {
+  const units = [
+    systemUnit("docker.service"),
+    systemUnit("docker-1.scope", { start: "transient", needs: ["docker.service"] }),
+  ];
+  const source = { units, listeners: [listener("docker-1.scope", 81)] };
+  expect(machinePlan({ request: { machine: { keep: ["docker"] } }, source }).blockers).toEqual([]);
+});
+
 test("the plan of a node with many units has few lines", () => {
   const units = Array.from({ length: 200 }, (_, index) => systemUnit(`app${index}.service`));
   const lines = planSections(machinePlan({ source: { units } })).flatMap((one) => one.lines);
@@ -91,6 +100,18 @@ test.each<[string, "blockers" | "warnings", MachineChange]>([
       request: { machine: { keep: ["report"] } },
       source: {
         units: [systemUnit("db.service"), systemUnit("report.service", { needs: ["db.service"] })],
+      },
+    },
+  ],
+  [
+    "unit-masked",
+    "warnings",
+    {
+      source: {
+        units: [
+          systemUnit("chrony.service"),
+          systemUnit("worker.service", { needs: ["chrony.service"] }),
+        ],
       },
     },
   ],

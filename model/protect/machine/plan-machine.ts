@@ -299,25 +299,34 @@ export const foreignEntries = (entries: readonly string[]): string[] =>
     (name) => ![PARTIAL_IMAGE, "lost+found"].includes(name) && !name.startsWith(".mirrorfarm"),
   );
 
-/** systemd would stop such a unit at the cut-over, and refuse each later start. */
+/** A dependency cannot cross the machine's boundary: each side's units never start on the other. */
 function checkNeeds(
   source: SourceSurvey,
-  { moving }: Division,
+  { moving, staying }: Division,
   kept: readonly string[],
 ): Finding[] {
-  const moves = (name: string): boolean => moving.some(({ unit }) => unit === name);
-  const pairs = source.units
-    .filter(
-      ({ unit, isRunning }) =>
-        (isRunning || kept.includes(unit)) && !moves(unit) && !unit.endsWith(".scope"),
-    )
-    .flatMap(({ unit, needs = [] }) => needs.filter(moves).map((name) => `${name} (for ${unit})`));
+  const pairs = (from: Division["moving"], to: Division["moving"]): string[] =>
+    from
+      .filter(
+        ({ unit, isRunning }) => (isRunning || kept.includes(unit)) && !unit.endsWith(".scope"),
+      )
+      .flatMap(({ unit, needs = [] }) =>
+        to.filter((one) => needs.includes(one.unit)).map((one) => `${one.unit} (for ${unit})`),
+      );
+  const remaining = source.units.filter((one) => !moving.includes(one));
   return present(
-    about(pairs, (list) =>
+    about(pairs(remaining, moving), (list) =>
       blocker(
         "unit-needed",
         `units that stay with the node need units that would move: ${list}`,
         "leave those on the node too with --keep UNIT, or remove the dependency",
+      ),
+    ),
+    about(pairs(moving, staying), (list) =>
+      warning(
+        "unit-masked",
+        `units that move may not start, because the machine lacks ${list}`,
+        "replace Requires= with Wants= in the unit that moves",
       ),
     ),
   );
