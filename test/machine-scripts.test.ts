@@ -71,3 +71,18 @@ describe.runIf(canIsolate)("a machine's network", () => {
     expect(isolated(script, { ...NETWORK, UDP_PORTS: "53" })).toBe("packets 0\npackets 1");
   });
 });
+
+describe.runIf(canIsolate && existsSync("/dev/loop-control"))("a new machine", () => {
+  const SOURCE = `mkdir -p data source/etc source/lib/systemd source/bin
+    for name in bash rm ln mkdir mount mknod; do
+      cp "$(command -v $name)" source/bin/; ldd source/bin/$name | grep -o '/[^ ]*' | xargs cp --parents -t source
+    done
+    cp source/bin/rm source/lib/systemd/systemd`;
+
+  test("is not built in place of a lost disk", () => {
+    const script = `${SOURCE}
+      build() { unshare --mount bash $SAFEUSERBIN/image.sh build $PWD/data/root.img 256M source box; }
+      build; rm data/root.img; build || ls data`;
+    expect(isolated(script)).toMatch(/^\S+root\.img is missing.* restore a backup[^\n]*$/u);
+  });
+});

@@ -133,7 +133,9 @@ give_identity() {
 
 # The image gets its name last, so an interrupted build is repeated.
 build() {
-  local file=$1 source=$3 root
+  local file=$1 source=$3 built=${1%/*}/.built root
+  # An empty machine would serve in place of the lost one, and count as Protected.
+  [ ! -e "$built" ] || fail "$file is missing: put it back, or restore a backup. To build an empty machine instead, delete $built"
   [ -e "$source" ] || fail "$source not found: copy it to this node"
   await_release "$file.new"
   rm -f "$file.new"
@@ -156,6 +158,8 @@ build() {
   await_release "$file.new"
   sync "$file.new"
   mv --no-clobber "$file.new" "$file"
+  sync "${file%/*}"
+  touch "$built"
   sync "${file%/*}"
 }
 
