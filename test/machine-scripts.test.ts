@@ -86,3 +86,23 @@ describe.runIf(canIsolate && existsSync("/dev/loop-control"))("a new machine", (
     expect(isolated(script)).toMatch(/^\S+root\.img is missing.* restore a backup[^\n]*$/u);
   });
 });
+
+describe.runIf(canIsolate)("the check of a node", () => {
+  const variables = {
+    ...NETWORK,
+    SERVICES: "machine-box",
+    SIZE: "1G",
+    SOURCE: "",
+    MACHINE_IMAGE: "/run/data/box/root.img",
+  };
+  const CHECK =
+    "mount -n -t cgroup2 none /sys/fs/cgroup; sh $SAFEUSERBIN/../../units.sh check && echo accepted";
+
+  test("refuses an SSH port that would hide a server of the node", () => {
+    const listen = `require("net").createServer().listen(2222, () => {
+      require("child_process").spawnSync("sh", ["-c", process.argv[1]], { stdio: "inherit" }); process.exit() })`;
+    const script = `${process.execPath} -e '${listen}' '${CHECK}'`;
+    expect(isolated(script, variables)).toContain("port 2222 is in use");
+    expect(isolated(script, { ...variables, VIP: "10.0.0.50" })).toBe("accepted");
+  });
+});

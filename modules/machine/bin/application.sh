@@ -39,6 +39,8 @@ check_node() {
   [ -z "$ADDRESS" ] || is_ipv4 "$ADDRESS" '(/(3[0-2]|[12]?[0-9]))?$' ||
     fail "parameter address must be an IPv4 address, such as 10.0.0.11/24"
   [ "${#INTERFACE}" -le 15 ] || fail "parameter interface must have at most 15 characters"
+  [ -n "$VIP" ] || [ -z "$(ss -Hltn "sport = :$SSH_PORT")" ] ||
+    fail "port $SSH_PORT is in use on this node, and would lead into the machine: choose another ssh_port"
   case $SOURCE in '' | /*) ;; *) fail "parameter source must be an absolute path on the node" ;; esac
   bash "$SAFEUSERBIN/image.sh" bytes "$SIZE" > /dev/null
 }
