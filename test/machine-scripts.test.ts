@@ -105,4 +105,10 @@ describe.runIf(canIsolate)("the check of a node", () => {
     expect(isolated(script, variables)).toContain("port 2222 is in use");
     expect(isolated(script, { ...variables, VIP: "10.0.0.50" })).toBe("accepted");
   });
+
+  test("refuses a directory in which another account could replace the disk", () => {
+    expect(isolated(`mkdir /run/data; chown nobody /run/data; ${CHECK}`, variables)).toContain(
+      "nobody could replace",
+    );
+  });
 });

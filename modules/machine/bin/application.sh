@@ -41,6 +41,9 @@ check_node() {
   [ "${#INTERFACE}" -le 15 ] || fail "parameter interface must have at most 15 characters"
   [ -n "$VIP" ] || [ -z "$(ss -Hltn "sport = :$SSH_PORT")" ] ||
     fail "port $SSH_PORT is in use on this node, and would lead into the machine: choose another ssh_port"
+  # Root in the machine is root on the node.
+  owner=$(foreign_owners "$MACHINE_IMAGE" | head -n 1)
+  [ -z "$owner" ] || fail "$owner could replace $MACHINE_IMAGE: set data to a directory that only root can change"
   case $SOURCE in '' | /*) ;; *) fail "parameter source must be an absolute path on the node" ;; esac
   bash "$SAFEUSERBIN/image.sh" bytes "$SIZE" > /dev/null
 }
