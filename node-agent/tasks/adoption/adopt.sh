@@ -74,9 +74,9 @@ scan() {
   ! grep -v -m 3 'No such file or directory$' errors >&2
 }
 
-# Exits with 23 if some files were not copied. A file may vanish meanwhile.
+# copy RSYNC-OPTION... Exits with 23 if some files were not copied. A file may vanish meanwhile.
 copy() {
-  "${RSYNC[@]}" --delete --filter='merge rules' $node/ $image/ || (($? == 24))
+  "${RSYNC[@]}" "$@" --delete --filter='merge rules' $node/ $image/ || (($? == 24))
 }
 
 # keep DISK FOLDER. Links the files in the list `kept` into the folder. A repetition replaces none.

@@ -7,6 +7,7 @@ import { adaptFstab, gainsFromPass, isNodeDevice } from "#model/protect/machine/
 import type { Division } from "#model/protect/machine/divide-units.ts";
 import { bytesText, durationText } from "#model/shared/quantity-text.ts";
 import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
+import { bootId } from "../../platform/proc/machine.ts";
 import { removeEntry } from "../../storage/tree/remove.ts";
 import { bytesOf } from "../../storage/tree/tree.ts";
 import { type Adoption, type AdoptionRecord, partialOf } from "./adoption.ts";
@@ -25,6 +26,8 @@ import {
 
 /** The stamps that the node's files had before they were copied into the image. */
 const COPIED = "copied.stamps";
+/** The boot in which a pass last verified the image. A power cut can keep new data and lose its ctime. */
+const VERIFIED_BOOT = "verified.boot";
 /** Longer than any file system's resolution of ctime. */
 const CTIME_TICK_MS = 1_100;
 const PROGRESS_MS = 2_000;
@@ -49,16 +52,18 @@ async function copyOnce(record: AdoptionRecord, isLive: boolean): Promise<void> 
       for (const { type, path } of readStamps("changed"))
         if (type !== "d") removeEntry(image, bytesOf(path));
     });
-  }
+  } else writeFileSync(VERIFIED_BOOT, bootId());
+  const options = readOrEmpty(VERIFIED_BOOT) === bootId() ? [] : ["--checksum"];
   const commit = async (): Promise<void> => {
     await flushView(IMAGE_VIEW);
     await commitList("scanned", COPIED);
   };
-  await adopt("copy").catch(async (error: unknown) => {
+  await adopt("copy", ...options).catch(async (error: unknown) => {
     if (isPartial(error)) await commit();
     throw error;
   });
   await commit();
+  writeFileSync(VERIFIED_BOOT, bootId());
 }
 
 /** A file that shrinks while it is read causes this too. */

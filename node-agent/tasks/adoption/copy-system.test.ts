@@ -1,0 +1,28 @@
+import { spawnSync } from "node:child_process";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { folderForTest } from "../../../test/setup/temporary-folder.ts";
+
+const canCopy = process.getuid?.() === 0 && existsSync("/usr/bin/rsync");
+const PASS = `import { copyPass } from "${import.meta.dirname}/copy-system.ts";
+  await copyPass({ leftOut: [], disks: ["/"] }, false);`;
+
+// A power cut can leave a file with new data and its old ctime. Here the copy is changed instead.
+test.runIf(canCopy)(
+  "after a reboot, a pass compares the content of files with unchanged stamps",
+  () => {
+    const cwd = folderForTest("copy-system-");
+    writeFileSync(join(cwd, "pass.mjs"), PASS);
+    const script = `mount -n -t tmpfs tmpfs /run; views=/run/mirrorfarm-adoption; mkdir -p $views/node $views/image
+    pass() { ${process.execPath} pass.mjs; cat $views/image/table; }
+    touch rules; echo new >$views/node/table; pass
+    echo old >$views/image/table; touch -r $views/node/table $views/image/table; pass
+    cat /proc/sys/kernel/random/uuid >other; mount -n --bind other /proc/sys/kernel/random/boot_id; pass`;
+    const { stdout, stderr } = spawnSync("unshare", ["--mount", "sh", "-ec", script], {
+      cwd,
+      encoding: "utf8",
+    });
+    expect(stdout, stderr).toBe("new\nold\nnew\n");
+  },
+);
