@@ -19,6 +19,8 @@ import { listNodeProcesses, type NodeProcess } from "../inspection/process-list.
 import { linesOf, query } from "../inspection/tools.ts";
 
 const EARLY_BOOT = ["sysinit.target", "local-fs.target"];
+/** The second names the servers to which systemd-resolved forwards. */
+const RESOLVER_FILES = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
 
 export async function listUnits(types: string): Promise<string[]> {
   const args = ["list-units", "--all", "--plain", "--no-legend", "--full", `--type=${types}`];
@@ -57,11 +59,15 @@ async function listListeners(units: readonly string[]): Promise<RunningSystem["l
   });
 }
 
-function findResolvers(listeners: RunningSystem["listeners"]): string[] {
+export function findResolvers(
+  listeners: RunningSystem["listeners"],
+  read: (path: string) => string = readOrEmpty,
+): string[] {
   const own = Object.values(networkInterfaces()).flatMap((all = []) =>
     all.map(({ address }) => address),
   );
-  const servers = [...readOrEmpty("/etc/resolv.conf").matchAll(/^nameserver\s+(\S+)/gmu)]
+  const text = RESOLVER_FILES.map((path) => read(path)).join("\n");
+  const servers = [...text.matchAll(/^nameserver\s+(\S+)/gmu)]
     .map(([, address = ""]) => address)
     .filter((address) => address.startsWith("127.") || own.includes(address));
   const serves = (address: string): boolean =>
