@@ -107,6 +107,22 @@ export function divideMounts(
   return { disks: pathsOf(isDisk).sort(), lost: pathsOf(isLost) };
 }
 
+/** The other paths of the same files, if `path` is reached through a bind mount. */
+export function originsOf(path: string, mounts: readonly Mount[]): string[] {
+  const below = (one: string, top: string): string => one.slice(top.replace(/\/$/u, "").length);
+  const joined = (top: string, rest: string): string => (top + rest).replace(/^\/\//u, "/");
+  const own = mounts
+    .filter((mount) => isInside(path, mount.path))
+    .toSorted((a, b) => a.path.length - b.path.length)
+    .at(-1);
+  if (own === undefined) return [];
+  const onDevice = joined(own.root, below(path, own.path));
+  return mounts
+    .filter(({ device, root }) => device === own.device && isInside(onDevice, root))
+    .map((mount) => joined(mount.path, below(onDevice, mount.root)))
+    .filter((other) => other !== path && other !== "/");
+}
+
 /** Whether a machine must not mount this, because the device stays with the node. */
 export const isNodeDevice = (source: string, type: string): boolean =>
   type === "swap" || DISK_TYPE.test(type) || DEVICE.test(source);

@@ -9,7 +9,7 @@ import {
   type MachineSurvey,
   type SourceSurvey,
 } from "#model/contract/protect/machine.ts";
-import { divideMounts, LeftOut } from "#model/protect/machine/divide-files.ts";
+import { divideMounts, LeftOut, originsOf } from "#model/protect/machine/divide-files.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { checkNewAddress } from "../../modules/vip/check-new-address.ts";
 import { scanDescriptors } from "../../platform/proc/descriptors.ts";
@@ -24,6 +24,8 @@ import { markerOf } from "./adoption.ts";
 import { listProcesses, readDeclaredMounts, readRunningSystem } from "./running-system.ts";
 
 const PROGRAM_FOLDERS = ["/usr/bin", "/usr/sbin", "/bin", "/sbin"];
+/** Never copied, but one may be a link or a bind mount to a data disk. */
+const KEY_FOLDERS = ["/etc/mirrorfarm", "/var/lib/mirrorfarm-*"];
 /** A machine has these too. */
 const COMMON_DEVICE =
   /^\/dev\/(?:null|zero|full|u?random|tty|console|ptmx|fuse|kvm|net\/tun|(?:pts|shm|mqueue|hugepages)(?:\/.*)?)$/u;
@@ -67,11 +69,17 @@ export async function surveyData(data: string): Promise<MachineSurvey["data"]> {
 /** Adds the node's swap files and the real location of each path, and finds the disks to merge. */
 export async function findFiles(given: readonly string[], stateDirectory: string) {
   const swap = linesOf(await query("swapon", ["--show=NAME", "--noheadings"], ["ENOENT"]));
+  const resolve = (paths: readonly string[]): Promise<string[]> =>
+    Promise.all(paths.map((path) => resolveSafely(path).catch(() => path)));
   const paths = [...given, stateDirectory, ...swap.filter((path) => !path.startsWith("/dev/"))];
-  const real = await Promise.all(paths.map((path) => resolveSafely(path).catch(() => path)));
-  const leftOut = [...new Set([...paths, ...real])];
+  const mounts = readMounts();
+  const keys = (await resolve([stateDirectory, ...globSync(KEY_FOLDERS)])).flatMap((path) => [
+    path,
+    ...originsOf(path, mounts),
+  ]);
+  const leftOut = [...new Set([...paths, ...(await resolve(paths)), ...keys])];
   const declared = (await readDeclaredMounts()).map(({ path }) => path);
-  return { leftOut, ...divideMounts(readMounts(), leftOut, declared) };
+  return { leftOut, ...divideMounts(mounts, leftOut, declared) };
 }
 
 async function measure(
