@@ -62,6 +62,17 @@ test.each([
 
 const data = (...entries: string[]) => ({ data: { freeBytes: 100 * GIB, entries } });
 const transient = [systemUnit("run-1.service", { start: "transient" })];
+const resolver = (unit: string, ...ports: number[]): MachineChange => ({
+  source: {
+    units: [systemUnit(unit, { role: "resolver" })],
+    listeners: ports.map((port) => listener(unit, port)),
+  },
+});
+
+test("a mere name server may run on both sides", () => {
+  expect(machinePlan(resolver("unbound.service", 53, 853)).blockers).toEqual([]);
+});
+
 const nginx = [{ unit: "nginx.service", text: "x" }];
 
 test.each<[string, "blockers" | "warnings", MachineChange]>([
@@ -115,6 +126,8 @@ test.each<[string, "blockers" | "warnings", MachineChange]>([
       },
     },
   ],
+  ["resolver-is-application", "blockers", resolver("samba-ad-dc.service", 53, 389)],
+  ["resolver-is-application", "blockers", resolver("docker.service", 53)],
   ["transient-unit", "warnings", { source: { units: transient } }],
   [
     "process-without-unit",

@@ -24,6 +24,8 @@ const BYTES_PER_INODE = 16_384;
 /** The cut-over copies each changed file, which may be a whole database. */
 const LARGE_BYTES = 10 * GIB;
 const SSH_PORT = 2222;
+/** DNS, DNS over TLS, mDNS and LLMNR. */
+const NAME_PORTS = [53, 853, 5353, 5355];
 const ROLES = ["primary", "standby"] as const;
 
 export const machineNameOf = (hostname: string): string =>
@@ -57,8 +59,9 @@ export function chooseSize(
   return { sizeBytes: Math.ceil(sizeBytes / MIB) * MIB, neededBytes };
 }
 
+const isLoopback = (address: string): boolean => /^127\.|^::1$/u.test(address);
+
 function planPorts({ listeners }: Division, vip: string | undefined) {
-  const isLoopback = (address: string): boolean => /^127\.|^::1$/u.test(address);
   const groups = Map.groupBy(
     listeners.filter((one) => !isSsh(one) && one.port !== 22).toSorted((a, b) => a.port - b.port),
     ({ protocol, port }) => `${protocol} ${port}`,
@@ -126,6 +129,7 @@ export function planMachine(input: MachineInput): ProtectionPlan {
     ...checkRequest(input, size),
     ...ROLES.flatMap((role) => checkNode(nodes[role], surveys[role], data, size.sizeBytes)),
     ...checkNeeds(source, division, kept),
+    ...checkResolvers(source, division, nodes.primary),
     ...checkProcesses(source, division),
     ...checkContainer(source, division, nodes.primary),
   ];
@@ -327,6 +331,32 @@ function checkNeeds(
         "unit-masked",
         `units that move may not start, because the machine lacks ${list}`,
         "replace Requires= with Wants= in the unit that moves",
+      ),
+    ),
+  );
+}
+
+/** The node's resolver runs on both sides, which is safe only if it does nothing else. */
+function checkResolvers(
+  source: SourceSurvey,
+  { staying, listeners }: Division,
+  node: string,
+): Finding[] {
+  const servesMore = (name: string): boolean =>
+    /^docker\.service$|\.scope$/u.test(name) ||
+    listeners.some(
+      ({ unit, protocol, port, address }) =>
+        unit === name && protocol === "tcp" && !NAME_PORTS.includes(port) && !isLoopback(address),
+    );
+  const units = source.units
+    .filter((one) => one.role === "resolver" && !staying.includes(one) && servesMore(one.unit))
+    .map(({ unit }) => unit);
+  return present(
+    about(units, (list) =>
+      blocker(
+        "resolver-is-application",
+        `${node} resolves names with ${list}, which would also keep running there on the old files`,
+        "give the node another name server, or leave the unit there with --keep UNIT",
       ),
     ),
   );
