@@ -11,6 +11,7 @@ const STAYS = named(
   "chronyd?(?:-.*)? ntpd? ntpsec.* openntpd systemd-time(?:syncd|-wait-sync) (?:fake-)?hwclock.*",
   "networking network ifup ifupdown-.* NetworkManager.* wicked.* dhcpcd connman netplan-.*",
   "systemd-network.* networkd-dispatcher wpa_supplicant ModemManager nm-cloud-setup resolvconf",
+  "dhclient hc-net-.* iwd teamd openvswitch.* ovs-.* ovsdb-server",
   "cloud-(?:init.*|config|final) (?:amazon|ec2|google|gce|azure)-.* walinuxagent.* waagent.*",
   "hibinit-agent (?:refresh-)?policy-routes hv[-_].* hyperv.* qemu-guest-agent open-vm-tools",
   "vmtoolsd vgauthd? (?:serial-|console-|container-)?getty(?:-static)? (?:console|keyboard)-setup",

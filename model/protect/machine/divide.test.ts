@@ -12,6 +12,8 @@ test.each<[string, string, Partial<SystemUnit>?]>([
   ["amazon-ssm-agent.service", "stays"],
   ["systemd-timesyncd.service", "stays"],
   ["postgresql.service", "stays", { isClaimed: true }],
+  ["dhclient@eth0.service", "stays"],
+  ["ovs-vswitchd.service", "stays"],
   ["ssh.socket", "runs on both"],
   ["user@1000.service", "runs on both"],
   ["session-4.scope", "runs on both"],
