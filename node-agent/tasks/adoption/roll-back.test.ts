@@ -1,7 +1,9 @@
+import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { isOverwritten } from "./roll-back.ts";
 import { withTree } from "./views.ts";
 
@@ -23,3 +25,42 @@ test("only an untouched original whose copy has other content counts as overwrit
     );
   expect([find(Date.now() + 60_000), find(0)]).toEqual([["table"], []]);
 });
+
+test.runIf(process.getuid?.() === 0)(
+  "a repeated rollback does not delete the image of a later module",
+  () => {
+    const cwd = folderForTest("roll-back-");
+    const record = {
+      ...{ data: cwd, sizeBytes: 1, leftOut: [], kept: [], jobId: "1", moduleId: "shop", atMs: 0 },
+      ...{
+        phase: "returned",
+        isCopiedBack: true,
+        disks: ["/"],
+        adapted: [],
+        bootId: "",
+        result: "",
+      },
+      before: { running: ["app.service"], containers: [], ports: [] },
+    };
+    writeFileSync(join(cwd, "systemctl"), "#!/bin/sh\nexit 1", { mode: 0o755 });
+    writeFileSync(
+      join(cwd, "twice.mjs"),
+      `import { existsSync, writeFileSync } from "node:fs";
+    import { Adoption } from "${import.meta.dirname}/adoption.ts";
+    import { rollBack } from "${import.meta.dirname}/roll-back.ts";
+    const adoption = new Adoption("${cwd}");
+    adoption.save(${JSON.stringify(record)});
+    for (const _ of [1, 2]) {
+      writeFileSync("root.img", "");
+      await rollBack(adoption, adoption.read(), () => {}).catch(() => {});
+      console.log(existsSync("root.img"));
+    }`,
+    );
+    const script = `for path in /run /etc; do mount -n -t tmpfs tmpfs $path; done; PATH=${cwd} ${process.execPath} twice.mjs`;
+    const { stdout, stderr } = spawnSync("unshare", ["--mount", "sh", "-ec", script], {
+      cwd,
+      encoding: "utf8",
+    });
+    expect(stdout, stderr).toBe("false\ntrue\n");
+  },
+);

@@ -185,8 +185,11 @@ export async function rollBack(
   if (existsSync(record.data)) syncDirectory(record.data);
   adoption.removeLists();
   const copied = record.isCopiedBack ? record.result : "";
-  if (failure !== null)
+  if (failure !== null) {
+    // An image that a repetition finds belongs to a later module.
+    adoption.save({ ...record, isCopiedBack: false });
     throw new Error(`${copied}The files are current, but a service did not start: ${failure}`);
+  }
   const { before, error } = record;
   const state =
     before === undefined
