@@ -26,7 +26,8 @@ type Figure = {
 type Report = (title: string, values: number[], goal: number, kind?: "must" | "least") => void;
 
 const SCRIPT = join(import.meta.dirname, "replication/programs/applications.sh");
-const SERVERS = "samba smbclient slapd ldap-utils postfix apache2 apache2-utils libapache2-mod-php php-sqlite3";
+const SERVERS =
+  "samba smbclient slapd ldap-utils postfix apache2 apache2-utils libapache2-mod-php php-sqlite3";
 /** The name in `SCRIPT`, the number of operations, and the goal for the ratio of the times. */
 const WORKLOADS = [
   ["page", 1000, 1.2],
@@ -93,7 +94,9 @@ async function measurePgbench(site: Site, box: TestMachine, rounds: number, repo
   await box.run(`systemctl disable -q --now smbd nmbd slapd postfix apache2; rm /usr/sbin/policy-rc.d
     ${INSTALL} postgresql; ${OPEN_POSTGRESQL}`);
   await site.onNodes(`${APT_SOURCE}; ${INSTALL} postgresql; ${OPEN_POSTGRESQL}`);
-  await site.cli(`module create db --template postgresql --set vip=${MODULE_ADDRESS} --data-from node1`);
+  await site.cli(
+    `module create db --template postgresql --set vip=${MODULE_ADDRESS} --data-from node1`,
+  );
   await site.waitForHealth("db", "Protected");
   const pgbench = (address: string, options: string) =>
     site.on("client", `/usr/lib/postgresql/*/bin/pgbench -h ${address} -U postgres ${options}`);
@@ -123,7 +126,10 @@ async function measureFailover(site: Site, box: TestMachine, rounds: number, rep
   report("first answer after a power cut, in seconds", seconds, 5);
 }
 
-export async function benchMachine(rounds: number, print: (line: string) => void): Promise<Figure[]> {
+export async function benchMachine(
+  rounds: number,
+  print: (line: string) => void,
+): Promise<Figure[]> {
   const figures: Figure[] = [];
   const report: Report = (title, values, goal, kind) => {
     const isMet = kind === "least" ? median(values) >= goal : median(values) <= goal;
@@ -143,7 +149,10 @@ export async function benchMachine(rounds: number, print: (line: string) => void
     await serveRepository(site, [...SERVERS.split(" "), "postgresql"]);
     await box.create(`--set vip=${box.address}`, "3G");
     copyFileSync(SCRIPT, site.machine("node1").path("/srv/applications.sh"));
-    await site.on("node1", "mirrorfarm shell box -- tee /srv/applications.sh </srv/applications.sh");
+    await site.on(
+      "node1",
+      "mirrorfarm shell box -- tee /srv/applications.sh </srv/applications.sh",
+    );
     await box.run(`${APT_SOURCE}; bash /srv/applications.sh configure
       systemctl restart smbd slapd postfix apache2; sync -f /`);
     line = await DelayLine.insert(site.lab, 1);

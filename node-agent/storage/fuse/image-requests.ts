@@ -1,7 +1,7 @@
+import { changesContent } from "../image/image-space.ts";
 import type { Handle } from "./handle-table.ts";
 import { OPCODE } from "./protocol/opcodes.ts";
 import type { TreeContext } from "./tree-context.ts";
-import { changesContent } from "../image/image-space.ts";
 
 /** In a tree with an image: the handle whose content the current request changes or flushes. */
 export function imageWriterOf({ image, request, handles }: TreeContext): Handle | undefined {

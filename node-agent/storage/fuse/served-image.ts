@@ -7,13 +7,13 @@ import { withNul } from "../../platform/linux/library.ts";
 import { openBeneath } from "../../platform/linux/open-beneath.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { logLine } from "../../platform/log-line.ts";
-import { type Handle, isWriting } from "./handle-table.ts";
-import type { Node } from "./inode-table.ts";
-import type { ImageOptions } from "./ports.ts";
+import { reserve } from "../image/image-space.ts";
 import type { Operation } from "../operation.ts";
 import type { HeldSpace } from "../space/held-space.ts";
 import { OPEN_ENTRY } from "../tree/tree.ts";
-import { reserve } from "../image/image-space.ts";
+import { type Handle, isWriting } from "./handle-table.ts";
+import type { Node } from "./inode-table.ts";
+import type { ImageOptions } from "./ports.ts";
 
 const RETRY_MS = 10_000;
 /** The request was refused before it changed anything. */

@@ -15,7 +15,6 @@ import { ERRNO } from "../../platform/linux/errno.ts";
 import { close, S_IFDIR, S_IFREG } from "../../platform/linux/file.ts";
 import { Stat } from "../../platform/linux/stat.ts";
 import { Exclusions } from "../exclusions.ts";
-import { ServedImage } from "./served-image.ts";
 import type { Operation, OperationSink } from "../operation.ts";
 import { HeldSpace } from "../space/held-space.ts";
 import { joinPath } from "../tree/tree.ts";
@@ -33,6 +32,7 @@ import type { Agreement } from "./protocol/negotiation.ts";
 import { DATA_BYTES_MAX, FOPEN_DIRECT_IO, FOPEN_KEEP_CACHE } from "./protocol/opcodes.ts";
 import { Reply, Request } from "./protocol/request.ts";
 import { Replies } from "./replies.ts";
+import { ServedImage } from "./served-image.ts";
 import { Syncs } from "./syncs.ts";
 import { WriteCache } from "./write-cache.ts";
 

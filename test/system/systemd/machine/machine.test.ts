@@ -84,7 +84,7 @@ test(
 
 test("the machine resolves names through a resolver on the node's loopback", EXTRA, async () => {
   // Answers each query with 10.9.9.9, but only to a loopback address.
-  const resolver = String.raw`use IO::Socket::INET;
+  const resolver = `use IO::Socket::INET;
     $s = IO::Socket::INET->new(LocalAddr => "127.0.0.1:53", Proto => "udp") or die;
     while ($s->recv($q, 512)) { next if $s->peerhost !~ /^127/;
       $s->send(substr($q, 0, 2) . pack("n5", 0x8180, 1, 1, 0, 0) . substr($q, 12) . pack("n3NnC4", 0xc00c, 1, 1, 1, 4, 10, 9, 9, 9)) }`;

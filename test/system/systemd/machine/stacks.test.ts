@@ -37,7 +37,8 @@ const overSsh = (address: string, script: string, options = "-o StrictHostKeyChe
     `ssh -i key -o UserKnownHostsFile=hosts -o HostKeyAlias=server ${options} root@${address} ${shellWord(`set -e; ${script}`)}`,
   );
 
-const awaitUpdate = (check: string) => waitFor(check, () => asClient(VIP, check), ANSWER_MS_MAX, 500);
+const awaitUpdate = (check: string) =>
+  waitFor(check, () => asClient(VIP, check), ANSWER_MS_MAX, 500);
 
 async function checkRecords(address: string): Promise<void> {
   for (const { read, write } of stacks) {
@@ -56,20 +57,29 @@ beforeAll(async () => {
   await site.on("node1", `${INSTALL} ${packages.join(" ")}`);
   const pm2 = join(CACHE, PM2);
   if (!existsSync(join(pm2, "bin/pm2")))
-    await must("npm", ["install", "--global", "--ignore-scripts", `--prefix=${pm2}`, PM2], { limitMs: STEP_MS_MAX });
+    await must("npm", ["install", "--global", "--ignore-scripts", `--prefix=${pm2}`, PM2], {
+      limitMs: STEP_MS_MAX,
+    });
   const copy = { recursive: true, verbatimSymlinks: true };
   cpSync(join(pm2, "lib"), site.machine("node1").path("/usr/local/lib"), copy);
   const key = await site.on("control", "ssh-keygen -q -N '' -f key; cat key.pub");
   await site.on("node1", `mkdir -p /root/.ssh; echo '${key}' >/root/.ssh/authorized_keys`);
-  for (const { install } of stacks) await overSsh(NODE, install, "-o StrictHostKeyChecking=accept-new");
-  for (const { write } of stacks) await waitFor(write, () => asClient(NODE, write), ANSWER_MS_MAX, 500);
+  for (const { install } of stacks)
+    await overSsh(NODE, install, "-o StrictHostKeyChecking=accept-new");
+  for (const { write } of stacks)
+    await waitFor(write, () => asClient(NODE, write), ANSWER_MS_MAX, 500);
   records.push("0");
 }, 2 * STEP_MS_MAX);
 
 test("protect --machine keeps every record", { timeout: STEP_MS_MAX }, async () => {
-  const { code, stdout, stderr } = await site.tryCli(`protect --machine --node node1 --name shop --vip ${VIP} --size 3G --yes`);
+  const { code, stdout, stderr } = await site.tryCli(
+    `protect --machine --node node1 --name shop --vip ${VIP} --size 3G --yes`,
+  );
   if (process.env["MIRRORFARM_TRANSCRIPT"]) console.log(stdout, stderr);
-  expect([code, stdout + stderr]).toEqual([0, expect.stringContaining("In a rehearsal on node2, shop started")]);
+  expect([code, stdout + stderr]).toEqual([
+    0,
+    expect.stringContaining("In a rehearsal on node2, shop started"),
+  ]);
   await checkRecords(VIP);
 });
 

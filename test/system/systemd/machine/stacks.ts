@@ -13,7 +13,8 @@ export type Stack = {
 
 export const PM2 = "pm2@7.0.4";
 
-const get = (port: number, path: string): string => `curl -fsS -m 20 "http://$ADDRESS:${port}/${path}"`;
+const get = (port: number, path: string): string =>
+  `curl -fsS -m 20 "http://$ADDRESS:${port}/${path}"`;
 const file = (path: string, text: string): string => `cat >${path} <<'END'\n${text}\nEND`;
 const api = (query: string): string => get(80, `mediawiki/api.php?format=json&${query}`);
 
@@ -28,10 +29,14 @@ const mediawiki: Stack = {
   newPackage: "php-luasandbox",
   update: `echo 'wfLoadExtension("Scribunto"); $wgScribuntoDefaultEngine = "luasandbox";' >>/etc/mediawiki/LocalSettings.php
     systemctl restart apache2`,
-  isUpdated: `${api("action=query&meta=siteinfo&siprop=extensions")} | grep Scribunto; ${get(80, "mediawiki/index.php/Special:Version")} | grep LuaSandbox`,
+  isUpdated: `${api("action=query&meta=siteinfo&siprop=extensions")} | grep Scribunto && ${get(80, "mediawiki/index.php/Special:Version")} | grep LuaSandbox`,
 };
 
-const program = (name: string, port: number, answer: string): string => `mkdir /opt/${name} /var/log/${name}
+const program = (
+  name: string,
+  port: number,
+  answer: string,
+): string => `mkdir /opt/${name} /var/log/${name}
 ${file(
   `/opt/${name}/main.py`,
   `import http.server, os
