@@ -7,6 +7,7 @@ import {
   type ProtectProgress,
   type ProtectRequest,
 } from "#model/contract/protect/protect-job.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { assert } from "#model/shared/assert.ts";
 import { ok } from "#model/shared/result.ts";
@@ -36,6 +37,8 @@ export class TestProtect extends TestAgents {
   /** The failover rule that keeps a started node waiting. */
   blocker: string | null = null;
   capabilities: string[] | undefined;
+  /** Replaces fields of each started node's report. */
+  started: Partial<ModuleReport> = {};
   /** False: a started secondary never finishes its resync. */
   canResync = true;
   /** False: the witness has not yet recorded what the nodes decided without it. */
@@ -154,6 +157,7 @@ export class TestProtect extends TestAgents {
       ...entry,
       quorum: entry.quorum && { ...entry.quorum, epoch, primary: primary || null, inSync },
       problems: this.problems.get(nodeId),
+      ...(isStarted && this.started),
       ...(isStarted &&
         this.blocker !== null && { state: "WAIT" as const, why: `blocked: ${this.blocker}` }),
     }));

@@ -51,6 +51,13 @@ test("a service that fails in the machine returns the node to its originals", as
   expect(site.actions).toEqual([...UNTIL_CHECK, "handback node1", "restore node1"]);
 });
 
+test("a failed service is found although its closed port keeps the module from being ready", async () => {
+  const inside = { sizeBytes: 2, freeBytes: 1, failedUnits: ["db.service"] };
+  site.started = { readiness: "NotReady", machine: { image: "/i", isRunning: true, inside } };
+  site.errors.set("confirm node1", "db.service failed");
+  expect((await run()).text).toContain("db.service failed");
+});
+
 test("the standby's image is deleted after the changes have been copied back", async () => {
   await cancelResync();
   expect(site.actions.slice(-4)).toEqual([

@@ -191,7 +191,9 @@ function checkHandover(context: StepContext): Verdict {
   );
   if (pending !== null) return pending;
   if (isReady(own[0], "ALONE", "PRIM")) return done(`${node} serves ${view.id}.`);
-  const { why = "", quorum } = own[0]?.report ?? {};
+  const { why = "", quorum, machine } = own[0]?.report ?? {};
+  // The next step checks its services. A failed one would stay down until the start's time limit.
+  if (machine?.inside !== undefined) return done(`${node} has booted ${view.id}.`);
   // A failover rule would keep the application stopped until the step's time limit. An agent of
   // 0.4.0 reports it only in its reason.
   const cause =
