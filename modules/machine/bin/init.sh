@@ -34,6 +34,9 @@ if [ -n "${OWNS_KERNEL-}" ]; then
   printf '[Manager]\nDefaultEnvironment="MODPROBE_OPTIONS=-d /run/node"\n' > /run/systemd/system.conf.d/mirrorfarm.conf
   cat /etc/modules-load.d/*.conf /usr/lib/modules-load.d/*.conf 2> /dev/null |
     awk '/^[[:alnum:]]/ { print $1 }' | xargs -r modprobe -d /run/node -abq
+else
+  # Docker enables forwarding, which belongs to the machine's own network namespace.
+  mount --bind /proc/sys/net /proc/sys/net && mount -o remount,bind,rw /proc/sys/net
 fi
 unset OWNS_KERNEL
 exec /lib/systemd/systemd --show-status=false

@@ -184,14 +184,14 @@ enable_forwarding() {
 }
 
 # A drop in any table is final, so each chain of the node's firewall needs an exception. The
-# machine has a firewall of its own.
+# machine has a firewall of its own. nft warns of each table of iptables, such as Docker's.
 pass_firewall() {
   local family owner chain hook
-  nft list chains | awk '$1 == "table" { family = $2; table = $3 } $1 == "chain" { chain = $2 }
+  nft list chains 2> /dev/null | awk '$1 == "table" { family = $2; table = $3 } $1 == "chain" { chain = $2 }
     $1 == "type" && $2 == "filter" && $4 ~ /^(forward|input)$/ && family ~ /^(ip|inet)$/ && table !~ /^mirrorfarm/ {
       print family, table, chain, $4 }' |
     while read -r family owner chain hook; do
-      [[ $(nft list chain "$family" "$owner" "$chain") != *"\"$LINKS\""* ]] || continue
+      [[ $(nft list chain "$family" "$owner" "$chain" 2> /dev/null) != *"\"$LINKS\""* ]] || continue
       if [ "$hook" = input ]; then
         echo "insert rule $family $owner $chain iifname \"$LINKS\" ip daddr 127.0.0.0/8 accept"
       else

@@ -23,6 +23,8 @@ test("a machine from a tarball serves its clients, and keeps a change through a 
   expect(await box.primary()).toBe("node1");
   expect(await guide.follow("Administer the machine")).toBe("running");
   expect(await box.order("first")).toBe(CLIENT);
+  // As Docker does at its start.
+  await box.run("sysctl net.ipv4.ip_forward=1");
   await box.run("useradd late; ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime; sync -f /");
   const id = await box.run("cat /etc/machine-id");
   expect(await box.order("second")).toBe(CLIENT);
