@@ -112,3 +112,13 @@ describe.runIf(canIsolate)("the check of a node", () => {
     );
   });
 });
+
+describe.runIf(canIsolate && existsSync("/dev/loop-control"))("a machine's disk", () => {
+  test("is not mounted again while a namespace that has ended leaves it attached", () => {
+    const script = `image="bash $SAFEUSERBIN/image.sh"; mkdir /run/data root; mount -n -t tmpfs tmpfs /run/data
+      $image create /run/data/root.img 256M
+      device=$(unshare --mount losetup --find --show /run/data/root.img); trap "losetup --detach $device" EXIT
+      $image mount /run/data/root.img root`;
+    expect(isolated(script)).toContain("root.img is in use by a loop device");
+  });
+});

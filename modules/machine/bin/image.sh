@@ -36,11 +36,12 @@ create() {
 }
 
 # Sets $attached to the loop device's name. Another container's file can have the same path, but
-# not the same file system.
+# not the same file system. Once the namespace that attached the file has ended, the kernel omits
+# the mount point from the path.
 is_attached() {
   local entry path owner
   for entry in /sys/block/loop*/loop/backing_file; do
-    if ! read -r path 2> /dev/null < "$entry" || [ "$path" != "$1" ]; then continue; fi
+    if ! read -r path 2> /dev/null < "$entry" || [[ $1 != *"$path" ]]; then continue; fi
     attached=${entry#/sys/block/}
     attached=${attached%%/*}
     add_node "/dev/$attached"
