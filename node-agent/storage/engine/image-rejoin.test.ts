@@ -62,25 +62,29 @@ async function cutPrimary(pair: ImagePair): Promise<void> {
 
 describe.skipIf(!canMountDisks)(`a machine's rejoin${canMountDisks ? "" : " (needs root)"}`, () => {
   test.for([
-    { title: "scattered writes", script: SCATTER },
-    { title: "a trim and scattered writes", script: `fstrim .; ${SCATTER}` },
+    { title: "scattered writes before", before: SCATTER, after: ":" },
+    { title: "a trim and scattered writes before", before: `fstrim .; ${SCATTER}`, after: ":" },
+    { title: "scattered writes before and after", before: SCATTER, after: SCATTER },
   ])(
-    "reads under a fifth of the image after a first copy, $title, and a power cut",
+    "reads under a fifth of the image after a first copy, with $title a power cut",
     { timeout: TEST_MS_MAX },
-    async ({ script }) => {
+    async ({ before, after }) => {
       const pair = await filledPair();
       await pair.mount();
-      await pair.inside(script);
+      await pair.inside(before);
       await cutPrimary(pair);
       await pair.promote();
+      await pair.mount(pair.b);
+      await pair.inside(after);
+      await pair.unmount();
       await shell(pair.b.real(), "sync root.img; dd if=root.img iflag=nocache count=0");
-      const before = pair.disks.map((disk) => disk.bytesRead);
+      const start = pair.disks.map((disk) => disk.bytesRead);
       await pair.reopen("a");
       await unwrap(pair.a.engine.follow({ epoch: 2 }));
       pair.b.events.length = 0;
       await unwrap(pair.b.engine.startResync({ epoch: 2 }));
       await pair.b.waitFor("attached", TEST_MS_MAX);
-      const readMib = pair.disks.map((disk, at) => (disk.bytesRead - (before[at] ?? 0)) / MIB);
+      const readMib = pair.disks.map((disk, at) => (disk.bytesRead - (start[at] ?? 0)) / MIB);
       console.info(`read ${readMib.map(Math.round).join(" and ")} of ${IMAGE_MIB} MiB`);
       expect(Math.max(...readMib)).toBeLessThan(IMAGE_MIB / 5);
       await shell("/", `cmp ${pair.a.real()}/root.img ${pair.b.real()}/root.img`);
