@@ -113,11 +113,18 @@ export type MachineState = {
   readonly units: readonly { unit: string; state: string; subState: string }[];
 };
 
+export type MachineVerdict = {
+  readonly kind: "done" | "wait" | "failed";
+  readonly text: string;
+  /** The first unit that has failed or keeps restarting. */
+  readonly culprit?: string | undefined;
+};
+
 /** Compares a started machine with what ran before. `wait` becomes a failure at the deadline. */
 export function compareMachine(
   before: { readonly ports: readonly number[]; readonly running: readonly string[] },
   now: MachineState,
-): { readonly kind: "done" | "wait" | "failed"; readonly text: string } {
+): MachineVerdict {
   const having = (...states: readonly string[]): string[] =>
     now.units
       .filter(({ unit }) => before.running.includes(unit))
@@ -134,6 +141,7 @@ export function compareMachine(
     return {
       kind: failed.length > 0 ? "failed" : "wait",
       text: `In the machine, ${faults.join("; ")}.`,
+      culprit: failed[0] ?? restarting[0],
     };
   const ports = before.ports.length > 0 ? `, and it listens on TCP ${before.ports.join(", ")}` : "";
   const note = idle.length > 0 ? ` Not running now: ${idle.join(", ")}.` : "";

@@ -73,7 +73,9 @@ test.each([
   "the check is %s with the ports %j and a unit that is %s",
   (kind, ports, state, subState, text) => {
     const units = [{ unit: "app.service", state, subState }];
-    expect(compareMachine({ ports: [80], running: ["app.service"] }, { ports, units })).toEqual({
+    expect(
+      compareMachine({ ports: [80], running: ["app.service"] }, { ports, units }),
+    ).toMatchObject({
       kind,
       text: expect.stringContaining(text),
     });

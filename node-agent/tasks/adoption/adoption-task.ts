@@ -8,12 +8,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Question } from "#model/contract/agent/node-queries.ts";
 import type { MachineSettings } from "#model/contract/protect/machine.ts";
 import type { ProtectOrder } from "#model/contract/protect/protect-job.ts";
-import { compareMachine, type MachineState } from "#model/protect/machine/divide-units.ts";
+import {
+  compareMachine,
+  type MachineState,
+  type MachineVerdict,
+} from "#model/protect/machine/divide-units.ts";
 import { foreignEntries } from "#model/protect/machine/plan-machine.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { parseUnitSettings } from "../../platform/systemd/unit-properties.ts";
 import { parseSockets } from "../inspection/listeners.ts";
-import { query } from "../inspection/tools.ts";
+import { linesOf, query } from "../inspection/tools.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
 import type { MachineOrders } from "../protect/protect-task.ts";
 import { downloadPackages, installPackages } from "../standby/install-packages.ts";
@@ -27,6 +31,7 @@ import {
 } from "./survey-machine.ts";
 
 const MAIN = join(import.meta.dirname, "../../cli/machine-main.ts");
+const LOG_CHARS_MAX = 400;
 const CONFIRM_POLL_MS = 1_000;
 /** For a server that opens its port long after its unit has started. */
 const CONFIRM_MS_MAX = 5 * 60_000;
@@ -48,6 +53,13 @@ async function readMachine(moduleId: string, units: readonly string[]): Promise<
       return { unit, state, subState };
     }),
   };
+}
+
+/** The rollback deletes the machine's journal. */
+async function explain(moduleId: string, unit: string): Promise<string> {
+  const log = linesOf(await query("bash", [ADOPT, "log", moduleId, unit]).catch(() => ""));
+  const reason = log.length > 0 ? `Its log ends: ${log.join(" | ").slice(-LOG_CHARS_MAX)} ` : "";
+  return `${reason}To leave it on the node, unprotected, add --keep ${unit}.`;
 }
 
 export class AdoptionTask implements NodeTask, MachineOrders {
@@ -118,13 +130,13 @@ export class AdoptionTask implements NodeTask, MachineOrders {
       throw new Error(record?.error ?? "the cut-over has not taken place");
     const { before } = record;
     for (const endMs = Date.now() + CONFIRM_MS_MAX; ; await sleep(CONFIRM_POLL_MS)) {
-      const { kind, text } = await readMachine(moduleId, before.running).then(
+      const { kind, text, culprit } = await readMachine(moduleId, before.running).then(
         (state) => compareMachine(before, state),
-        (error: unknown) => ({ kind: "wait", text: describeError(error) }),
+        (error: unknown): MachineVerdict => ({ kind: "wait", text: describeError(error) }),
       );
       if (kind === "done") return text;
       if (kind === "failed" || Date.now() > endMs || this.#cancelledJob === jobId)
-        throw new Error(text);
+        throw new Error(culprit ? `${text} ${await explain(moduleId, culprit)}` : text);
       this.progress = text;
     }
   }

@@ -24,6 +24,7 @@ const WORKER = [
 ];
 /** In the machine, it changes files, waits for some orders, and fails. */
 const PICKY = `[ -e /run/node ] || exit 0
+  echo no dongle found
   cd /data/shop; rm -r gone folder link; mkdir link; echo inside | tee folder link/file >/dev/null
   echo '10.0.0.9 added' >>/etc/hosts
   before=$(wc -l <orders); until [ "$(wc -l <orders)" -gt $((before + 3)) ]; do sleep 0.2; done; exit 1`;
@@ -105,7 +106,7 @@ test("if a service fails in the machine, the originals get all its writes, despi
   if (process.env["MIRRORFARM_TRANSCRIPT"]) console.log(stderr);
   expect([code, stderr]).toEqual([
     1,
-    expect.stringContaining("In the machine, picky.service failed"),
+    expect.stringMatching(/picky.service failed.*no dongle found.*--keep picky.service/),
   ]);
   expect(await states()).toBe("active active active active");
   await expectAllOrders((path) => site.on("node1", `cat ${path}`));
