@@ -25,6 +25,13 @@ export async function changePaths(
   if (view.configuration.mode !== "mirror") {
     throw new CliError(EXIT.usage, `${moduleId} is not a mirror, so it replicates no paths`);
   }
+  if (view.nodes.some(({ report }) => report?.machine !== undefined)) {
+    throw new CliError(
+      EXIT.usage,
+      `${moduleId} is a machine, so every path inside it is already replicated`,
+      `to add the node's files, copy them in with mirrorfarm shell ${moduleId}, or over SSH`,
+    );
+  }
   if (action === "ignore") {
     return applyChange(session, view, {
       ...options,

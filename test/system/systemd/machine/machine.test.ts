@@ -55,6 +55,11 @@ test("a reboot inside is no failure, however often it happens", EXTRA, async () 
   expect(await site.cli("logs box --node node2")).not.toContain("Script stop_prim");
 });
 
+test("path add is refused, because the machine would not see the node's path", EXTRA, async () => {
+  const { code, stderr } = await site.tryCli("module path add box /srv/more");
+  expect([code, stderr]).toEqual([2, expect.stringContaining("already replicated")]);
+});
+
 test("apt installs an SSH server, which answers at the virtual IP", EXTRA, async () => {
   await box.install(["openssh-server"]);
   const banner = "exec 3<>/dev/tcp/10.77.0.50/22; head -c 7 <&3";
