@@ -6,6 +6,7 @@ import {
   hasUncheckedFailure,
 } from "#model/checking/application-status.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { isMachine } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { type ModuleAndNode, newProblem } from "#model/problems/problem.ts";
 import {
@@ -22,6 +23,8 @@ import type { ApplicationStore } from "./application-store.ts";
 import type { LifeCycleView } from "./life-cycle.ts";
 
 const SLOW_START_SECONDS = 300;
+/** After its boot, until a machine with a closed port counts as down instead of starting. */
+const MACHINE_PORTS_SECONDS = 300;
 /** After a switchover the old primary needs a moment to rejoin before it can take the role back. */
 const REJOIN_SECONDS_MAX = 15;
 
@@ -41,7 +44,7 @@ type MonitorOptions = {
 };
 
 /** A start, from its first script until the application is up or its role ends. */
-type Start = { timer: Timer; seconds: number; script: string };
+type Start = { timer: Timer; seconds: number; script: string; secondsAfterScripts?: number };
 
 /** Follows each start of a module's application, and explains why the application is not up. */
 export class ApplicationMonitor {
@@ -251,6 +254,8 @@ export class ApplicationMonitor {
       if (start === null) return;
       start.timer = this.#nextTick();
       start.seconds += 1;
+      const { runsScripts } = this.#options.view();
+      start.secondsAfterScripts = runsScripts ? 0 : (start.secondsAfterScripts ?? 0) + 1;
       this.#checkStart(start);
     });
   }
@@ -261,14 +266,18 @@ export class ApplicationMonitor {
     const { kind } = this.status;
     const hasFailed = this.isGivingUp;
     const isWaiting = view().state === "WAIT" && !view().runsScripts;
+    const hasTimedOut = startTimeoutMs > 0 && start.seconds * 1_000 >= startTimeoutMs;
+    const { secondsAfterScripts = 0 } = start;
+    // A machine boots the same disk on either node, so a failover would only stop its other services.
+    const isBooted =
+      isMachine(config) && secondsAfterScripts >= (hasTimedOut ? 1 : MACHINE_PORTS_SECONDS);
     // A start that is already being stopped must not be restarted by `stopstart`.
-    if (view().target === "STOP" || (!hasFailed && (kind === "up" || isWaiting))) {
+    if (view().target === "STOP" || (!hasFailed && (kind === "up" || isWaiting || isBooted))) {
       this.#endStart();
       return;
     }
     if (this.isStarting) this.#options.store.update({ isStarting: true });
     if (start.seconds === SLOW_START_SECONDS && kind !== "failed") alarm(this.#slowText());
-    const hasTimedOut = startTimeoutMs > 0 && start.seconds * 1_000 >= startTimeoutMs;
     if ((!hasFailed && !hasTimedOut) || isInMaintenance()) return;
     if (isServing(view().target) && !hasSuccessor() && start.seconds < REJOIN_SECONDS_MAX) return;
     const timeout = `start timed out after ${startTimeoutMs / 1_000} s: ${this.progress}`;

@@ -60,6 +60,20 @@ test("path add is refused, because the machine would not see the node's path", E
   expect([code, stderr]).toEqual([2, expect.stringContaining("already replicated")]);
 });
 
+test("a service that fails at a boot makes the module Down, and moves nothing", EXTRA, async () => {
+  const node = await box.primary();
+  await site.cli("module create box --template machine --set start_timeout=40s");
+  await box.run("systemctl disable -q orders");
+  const { code, stderr } = await site.tryCli("module restart box");
+  expect([code, stderr]).toEqual([1, expect.stringContaining("nothing listens on port 8080")]);
+  const bootId = () => box.run("cat /proc/sys/kernel/random/boot_id", node);
+  const before = await bootId();
+  await site.waitForHealth("box", "Down");
+  await box.run("systemctl enable -q --now orders", node);
+  expect([await box.primary(), await bootId()]).toEqual([node, before]);
+  await site.cli("module create box --template machine --set start_timeout=10m");
+});
+
 test("apt installs an SSH server, which answers at the virtual IP", EXTRA, async () => {
   await box.install(["openssh-server"]);
   const banner = "exec 3<>/dev/tcp/10.77.0.50/22; head -c 7 <&3";
