@@ -106,6 +106,12 @@ describe.runIf(canIsolate)("the check of a node", () => {
     expect(isolated(script, { ...variables, VIP: "10.0.0.50" })).toBe("accepted");
   });
 
+  test.runIf(existsSync("/dev/loop-control"))("refuses a disk that an operator has mounted", () => {
+    const script = `mkdir -p /run/data/box; truncate --size=1M $MACHINE_IMAGE
+      device=$(losetup --find --show $MACHINE_IMAGE); trap "losetup --detach $device" EXIT; ${CHECK}`;
+    expect(isolated(script, variables)).toContain("root.img is in use by a loop device");
+  });
+
   test("refuses a directory in which another account could replace the disk", () => {
     expect(isolated(`mkdir /run/data; chown nobody /run/data; ${CHECK}`, variables)).toContain(
       "nobody could replace",
@@ -118,6 +124,14 @@ describe.runIf(canIsolate && existsSync("/dev/loop-control"))("a machine's disk"
     const script = `image="bash $SAFEUSERBIN/image.sh"; mkdir /run/data root; mount -n -t tmpfs tmpfs /run/data
       $image create /run/data/root.img 256M
       device=$(unshare --mount losetup --find --show /run/data/root.img); trap "losetup --detach $device" EXIT
+      $image mount /run/data/root.img root`;
+    expect(isolated(script)).toContain("root.img is in use by a loop device");
+  });
+
+  test("is not mounted again through a file system that covers an attached file", () => {
+    const script = `image="bash $SAFEUSERBIN/image.sh"; mkdir /run/data root; $image create /run/data/root.img 256M
+      device=$(losetup --find --show /run/data/root.img); trap "losetup --detach $device" EXIT
+      mount -n -t tmpfs tmpfs /run/data; $image create /run/data/root.img 256M
       $image mount /run/data/root.img root`;
     expect(isolated(script)).toContain("root.img is in use by a loop device");
   });

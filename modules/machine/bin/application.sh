@@ -32,6 +32,9 @@ install_packages() {
   require_packages
 }
 
+# An operator's own mount would write past the replication, even on a secondary.
+require_unused() { bash "$SAFEUSERBIN/image.sh" unused "$MACHINE_IMAGE"; }
+
 check_node() {
   [ "$(stat -fc %T /sys/fs/cgroup)" = cgroup2fs ] ||
     fail "a machine needs cgroup v2: boot the node with systemd.unified_cgroup_hierarchy=1"
@@ -46,6 +49,7 @@ check_node() {
   [ -z "$owner" ] || fail "$owner could replace $MACHINE_IMAGE: set data to a directory that only root can change"
   case $SOURCE in '' | /*) ;; *) fail "parameter source must be an absolute path on the node" ;; esac
   bash "$SAFEUSERBIN/image.sh" bytes "$SIZE" > /dev/null
+  require_unused
 }
 
 check_configuration() {
@@ -56,6 +60,7 @@ check_configuration() {
 prepare() {
   # Completes `protect --machine`, if that is in progress on this node.
   if command -v mirrorfarm-machine > /dev/null; then mirrorfarm-machine cut-over; fi
+  require_unused
   mkdir -p "$run"
   ln -sfn "$SAFEUSERBIN" "$run/bin"
   # nspawn exits with 133 when the machine reboots.

@@ -1,6 +1,7 @@
 #!/bin/bash
 # A machine's disk, which is an ext4 file system in a file.
 #   image.sh bytes SIZE | create FILE SIZE | mount FILE DIRECTORY | thaw FILE | await-release FILE
+#   image.sh unused FILE     (fails if anything but the module has attached it)
 #   image.sh build FILE SIZE SOURCE HOSTNAME     (in a private mount namespace)
 set -euo pipefail
 
@@ -35,6 +36,16 @@ create() {
   fail "cannot create a disk of $2 in ${1%/*}: free some space there, or choose a smaller size"
 }
 
+# devices_above FILE [TYPES]. Includes the file system that the replicated directory's mount covers.
+devices_above() {
+  local device target
+  findmnt --noheadings --raw --output=MAJ:MIN,TARGET ${2:+"--types=$2"} | while read -r device target; do
+    printf -v target %b "$target"
+    [[ $1 != "${target%/}"/* ]] || echo "$device"
+  done
+}
+
+# is_attached FILE [TYPES]
 # Sets $attached to the loop device's name. Another container's file can have the same path, but
 # not the same file system. Once the namespace that attached the file has ended, the kernel omits
 # the mount point from the path.
@@ -46,9 +57,13 @@ is_attached() {
     attached=${attached%%/*}
     add_node "/dev/$attached"
     owner=$(timeout -s KILL 2 losetup --noheadings --raw --output=BACK-MAJ:MIN "/dev/$attached" 2> /dev/null) || continue
-    if [ "${owner//\\x20/}" = "$(findmnt --noheadings --raw --output=MAJ:MIN --target "$1" | tail -n 1)" ]; then return; fi
+    if grep -qxF -- "${owner//\\x20/}" <<< "$(devices_above "$@")"; then return; fi
   done
   return 1
+}
+
+require_detached() {
+  ! is_attached "$(realpath -m -- "$1")" "${@:2}" || fail "$1 is in use by a loop device: unmount /dev/$attached"
 }
 
 # After an fsfreeze inside, the writers cannot be killed, and the file system outlives its last mount.
@@ -96,7 +111,7 @@ attach() {
 # Prints the loop device, which the kernel releases with the last mount.
 mount_image() (
   [ -f "$1" ] || fail "$1 not found"
-  ! is_attached "$(realpath -- "$1")" || fail "$1 is in use by a loop device: unmount it (see losetup --list)"
+  require_detached "$1"
   device=$(attach "$1")
   # Detaching an open device defers its release, which then also follows a SIGKILL.
   exec 3< "$device"
@@ -165,6 +180,7 @@ build() {
 }
 
 case ${1-} in
+  unused) require_detached "$2" nofuse.mirrorfarm ;;
   bytes) bytes "$2" ;;
   create) create "$2" "$3" ;;
   mount) mount_image "$2" "$3" ;;

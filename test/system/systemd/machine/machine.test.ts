@@ -184,4 +184,6 @@ test("after an uninstall, the printed command boots the machine", EXTRA, async (
   await site.on(node, "systemd-run -q -p Delegate=yes -p PrivateMounts=yes sh /srv/boot.sh");
   const address = site.lab.network.address(node);
   await eventually(() => other.order("plain", "client", address)).toBe(CLIENT);
+  const again = await site.tryCli(`module create other --template machine --data-from ${node}`);
+  expect(again.stdout + again.stderr).toContain("root.img is in use by a loop device");
 });
