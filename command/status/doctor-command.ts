@@ -1,7 +1,9 @@
 import type { Command } from "commander";
+import { backupErrorText, lastBackupText } from "#model/backup/backup-status.ts";
 import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import { alertApi } from "#model/contract/routes/alert.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { localAgent } from "../local/local-agent.ts";
 import { CliError, EXIT, PREFLIGHT_EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
@@ -75,14 +77,28 @@ function renderVerdict({ outcome, findings, text }: Preflight): string {
   return [toned(OUTCOME_STYLES[outcome].tone, plain(text)), ...shown.map(lineOf)].join("\n");
 }
 
-/** Neither prevents a failover, so they do not affect the exit code. */
+/** The module's backups are missing, late or failing, and no check has reported that. */
+export function backupWarning(
+  { id, configuration, backup }: Pick<ModuleView, "id" | "configuration" | "backup">,
+  { findings, atMs }: Pick<Preflight, "findings" | "atMs">,
+): string[] {
+  if (configuration.mode !== "mirror") return [];
+  if (backup === undefined) return [`${id} has no backups -> mirrorfarm backup enable ${id} --to URL`];
+  const isReported = findings.some(({ subject }) => subject === "backups");
+  if (isReported || (backup.state !== "late" && backup.state !== "failed")) return [];
+  const text = plain(backupErrorText(backup, atMs) ?? lastBackupText(backup, atMs));
+  return [`${id} has no current backup: ${text} -> mirrorfarm backup now ${id}`];
+}
+
+/** None prevents a failover, so they do not affect the exit code. */
 async function omissions(session: Session, results: readonly Preflight[]): Promise<string[]> {
   if (session.local) return [];
   const api = session.api();
-  const lines = (await api.snapshot()).modules
-    .filter(({ id }) => results.some(({ moduleId }) => moduleId === id))
-    .filter(({ configuration, backup }) => configuration.mode === "mirror" && backup === undefined)
-    .map(({ id }) => `${id} has no backups -> mirrorfarm backup enable ${id} --to URL`);
+  const lines = (await api.snapshot()).modules.flatMap((module) =>
+    results
+      .filter(({ moduleId }) => moduleId === module.id)
+      .flatMap((result) => backupWarning(module, result)),
+  );
   // Only some roles may list the channels.
   const listed = await api.call(alertApi.listChannels).catch(() => null);
   if (listed?.channels.length === 0 && listed.hasFleetChannel !== true)

@@ -22,7 +22,7 @@ const POLL_MS = 100;
 const SIGNAL_MS_MAX = 30_000;
 
 const noticeOf = (record: AdoptionRecord): string =>
-  `This node's services have moved into the machine ${record.moduleId}, whose disk is ${imageOf(record)}.
+  `This node's services have moved into the machine ${record.moduleId}, whose disk is ${imageOf(record)} on the node that mirrorfarm status shows as primary.
 Their files on this node date from ${new Date().toISOString()}, and lack all later changes.
 To start the services on those old files anyway, stop the machine and run: rm ${retiredPath(markerOf(record.moduleId))}`;
 
