@@ -78,6 +78,13 @@ async function checkFileSystem(primary: string, secondary: string): Promise<void
   rmSync(copy);
 }
 
+/** The host's loop devices on the node's mount. Their paths are ambiguous across namespaces. */
+async function loopDevices(node: string): Promise<number> {
+  const mount = await site.on(node, `findmnt -nro MAJ:MIN -T ${box.image} | tail -n 1`);
+  const owners = await must("losetup", ["--list", "--noheadings", "--output=BACK-MAJ:MIN"]);
+  return owners.split(/\s+/).filter((owner) => owner === mount).length;
+}
+
 const peerOf = (node: string) => (node === "node1" ? "node2" : "node1");
 
 test.each(ROUNDS)("round %i: %s loses no flushed order, and needs no repair", async (_, fault) => {
@@ -91,10 +98,7 @@ test.each(ROUNDS)("round %i: %s loses no flushed order, and needs no repair", as
   const expected = acknowledged();
   const stored = new Set((await box.run("cat /srv/orders")).split("\n"));
   expect(expected.filter((order) => !stored.has(order))).toEqual([]);
-  const loops = "cat /sys/block/loop*/loop/backing_file";
-  expect(
-    (await site.on(primary, loops)).split("\n").filter((path) => path.includes(box.image)),
-  ).toHaveLength(1);
+  expect([await loopDevices(primary), await loopDevices(peerOf(primary))]).toEqual([1, 0]);
   await checkFileSystem(primary, peerOf(primary));
   expect(site.journal("node1") + site.journal("node2")).not.toContain("e2fsck has repaired");
 });
