@@ -37,6 +37,7 @@ const WORKLOADS = [
   ["order", 200, 3.5],
   ["ldap", 300, 4],
 ] as const;
+const STEP_MS_MAX = 900_000;
 const REQUESTS_MAX = 0.1;
 const MODULE_ADDRESS = "10.77.0.51";
 const INSTALL = "DEBIAN_FRONTEND=noninteractive apt-get install -yqq --no-install-recommends";
@@ -65,7 +66,8 @@ async function countRequests(site: Site, box: TestMachine, work: string): Promis
   const done = `${output}.done`;
   const event = ["-e", "fuse:fuse_request_send", "--filter", `connection == ${device.slice(2)}`];
   const wait = `touch ${done}.not; until [ -e ${done} ]; do sleep 0.05; done; rm ${done} ${done}.not`;
-  const counting = must("perf", ["stat", "-a", "-x,", "-o", output, ...event, "sh", "-c", wait]);
+  const args = ["stat", "-a", "-x,", "-o", output, ...event, "sh", "-c", wait];
+  const counting = must("perf", args, { limitMs: STEP_MS_MAX });
   await must("sh", ["-c", `until [ -e ${done}.not ]; do sleep 0.05; done`]);
   await box.run(`${work}; sync -f /`).finally(() => must("touch", [done]));
   await counting;
@@ -140,7 +142,7 @@ export async function benchMachine(
     print(`${title}: ${middle} (${low} to ${high}); goal ${goal}: ${isMet ? "met" : "MISSED"}`);
   };
   const root = await debianRoot(12, "minimal");
-  const site = new Site({ root, diskMiB: 8192, commandMsMax: 900_000 });
+  const site = new Site({ root, diskMiB: 8192, commandMsMax: STEP_MS_MAX });
   const box = new TestMachine(site, "box", "10.77.0.50");
   let line: DelayLine | undefined;
   try {

@@ -9,6 +9,10 @@ BUSY=75
 
 check_machine() {
   if ! find_machine; then
+    # systemd would wait for the killed writers of a frozen root until the unit's time limit.
+    case $(systemctl show --property=SubState --value "$SERVICES") in
+      *-sigkill) bash "$SAFEUSERBIN/image.sh" thaw "$MACHINE_IMAGE" ;;
+    esac
     case $(systemctl show --property=ActiveState --value "$SERVICES") in
       active | activating | deactivating) echo "the machine is rebooting" && exit $BUSY ;;
       *) fail "the machine has stopped: see journalctl -u $SERVICES" ;;
