@@ -83,7 +83,8 @@ export function backupWarning(
   { findings, atMs }: Pick<Preflight, "findings" | "atMs">,
 ): string[] {
   if (configuration.mode !== "mirror") return [];
-  if (backup === undefined) return [`${id} has no backups -> mirrorfarm backup enable ${id} --to URL`];
+  if (backup === undefined)
+    return [`${id} has no backups -> mirrorfarm backup enable ${id} --to URL`];
   const isReported = findings.some(({ subject }) => subject === "backups");
   if (isReported || (backup.state !== "late" && backup.state !== "failed")) return [];
   const text = plain(backupErrorText(backup, atMs) ?? lastBackupText(backup, atMs));

@@ -1,13 +1,13 @@
 /** For tests of protect jobs: two nodes that run `shop.service`, and no module. */
 import { gzipSync } from "node:zlib";
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import {
   ProtectOrder,
   type ProtectProgress,
   type ProtectRequest,
 } from "#model/contract/protect/protect-job.ts";
-import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { assert } from "#model/shared/assert.ts";
 import { ok } from "#model/shared/result.ts";

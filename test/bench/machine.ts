@@ -1,5 +1,5 @@
 /** A machine against the same system on a plain disk, and against the `postgresql` module. */
-import { copyFileSync } from "node:fs";
+import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { shellWord } from "#model/shared/shell-word.ts";
@@ -52,7 +52,7 @@ async function bootPlainCopy(site: Site): Promise<(script: string) => Promise<st
   await site.on(
     "node1",
     `cp -ax /proc/${init("machine-box")}/root/. /srv/plain; sync -f /srv
-    systemd-run -q --unit=plain -p Delegate=yes -p Type=notify -E SYSTEMD_SECCOMP=0 systemd-nspawn -qbD /srv/plain \\
+    systemd-run --unit=plain -p Delegate=yes -p Type=notify -E SYSTEMD_SECCOMP=0 systemd-nspawn -qbD /srv/plain \\
       --keep-unit --register=no --private-network --notify-ready=yes --console=passive --resolv-conf=off`,
   );
   return inPlain;
@@ -69,7 +69,7 @@ async function countRequests(site: Site, box: TestMachine, work: string): Promis
   const args = ["stat", "-a", "-x,", "-o", output, ...event, "sh", "-c", wait];
   const counting = must("perf", args, { limitMs: STEP_MS_MAX });
   await must("sh", ["-c", `until [ -e ${done}.not ]; do sleep 0.05; done`]);
-  await box.run(`${work}; sync -f /`).finally(() => must("touch", [done]));
+  await box.run(`${work}; sync -f /`).finally(() => writeFileSync(done, ""));
   await counting;
   return Number(/^(\d+),/m.exec(await must("cat", [output]))?.[1]);
 }
@@ -93,7 +93,7 @@ async function measureServers(site: Site, box: TestMachine, rounds: number, repo
 }
 
 async function measurePgbench(site: Site, box: TestMachine, rounds: number, report: Report) {
-  await box.run(`systemctl disable -q --now smbd nmbd slapd postfix apache2; rm /usr/sbin/policy-rc.d
+  await box.run(`systemctl disable -q --now smbd slapd postfix apache2; rm /usr/sbin/policy-rc.d
     ${INSTALL} postgresql; ${OPEN_POSTGRESQL}`);
   await site.onNodes(`${APT_SOURCE}; ${INSTALL} postgresql; ${OPEN_POSTGRESQL}`);
   await site.cli(
@@ -155,7 +155,8 @@ export async function benchMachine(
       "node1",
       "mirrorfarm shell box -- tee /srv/applications.sh </srv/applications.sh",
     );
-    await box.run(`${APT_SOURCE}; bash /srv/applications.sh configure
+    // nmbd waits for a network, which the plain copy lacks.
+    await box.run(`${APT_SOURCE}; bash /srv/applications.sh configure; systemctl mask -q nmbd
       systemctl restart smbd slapd postfix apache2; sync -f /`);
     line = await DelayLine.insert(site.lab, 1);
     await sleep(5_000);

@@ -95,7 +95,12 @@ export class Guest {
     );
     closeSync(log);
     const hasBootedOrExited = async () => !this.isOn || (await this.run("echo up")) === "up";
-    await waitFor(() => `the guest to boot: ${this.log()}`, hasBootedOrExited, EMULATED_MS_MAX, 2000);
+    await waitFor(
+      () => `the guest to boot: ${this.log()}`,
+      hasBootedOrExited,
+      EMULATED_MS_MAX,
+      2000,
+    );
     if (!this.isOn) throw new Error(`QEMU exited: ${this.log()}`);
   }
 
