@@ -101,7 +101,10 @@ async function measurePgbench(site: Site, box: TestMachine, rounds: number, repo
   );
   await site.waitForHealth("db", "Protected");
   const pgbench = (address: string, options: string) =>
-    site.on("client", `/usr/lib/postgresql/*/bin/pgbench -h ${address} -U postgres ${options}`);
+    site.on(
+      "client",
+      `/usr/lib/postgresql/*/bin/pgbench -h ${address} -U postgres ${options} postgres`,
+    );
   const rate = async (address: string) =>
     Number(/tps = ([\d.]+)/.exec(await pgbench(address, "-n -c 8 -T 15"))?.[1]);
   for (const address of [box.address, MODULE_ADDRESS]) await pgbench(address, "-iq -s 10");
