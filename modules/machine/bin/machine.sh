@@ -41,7 +41,7 @@ enter() {
   require_machine
   local variables=(HOME=/root USER=root LOGNAME=root ${TERM:+"TERM=$TERM"} LANG=C.UTF-8)
   # The node's terminal has no name inside, which sudo and tmux need.
-  if [ $# -eq 0 ] && [ -t 0 ]; then exec_inside "${variables[@]}" runuser --pty --login root; fi
+  if [ $# -eq 0 ] && [ -t 0 ]; then exec_inside "${variables[@]}" runuser --pty --login; fi
   [ $# -gt 0 ] || set -- bash --login
   # shellcheck disable=SC2016
   exec_inside "${variables[@]}" sh -c 'cd 2> /dev/null; exec "$@"' sh "$@"
