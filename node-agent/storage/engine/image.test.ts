@@ -74,7 +74,7 @@ describe.skipIf(!canMountDisks)(
       await pair.unmount();
     });
 
-    test("after a failed write, writes and flushes fail until the image is opened anew", async () => {
+    test("after a failed write, writes and flushes fail until the image is reopened", async () => {
       const pair = new ImagePair("ext4", 512);
       await shell(pair.a.folder, "mkdir tree0; head -c 1M /dev/urandom >tree0/root.img");
       await pair.start(IMAGE);
