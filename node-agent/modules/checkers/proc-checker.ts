@@ -60,7 +60,7 @@ export function startProcChecker(
   ports: ProcessPorts,
 ): RunningWatch {
   const find = processFinder(proc, ports);
-  const cache = new UnitCache<readonly UnitFacts[]>();
+  const cache = new UnitCache<Promise<readonly UnitFacts[]>>();
   const unitWatch = new UnitWatch(
     {
       read: (units) => cache.read(units.join(), () => readUnits(units)),

@@ -2,6 +2,7 @@ import type { ModuleConfig } from "#model/module/config.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import type { ModuleState } from "#model/states/lifecycle.ts";
+import { UnitCache } from "../../platform/systemd/unit-changes.ts";
 import { unitCgroups } from "../processes/unit-cgroups.ts";
 import type { ScriptRunner } from "../scripts/script-runner.ts";
 import { SourceAddress, sourceScript } from "../vip/source-address.ts";
@@ -39,7 +40,12 @@ export function openIdentity(options: Options): IdentityParts {
   const addresses = sourceAddressesOf(config);
   const hasSource = addresses.length > 0;
   if (process.geteuid?.() !== 0 || (config.vhost === null && !hasSource)) return { scripts };
-  const cgroups = (): string[] => [...(cgroupPath ? [cgroupPath] : []), ...unitCgroups(units())];
+  const cache = new UnitCache<string[]>();
+  const cgroups = (): string[] => {
+    const names = units();
+    const ofUnits = names.length === 0 ? [] : cache.read(names.join(), () => unitCgroups(names));
+    return [...(cgroupPath ? [cgroupPath] : []), ...ofUnits];
+  };
   const newSourceAddress = (onProblem: (text: string) => void): SourceAddress =>
     new SourceAddress({ moduleId, addresses, allowsOutgoing, cgroups }, onProblem);
   const source = hasSource ? { newSourceAddress } : {};

@@ -44,9 +44,11 @@ export function unitCgroups(units: readonly string[]): string[] {
 export const scopeCgroups = (): string[] =>
   findCgroups((name) => name.endsWith(".scope") && name !== "init.scope");
 
+let cgroupRoot: string | undefined;
+
 function findCgroups(matches: (unit: string) => boolean): string[] {
-  const root = readMounts().findLast(({ type }) => type === "cgroup2")?.path;
-  return root === undefined ? [] : cgroupsOf(matches, root);
+  cgroupRoot ??= readMounts().findLast(({ type }) => type === "cgroup2")?.path;
+  return cgroupRoot === undefined ? [] : cgroupsOf(matches, cgroupRoot);
 }
 
 /** An alias, such as mysql.service, is a symlink to the unit that the cgroup is named after. */

@@ -25,7 +25,7 @@ test("changes are counted only from the first signal until the connection ends",
 
 test("a reading is repeated after a change, also one that overlaps it, and without signals", async () => {
   const changes: { count: number | null } = { count: 1 };
-  const cache = new UnitCache<number>(changes);
+  const cache = new UnitCache<Promise<number>>(changes);
   let readings = 0;
   const read = (during = () => undefined as unknown) =>
     cache.read("shop", async () => {

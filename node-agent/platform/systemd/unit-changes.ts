@@ -62,13 +62,14 @@ export class UnitCache<T> {
     this.#changes = changes;
   }
 
-  async read(key: string, readNow: () => Promise<T>): Promise<T> {
+  read(key: string, readNow: () => T): T {
     const [{ count }, atMs, known] = [this.#changes, performance.now(), this.#known.get(key)];
     if (known?.count === count && atMs - known.atMs < AGE_MS_MAX) return known.value;
     for (const [other, one] of this.#known) if (one.count !== count) this.#known.delete(other);
     this.#known.delete(key);
-    const value = await readNow();
+    const value = readNow();
     if (count !== null) this.#known.set(key, { value, count, atMs });
+    if (value instanceof Promise) value.catch(() => this.#known.delete(key));
     return value;
   }
 
