@@ -5,7 +5,7 @@ import { lstat, opendir } from "node:fs/promises";
 import { join } from "node:path";
 import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { type Account, OWNERS_MAX } from "./account.ts";
-import { runProgram } from "./exec-file.ts";
+import { type AccountLookup, getent, remembering } from "./account-lookup.ts";
 
 export interface Accounts {
   /**
@@ -19,20 +19,18 @@ export interface Accounts {
 
 const PATHS_MAX = 500;
 const ENTRIES_PER_DIRECTORY_MAX = 100;
-/** getent(1): one or more keys were not found. */
-const NOT_FOUND = 2;
 
-const accountsWithin = (timeout: number): Accounts => ({
-  ownersOf: ownersOf.bind(null, timeout),
-  resolve: resolve.bind(null, timeout),
+const accountsFrom = (lookUp: AccountLookup): Accounts => ({
+  ownersOf: ownersOf.bind(null, lookUp),
+  resolve: resolve.bind(null, lookUp),
 });
 
-export const systemAccounts = accountsWithin(PROGRAM_MS_MAX);
+export const systemAccounts = accountsFrom(getent(PROGRAM_MS_MAX));
 /** For a periodic check, which reports a hung directory service and tries again. */
-export const polledAccounts = accountsWithin(5_000);
+export const polledAccounts = accountsFrom(remembering(getent(5_000)));
 
 async function ownersOf(
-  timeout: number,
+  lookUp: AccountLookup,
   directories: readonly string[],
   mayDescend: () => boolean,
 ): Promise<Account[]> {
@@ -59,8 +57,8 @@ async function ownersOf(
       .slice(0, OWNERS_MAX)
       .map(String);
   const owners = [
-    ...(await resolve(timeout, "uid", keys(uids))),
-    ...(await resolve(timeout, "gid", keys(gids))),
+    ...(await resolve(lookUp, "uid", keys(uids))),
+    ...(await resolve(lookUp, "gid", keys(gids))),
   ];
   return owners.filter(({ id }) => !isDynamic(id));
 }
@@ -77,15 +75,12 @@ async function list(directory: string, limit: number): Promise<string[]> {
 }
 
 async function resolve(
-  timeout: number,
+  lookUp: AccountLookup,
   kind: Account["kind"],
   keys: readonly string[],
 ): Promise<Account[]> {
   if (keys.length === 0) return [];
-  const args = ["--", kind === "uid" ? "passwd" : "group", ...keys];
-  const { error, stdout } = await runProgram("getent", args, { timeout });
-  if (error !== null && error.code !== NOT_FOUND) throw error;
-  return stdout.split("\n").flatMap((line) => {
+  return (await lookUp(kind === "uid" ? "passwd" : "group", keys)).flatMap((line) => {
     const [name = "", , id] = line.split(":");
     return id === undefined ? [] : [{ kind, id: Number(id), name }];
   });

@@ -18,6 +18,7 @@ beforeAll(async () => {
   await site.addUnit(
     "node1",
     "shop",
+    "User=www-data",
     "StateDirectory=shop",
     "EnvironmentFile=/etc/shop.env",
     "ExecStart=python3 /opt/shop/shop.py",
