@@ -50,14 +50,19 @@ test("a purge names its node and set, because another set may be the only copy o
 });
 
 test("docs/reference/problems.md matches the table (npm run docs regenerates it)", async () => {
-  const markdown = (table: Record<string, Row>): string =>
-    rowsOf(table)
-      .map(({ key, impact, remedy }) => {
-        const text = remedy.replaceAll("|", "\\|").replace(/<.*?>/g, "`$&`");
-        return `| ${key.replace(/^[\w-]+/, "`$&`")} | ${impact} | ${text} |`;
-      })
-      .sort()
-      .join("\n");
+  const codeOf = ({ key }: { key: string }): string => key.replace(/^[\w-]+/, "`$&`");
+  const problems = [...Map.groupBy(ROWS, ({ impact, remedy }) => `${impact} | ${remedy}`)]
+    .map(([cells, rows]) => {
+      const text = cells.replace(/(?<=\|.*)\|/g, "\\|").replace(/<.*?>/g, "`$&`");
+      return `| ${rows.map(codeOf).sort().join(", ")} | ${text} |`;
+    })
+    .sort();
+  const findings = [...Map.groupBy(rowsOf(PLAN_FINDINGS), ({ impact }) => impact)]
+    .map(([impact, rows]) => {
+      const codes = new Set(rows.map(({ key }) => `\`${key.replace(/:.*/, "")}\``));
+      return `| ${impact} | ${[...codes].sort().join(", ")} |`;
+    })
+    .sort();
   await expect(`# Problems
 
 *Generated from \`model/problems/table.ts\` and \`plan-table.ts\`. Do not edit: change the table, then run \`npm run docs\`.*
@@ -68,14 +73,14 @@ A problem without a remedy ends by itself, or when you remove the cause that it 
 
 | code | impact | remedy |
 | --- | --- | --- |
-${markdown(PROBLEMS)}
+${problems.join("\n")}
 
 ## Blockers and warnings
 
-The plan of \`mirrorfarm protect\` reports these [findings](inspection.md#blockers-and-warnings). Its JSON has their codes.
+The plan of \`mirrorfarm protect\` prints each [finding](inspection.md#blockers-and-warnings) with its cause and remedy. Its JSON has these codes, some of which have either impact.
 
-| code | impact | remedy |
-| --- | --- | --- |
-${markdown(PLAN_FINDINGS)}
+| impact | codes |
+| --- | --- |
+${findings.join("\n")}
 `).toMatchFileSnapshot("../docs/reference/problems.md");
 });

@@ -1,17 +1,7 @@
 import { CLUSTER } from "./elements/cluster.ts";
-import {
-  type AnyAttribute,
-  listElements,
-  type SpecEntry,
-  type Support,
-} from "./elements/element.ts";
+import { type AnyAttribute, listElements, type SpecEntry } from "./elements/element.ts";
 import { SAFE } from "./elements/service.ts";
 import { SETTINGS } from "./elements/settings.ts";
-
-const SUPPORT_MARKS: Readonly<Record<Support, string>> = {
-  acted: "yes",
-  ignored: "ignored",
-};
 
 /**
  * Generates docs/reference/modules.md from the parser's schema. A test compares it with the file;
@@ -35,7 +25,7 @@ function describeElement({ path, spec }: SpecEntry): string {
   if (spec.support !== "acted") parts.push(`**${ignoredSentence(spec.why)}**`);
   const attributes = Object.values(spec.attributes);
   if (attributes.length > 0) {
-    const head = "| Attribute | Value | Default | Supported | Meaning |\n|---|---|---|---|---|";
+    const head = "| Attribute | Value | Default | Meaning |\n|---|---|---|---|";
     parts.push([head, ...attributes.map(describeAttribute)].join("\n"));
   }
   return parts.join("\n\n");
@@ -43,8 +33,10 @@ function describeElement({ path, spec }: SpecEntry): string {
 
 function describeAttribute(attribute: AnyAttribute): string {
   const { name, type, support, why, description } = attribute;
-  const mark = `${SUPPORT_MARKS[support]}${why === "" ? "" : `: ${why}`}`;
-  const cells = [`\`${name}\``, type.description, describeDefault(attribute), mark, description];
+  const meaning = support === "acted" ? description : `**${ignoredSentence(why)}** ${description}`;
+  // "Syntax and limits" explains the suffixes once.
+  const value = type.description.replace(/\(d h m s ms us\), a bare number is in (\w+)/u, "($1)");
+  const cells = [`\`${name}\``, value, describeDefault(attribute), meaning];
   return `| ${cells.map(escapeCell).join(" | ")} |`;
 }
 
@@ -91,7 +83,7 @@ spelling. \`mirrorfarm module validate FILE.safe\` shows both.
 - \`<macro name="X" value="v"/>\`, before or inside \`<safe>\`: every \`%X%\` that follows becomes v. Other
   names come from the environment. An undefined name gets a warning; it stays text in a variable's value
   or a checker's \`arg\`, and is otherwise an error on the node. Date formats such as \`%Y%m%d\` are text.
-- Durations take a suffix: \`d h m s ms us\`. A bare number is in the unit named below. A value that
+- Durations take a suffix: \`d h m s ms us\`. A bare number is in the unit that the tables give in parentheses. A value that
   would be rounded to 0 is an error.
 - Numbers are plain decimal digits. Keyword values ignore case; on, yes and true are the same.
 - A replicated directory is absolute, has no \`.\` or \`..\`, is not inside another one, and is not
