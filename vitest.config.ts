@@ -22,7 +22,7 @@ const project = ({
     name,
     include: [...include],
     exclude: [...defaultExclude, ...exclude],
-    tags: ["extra", "part"].map((tag) => ({
+    tags: ["extra", "part", "long"].map((tag) => ({
       name: tag,
       timeout: bound(Math.max(TAGGED_MS_MAX, 3 * testMsMax)),
     })),

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
 import { secretsOf } from "#model/module-file/secrets-file.ts";
+import { EXTRA } from "#model/testing/length.ts";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { Users } from "../../functions/access/users/users.ts";
 import { saveSettings } from "../../functions/operations/backups/backup-settings.ts";
@@ -381,7 +382,10 @@ describe("export", { timeout: 120_000 }, () => {
     expect((await rig.apply(out)).err).toContain("requires the role admin");
   });
 
-  test("followed by apply makes no write with 200 clusters", { timeout: 500_000 }, async () => {
+  test("followed by apply makes no write with 200 clusters", {
+    ...EXTRA,
+    timeout: 500_000,
+  }, async () => {
     await using rig = await start();
     const ids = Array.from({ length: 200 }, (_, index) => `customer-${index}`);
     const clusters = ids.map(

@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import { sourceOf, textOf, valuesOf } from "#model/module-file/module-parameters.ts";
 import { templateMark } from "#model/module-file/templates.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
-import { shortOrLong } from "#model/testing/length.ts";
+import { EXTRA, shortOrLong } from "#model/testing/length.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
 import { EmulatedTables } from "../../demo/cloud-emulator/testing/aws/dynamodb/emulated-tables.ts";
 import {
@@ -302,6 +302,7 @@ test("on SQLite, no change is undone unless a message names it", {
 });
 
 test("on DynamoDB, no change is undone unless a message names it", {
+  ...EXTRA,
   timeout: 600_000,
 }, async () => {
   const tables = await EmulatedTables.start();

@@ -1,14 +1,20 @@
 /**
- * Every run registers every test. Tags decide which tests run (docs/internals/testing.md), and
- * `npm run test:long` only raises counts and durations.
+ * Every run registers every test. Tags decide which tests run (docs/internals/testing.md).
+ * `npm run test:long` also raises counts and durations.
  */
 
 /** Options of a test outside the core. It runs in sequence with the core tests of its file. */
 export const EXTRA = { tags: ["extra"] };
 /** Options of a test or suite outside the core that runs without the rest of its file. Its title must be stable. */
 export const PART = { tags: ["part"] };
+/** Options of a test or suite that only `npm run test:long` runs. Only other such tests may build on it. */
+export const LONG = { tags: ["long"] };
 export const extraUnless = (isCore: boolean): { tags?: string[] } => (isCore ? {} : EXTRA);
 export const partUnless = (isCore: boolean): { tags?: string[] } => (isCore ? {} : PART);
+export const longUnless = (
+  isInRelease: boolean,
+  base: { tags?: string[] } = {},
+): { tags?: string[] } => (isInRelease ? base : { tags: [...(base.tags ?? []), ...LONG.tags] });
 
 const IS_LONG = process.env["MIRRORFARM_LONG"] === "1";
 export const ROUNDS = Number(process.env["MIRRORFARM_ROUNDS"] || 1);

@@ -18,7 +18,7 @@ export type Result = {
   readonly selection: Selection;
   /** The number of tests in the whole file. */
   readonly registered: number;
-  /** The titles of the file's parts. */
+  /** The titles of the file's parts that have a test in this kind of run. */
   readonly parts: readonly string[];
   readonly passed: number;
   readonly failures: readonly Failure[];

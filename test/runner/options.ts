@@ -21,8 +21,8 @@ export type Options = {
 
 const HELP = `npm test                check, unit and smoke, or the core of the named stages
 npm run test:system     the core of the other stages, and one slice of the rest
-npm run test:release    every test that has not yet passed on this commit
-npm run test:long       every test, with full counts and durations`;
+npm run test:release    every job that has not yet passed on this commit, without the long tests
+npm run test:long       every test, with full matrices, counts and durations`;
 
 const integer =
   (min: number) =>

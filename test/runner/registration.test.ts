@@ -44,7 +44,7 @@ test.each([
 ])("no test file %s", (_, pattern, example) => {
   expect(example).toMatch(pattern);
   const offenders = sources.filter(({ text }) => pattern.test(text)).map(({ file }) => file);
-  expect(offenders, "use EXTRA or PART of model/testing/length.ts, or skipIf").toEqual([]);
+  expect(offenders, "use EXTRA, PART or LONG of model/testing/length.ts, or skipIf").toEqual([]);
 });
 
 test("no test decides by its uid, which says nothing about root's capabilities in a container", () => {

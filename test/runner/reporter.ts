@@ -19,6 +19,8 @@ function partOf(task: TestCase | TestSuite | TestModule): string | null {
 }
 
 const isCore = ({ tags }: TestCase): boolean => tags.length === 0;
+const isInRun = ({ tags }: TestCase): boolean =>
+  process.env["MIRRORFARM_LONG"] === "1" || !tags.includes("long");
 
 /** A test that skips itself at run time gives its need as a note. */
 function nameWithNote(test: TestCase): string {
@@ -35,7 +37,8 @@ function resultOf(
 ): Result {
   const file = module.relativeModuleId;
   const all = [...module.children.allTests()];
-  const tests = all.filter((test) =>
+  const inRun = all.filter(isInRun);
+  const tests = inRun.filter((test) =>
     selection === "core" ? isCore(test) : (partOf(test) ?? "main") === selection,
   );
   const inState = (...states: string[]): TestCase[] =>
@@ -56,7 +59,7 @@ function resultOf(
     file,
     selection,
     registered: all.length,
-    parts: [...new Set(all.flatMap((test) => partOf(test) ?? []))],
+    parts: [...new Set(inRun.flatMap((test) => partOf(test) ?? []))],
     passed: inState("passed").length,
     failures: [
       ...inState("failed").map((test) => failure(test.fullName, test.result().errors)),

@@ -13,6 +13,8 @@ export type Batch = readonly [Job, ...Job[]];
 type BatchOptions = {
   readonly limitMs: number;
   readonly hasLowPriority: boolean;
+  /** Includes the tests that are tagged `long`. */
+  readonly isLong: boolean;
   /** The file for the output. Null: the runner's own output. */
   readonly log: string | null;
   /** Called at least once for each job. The last call counts. */
@@ -35,19 +37,21 @@ export function stopBatches(signal: NodeJS.Signals): void {
   for (const child of running) signalGroup(child, signal);
 }
 
-function filterOf(selection: Selection): readonly string[] {
-  if (selection === "core") return ["--tags-filter=!extra && !part"];
-  if (selection === "main") return ["--tags-filter=!part"];
-  return ["--tags-filter=part", "-t", `^${selection.replace(/[^\w ]/g, "\\$&")}( > |$)`];
+function filterOf(selection: Selection, isLong: boolean): readonly string[] {
+  if (selection === "core") return ["--tags-filter=!extra && !part && !long"];
+  const length = isLong ? "" : " && !long";
+  if (selection === "main") return [`--tags-filter=!part${length}`];
+  const title = `^${selection.replace(/[^\w ]/g, "\\$&")}( > |$)`;
+  return [`--tags-filter=part${length}`, "-t", title];
 }
 
-function start(batch: Batch, { hasLowPriority, log }: BatchOptions): ChildProcess {
+function start(batch: Batch, { hasLowPriority, isLong, log }: BatchOptions): ChildProcess {
   const [{ stage, selection }] = batch;
   const files = batch.map(({ file }) => resolve(file));
   const command =
     stage.name === "check"
       ? ["npm", "run", "--silent", "check"]
-      : ["vitest", "run", "--project", stage.name, ...filterOf(selection), ...files];
+      : ["vitest", "run", "--project", stage.name, ...filterOf(selection, isLong), ...files];
   const [program = "", ...args] = [...(hasLowPriority ? LOW_PRIORITY : []), ...command];
   // Never the terminal, which each Vitest would redraw.
   const output = log === null ? "pipe" : openSync(log, "a");

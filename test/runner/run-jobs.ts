@@ -72,6 +72,7 @@ export async function runJobs(
       log,
       limitMs: limitMsOf(first, options),
       hasLowPriority: isBackground(first) && !jobs.every(isBackground),
+      isLong: options.long === true,
       onResult(job, result) {
         history.add({ ...result, commit, log });
         keepsLog ||= !hasPassed(result);

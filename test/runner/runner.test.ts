@@ -63,6 +63,8 @@ test.each([
   [job(), [job(), job("sim")], true],
   [job(), [job(), job()], false],
   [job("posix"), [job("sim")], false],
+  [job("unit"), [job("check"), job("smoke")], false],
+  [job("unit"), [job("check")], true],
   [job("install"), [job("clouds")], false],
   [job("lab", "(runs alone)"), [job()], false],
   [job(), [job("lab", "(runs alone)")], false],

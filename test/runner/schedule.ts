@@ -25,7 +25,11 @@ export function nextBatch(
   const rank = ([job]: Batch): number =>
     (Number(isPart(job.selection)) + Number(runsAlone(job))) * STAGES.length +
     STAGES.indexOf(job.stage);
-  const others = running.map(([job]) => job);
+  // `check` mostly uses one core, so the next stage need not wait for it once no test with real leases remains.
+  const isOnlyBackground = [...queue, ...running].every(([job]) => isBackground(job));
+  const others = running
+    .map(([job]) => job)
+    .filter(({ stage }) => !(isOnlyBackground && stage.name === "check"));
   return queue
     .toSorted((a, b) => rank(a) - rank(b))
     .find(([job]) => mayStart(job, others, foregroundMax));

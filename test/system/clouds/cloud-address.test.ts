@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { longUnless } from "#model/testing/length.ts";
 import {
   API_URL,
   BALANCER,
@@ -45,7 +46,8 @@ function useAccount(cloud: Vm["cloud"], controlPlane: "self-hosted" | "aws") {
   return Object.assign(own, { cli, settings });
 }
 
-describe.each([
+// A release run creates the balancer of Azure in existing-vms.test.ts.
+for (const [cloud, lastRequest, driver, options] of [
   ["aws", "ModifyNetworkInterfaceAttribute", "aws-target-group", ""],
   [
     "azure",
@@ -54,61 +56,62 @@ describe.each([
     "--aws-issuer https://a.invalid",
   ],
   ["gcp", "/forwardingRules", "gcp-load-balancer", ""],
-] as const)("a load balancer on %s", (cloud, lastRequest, driver, options) => {
-  const own = useAccount(cloud, "aws");
-  const { cli, settings } = own;
-  const ingress = (clients: string, ...ports: number[]): string[] =>
-    [
-      "tcp 9010 from balancer",
-      ...ports.flatMap((port) => [
-        `tcp ${port} from nodes`,
-        `tcp ${port} from ${cloud === "aws" ? "balancer" : clients}`,
-      ]),
-    ].sort();
+] as const)
+  describe(`a load balancer on ${cloud}`, longUnless(cloud !== "azure"), () => {
+    const own = useAccount(cloud, "aws");
+    const { cli, settings } = own;
+    const ingress = (clients: string, ...ports: number[]): string[] =>
+      [
+        "tcp 9010 from balancer",
+        ...ports.flatMap((port) => [
+          `tcp ${port} from nodes`,
+          `tcp ${port} from ${cloud === "aws" ? "balancer" : clients}`,
+        ]),
+      ].sort();
 
-  test("a denied request leaves the account as it was", async () => {
-    await own.account.deny(lastRequest);
-    expect(await cli(`protect shop --cloud-address || echo "exit $?"`)).toMatch(
-      /USD a month.*Nothing of this attempt remains.*exit 1/s,
-    );
-    await own.account.deny("");
-    expect(await own.account.state()).toEqual(own.before);
-  });
-
-  test("the address admits the network, and the control plane gets its role", async () => {
-    expect(await cli(`protect shop --cloud-address ${options}`)).toContain(
-      `Endpoint: ${BALANCER}:8080`,
-    );
-    expect(await own.account.state()).toMatchObject({
-      violations: [],
-      ingress: ingress(NETWORKS[cloud], 8080),
+    test("a denied request leaves the account as it was", async () => {
+      await own.account.deny(lastRequest);
+      expect(await cli(`protect shop --cloud-address || echo "exit $?"`)).toMatch(
+        /USD a month.*Nothing of this attempt remains.*exit 1/s,
+      );
+      await own.account.deny("");
+      expect(await own.account.state()).toEqual(own.before);
     });
-    const { shop } = (await settings()).addressSettings.modules;
-    expect(shop.driver).toBe(driver);
-    expect(shop.settings.roleArn ?? shop.settings.identity).toBeDefined();
-  });
 
-  test("a second module comes and goes beside the first", async () => {
-    await cli("protect wiki --cloud-address --clients 10.1.0.0/16,10.1.2.0/24");
-    expect((await own.account.state()).ingress).toEqual(ingress("10.1.0.0/16", 8080, 8081));
-    await cli("address destroy wiki");
-    expect((await own.account.state()).ingress).toEqual(ingress("10.1.0.0/16", 8080));
-    expect((await settings()).endpoints).toMatchObject([{ module: "shop" }]);
-  });
+    test("the address admits the network, and the control plane gets its role", async () => {
+      expect(await cli(`protect shop --cloud-address ${options}`)).toContain(
+        `Endpoint: ${BALANCER}:8080`,
+      );
+      expect(await own.account.state()).toMatchObject({
+        violations: [],
+        ingress: ingress(NETWORKS[cloud], 8080),
+      });
+      const { shop } = (await settings()).addressSettings.modules;
+      expect(shop.driver).toBe(driver);
+      expect(shop.settings.roleArn ?? shop.settings.identity).toBeDefined();
+    });
 
-  test("a restored project deletes everything", async () => {
-    await own.workstation.type("rm -r mirrorfarm-prod");
-    await cli("cluster restore-project prod");
-    expect(await cli("address destroy shop")).toContain("Nothing is billed");
-    expect(await own.account.state()).toEqual(own.before);
-    expect(await settings()).toMatchObject({ addressDriver: "arp", endpoints: [] });
-  });
+    test("a second module comes and goes beside the first", async () => {
+      await cli("protect wiki --cloud-address --clients 10.1.0.0/16,10.1.2.0/24");
+      expect((await own.account.state()).ingress).toEqual(ingress("10.1.0.0/16", 8080, 8081));
+      await cli("address destroy wiki");
+      expect((await own.account.state()).ingress).toEqual(ingress("10.1.0.0/16", 8080));
+      expect((await settings()).endpoints).toMatchObject([{ module: "shop" }]);
+    });
 
-  test("the guide's command opens the ports between the nodes", async () => {
-    if (cloud === "aws") own.workstation.install("aws", await awsCli());
-    await own.account.openPorts(new Guide(cloud, own));
+    test("a restored project deletes everything", async () => {
+      await own.workstation.type("rm -r mirrorfarm-prod");
+      await cli("cluster restore-project prod");
+      expect(await cli("address destroy shop")).toContain("Nothing is billed");
+      expect(await own.account.state()).toEqual(own.before);
+      expect(await settings()).toMatchObject({ addressDriver: "arp", endpoints: [] });
+    });
+
+    test("the guide's command opens the ports between the nodes", async () => {
+      if (cloud === "aws") own.workstation.install("aws", await awsCli());
+      await own.account.openPorts(new Guide(cloud, own));
+    });
   });
-});
 
 describe.each(["aws", "azure", "gcp"] as const)("a self-hosted control plane with %s", (cloud) => {
   const own = useAccount(cloud, "self-hosted");

@@ -1,5 +1,5 @@
 /** A first `cluster create` fails, and is repeated with other options. No machine boots. */
-// @module-tag extra
+// @module-tag long
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { registrationsIn } from "../../../command/cloud/stack-outputs.ts";
@@ -9,7 +9,7 @@ import { bareWorkstation } from "./bare-workstation.ts";
 
 const DEB = `packages/mirrorfarm_${manifest.version}_amd64.deb`;
 
-// company-account.test.ts covers a rollback on AWS.
+// company-account.test.ts covers a failed creation on AWS and Azure in a release run.
 test.each([
   ["aws", "eu-west-1", null, "subnet-0a1b2c31,subnet-0a1b2c32"],
   ["azure", "westeurope", "Standard_F2s_v2", "network/main/databases"],

@@ -2,6 +2,7 @@
 // @module-tag part
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { LONG } from "#model/testing/length.ts";
 import { ACCOUNT, API_URL } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { ROOT } from "../../../packaging/sources.ts";
@@ -74,7 +75,7 @@ describe("test:live aws", () => {
 describe.each([
   ["azure", "westeurope", "--update", 2],
   ["gcp", "europe-west1", "", 1],
-] as const)("test:live %s", (name, region, options, verifications) => {
+] as const)("test:live %s", LONG, (name, region, options, verifications) => {
   const cloud = useCloud("deb");
 
   test("loses no commit and removes what it created", async () => {
@@ -94,7 +95,7 @@ describe.each([
   ["the client cannot connect", "Commit from this machine", "is --clients this machine"],
   ["the primary cannot be stopped", "Stop the primary", "to perform StopInstances"],
   ["the route cannot be moved", "Wait for the route to move", "to perform ReplaceRoute"],
-])("a live test in which %s", (_, step, cause) => {
+])("a live test in which %s", LONG, (_, step, cause) => {
   const cloud = useAws();
 
   test("fails, reports the cause without secrets and deletes everything", async () => {
@@ -120,7 +121,7 @@ describe.each([
   });
 });
 
-describe("a live test whose terminal closes while the client commits", () => {
+describe("a live test whose terminal closes while the client commits", LONG, () => {
   const cloud = useAws();
 
   test("deletes everything", async () => {
@@ -165,24 +166,32 @@ describe("a live test that ends before the cluster runs", () => {
     expect(await workstation.resources("aws")).toEqual([]);
   });
 
-  test("deletes the table and the key of a deployment that fails before its login", async () => {
-    workstation.install("mirrorfarm", `env MIRRORFARM_URL=https://10.77.0.10 ${cli}`);
-    const output = await withStatus(workstation, RUN);
-    expect(await unpassed(workstation)).toEqual(["failed: Deploy the control plane"]);
-    await expectCleanAccount(workstation, output);
-  });
+  test(
+    "deletes the table and the key of a deployment that fails before its login",
+    LONG,
+    async () => {
+      workstation.install("mirrorfarm", `env MIRRORFARM_URL=https://10.77.0.10 ${cli}`);
+      const output = await withStatus(workstation, RUN);
+      expect(await unpassed(workstation)).toEqual(["failed: Deploy the control plane"]);
+      await expectCleanAccount(workstation, output);
+    },
+  );
 
-  test("deletes the stacks directly if the creation and both destroy commands fail", async () => {
-    const script = `case "$*" in *--yes) set -- "$@" --timeout 0s ;; *destroy*) exit 1 ;; esac`;
-    workstation.write("bin/mirrorfarm", `#!/bin/sh\n${script}\nexec ${cli} "$@"\n`, 0o755);
-    const output = await withStatus(workstation, RUN);
-    expect(await unpassed(workstation)).toEqual([
-      "failed: Create the cluster",
-      "failed: Destroy the cluster",
-      "failed: Destroy the control plane",
-    ]);
-    await expectCleanAccount(workstation, output);
-  });
+  test(
+    "deletes the stacks directly if the creation and both destroy commands fail",
+    LONG,
+    async () => {
+      const script = `case "$*" in *--yes) set -- "$@" --timeout 0s ;; *destroy*) exit 1 ;; esac`;
+      workstation.write("bin/mirrorfarm", `#!/bin/sh\n${script}\nexec ${cli} "$@"\n`, 0o755);
+      const output = await withStatus(workstation, RUN);
+      expect(await unpassed(workstation)).toEqual([
+        "failed: Create the cluster",
+        "failed: Destroy the cluster",
+        "failed: Destroy the control plane",
+      ]);
+      await expectCleanAccount(workstation, output);
+    },
+  );
 
   test("cleans up after Ctrl-C, whatever signals follow", async () => {
     const signals = "for name in INT TERM HUP QUIT; do kill -$name -- -$live; sleep 1; done";
@@ -193,36 +202,40 @@ describe("a live test that ends before the cluster runs", () => {
     await expectCleanAccount(workstation, output);
   });
 
-  test("cleans up after SIGTERM during the deployment", async () => {
+  test("cleans up after SIGTERM during the deployment", LONG, async () => {
     const output = await during(workstation, "control: deploying", "kill $live");
     expect(await unpassed(workstation)).toEqual(["interrupted: Deploy the control plane"]);
     await expectCleanAccount(workstation, output);
   });
 
-  test("after SIGKILL, each repeated cleanup names what remains, and keeps the control plane for the cluster", async () => {
-    await during(workstation, "to join", "kill -KILL $live");
-    const remainingAfter = async (...denied: string[]): Promise<string> => {
-      await deny(workstation, ...denied);
-      const output = await withStatus(workstation, CLEAN_UP);
-      expect(output).toMatch(/--clean-up ".*"\nexit 1\n$/);
-      return output.slice(output.indexOf("These resources may remain"));
-    };
-    expect(await remainingAfter("DeleteStack")).toMatch(
-      /stack mirrorfarm-cluster-.*control plane/s,
-    );
-    expect(await remainingAfter("DeleteVolume")).toMatch(/disks.*control plane/s);
-    expect(await workstation.resources("aws")).toContainEqual(expect.stringMatching(/-control$/));
-    expect(await remainingAfter("DeleteTable")).toMatch(
-      /^[^\n]*\n- the control plane.*table.*key/s,
-    );
-    expect(await remainingAfter("ScheduleKeyDeletion")).not.toContain("table");
-    await deny(workstation);
+  test(
+    "after SIGKILL, each repeated cleanup names what remains, and keeps the control plane for the cluster",
+    LONG,
+    async () => {
+      await during(workstation, "to join", "kill -KILL $live");
+      const remainingAfter = async (...denied: string[]): Promise<string> => {
+        await deny(workstation, ...denied);
+        const output = await withStatus(workstation, CLEAN_UP);
+        expect(output).toMatch(/--clean-up ".*"\nexit 1\n$/);
+        return output.slice(output.indexOf("These resources may remain"));
+      };
+      expect(await remainingAfter("DeleteStack")).toMatch(
+        /stack mirrorfarm-cluster-.*control plane/s,
+      );
+      expect(await remainingAfter("DeleteVolume")).toMatch(/disks.*control plane/s);
+      expect(await workstation.resources("aws")).toContainEqual(expect.stringMatching(/-control$/));
+      expect(await remainingAfter("DeleteTable")).toMatch(
+        /^[^\n]*\n- the control plane.*table.*key/s,
+      );
+      expect(await remainingAfter("ScheduleKeyDeletion")).not.toContain("table");
+      await deny(workstation);
 
-    await workstation.type(`sed -i 's/${ACCOUNT}/999999999999/' mirrorfarm-live-*/run.json`);
-    expect(await withStatus(workstation, CLEAN_UP)).toMatch(/used the AWS account 9+.*exit 1/s);
-    await workstation.type(`sed -i 's/999999999999/${ACCOUNT}/g' mirrorfarm-live-*/run.json`);
+      await workstation.type(`sed -i 's/${ACCOUNT}/999999999999/' mirrorfarm-live-*/run.json`);
+      expect(await withStatus(workstation, CLEAN_UP)).toMatch(/used the AWS account 9+.*exit 1/s);
+      await workstation.type(`sed -i 's/999999999999/${ACCOUNT}/g' mirrorfarm-live-*/run.json`);
 
-    await expectCleanAccount(workstation, await workstation.type(CLEAN_UP));
-    await expectCleanAccount(workstation, await workstation.type(CLEAN_UP));
-  });
+      await expectCleanAccount(workstation, await workstation.type(CLEAN_UP));
+      await expectCleanAccount(workstation, await workstation.type(CLEAN_UP));
+    },
+  );
 });

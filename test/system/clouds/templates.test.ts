@@ -1,6 +1,6 @@
 /** One command creates each template's cluster, with the .deb's CLI and a self-hosted control plane. */
 import { describe, expect, test } from "vitest";
-import { partUnless } from "#model/testing/length.ts";
+import { longUnless, partUnless } from "#model/testing/length.ts";
 import { CLOUD_TEMPLATES } from "../../../command/cloud/applications.ts";
 import { BALANCER } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { eventually } from "../../site/use-site.ts";
@@ -65,10 +65,12 @@ const CHECKS: Readonly<Record<(typeof CLOUD_TEMPLATES)[number], Check>> = {
   apache: web,
 };
 
+const IN_OTHER_JOURNEYS = ["mariadb", "nginx"];
+
 for (const template of CLOUD_TEMPLATES)
   describe.skipIf(LACKING !== "")(
     `template ${template}${LACKING}`,
-    partUnless(template === CLOUD_TEMPLATES[0]),
+    longUnless(!IN_OTHER_JOURNEYS.includes(template), partUnless(template === CLOUD_TEMPLATES[0])),
     () => {
       const cloud = useCloud("deb");
 

@@ -4,7 +4,7 @@
  * late.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { PART, ROUNDS, shortOrLong } from "#model/testing/length.ts";
+import { longUnless, PART, ROUNDS, shortOrLong } from "#model/testing/length.ts";
 import { other } from "../../lab/cluster.ts";
 import { Prng } from "../../simulation/sim/prng.ts";
 import { FailoverMetrics } from "./measures.ts";
@@ -42,7 +42,7 @@ export function definePacketTests(platform: Platform): void {
   });
 
   test("every address follows repeated failovers under random cloud faults", {
-    ...PART,
+    ...longUnless(platform === "aws", PART),
     timeout: KILLS * KILL_MS_MAX,
   }, async () => {
     const delays = { timeFactor: 1, delaysFirstMoves: false, hasTypicalDelays: true };

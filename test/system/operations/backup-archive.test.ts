@@ -6,6 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { assert, describe, expect, test } from "vitest";
 import type { Period } from "#model/backup/restore-point.ts";
+import { LONG } from "#model/testing/length.ts";
 import { randomOf } from "../../../node-agent/storage/resync/testing/random-writer.ts";
 import {
   protectDatabase,
@@ -106,7 +107,8 @@ describe.skipIf(LACKING !== "" && WEED === undefined)(`the guide${LACKING}`, () 
   });
 });
 
-describe("restores to random times", () => {
+// The `agent` stage restores to random times in a release run.
+describe("restores to random times", LONG, () => {
   const site = useSite({ disks: databases.map(({ mountPoint }) => mountPoint) });
   const names = [...databases.map(({ name }) => name), "files"];
   const forAll = (work: (name: string) => Promise<unknown>) => Promise.all(names.map(work));

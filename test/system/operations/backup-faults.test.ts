@@ -1,6 +1,7 @@
 /** Backups and restores of both databases under load, with power cuts. */
 // @module-tag extra
 import { assert, expect, test } from "vitest";
+import { LONG } from "#model/testing/length.ts";
 import { dataProcessId } from "../../lab/agent-process.ts";
 import { readIfThere } from "../../lab/read-if-there.ts";
 import {
@@ -191,6 +192,7 @@ test("a full target and a damaged repository are reported, and the lone primary 
 });
 
 test("each finished backup is consistent and has every earlier commit", {
+  ...LONG,
   timeout: TEST_MS_MAX,
 }, async () => {
   await site.cli(`backup target ${await appendOnlyTarget(site)} --append-only`);

@@ -2,7 +2,7 @@
 // @module-tag extra
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { PART } from "#model/testing/length.ts";
+import { longUnless, PART } from "#model/testing/length.ts";
 import { ROOT } from "../../../packaging/sources.ts";
 import { run } from "../../lab/command.ts";
 import { debianRoot } from "./debian-root.ts";
@@ -40,17 +40,26 @@ async function expectToPass(
   }
 }
 
+/** The last column names the Debian versions on which `test:release` runs the row. */
+const RUNS: readonly (readonly [string, string, string[], number[]])[] = [
+  ["getting started", "test/system/systemd/getting-started.test.ts", ["."], []],
+  ["fencing", "test/system/systemd/fence.test.ts", ["."], []],
+  [
+    "the MariaDB and Redis modules",
+    READY_MODULES,
+    ["the mariadb module", "the redis module"],
+    [11],
+  ],
+  ["a soak of two databases and a farm", "test/system/soak/soak.test.ts", ["three actions"], [13]],
+];
+
 describe.each([11, 12, 13] as const)("Debian %i", (release) => {
-  test.each([
-    ["getting started", "test/system/systemd/getting-started.test.ts", ["."]],
-    ["fencing", "test/system/systemd/fence.test.ts", ["."]],
-    ["the MariaDB and Redis modules", READY_MODULES, ["the mariadb module", "the redis module"]],
-    ["a soak of two databases and a farm", "test/system/soak/soak.test.ts", ["three actions"]],
-  ])("%s", PART, async (_, file, titles) => {
-    await expectToPass(file, titles, {
-      MIRRORFARM_SITE_ROOT: await debianRoot(release, "full"),
+  for (const [name, file, titles, releases] of RUNS)
+    test(name, longUnless(releases.includes(release), PART), async () => {
+      await expectToPass(file, titles, {
+        MIRRORFARM_SITE_ROOT: await debianRoot(release, "full"),
+      });
     });
-  });
 });
 
 test("during an OS upgrade, a mirror and a farm run on Debian 12 and 13 together", async () => {

@@ -1,6 +1,7 @@
 /** A PostgreSQL mirror whose primary is a 1 GB VM with Linux 6.1, checked by an outside client. */
 // @module-tag part
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { LONG } from "#model/testing/length.ts";
 import { waitFor } from "../../lab/command.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { ANSWER_MS_MAX } from "../../site/client-record.ts";
@@ -122,7 +123,8 @@ describe("a small VM (runs alone)", () => {
       expect(client.record.take().interruptions).toEqual([]);
     }));
 
-  test("a primary that was paused through a failover acknowledges no commit", () =>
+  // The fault matrix and the test site have these four faults too, on the kernel of the host.
+  test("a primary that was paused through a failover acknowledges no commit", LONG, () =>
     underLoad(async () => {
       const { guest } = machines;
       const stale = connect(GUEST_ADDRESS);
@@ -134,29 +136,33 @@ describe("a small VM (runs alone)", () => {
         guest.monitor("cont"),
       ]);
       await switchToGuest();
-    }));
+    }),
+  );
 
-  test("a killed primary fails over, and serves every commit after its next boot", () =>
+  test("a killed primary fails over, and serves every commit after its next boot", LONG, () =>
     underLoad(async () => {
       await machines.guest.kill();
       await waitForCommits("node1");
       await switchToGuest();
-    }));
+    }),
+  );
 
-  test("a reboot hands over, and the node rejoins by itself", () =>
+  test("a reboot hands over, and the node rejoins by itself", LONG, () =>
     underLoad(async () => {
       const bootId = () => machines.guest.run("cat /proc/sys/kernel/random/boot_id", 30_000);
       const before = await bootId();
       await shutDown("reboot");
       await until("the next boot", async () => (await bootId()) !== before);
       await switchToGuest();
-    }));
+    }),
+  );
 
-  test("a poweroff hands over and completes", () =>
+  test("a poweroff hands over and completes", LONG, () =>
     underLoad(async () => {
       await shutDown("poweroff");
       await machines.guest.waitUntilOff();
-    }));
+    }),
+  );
 });
 
 /** The next primary must find a database that was shut down cleanly. */

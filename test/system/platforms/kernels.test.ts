@@ -3,7 +3,7 @@
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { ROUNDS } from "#model/testing/length.ts";
+import { longUnless, ROUNDS } from "#model/testing/length.ts";
 import { bundlePrograms } from "../../../packaging/bundle.ts";
 import { ROOT } from "../../../packaging/sources.ts";
 import { NODE } from "../../site/site.ts";
@@ -34,49 +34,52 @@ async function createWithTests(guest: Guest): Promise<void> {
 }
 
 // A sync(2) by another test would save the control file, and an emulated guest needs a whole core.
-describe.each(KERNELS)("Linux %s (runs alone)", (version, release) => {
-  const machines = useGuest(release, createWithTests);
+for (const [version, release] of KERNELS)
+  describe(`Linux ${version} (runs alone)`, longUnless(version === "5.10"), () => {
+    const machines = useGuest(release, createWithTests);
 
-  test("POSIX calls behave as on ext4, with cold caches", async () => {
-    const { guest } = machines;
-    const kernel = await guest.run("uname -r");
-    expect(kernel.split(".", 2).join(".")).toBe(version);
-    const output = await guest.run(
-      `${NODE} /opt/tests/test/system/platforms/posix-main.js ${CASE_STRIDE}`,
-      3 * EMULATED_MS_MAX,
-    );
-    console.log(kernel, output);
-    const { cases, findings, faults }: PosixResult = JSON.parse(output.split("\n").at(-1) ?? "");
-    expect(cases).toBeGreaterThan(450 / CASE_STRIDE);
-    expect(findings).toEqual({});
-    expect(faults).toEqual([]);
-  });
+    test("POSIX calls behave as on ext4, with cold caches", async () => {
+      const { guest } = machines;
+      const kernel = await guest.run("uname -r");
+      expect(kernel.split(".", 2).join(".")).toBe(version);
+      const output = await guest.run(
+        `${NODE} /opt/tests/test/system/platforms/posix-main.js ${CASE_STRIDE}`,
+        3 * EMULATED_MS_MAX,
+      );
+      console.log(kernel, output);
+      const { cases, findings, faults }: PosixResult = JSON.parse(output.split("\n").at(-1) ?? "");
+      expect(cases).toBeGreaterThan(450 / CASE_STRIDE);
+      expect(findings).toEqual({});
+      expect(faults).toEqual([]);
+    });
 
-  // One power cut for each module: on a slow host, the calls of both would outlast the flush interval.
-  test("every durability call survives a power cut of both nodes", async () => {
-    const { site, guest } = machines;
-    await createCluster(machines);
-    const started: string[] = [];
-    for (const [name, settings] of Object.entries(MODULES)) {
-      if (!guest.isOn) await guest.boot();
-      await site.on("node1", `mkdir /srv/${name}`);
-      await guest.run(`mkdir /srv/${name} /run/beneath
+    // One power cut for each module: on a slow host, the calls of both would outlast the flush interval.
+    test("every durability call survives a power cut of both nodes", async () => {
+      const { site, guest } = machines;
+      await createCluster(machines);
+      const started: string[] = [];
+      for (const [name, settings] of Object.entries(MODULES)) {
+        if (!guest.isOn) await guest.boot();
+        await site.on("node1", `mkdir /srv/${name}`);
+        await guest.run(`mkdir /srv/${name} /run/beneath
         head -c 4096 /dev/zero | tee /srv/${name}/{${DURABILITY_FILES}} >/dev/null; sync`);
-      await site.install(name, { rfs: `<rfs ${settings}><replicated dir="/srv/${name}"/></rfs>` });
-      await site.cli(`module start ${name} --data-from ${GUEST} --no-wait`);
-      started.push(name);
-      for (const each of started.toReversed()) await waitUntilProtected(site, each);
-      const durations = await guest.run(`mount --bind --make-private -o ro /srv /run/beneath
+        await site.install(name, {
+          rfs: `<rfs ${settings}><replicated dir="/srv/${name}"/></rfs>`,
+        });
+        await site.cli(`module start ${name} --data-from ${GUEST} --no-wait`);
+        started.push(name);
+        for (const each of started.toReversed()) await waitUntilProtected(site, each);
+        const durations = await guest.run(`mount --bind --make-private -o ro /srv /run/beneath
         echo 3 > /proc/sys/vm/drop_caches
         ${NODE} /opt/tests/test/system/operations/durable-writes.js /srv/${name}`);
-      await Promise.all([guest.kill(), site.powerOff("node1")]);
-      console.log(durations);
+        await Promise.all([guest.kill(), site.powerOff("node1")]);
+        console.log(durations);
 
-      await site.boot("node1");
-      const listLostWrites = `grep -L N ${name}/{${DURABILITY_FILES}}`;
-      const unsynced = `${name}/unsynced`;
-      expect.soft((await guest.inspectDisk(`cd srv; ${listLostWrites}`)).trim()).toBe(unsynced);
-      expect(await site.on("node1", `cd /srv; ${listLostWrites}`)).toBe(unsynced);
-    }
+        await site.boot("node1");
+        const listLostWrites = `grep -L N ${name}/{${DURABILITY_FILES}}`;
+        const unsynced = `${name}/unsynced`;
+        expect.soft((await guest.inspectDisk(`cd srv; ${listLostWrites}`)).trim()).toBe(unsynced);
+        expect(await site.on("node1", `cd /srv; ${listLostWrites}`)).toBe(unsynced);
+      }
+    });
   });
-});

@@ -4,6 +4,7 @@
  */
 // @module-tag part
 import { beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { longUnless } from "#model/testing/length.ts";
 import { must, waitFor } from "../../lab/command.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { debianRoot, KERNELS } from "./debian-root.ts";
@@ -44,229 +45,236 @@ const eventually = <T>(read: () => T) =>
   expect.poll(read, { timeout: EMULATED_MS_MAX, interval: 2000 });
 
 // An emulated guest needs a whole core.
-describe.each(KERNELS)("a machine on Linux %s (runs alone)", (version, release) => {
-  const machines = useGuest(release, (guest) => guest.create(""), MEMORY_MIB);
-  const { site } = machines;
-  const onGuest = (script: string) => machines.guest.run(script);
-  const on = (node: string, script: string) =>
-    node === GUEST ? onGuest(script) : site.on(node, script);
-  const inside = (script: string, node = GUEST) => on(node, `${ENTER} bash -ec ${quoted(script)}`);
-  const nodeBootId = () => onGuest("cat /proc/sys/kernel/random/boot_id");
+for (const [version, release] of KERNELS)
+  describe(`a machine on Linux ${version} (runs alone)`, longUnless(version === "6.12"), () => {
+    const machines = useGuest(release, (guest) => guest.create(""), MEMORY_MIB);
+    const { site } = machines;
+    const onGuest = (script: string) => machines.guest.run(script);
+    const on = (node: string, script: string) =>
+      node === GUEST ? onGuest(script) : site.on(node, script);
+    const inside = (script: string, node = GUEST) =>
+      on(node, `${ENTER} bash -ec ${quoted(script)}`);
+    const nodeBootId = () => onGuest("cat /proc/sys/kernel/random/boot_id");
 
-  const ask = (): Promise<{ client: string; bootId: string }> =>
-    until("the machine to answer", async () => {
-      const answer = await site.on(
-        "client",
-        `timeout 30 bash -c 'cat </dev/tcp/${LAB_VIP}/${PORT}'`,
+    const ask = (): Promise<{ client: string; bootId: string }> =>
+      until("the machine to answer", async () => {
+        const answer = await site.on(
+          "client",
+          `timeout 30 bash -c 'cat </dev/tcp/${LAB_VIP}/${PORT}'`,
+        );
+        const [client = "", bootId] = answer.split(" ");
+        return bootId !== undefined && { client, bootId };
+      });
+
+    async function servingNode(): Promise<string | null> {
+      const { nodes } = await site.module("box").view();
+      const serving = nodes.find(
+        ({ silent, report }) =>
+          !silent && report?.readiness === "Ready" && ["PRIM", "ALONE"].includes(report.state),
       );
-      const [client = "", bootId] = answer.split(" ");
-      return bootId !== undefined && { client, bootId };
-    });
+      return serving?.nodeId ?? null;
+    }
 
-  async function servingNode(): Promise<string | null> {
-    const { nodes } = await site.module("box").view();
-    const serving = nodes.find(
-      ({ silent, report }) =>
-        !silent && report?.readiness === "Ready" && ["PRIM", "ALONE"].includes(report.state),
-    );
-    return serving?.nodeId ?? null;
-  }
+    const waitUntilServing = (node: string) => eventually(servingNode).toBe(node);
 
-  const waitUntilServing = (node: string) => eventually(servingNode).toBe(node);
+    async function switchToGuest(): Promise<void> {
+      await site.lab.network.heal();
+      if (!machines.guest.isOn) await machines.guest.boot();
+      await waitUntilProtected(site, "box");
+      if ((await until("a primary", servingNode)) === GUEST) return;
+      await site.cli("module switch box --no-wait");
+      await waitUntilServing(GUEST);
+      await waitUntilProtected(site, "box");
+    }
 
-  async function switchToGuest(): Promise<void> {
-    await site.lab.network.heal();
-    if (!machines.guest.isOn) await machines.guest.boot();
-    await waitUntilProtected(site, "box");
-    if ((await until("a primary", servingNode)) === GUEST) return;
-    await site.cli("module switch box --no-wait");
-    await waitUntilServing(GUEST);
-    await waitUntilProtected(site, "box");
-  }
+    async function cutOffGuest(): Promise<void> {
+      for (const other of ["node1", "control"]) await site.lab.network.cut(GUEST, other);
+      await onGuest(`until ${IS_FENCED}; do sleep 0.5; done`);
+    }
 
-  async function cutOffGuest(): Promise<void> {
-    for (const other of ["node1", "control"]) await site.lab.network.cut(GUEST, other);
-    await onGuest(`until ${IS_FENCED}; do sleep 0.5; done`);
-  }
-
-  /** Leaves a flushed file, dirty pages and a process that keeps flushing. Returns the file's content. */
-  async function startWrites(): Promise<string> {
-    await onGuest("sysctl vm.dirty_writeback_centisecs=0");
-    const flushed = await inside(`cd /srv; rm -f dirty
+    /** Leaves a flushed file, dirty pages and a process that keeps flushing. Returns the file's content. */
+    async function startWrites(): Promise<string> {
+      await onGuest("sysctl vm.dirty_writeback_centisecs=0");
+      const flushed = await inside(`cd /srv; rm -f dirty
       tee flushed </proc/sys/kernel/random/uuid; sync flushed .
       setsid flock -n /run/writer sh -c 'while date >>log && sync log; do sleep 1; done' &>/dev/null &
       until head -c ${DIRTY_MIB}M /dev/urandom >>dirty && ${HAS_DIRTY_PAGES}; do rm dirty; done`);
-    return flushed;
-  }
-
-  /** Returns the node that serves. */
-  async function expectRecovery(flushed: string): Promise<string> {
-    const node = await until("the machine to flush on a Protected module", async () => {
-      const serving = await servingNode();
-      if (serving === null || (await site.module("box").view()).health !== "Protected") return null;
-      await inside("date >/srv/probe; sync /srv/probe", serving);
-      return serving;
-    });
-    expect(await inside("cat /srv/flushed", node)).toBe(flushed);
-    await ask();
-    expect(await onGuest(LOOP_FILES)).toBe(node === GUEST ? "/srv/machines/box/root.img" : "");
-    if (node !== GUEST) expect(await onGuest("nft list tables")).not.toContain("machine-box");
-    await eventually(() => onGuest(BLOCKED_TASKS)).toBe("");
-    expect(await onGuest("dmesg")).not.toMatch(
-      /blocked for more than|Out of memory|BUG:|WARNING: CPU/,
-    );
-    return node;
-  }
-
-  /** A shutdown also ends if systemd gives up on a unit, so the journal must show that it did not. */
-  async function powerOffAndBoot(): Promise<void> {
-    const { guest } = machines;
-    await guest.tryRun("systemctl poweroff", 60_000);
-    await guest.waitUntilOff();
-    expect(guest.log()).not.toMatch(/Waiting for process|blocked for more than|Failed to finalize/);
-    await waitUntilServing("node1");
-    await site.lab.network.heal();
-    await guest.boot();
-    expect(await onGuest("journalctl --boot=-1 _PID=1")).not.toMatch(/timed out|still around/);
-  }
-
-  beforeAll(async () => {
-    const copy = `cp -a "$0" "$1"; cd "$1"; rm -rf ${UNUSED.replace("\n", "")}`;
-    const source = site.machine("node1").path("/srv/source");
-    await must("sh", ["-ec", copy, await debianRoot(12, "minimal"), source], {
-      limitMs: EMULATED_MS_MAX,
-    });
-    await site.on("node1", ADD_SERVER);
-    await createCluster(machines);
-    const settings = `vip=${LAB_VIP} source=/srv/source size=384M ports=${PORT} rehearsal=never probe_switchover=off`;
-    const options = settings.replace(/\S+/g, "--set $&");
-    await site.cli(
-      `module create box --template machine ${options} --data-from node1 --timeout 9m`,
-    );
-  });
-  beforeEach(async ({ onTestFailed }) => {
-    onTestFailed(async () => {
-      console.log((await machines.guest.tryRun(`${BLOCKED_TASKS}; ${LOOP_FILES}`, 60_000)).stdout);
-    });
-    await switchToGuest();
-  });
-
-  test("the machine boots, and sees the address of a client of the virtual IP", async () => {
-    expect(await onGuest("uname -r | cut -d . -f 1,2")).toBe(version);
-    expect((await ask()).client).toBe(site.lab.network.address("client"));
-    expect(await onGuest("mirrorfarm shell box -- systemctl --failed --no-legend")).toBe("");
-    expect(await onGuest("cat /sys/block/loop*/loop/dio")).toBe("1");
-  });
-
-  test("every thread of the data process is an I/O flusher, and none of the machine is", async () => {
-    const marksOf = (stats: string) =>
-      new Set(stats.split("\n").map((line) => Number(line.split(" ")[6]) & IO_FLUSHER));
-    const afterName = "sed 's/.*) //'";
-    const threads = await onGuest(`${afterName} /proc/${DATA_PROCESS}/task/*/stat`);
-    expect(marksOf(threads)).toEqual(new Set([IO_FLUSHER]));
-    expect(marksOf(await inside(`${afterName} /proc/1/stat`))).toEqual(new Set([0]));
-  });
-
-  test("a global sysctl that is set inside applies to the node", async () => {
-    await inside("sysctl vm.max_map_count=262145");
-    expect(await onGuest("sysctl -n vm.max_map_count")).toBe("262145");
-  });
-
-  test("the disk grows while the machine runs", async () => {
-    const { bootId } = await ask();
-    const flushed = await startWrites();
-    await onGuest("mirrorfarm module grow box 640M");
-    const sizeMiB = await inside("df --output=size --block-size=1M / | tail -n 1");
-    expect(Number(sizeMiB)).toBeGreaterThan(560);
-    expect(await expectRecovery(flushed)).toBe(GUEST);
-    expect((await ask()).bootId).toBe(bootId);
-  });
-
-  test("a buffered write that exceeds the available memory completes", async () => {
-    const { bootId } = await ask();
-    const flushed = await startWrites();
-    await onGuest(`mount -t tmpfs -o size=100% ballast /mnt
-      fallocate -l $(awk '/^MemAvailable:/ { print $2 - ${AVAILABLE_MIB * 1024} }' /proc/meminfo)K /mnt/ballast`);
-    try {
-      await inside(
-        `yes | head -c ${AVAILABLE_MIB + 16}M >/srv/large; sync /srv/large; rm /srv/large`,
-      );
-    } finally {
-      await onGuest("umount /mnt");
+      return flushed;
     }
-    expect(await expectRecovery(flushed)).toBe(GUEST);
-    expect((await ask()).bootId).toBe(bootId);
-  });
 
-  test("a freeze of the machine's root only delays its writes", async () => {
-    const { bootId } = await ask();
-    const flushed = await startWrites();
-    await inside(`fsfreeze --freeze /; sleep ${FREEZE_SECONDS}; fsfreeze --unfreeze /`);
-    expect(await expectRecovery(flushed)).toBe(GUEST);
-    expect((await ask()).bootId).toBe(bootId);
-  });
+    /** Returns the node that serves. */
+    async function expectRecovery(flushed: string): Promise<string> {
+      const node = await until("the machine to flush on a Protected module", async () => {
+        const serving = await servingNode();
+        if (serving === null || (await site.module("box").view()).health !== "Protected")
+          return null;
+        await inside("date >/srv/probe; sync /srv/probe", serving);
+        return serving;
+      });
+      expect(await inside("cat /srv/flushed", node)).toBe(flushed);
+      await ask();
+      expect(await onGuest(LOOP_FILES)).toBe(node === GUEST ? "/srv/machines/box/root.img" : "");
+      if (node !== GUEST) expect(await onGuest("nft list tables")).not.toContain("machine-box");
+      await eventually(() => onGuest(BLOCKED_TASKS)).toBe("");
+      expect(await onGuest("dmesg")).not.toMatch(
+        /blocked for more than|Out of memory|BUG:|WARNING: CPU/,
+      );
+      return node;
+    }
 
-  test("a reboot inside restarts the machine on the same node, and saves its dirty pages", async () => {
-    const { bootId } = await ask();
-    const flushed = await startWrites();
-    const digest = await inside("md5sum /srv/dirty");
-    await machines.guest.tryRun(`${ENTER} reboot`);
-    await until("the next boot", async () => (await ask()).bootId !== bootId);
-    expect(await expectRecovery(flushed)).toBe(GUEST);
-    expect(await inside("md5sum /srv/dirty")).toBe(digest);
-  });
+    /** A shutdown also ends if systemd gives up on a unit, so the journal must show that it did not. */
+    async function powerOffAndBoot(): Promise<void> {
+      const { guest } = machines;
+      await guest.tryRun("systemctl poweroff", 60_000);
+      await guest.waitUntilOff();
+      expect(guest.log()).not.toMatch(
+        /Waiting for process|blocked for more than|Failed to finalize/,
+      );
+      await waitUntilServing("node1");
+      await site.lab.network.heal();
+      await guest.boot();
+      expect(await onGuest("journalctl --boot=-1 _PID=1")).not.toMatch(/timed out|still around/);
+    }
 
-  test("the node recovers from a freeze of the file system beneath the image", async () => {
-    const before = await nodeBootId();
-    const flushed = await startWrites();
-    await onGuest(`fsfreeze --freeze /; sleep ${FREEZE_SECONDS}; fsfreeze --unfreeze /`);
-    await expectRecovery(flushed);
-    expect(await nodeBootId()).toBe(before);
-  });
+    beforeAll(async () => {
+      const copy = `cp -a "$0" "$1"; cd "$1"; rm -rf ${UNUSED.replace("\n", "")}`;
+      const source = site.machine("node1").path("/srv/source");
+      await must("sh", ["-ec", copy, await debianRoot(12, "minimal"), source], {
+        limitMs: EMULATED_MS_MAX,
+      });
+      await site.on("node1", ADD_SERVER);
+      await createCluster(machines);
+      const settings = `vip=${LAB_VIP} source=/srv/source size=384M ports=${PORT} rehearsal=never probe_switchover=off`;
+      const options = settings.replace(/\S+/g, "--set $&");
+      await site.cli(
+        `module create box --template machine ${options} --data-from node1 --timeout 9m`,
+      );
+    });
+    beforeEach(async ({ onTestFailed }) => {
+      onTestFailed(async () => {
+        console.log(
+          (await machines.guest.tryRun(`${BLOCKED_TASKS}; ${LOOP_FILES}`, 60_000)).stdout,
+        );
+      });
+      await switchToGuest();
+    });
 
-  test("a primary that is cut off with dirty pages is fenced, releases the disk and rejoins", async () => {
-    const before = await nodeBootId();
-    const flushed = await startWrites();
-    await cutOffGuest();
-    await waitUntilServing("node1");
-    await onGuest("sync");
-    await eventually(() => onGuest(LOOP_FILES)).toBe("");
-    await site.lab.network.heal();
-    expect(await expectRecovery(flushed)).toBe("node1");
-    expect(await nodeBootId()).toBe(before);
-  });
+    test("the machine boots, and sees the address of a client of the virtual IP", async () => {
+      expect(await onGuest("uname -r | cut -d . -f 1,2")).toBe(version);
+      expect((await ask()).client).toBe(site.lab.network.address("client"));
+      expect(await onGuest("mirrorfarm shell box -- systemctl --failed --no-legend")).toBe("");
+      expect(await onGuest("cat /sys/block/loop*/loop/dio")).toBe("1");
+    });
 
-  test("the node recovers from a kill of its data process with dirty pages", async () => {
-    const before = await nodeBootId();
-    const { bootId } = await ask();
-    const flushed = await startWrites();
-    await onGuest(`kill -KILL ${DATA_PROCESS}`);
-    await until("the next boot", async () => (await ask()).bootId !== bootId);
-    await expectRecovery(flushed);
-    expect(await nodeBootId()).toBe(before);
-  });
+    test("every thread of the data process is an I/O flusher, and none of the machine is", async () => {
+      const marksOf = (stats: string) =>
+        new Set(stats.split("\n").map((line) => Number(line.split(" ")[6]) & IO_FLUSHER));
+      const afterName = "sed 's/.*) //'";
+      const threads = await onGuest(`${afterName} /proc/${DATA_PROCESS}/task/*/stat`);
+      expect(marksOf(threads)).toEqual(new Set([IO_FLUSHER]));
+      expect(marksOf(await inside(`${afterName} /proc/1/stat`))).toEqual(new Set([0]));
+    });
 
-  test("a machine that is killed with a frozen root releases the disk", async () => {
-    const { bootId } = await ask();
-    const flushed = await startWrites();
-    await inside("fsfreeze --freeze /");
-    await onGuest("systemctl kill --signal=KILL machine-box || true");
-    await until("the next boot", async () => (await ask()).bootId !== bootId);
-    await expectRecovery(flushed);
-  });
+    test("a global sysctl that is set inside applies to the node", async () => {
+      await inside("sysctl vm.max_map_count=262145");
+      expect(await onGuest("sysctl -n vm.max_map_count")).toBe("262145");
+    });
 
-  test("a shutdown of the node saves the machine's dirty pages, and hands over", async () => {
-    const flushed = await startWrites();
-    const digest = await inside("md5sum /srv/dirty");
-    await powerOffAndBoot();
-    expect(await expectRecovery(flushed)).toBe("node1");
-    expect(await inside("md5sum /srv/dirty", "node1")).toBe(digest);
-  });
+    test("the disk grows while the machine runs", async () => {
+      const { bootId } = await ask();
+      const flushed = await startWrites();
+      await onGuest("mirrorfarm module grow box 640M");
+      const sizeMiB = await inside("df --output=size --block-size=1M / | tail -n 1");
+      expect(Number(sizeMiB)).toBeGreaterThan(560);
+      expect(await expectRecovery(flushed)).toBe(GUEST);
+      expect((await ask()).bootId).toBe(bootId);
+    });
 
-  test("a shutdown of a fenced node with dirty pages completes", async () => {
-    const flushed = await startWrites();
-    await cutOffGuest();
-    await powerOffAndBoot();
-    expect(await expectRecovery(flushed)).toBe("node1");
+    test("a buffered write that exceeds the available memory completes", async () => {
+      const { bootId } = await ask();
+      const flushed = await startWrites();
+      await onGuest(`mount -t tmpfs -o size=100% ballast /mnt
+      fallocate -l $(awk '/^MemAvailable:/ { print $2 - ${AVAILABLE_MIB * 1024} }' /proc/meminfo)K /mnt/ballast`);
+      try {
+        await inside(
+          `yes | head -c ${AVAILABLE_MIB + 16}M >/srv/large; sync /srv/large; rm /srv/large`,
+        );
+      } finally {
+        await onGuest("umount /mnt");
+      }
+      expect(await expectRecovery(flushed)).toBe(GUEST);
+      expect((await ask()).bootId).toBe(bootId);
+    });
+
+    test("a freeze of the machine's root only delays its writes", async () => {
+      const { bootId } = await ask();
+      const flushed = await startWrites();
+      await inside(`fsfreeze --freeze /; sleep ${FREEZE_SECONDS}; fsfreeze --unfreeze /`);
+      expect(await expectRecovery(flushed)).toBe(GUEST);
+      expect((await ask()).bootId).toBe(bootId);
+    });
+
+    test("a reboot inside restarts the machine on the same node, and saves its dirty pages", async () => {
+      const { bootId } = await ask();
+      const flushed = await startWrites();
+      const digest = await inside("md5sum /srv/dirty");
+      await machines.guest.tryRun(`${ENTER} reboot`);
+      await until("the next boot", async () => (await ask()).bootId !== bootId);
+      expect(await expectRecovery(flushed)).toBe(GUEST);
+      expect(await inside("md5sum /srv/dirty")).toBe(digest);
+    });
+
+    test("the node recovers from a freeze of the file system beneath the image", async () => {
+      const before = await nodeBootId();
+      const flushed = await startWrites();
+      await onGuest(`fsfreeze --freeze /; sleep ${FREEZE_SECONDS}; fsfreeze --unfreeze /`);
+      await expectRecovery(flushed);
+      expect(await nodeBootId()).toBe(before);
+    });
+
+    test("a primary that is cut off with dirty pages is fenced, releases the disk and rejoins", async () => {
+      const before = await nodeBootId();
+      const flushed = await startWrites();
+      await cutOffGuest();
+      await waitUntilServing("node1");
+      await onGuest("sync");
+      await eventually(() => onGuest(LOOP_FILES)).toBe("");
+      await site.lab.network.heal();
+      expect(await expectRecovery(flushed)).toBe("node1");
+      expect(await nodeBootId()).toBe(before);
+    });
+
+    test("the node recovers from a kill of its data process with dirty pages", async () => {
+      const before = await nodeBootId();
+      const { bootId } = await ask();
+      const flushed = await startWrites();
+      await onGuest(`kill -KILL ${DATA_PROCESS}`);
+      await until("the next boot", async () => (await ask()).bootId !== bootId);
+      await expectRecovery(flushed);
+      expect(await nodeBootId()).toBe(before);
+    });
+
+    test("a machine that is killed with a frozen root releases the disk", async () => {
+      const { bootId } = await ask();
+      const flushed = await startWrites();
+      await inside("fsfreeze --freeze /");
+      await onGuest("systemctl kill --signal=KILL machine-box || true");
+      await until("the next boot", async () => (await ask()).bootId !== bootId);
+      await expectRecovery(flushed);
+    });
+
+    test("a shutdown of the node saves the machine's dirty pages, and hands over", async () => {
+      const flushed = await startWrites();
+      const digest = await inside("md5sum /srv/dirty");
+      await powerOffAndBoot();
+      expect(await expectRecovery(flushed)).toBe("node1");
+      expect(await inside("md5sum /srv/dirty", "node1")).toBe(digest);
+    });
+
+    test("a shutdown of a fenced node with dirty pages completes", async () => {
+      const flushed = await startWrites();
+      await cutOffGuest();
+      await powerOffAndBoot();
+      expect(await expectRecovery(flushed)).toBe("node1");
+    });
   });
-});

@@ -1,20 +1,27 @@
 // @module-tag extra
 import { expect, test } from "vitest";
-import { PART } from "#model/testing/length.ts";
+import { LONG, longUnless, PART } from "#model/testing/length.ts";
 import { lacking } from "../../setup/needs.ts";
 import { whyNoSite } from "../../site/site.ts";
 import { ACTIONS } from "./actions.ts";
 import { Soak } from "./soak.ts";
 
 const LACKING = lacking("a site", whyNoSite());
-/** A quarter fits into a slice of the rotation. Other tests would lengthen the pauses that it limits. */
+/** Its actions, such as a network pause, overlap least with the `operations` stage. */
+const RELEASE_QUARTER = 3;
+/** Other tests would lengthen the pauses that a quarter limits. */
 const QUARTERS = [1, 2, 3, 4].map((quarter): [string, string[], object] => {
   const names = ACTIONS.filter((_, at) => at % 4 === quarter - 1).map(({ name }) => name);
-  return [`quarter ${quarter} (runs alone)`, names, { ...PART, timeout: names.length * 360_000 }];
+  return [
+    `quarter ${quarter} (runs alone)`,
+    names,
+    { ...longUnless(quarter === RELEASE_QUARTER, PART), timeout: names.length * 360_000 },
+  ];
 });
 /** A fixed list of steps rather than a duration, so that every machine runs the same ones. */
 const RUNS = [
-  ["three actions", ["enabled-at-boot", "fsfreeze", "vm-pause-alone"], {}],
+  // A release run has this row on Debian 13, in the `platforms` stage.
+  ["three actions", ["enabled-at-boot", "fsfreeze", "vm-pause-alone"], LONG],
   ...QUARTERS,
 ] satisfies [string, string[], object][];
 

@@ -1,7 +1,7 @@
 /** Random power cuts of either or both nodes. `MIRRORFARM_SEED` repeats a plan, and `MIRRORFARM_CUTS` sets its length. */
 import { randomInt } from "node:crypto";
 import { expect, onTestFinished, test } from "vitest";
-import { partUnless, ROUNDS, shortOrLong } from "#model/testing/length.ts";
+import { longUnless, partUnless, ROUNDS, shortOrLong } from "#model/testing/length.ts";
 import { Lab } from "../../../lab/lab.ts";
 import { planRounds } from "./plan.ts";
 import { PowerCutRig } from "./rig.ts";
@@ -21,6 +21,8 @@ const RUNS = [
   ["disk", "empty ext4"],
   ["write", "empty ext4"],
 ] as const;
+/** Each sync mode and each disk. */
+const RELEASE_RUNS = [0, 3, 4];
 const COMMIT_INTERVAL_MS = 20;
 
 async function cutAndCheck(rig: PowerCutRig, seed: number): Promise<void> {
@@ -40,7 +42,7 @@ async function cutAndCheck(rig: PowerCutRig, seed: number): Promise<void> {
 for (const [at, [sync, disk]] of RUNS.entries())
   test(
     `sync=${sync} on ${disk}: power cuts lose no flushed write and leave equal copies`,
-    partUnless(at === 0),
+    longUnless(RELEASE_RUNS.includes(at), partUnless(at === 0)),
     async () => {
       console.log(`MIRRORFARM_SEED=${SEED} MIRRORFARM_CUTS=${CUTS}`);
       const lab = await Lab.up(DISKS[disk]);

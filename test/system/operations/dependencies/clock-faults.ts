@@ -70,6 +70,7 @@ export const CLOCK_FAULTS: readonly DependencyFault[] = [
   {
     ...outage("node certificates expired", 30),
     events: [...EVENTS, "secondary rebooted"],
+    releaseEvents: ["secondary rebooted"],
   },
   { ...outage("CA certificate expired", 4000), events: ["agent reloaded", "primary lost"] },
 ];

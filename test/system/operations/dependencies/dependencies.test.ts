@@ -4,7 +4,7 @@
  */
 
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { PART } from "#model/testing/length.ts";
+import { longUnless, PART } from "#model/testing/length.ts";
 import { canStepClocks } from "../../../lab/wall-clock.ts";
 import { lacking } from "../../../setup/needs.ts";
 import { eventually, useSite } from "../../../site/use-site.ts";
@@ -82,6 +82,9 @@ async function runCase(fault: DependencyFault, event: Event): Promise<void> {
     await eventually(() => status(fault, testCase)).not.toMatch(fault.statusMessage);
 }
 
+const isInRelease = ({ releaseEvents = [] }: DependencyFault, event: Event): boolean =>
+  event === "primary lost" || releaseEvents.includes(event);
+
 const needs = lacking("libfaketime", canStepClocks ? null : "sudo apt-get install libfaketime");
 
 // The clock faults run last, because they leave the site years in the future.
@@ -101,7 +104,9 @@ for (const [kind, faults] of Object.entries({
       for (const fault of faults)
         for (const event of fault.events ?? EVENTS)
           if (event !== fault.coreEvent)
-            test(`${fault.name}, ${event}`, () => runCase(fault, event));
+            test(`${fault.name}, ${event}`, longUnless(isInRelease(fault, event)), () =>
+              runCase(fault, event),
+            );
     });
   });
 }

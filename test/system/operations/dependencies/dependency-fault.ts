@@ -37,6 +37,8 @@ export type DependencyFault = {
   readonly events?: readonly Event[];
   /** After these events, service may wait for the repair. State the reason beside each use. */
   readonly waitsForRepair?: readonly Event[];
+  /** The events of a release run besides "primary lost". */
+  readonly releaseEvents?: readonly Event[];
   /** The event whose test belongs to the core. */
   readonly coreEvent?: Event;
 };

@@ -89,6 +89,7 @@ export const MACHINE_FAULTS: readonly DependencyFault[] = [
     ...withoutDescriptors(dataProcessId),
     statusMessage: /data process \d+ uses .* file descriptors/,
     events: ["secondary lost", "agent reloaded"],
+    releaseEvents: ["secondary lost"],
   },
   {
     name: "secondary's data process out of descriptors",

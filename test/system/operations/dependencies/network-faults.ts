@@ -101,6 +101,7 @@ export const NETWORK_FAULTS: readonly DependencyFault[] = [
     statusMessage: /control plane is unreachable.*ECONNREFUSED/,
     isMessageLocal: true,
     events: ["secondary lost", "agent reloaded"],
+    releaseEvents: ["agent reloaded"],
   },
   {
     name: "DNS silent",
@@ -108,6 +109,7 @@ export const NETWORK_FAULTS: readonly DependencyFault[] = [
     ...dnsFault(firewall("udp dport 53 drop")),
     statusMessage: /cannot resolve .*\.test/,
     events: [...EVENTS, "secondary rebooted"],
+    releaseEvents: ["agent reloaded", "secondary rebooted"],
     coreEvent: "primary lost",
   },
   {

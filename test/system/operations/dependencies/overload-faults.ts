@@ -36,6 +36,7 @@ async function expectUndisturbedReload({ site, node, event }: TestCase): Promise
 export const OVERLOAD_FAULTS: readonly DependencyFault[] = [
   {
     name: "CPU overloaded",
+    releaseEvents: ["agent reloaded"],
     inject: (testCase) => startLoad(testCase, BUSY_LOOPS),
     repair,
     cleanUp: expectUndisturbedReload,

@@ -36,6 +36,8 @@ const stateDiskFault = (
   name: `state disk ${condition}`,
   statusMessage: new RegExp(`state disk \\S+ is ${condition}`),
   events: [...EVENTS, "secondary rebooted"],
+  // The agent handles a lack of inodes as it does a full disk.
+  releaseEvents: fault === NO_INODES ? [] : [...EVENTS, "secondary rebooted"],
   async inject(testCase) {
     const { site } = testCase;
     await Promise.all(targets(testCase).map((node) => site.on(node, fault.begin)));

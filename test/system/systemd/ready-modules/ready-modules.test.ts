@@ -2,12 +2,14 @@
 
 // @module-tag part
 import { describe, expect, test } from "vitest";
-import { shortOrLong } from "#model/testing/length.ts";
+import { longUnless, shortOrLong } from "#model/testing/length.ts";
 import type { Site } from "../../../site/site.ts";
 import type { Application } from "./applications.ts";
 import { createCommand, read, request, TEMPLATES, useApplication } from "./use-application.ts";
 
 const WRITES = shortOrLong(3, 10);
+/** In a release run, getting-started.test.ts and the `platforms` stage cut the power under these. */
+const IN_OTHER_TESTS = ["postgresql", "mariadb", "redis", "mirror", "farm"];
 
 async function checkMirror(site: Site, application: Application, write: string): Promise<void> {
   const acknowledged = ["0"];
@@ -53,13 +55,14 @@ async function checkFarm(site: Site, application: Application): Promise<void> {
   expect(await read(site, application)).toBe(serving);
 }
 
-describe.each(TEMPLATES)("the %s module", (template) => {
-  const { site, application } = useApplication(template);
-  const { write } = application;
+for (const template of TEMPLATES)
+  describe(`the ${template} module`, longUnless(!IN_OTHER_TESTS.includes(template)), () => {
+    const { site, application } = useApplication(template);
+    const { write } = application;
 
-  test("survives a power cut", async () => {
-    await site.cli(createCommand(template, application));
-    await site.waitForHealth("app", "Protected");
-    await (write ? checkMirror(site, application, write) : checkFarm(site, application));
+    test("survives a power cut", async () => {
+      await site.cli(createCommand(template, application));
+      await site.waitForHealth("app", "Protected");
+      await (write ? checkMirror(site, application, write) : checkFarm(site, application));
+    });
   });
-});

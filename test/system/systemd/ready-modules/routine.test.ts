@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
-import { shortOrLong } from "#model/testing/length.ts";
+import { longUnless, shortOrLong } from "#model/testing/length.ts";
 import { waitFor } from "../../../lab/command.ts";
 import type { Site } from "../../../site/site.ts";
 import { eventually } from "../../../site/use-site.ts";
@@ -215,6 +215,30 @@ async function purge(fixture: Fixture): Promise<void> {
   if (fixture.isMirror) expect(await site.on(other, start)).not.toBe("active");
 }
 
+/** In sequence: the first one creates the module. */
+const EVENTS = Object.entries({
+  "a slow start is not interrupted": slowStart,
+  "an overloaded application keeps running": overload,
+  "a broken configuration is found before the next start": brokenConfiguration,
+  "its package can be upgraded on each node": packageUpgrade,
+  "systemctl restart triggers no recovery, but a stopped unit does": deliberateRestarts,
+  "a patch that fails leaves the service up": failedPatch,
+  "a patch interrupts a mirror at most once, and does not interrupt a farm": patch,
+  "after an uninstall the application starts as a plain service, and can be protected without a vip":
+    withoutVip,
+  "after a purge the application serves its data as a plain service": purge,
+});
+/**
+ * How many events a release run has: all for one mirror and one farm, up to the replicated configuration
+ * for MariaDB, and the start of a guest, whose forwarded port opens early.
+ */
+const RELEASE_EVENTS: Readonly<Record<string, number>> = {
+  postgresql: EVENTS.length,
+  nginx: EVENTS.length,
+  mariadb: 3,
+  qemu: 1,
+};
+
 describe.each(TEMPLATES)("the %s module", (template) => {
   const { site, application } = useApplication(template);
   const routine = ROUTINES[template]?.(application);
@@ -244,16 +268,6 @@ describe.each(TEMPLATES)("the %s module", (template) => {
       expect(await site.on("node1", `systemctl is-active ${fixture.unit}`)).toBe("active");
     });
   }
-  test("a slow start is not interrupted", () => slowStart(fixture));
-  test("an overloaded application keeps running", () => overload(fixture));
-  test("a broken configuration is found before the next start", () => brokenConfiguration(fixture));
-  test("its package can be upgraded on each node", () => packageUpgrade(fixture));
-  test("systemctl restart triggers no recovery, but a stopped unit does", () =>
-    deliberateRestarts(fixture));
-  test("a patch that fails leaves the service up", () => failedPatch(fixture));
-  test("a patch interrupts a mirror at most once, and does not interrupt a farm", () =>
-    patch(fixture));
-  test("after an uninstall the application starts as a plain service, and can be protected without a vip", () =>
-    withoutVip(fixture));
-  test("after a purge the application serves its data as a plain service", () => purge(fixture));
+  for (const [at, [title, event]] of EVENTS.entries())
+    test(title, longUnless(at < (RELEASE_EVENTS[template] ?? 0)), () => event(fixture));
 });
