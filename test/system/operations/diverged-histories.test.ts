@@ -1,5 +1,6 @@
 /** One host carries the primary and the control plane. It fails, and returns after a force. */
-// @module-tag extra
+// A release run has these histories in test/simulation/scenarios/diverged-histories.test.ts.
+// @module-tag long
 import { beforeAll, expect, test } from "vitest";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { virtualIp } from "../../site/module-source.ts";

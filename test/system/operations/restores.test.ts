@@ -1,7 +1,7 @@
 /** Restores on the day that they are needed: a full disk, a lost node, empty machines, and random histories. */
 // @module-tag part
 import { describe, expect, test } from "vitest";
-import { longUnless } from "#model/testing/length.ts";
+import { LONG } from "#model/testing/length.ts";
 import { runSequence, type World } from "../../../node-agent/tasks/backup/testing/restore-model.ts";
 import { serveOnClient } from "../../site/backups.ts";
 import type { Site } from "../../site/site.ts";
@@ -253,8 +253,9 @@ async function createWorld(site: Site, name: string): Promise<World> {
   };
 }
 
+// A release run has these histories in the `agent` stage, in restore-model.test.ts.
 for (const seed of [1, 2, 3, 4, 5])
-  describe(`random history ${seed}`, longUnless(seed === 1), () => {
+  describe(`random history ${seed}`, LONG, () => {
     const site = useSite();
     test("each restorable time is restored exactly", { timeout: 1_500_000 }, async () => {
       console.log(await runSequence(await createWorld(site, "model"), seed, STEPS));
