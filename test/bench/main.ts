@@ -5,6 +5,7 @@ import { benchContinuous, CONTINUOUS_HELP } from "./backup/continuous.ts";
 import { BACKUP_HELP, benchBackup } from "./backup/scheduled.ts";
 import { benchControlPlane, CONTROL_PLANE_WORKLOADS } from "./control-plane/bench-control-plane.ts";
 import { benchFailover, failoverText, machineLine } from "./failover.ts";
+import { rangeText } from "./figures.ts";
 import { benchMachine, MACHINE_HELP } from "./machine.ts";
 import { benchProtect, PROTECT_HELP } from "./protect.ts";
 import { benchRecovery, recoveryText } from "./recovery/bench-recovery.ts";
@@ -18,6 +19,7 @@ import {
 } from "./replication/bench-replication.ts";
 import { missingPackages } from "./replication/needs.ts";
 import { benchStartup } from "./startup.ts";
+import { median } from "./statistics.ts";
 
 const USAGE = `npm run bench -- failover [--rounds N] [--json]
 
@@ -96,9 +98,10 @@ if (values.help) {
 if (area === "startup") {
   const ratios = await benchStartup();
   const lines = Object.entries(ratios).map(
-    ([name, ratio]) => `${name}: ${ratio.toFixed(1)} times node -e 0`,
+    ([name, rounds]) => `${name}: ${rangeText(rounds)} times node -e 0`,
   );
-  console.log(values.json ? JSON.stringify(ratios) : lines.join("\n"));
+  const medians = Object.entries(ratios).map(([name, rounds]) => [name, median(rounds)]);
+  console.log(values.json ? JSON.stringify(Object.fromEntries(medians)) : lines.join("\n"));
   process.exit(0);
 }
 if (area === "control-plane") {

@@ -13,8 +13,8 @@ function timeMs(file: string, args: readonly string[]): number {
   return performance.now() - startMs;
 }
 
-/** The median ratio of alternating runs, by command line. */
-export async function benchStartup(): Promise<Record<string, number>> {
+/** The ratios of alternating runs, by command line. */
+export async function benchStartup(): Promise<Record<string, number[]>> {
   const folder = mkdtempSync(join(tmpdir(), "startup-"));
   const ratio = (args: string): number =>
     timeMs(join(folder, "bin/mirrorfarm"), args.split(" ")) /
@@ -22,10 +22,10 @@ export async function benchStartup(): Promise<Record<string, number>> {
   try {
     await layOutAgent(folder);
     return Object.fromEntries(
-      ["--help", "status --help"].map((args) => {
-        const ratios = Array.from({ length: ROUNDS }, () => ratio(args)).sort((a, b) => a - b);
-        return [`mirrorfarm ${args}`, ratios[(ROUNDS - 1) / 2] ?? Number.NaN];
-      }),
+      ["--help", "status --help"].map((args) => [
+        `mirrorfarm ${args}`,
+        Array.from({ length: ROUNDS }, () => ratio(args)),
+      ]),
     );
   } finally {
     rmSync(folder, { recursive: true });

@@ -10,20 +10,25 @@ export function percentile(values: readonly number[], percent: number): number {
 }
 
 /**
- * The median of the per-round ratios to a peer; above 1 is better. Comparing within a round cancels
- * drift in disk speed. Incomplete rounds are skipped; null if none remains.
+ * Each round's ratio to a peer; above 1 is better. Comparing within a round cancels drift in disk
+ * speed. Incomplete rounds are skipped.
  */
-export function medianRatio(
+export function roundRatios(
   values: readonly (number | null)[],
   peers: readonly (number | null)[],
   better: "more" | "less",
-): number | null {
-  const ratios = values.flatMap((value, round) => {
+): number[] {
+  return values.flatMap((value, round) => {
     const peer = peers[round] ?? null;
     if (value === null || peer === null) return [];
     const ratio = better === "more" ? value / peer : peer / value;
     return Number.isFinite(ratio) ? [ratio] : [];
   });
+}
+
+/** Null without a complete round. */
+export function medianRatio(...rounds: Parameters<typeof roundRatios>): number | null {
+  const ratios = roundRatios(...rounds);
   return ratios.length === 0 ? null : median(ratios);
 }
 

@@ -3,7 +3,8 @@
  * column is a storage configuration: one of Mirrorfarm's sync modes, or a baseline (targets.ts).
  */
 
-import { table } from "../statistics.ts";
+import { rangeText } from "../figures.ts";
+import { roundRatios, table } from "../statistics.ts";
 import type { CheckedRow } from "./result.ts";
 import { MODES, type TargetName } from "./targets.ts";
 
@@ -16,8 +17,8 @@ const COLUMNS: readonly TargetName[] = [
   "floor",
 ];
 /** Ratios that are always shown, whether or not a goal uses them. */
-const RATIOS = ["native", "glusterfs"].flatMap((baseline) =>
-  MODES.map((mode) => `${mode}/${baseline}`),
+const RATIOS = (["native", "glusterfs", "standby"] as const).flatMap((baseline) =>
+  MODES.map((mode) => [mode, baseline] as const),
 );
 
 /** Three significant digits, without an exponent. */
@@ -43,13 +44,14 @@ export function valueTable(rows: readonly CheckedRow[]): string {
 
 export function ratioTable(rows: readonly CheckedRow[]): string {
   // Rows without a unit are counts, which a baseline lacks.
-  const withRatios = rows.filter(
-    ({ unit, ratios }) => unit !== "" && RATIOS.some((name) => (ratios[name] ?? null) !== null),
+  const lines = rows.flatMap(({ title, unit, targets, better }) =>
+    (unit === "" ? [] : RATIOS).flatMap(([mode, baseline]) => {
+      const [own, other] = [targets[mode]?.rounds ?? [], targets[baseline]?.rounds ?? []];
+      const ratios = roundRatios(own, other, better);
+      return ratios.length === 0 ? [] : [[title, `${mode}/${baseline}`, rangeText(ratios)]];
+    }),
   );
-  return table([
-    ["times as good (medians of each round's ratio)", ...RATIOS],
-    ...withRatios.map(({ title, ratios }) => [title, ...RATIOS.map((name) => cell(ratios[name]))]),
-  ]);
+  return table([["times as good in each round", "", "median (range)"], ...lines]);
 }
 
 /** The rows of a workload share one CPU measurement, so only its first row shows it. */

@@ -28,7 +28,7 @@ const TEST_MS_MAX = 1_200_000;
 const databases = installedDatabases();
 const site = useSite({ disks: databases.map(({ mountPoint }) => mountPoint) });
 
-test("a restore that a power cut interrupts is completed, and keeps the previous files", async () => {
+test("a restore that a power cut has interrupted can be repeated, and keeps the previous files", async () => {
   await site.protect("app");
   await site.on("node1", "cd /srv/app; seq 3000 | xargs touch; echo saved >file");
   await site.cli(`backup enable app --to ${await appendOnlyTarget(site)}/app --append-only`);
@@ -45,8 +45,9 @@ test("a restore that a power cut interrupts is completed, and keeps the previous
     code: 20,
     stdout: expect.stringContaining("Restore of app: Running"),
   });
+  expect((await first).stdout).toContain("Repeat the restore");
   await site.boot("node1");
-  const result = (await first).code === 0 ? await first : await restore();
+  const result = await restore();
   expect(result.code, result.stdout + result.stderr).toBe(0);
   expect(await site.onNodes("cat /srv/app/file; ls /srv/app | wc -l")).toEqual([
     "saved\n3001",
