@@ -153,6 +153,14 @@ require_units() {
   done
 }
 
+# Filters a unit's commands: removes the prefix that sets the host name (host-name-settings.ts).
+without_host_name() {
+  sed 's/.* && exec "$@" mirrorfarm //
+    s/^[^ ]*\/\(perl -TC0 [^ ]*\|setpriv\) \(--[^ ]\+ \)*-- //
+    s/^\([^ ]*\/env \)\?\(\(LD_[A-Z_]*\|GCONV_PATH\|LOCPATH\)=[^ ]* \)\+//
+    s/^[^ ]*\/bash --norc -pc a=$1; shift; exec -a "$a" "$0" "$@" //'
+}
+
 # The programs and environment files that the units need. A file marked with `-` is optional.
 require_unit_files() {
   for unit in $units; do
@@ -164,6 +172,14 @@ require_unit_files() {
         # An earlier step of the start may create a file in /run.
         case $path in /run/* | *'*'*) continue ;; esac
         [ -e "$path" ] || command -v "$path" > /dev/null || fail "unit $unit needs $path, which is missing"
+      done
+    print_line "$properties" | sed -n 's/^Exec[A-Za-z]*=\(.* mirrorfarm .*\) ; ignore_errors=no .*/\1/p' | without_host_name |
+      while read -r path; do
+        case $path in /run/* | [!/]*) continue ;; esac
+        # systemd joins the arguments with spaces, which the program's path may contain too.
+        until [ -f "$path" ]; do
+          case $path in *' '*) path=${path% *} ;; *) fail "unit $unit needs $path, which is missing" ;; esac
+        done
       done
   done
 }

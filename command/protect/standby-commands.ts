@@ -25,7 +25,7 @@ export function addSyncCommand(module: Command, session: Session): void {
     .option("--all", "also the node's settings, and the packages and accounts of other services")
     .option(
       "--path <paths...>",
-      "also every difference in these paths, including data and the standby's own files",
+      "also every difference in these paths, including data and the standby's own or newer files",
     )
     .option("--dry-run", "only list the differences")
     .action(async (moduleId, options) =>

@@ -1,6 +1,7 @@
 /** How the CLI and the console present a protection plan. */
 import type { PlannedMachine } from "../contract/protect/machine.ts";
 import type { PlannedAccount, ProtectionPlan } from "../contract/protect/protect.ts";
+import { uncheckedUnits } from "../protect/known-units.ts";
 import { SYNC_MODE_TEXTS, SYNC_MODES } from "../replication/sync-modes.ts";
 import { bytesText } from "../shared/quantity-text.ts";
 
@@ -153,11 +154,14 @@ export const planSections = (plan: ProtectionPlan): PlanSection[] =>
 function unitSections(plan: ProtectionPlan): Sections {
   const { standby } = plan;
   return {
-    Units: plan.units.map(({ unit, isRunning, evidence }) => ({
-      subject: unit,
-      detail: isRunning ? "running" : "not running",
-      evidence,
-    })),
+    Units: [
+      ...plan.units.map(({ unit, isRunning, evidence }) => ({
+        subject: unit,
+        detail: isRunning ? "running" : "not running",
+        evidence,
+      })),
+      ...listLine("no configuration check", uncheckedUnits(plan)),
+    ],
     Replicated: plan.paths.map(({ path, role, bytes, evidence }) => ({
       subject: path,
       detail: `${role}, ${bytesText(bytes)}`,

@@ -222,7 +222,11 @@ export const PROBLEMS = {
     "inconclusive",
   ),
   "standbyDiffers: newer": none(
-    "if this node has the latest release, run `mirrorfarm module switch {moduleId}` and then `mirrorfarm module sync {moduleId}`; to discard this node's version instead, run only the sync, with --path for a deleted file or a user",
+    "if this node has the latest release, switch back first: run `mirrorfarm module switch {moduleId}` and then `mirrorfarm module sync {moduleId}`; to discard this node's version instead, run only the sync, with --path PATH",
+  ),
+  primaryLacksFiles: none(
+    "restore them on {peerId}, such as by reinstalling their package, or run `mirrorfarm module switch {moduleId}` and then `mirrorfarm module sync {moduleId} --all`; if they were deleted on purpose, delete them on this node too",
+    "inconclusive",
   ),
   systemDiffers: none(
     "list the differences, each with the option that applies it: `mirrorfarm module sync {moduleId} --dry-run`; apply the settings and packages with `mirrorfarm module sync {moduleId} --all`, or leave one to each node with `mirrorfarm module path ignore {moduleId} PATH`",

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Sighting } from "../contract/protect/inspection.ts";
 import { type PlanRequest, ProtectionPlan } from "../contract/protect/protect.ts";
+import { planSections } from "../jobs/protect-text.ts";
 import { choosePaths } from "./choose-template.ts";
 import { type InstalledModule, planProtection } from "./plan-protection.ts";
 import { selectPaths } from "./select-paths.ts";
@@ -383,4 +384,15 @@ test("a named path that another package owns is not left out without a warning",
       text: expect.stringContaining("/var/lib/board"),
     }),
   );
+});
+
+test.each([
+  ["shop.service", undefined, "shop"],
+  ["php8.2-fpm.service", "on", undefined],
+])("the plan says whether the configuration of %s is checked", (unit, knownParts, unchecked) => {
+  const plan = planOf("mosquitto", {
+    change: ({ inspection }) => setAll(inspection.units, { unit }),
+  });
+  const line = planSections(plan)[0]?.lines.find((one) => one.subject === "no configuration check");
+  expect([plan.values["known_parts"], line?.detail]).toEqual([knownParts, unchecked]);
 });

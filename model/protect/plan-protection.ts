@@ -8,6 +8,7 @@ import { checkDisks, checkSelection } from "./check-paths.ts";
 import { checkBootContainers, checkPackages, checkUnits } from "./check-software.ts";
 import { type Choice, GENERIC_TEMPLATE, mountedFiles, overlap } from "./choose-template.ts";
 import { byImpact, type Finding, finding, listText, type NodePair } from "./findings.ts";
+import { DATABASE_UNIT, OTHER_KNOWN_UNIT, withoutSuffix } from "./known-units.ts";
 import { mentions } from "./named-paths.ts";
 import { planAccounts } from "./plan-accounts.ts";
 import { checkStandbyPorts, type PortPlan, planPorts } from "./plan-ports.ts";
@@ -35,12 +36,6 @@ const SOURCE_NEEDS_NAT = finding(
   "source-needs-nat",
   "outgoing connections will leave from the virtual IP, which cannot use the node's public address",
 );
-
-/** The units for which the `mirror` template has the hooks of a ready template. */
-const DATABASE_UNIT = /^(?:postgresql(?:@.*|-\d+)?|mariadb)$/u;
-const OTHER_KNOWN_UNIT = /^(?:(?:redis|valkey)(?:-server)?|nginx|apache2|httpd)$/u;
-
-const withoutSuffix = (unit: string): string => unit.replace(/\.service$/u, "");
 
 /** `openvpn-server@office.service` becomes `openvpn-server-office`. */
 export const moduleNameOf = ({ name, units: [first = ""] }: PlanRequest): string =>

@@ -56,7 +56,7 @@ const compare = (
     },
     {
       ...{ entries: new Map(), accounts: [], imageIds: new Map(), olderPackages: new Set() },
-      ...{ followed: new Set(), agreedLogins: {}, foreign: [], ...state },
+      ...{ followed: new Set(), agreedLogins: {}, foreign: [], hasServed: false, ...state },
     },
   );
 
@@ -279,4 +279,98 @@ test("an ignored directory is created, and nothing in it or in the mirror is cop
     { path: "/own/b", kind: "tree" },
   ] as const;
   expect(neededPaths(paths, { replicated: ["/data"], ignored: ["/own"] })).toEqual([paths[1]]);
+});
+
+describe("a file that the serving node has lost", () => {
+  const PROGRAM = "/opt/shop/bin/shop";
+  const tree = [
+    entry({ path: "/opt/shop", type: "directory" }),
+    entry({ path: PROGRAM }),
+    entry({ path: "/opt/shop/library" }),
+  ];
+  const packaged = entry({ path: "/usr/sbin/vsftpd", packaged: "pristine" });
+
+  test.each([
+    ["a package's file", packaged.path, [entry({ ...packaged, type: "absent" })], [packaged]],
+    ["a unit's program", PROGRAM, tree.filter(({ path }) => path !== PROGRAM), tree],
+    ["the directory of a unit's program", "/opt/shop", [], tree],
+  ])("is that node's fault, and no sync removes it: %s", (_, path, entries, own) => {
+    const differences = compare(
+      { entries, programs: [PROGRAM], trees: ["/opt/shop"] },
+      { entries: mapOf(own), followed: new Set(own.map((one) => one.path)) },
+    );
+    expect(differences.filter((one) => isSelected(one, { all: true, paths: [path] }))).toEqual([]);
+    expect(differenceProblems(differences, NAMES)).toMatchObject([
+      {
+        text: `node1 has lost files that this node still has: ${path}`,
+        remedy: expect.stringContaining("restore them on node1"),
+      },
+    ]);
+  });
+});
+
+test("no sync removes the changed file of a package that only the standby has", () => {
+  const state = { entries: mapOf([entry({ packaged: "changed" })]), followed: new Set(["/a"]) };
+  expect(compare({}, state)).toMatchObject([{ text: "/a is only on this node", scope: "manual" }]);
+});
+
+test.each([
+  ["/opt/shop/a", true],
+  ["/opt/library/a", undefined],
+])("only --path replaces %s if it is newer on a former primary", (path, failsDoctor) => {
+  const manifest = { entries: [entry({ path, changedAtMs: 1 })], trees: ["/opt/shop"] };
+  const entries = mapOf([entry({ path, content: "2", changedAtMs: 2 })]);
+  const selected = (hasServed: boolean) =>
+    [{ all: true }, { paths: [path] }].map((flags) =>
+      compare(manifest, { entries, hasServed }).some((one) => isSelected(one, flags)),
+    );
+  expect([selected(true), selected(false)]).toEqual([
+    [false, true],
+    [true, true],
+  ]);
+  const problems = differenceProblems(compare(manifest, { entries, hasServed: true }), NAMES);
+  expect(problems.map((one) => [one.text, one.remedy, one.failsDoctor])).toEqual([
+    [
+      `this node differs from node1: ${path} is newer on this node`,
+      expect.stringContaining("switch back first"),
+      failsDoctor,
+    ],
+  ]);
+});
+
+test("status names a changed file before large trees and paths that are not compared", () => {
+  const many = (pathOf: (at: number) => string, change: Partial<Entry> = {}) =>
+    Array.from({ length: 10 }, (_, at) => entry({ path: pathOf(at), ...change }));
+  const entries = [
+    ...many((at) => `/opt/a${at}/*`, { type: "other" }),
+    ...many((at) => `/opt/big/${at}`),
+    ...many((at) => `/opt/c${at}`),
+    entry({ path: "/opt/library/a" }),
+  ];
+  const own = mapOf([entry({ path: "/opt/library/a", content: "2" })]);
+  expect(differenceProblems(compare({ entries }, { entries: own }), NAMES)[0]?.text).toMatch(
+    /^this node's system differs from node1: \/opt\/library\/a differs, \/opt\/c0 is missing/,
+  );
+});
+
+test.each([
+  [[], ["the home directory /home/ann is not replicated: add it with mirrorfarm module path add"]],
+  [["/home"], []],
+])("a login user's home is named unless the mirror has it: %j", (replicated, expected) => {
+  const ann = user({ user: { group: "ann", groups: [], home: "/home/ann", shell: "/bin/sh" } });
+  const entries = [entry({ path: "/home/ann", type: "directory" })];
+  const node = { ...NODE, scope: { ...NODE.scope, replicated } };
+  const state = { accounts: [ann], entries: mapOf(entries) };
+  expect(differenceTexts(compare({ accounts: [ann], entries, node }, state))).toEqual(expected);
+});
+
+test("an unattended build adds libraries and log directories, but no other service's program", () => {
+  const needed = ["/opt/shop", "/usr/local/lib/python3/a.py", "/var/log/mailer"];
+  const entries = [...needed, "/usr/local/bin/backup", "/usr/lib/other/agent"].map((path) =>
+    entry({ path }),
+  );
+  const selected = compare({ entries, trees: ["/opt/shop"] }).filter((one) =>
+    isSelected(one, { isUnattended: true }),
+  );
+  expect(selected.map(({ path }) => path)).toEqual(needed);
 });

@@ -24,6 +24,8 @@ export type LocalState = {
   /** This node's version of these paths is one that the serving node has had. */
   readonly followed: ReadonlySet<string>;
   readonly agreedLogins: AgreedLogins;
+  /** This node has been the primary, so a newer file may be a release. */
+  readonly hasServed: boolean;
   /** Another mirror or a network mount provides these paths. */
   readonly foreign: readonly string[];
 };
@@ -56,6 +58,16 @@ export function compareNodes(serving: ServingState, local: LocalState): Differen
     ...compareFiles(files, serving, {
       ...local,
       followed: new Set([...local.followed, ...deleted]),
+    }),
+    ...manifest.accounts.flatMap(({ isLogin, user }): Difference[] => {
+      const path = user?.home ?? "";
+      const text = `the home directory ${path} is not replicated: add it with mirrorfarm module path add`;
+      const isLocal =
+        serving.entries.get(path)?.type === "directory" &&
+        !replicated.some((inner) => isInside(inner, path));
+      return isLogin && isLocal
+        ? [{ kind: "home", path, reason: "differs", scope: "manual", text }]
+        : [];
     }),
     ...manifest.images.flatMap(({ name, id }): Difference[] => {
       const reason = local.imageIds.has(name) ? "differs" : "missing";
@@ -118,6 +130,8 @@ function compareFiles(
 ): Difference[] {
   const [trees, deleted] = [new Set(manifest.trees), new Set(manifest.node?.obsolete)];
   const listed = new Map(manifest.entries.map(({ path, type }) => [path, type]));
+  const isGone = (path: string): boolean => !entries.has(path) && local.entries.has(path);
+  const lost = new Set(manifest.programs?.filter(isGone).flatMap(prefixesOf).filter(isGone));
   return paths.flatMap((path, index): Difference[] => {
     const hasEntries = paths[index + 1]?.startsWith(`${path}/`) === true;
     const [entry, found] = [entries.get(path), local.entries.get(path)];
@@ -127,10 +141,15 @@ function compareFiles(
     // The serving node may have a path that it does not list.
     const isUnread = (outer: string): boolean =>
       foreign.includes(outer) || entries.has(`${outer}/*`);
-    if (entry === undefined && prefixesOf(path).some(isUnread)) {
-      const text = `${path} is not compared`;
-      return [{ kind: "entry", entry, path, reason: "extra", scope: "manual", text }];
-    }
+    const kept = (reason: Difference["reason"], state: string): Difference[] => [
+      { kind: "entry", entry: undefined, path, reason, scope: "manual", text: `${path} ${state}` },
+    ];
+    if (entry === undefined && prefixesOf(path).some(isUnread))
+      return kept("extra", "is not compared");
+    // This node may have the last copy of a package's file, or of a unit's program with its directory.
+    if (entry?.type === "absent" || (!entry && prefixesOf(path).some((outer) => lost.has(outer))))
+      return kept("lost", "is missing on the serving node");
+    if (entry === undefined && found?.packaged) return kept("extra", "is only on this node");
     const isListed = listed.has(path) && (listed.get(path) !== "parent" || found === undefined);
     const isUsed = isListed || prefixesOf(path).some((outer) => trees.has(outer));
     const isDeleted = finding.reason === "missing" && deleted.has(path);
@@ -145,8 +164,8 @@ function compareFiles(
     if (isUsed) scope = "application";
     if (reason === "extra" || isDeleted) scope = "path";
     if (entry?.type === "other" || found?.type === "other") scope = "manual";
-    const wanted = entry?.type === "absent" ? undefined : entry;
-    return [{ kind: "entry", entry: wanted, path, reason, scope, text: `${path} ${state}` }];
+    const needsPath = reason === "newer" && local.hasServed;
+    return [{ kind: "entry", entry, path, reason, scope, needsPath, text: `${path} ${state}` }];
   });
 }
 
@@ -167,7 +186,7 @@ function compareEntry(
   if (wanted === undefined && (found.packaged === "pristine" || found.type === "empty"))
     return null;
   if (wanted === undefined || wanted.type === "absent")
-    return wanted !== undefined || local.followed.has(found.path)
+    return local.followed.has(found.path)
       ? { reason: "obsolete", state: "is obsolete" }
       : { reason: "extra", state: "is only on this node" };
   const { type, content } = wanted;

@@ -109,6 +109,22 @@ export function withParts(
   ]);
 }
 
+/** The node's own variables that reach a job of `parts`, except the mail settings. Cron cannot unset one. */
+export function inheritedVariables(
+  { crontab, isShared }: Divided,
+  parts: readonly SharedJobs[],
+): string[] {
+  const part = parts.find(({ path }) => path === crontab.path);
+  if (crontab.isScript || part === undefined) return [];
+  const namesIn = (lines: readonly string[]): string[] =>
+    lines.flatMap((line) => VARIABLE.exec(line)?.[1] ?? []);
+  const set = namesIn(linesOf(part.text).slice(0, jobsOfPart(part)[0]?.line));
+  // `partOf` includes the variables before each job.
+  const isInPlace = part.text === partOf({ crontab, isShared })[0]?.text;
+  const own = isInPlace ? [] : linesOf(crontab.text).filter((_, index) => !isShared.has(index));
+  return namesIn(own).filter((name) => !name.startsWith("MAIL") && !set.includes(name));
+}
+
 export function withoutJobs(
   parts: readonly SharedJobs[],
   texts: ReadonlySet<string>,

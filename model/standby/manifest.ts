@@ -56,6 +56,8 @@ export const Discovery = z.object({
   /** The accounts that own replicated paths or their first entries. */
   owners: z.object({ uid: z.array(Count), gid: z.array(Count) }),
   servesLoginUsers: z.boolean(),
+  /** The paths in the units' commands, even if they do not exist. Since 0.6.0. */
+  programs: z.optional(z.array(z.string())),
   jobTerms: JobTerms,
   /** The node's enabled units. `isOwn`: it is a part of the application. */
   enabledUnits: z.array(z.object({ unit: z.string(), isRunning: z.boolean(), isOwn: z.boolean() })),
@@ -63,7 +65,7 @@ export const Discovery = z.object({
 export type Discovery = z.infer<typeof Discovery>;
 
 export const Manifest = z.extend(
-  z.pick(Discovery, { images: true, jobTerms: true, enabledUnits: true }),
+  z.pick(Discovery, { images: true, programs: true, jobTerms: true, enabledUnits: true }),
   {
     packages: Needs.shape.packages,
     /** Parents come first. */

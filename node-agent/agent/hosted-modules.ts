@@ -142,6 +142,11 @@ export class HostedModules {
       (await this.#retire(id)) ?? (await this.#context.scripts.run(module.installed, "deconfig"));
     if (text !== null)
       this.#context.emit(id, { kind: "configurationRemoved", severity: "E", text });
+    for (const task of this.#context.parts.tasks ?? [])
+      await task.uninstall?.(id).catch((error: unknown) => {
+        const text = describeError(error);
+        this.#context.emit(id, { kind: "configurationRemoved", severity: "E", text });
+      });
     this.#modules.delete(id);
     this.#slots.release(id);
     this.#context.parts.modules.uninstall(id);

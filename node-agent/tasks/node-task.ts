@@ -20,6 +20,8 @@ export interface NodeTask {
   start?(): void;
   /** Called with every configuration, before its modules are opened. */
   configure?(configuration: NodeConfiguration): void;
+  /** Called after a removed module's `deconfig`. The node reports the module until this ends. */
+  uninstall?(moduleId: string): Promise<void>;
   /** The fields to add to a module's report, or to replace in it. */
   moduleReport?(report: ModuleReport, module: HostedModule): Partial<ModuleReport>;
   nodeReport?(report: NodeReport): Partial<NodeReport>;

@@ -18,6 +18,7 @@ list_parts() {
       mariadb | redis | nginx) print_line "$name $name" ;;
       redis-server | valkey | valkey-server) print_line "redis $name" ;;
       apache2 | httpd) print_line "apache $name" ;;
+      php-fpm | php[0-9]*-fpm) print_line "php_fpm $name" ;;
     esac
   done | sort -u
 }
@@ -69,6 +70,15 @@ load_redis() {
 # A web server's check opens its logs and temporary files, which a standby must not change.
 load_apache() { systemctl is-active --quiet "$SERVICES" && . "$SAFEUSERBIN/parts/$template.sh" || exit 0; }
 load_nginx() { load_apache; }
+load_php_fpm() {
+  systemctl is-active --quiet "$SERVICES" || exit 0
+  check_configuration() {
+    # Only systemd can expand a variable in the command.
+    set -- $(systemctl show --property=ExecStart --value "$SERVICES" | sed 's/.*argv\[\]=//; s/ ; ignore_errors=.*//' | without_host_name)
+    case "$*" in *'$'*) return ;; esac
+    case ${1##*/} in php-fpm*) require_success as_application "$@" -t ;; esac
+  }
+}
 
 # in_part TEMPLATE UNIT HOOK. The path watch finds data outside the mirror.
 in_part() (

@@ -13,7 +13,7 @@
   <parameter name="sync" type="name" choices="write,fsync,disk" default="write" description="replication mode; disk is fastest, and keeps all that one VM keeps through a power cut"/>
   <parameter name="start_timeout" type="duration" default="10m" description="time allowed for a start, including crash recovery"/>
   <parameter name="parallel_start" type="switch" default="off" description="start the units as a boot does: one waits for another only with After="/>
-  <parameter name="known_parts" type="switch" default="off" description="check PostgreSQL, MariaDB, Redis, nginx and Apache among the units as their own templates do"/>
+  <parameter name="known_parts" type="switch" default="off" description="check PostgreSQL, MariaDB, Redis, nginx and Apache among the units as their own templates do, and the configuration of PHP-FPM"/>
   <parameter name="recovery_target" type="duration" default="0" description="with known_parts: limit a database's crash recovery to about this long; 0: no limit; a new module gets 10s"/>
   <parameter name="watch_containers" type="switch" default="on" description="restart the application if one of its containers stops; off: their restart policies decide"/>
   <parameter name="hostname" type="name" default="" description="host name that the units see on every node; empty: the node's own"/>

@@ -1,5 +1,6 @@
 /** The settings of systemd units that name paths, accounts and ports. */
 import type { SightingSource } from "#model/contract/protect/inspection.ts";
+import { absolutePathsIn } from "#model/protect/named-paths.ts";
 import { itemsOf, showUnits, type UnitSettings } from "../../platform/systemd/unit-properties.ts";
 
 export type UnitPath = {
@@ -38,6 +39,17 @@ export const unitFileOf = (settings: UnitSettings): string =>
 
 export const programsOf = (settings: UnitSettings): string[] =>
   settings("ExecStart").flatMap((command) => /\bpath=(\/.*?) ;/u.exec(command)?.[1] ?? []);
+
+/** Includes the arguments, because a program may follow an interpreter or the host name's prefix. */
+export async function commandPathsOf(units: readonly string[]): Promise<string[]> {
+  const settings = await showUnits(
+    units.filter((unit) => !/\*|@\./u.test(unit)),
+    COMMANDS,
+  );
+  return [
+    ...new Set(settings.flatMap((one) => COMMANDS.flatMap(one)).flatMap(absolutePathsIn)),
+  ].filter((path) => !path.includes(" ; "));
+}
 
 /** The arguments of the unit's commands, and its environment except for search paths. */
 export const argumentsOf = (settings: UnitSettings): string[] => [

@@ -1,11 +1,12 @@
 /** Changes the node's crontabs, and notices when a user has. */
 import { existsSync, globSync } from "node:fs";
 import { rm, stat, writeFile } from "node:fs/promises";
-import type { Crontab } from "#model/standby/cron-jobs.ts";
+import { describeError } from "#model/shared/describe-error.ts";
+import { type Crontab, crontabAt } from "#model/standby/cron-jobs.ts";
 import { LOCAL_UNITS } from "#model/standby/inventory.ts";
 import { programOutput } from "../../platform/exec-file.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
-import { readCrontab } from "../inspection/crontabs.ts";
+import { readCrontab, readCrontabs } from "../inspection/crontabs.ts";
 import { findUsers } from "../inspection/node-accounts.ts";
 import { readUserTimers } from "../inspection/scheduled-jobs.ts";
 import { feed } from "./install-accounts.ts";
@@ -18,8 +19,30 @@ export const crontabStamp = (): string => stampOfPaths(globSync(CRONTABS));
 export const timerStamp = async (): Promise<string> =>
   stampOfPaths(globSync(`${LOCAL_UNITS}/{*,*.d/*}`)) + JSON.stringify(await readUserTimers());
 
+const UNCHANGED = " cannot be changed: ";
+
+export const failedPaths = (errors: readonly string[]): string[] =>
+  errors.map((text) => text.split(UNCHANGED)[0] ?? "");
+
+/** Rewrites each crontab, including those of `paths` that do not exist yet. Returns the errors. */
+export async function changeCrontabs(
+  textOf: (crontab: Crontab) => string | Promise<string>,
+  paths: readonly string[] = [],
+): Promise<string[]> {
+  const crontabs = await readCrontabs();
+  const added = [...new Set(paths)].filter((path) => crontabs.every((one) => one.path !== path));
+  const errors: string[] = [];
+  for (const crontab of [...crontabs, ...added.map((path) => crontabAt(path, ""))])
+    try {
+      await rewrite(crontab, await textOf(crontab));
+    } catch (error) {
+      errors.push(crontab.path + UNCHANGED + describeError(error));
+    }
+  return errors;
+}
+
 /** Removes a crontab that becomes empty. Rejects if it has been edited since it was read. */
-export async function rewrite(crontab: Crontab, changed: string): Promise<void> {
+async function rewrite(crontab: Crontab, changed: string): Promise<void> {
   const { path, user, text, isScript } = crontab;
   if (changed === text) return;
   const now = await readCrontab(crontab);
@@ -34,6 +57,11 @@ export async function rewrite(crontab: Crontab, changed: string): Promise<void> 
   else if (changed === "") await rm(path);
   else {
     const mode = now === null ? (isScript ? 0o700 : 0o600) : (await stat(path)).mode & 0o777;
-    replaceFile(path, bytes, { mode, ignoresUmask: true, flush: true });
+    try {
+      replaceFile(path, bytes, { mode, ignoresUmask: true, flush: true });
+    } finally {
+      // Red Hat's cron would run the jobs of a file that could not be renamed.
+      await rm(`${path}.new`, { force: true });
+    }
   }
 }

@@ -10,7 +10,9 @@ import type { Discovery } from "#model/standby/manifest.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { MOUNT_TYPE } from "../../storage/fuse/mount-table.ts";
 import { imageIds } from "../inspection/container-images.ts";
+import { linksOn } from "../inspection/host-paths.ts";
 import { examineApplication } from "../inspection/inspect-application.ts";
+import { commandPathsOf } from "../inspection/unit-settings.ts";
 import { listEnabledUnits } from "./unit-files.ts";
 import { listActiveUnits } from "./unit-states.ts";
 
@@ -28,6 +30,10 @@ async function ownersOf(paths: readonly string[]): Promise<{ uid: number; gid: n
   }
   return owners;
 }
+
+/** Unlike realpath(3), it also resolves a path whose last target is missing. */
+const targetOf = async (path: string): Promise<string> =>
+  (await linksOn(path)).reduce((rest, { link, target }) => target + rest.slice(link.length), path);
 
 async function discover({ units, replicated }: ManifestScope): Promise<Discovery> {
   const mounts = readMounts().map((mount) =>
@@ -47,10 +53,11 @@ async function discover({ units, replicated }: ManifestScope): Promise<Discovery
       ...idsOf(kind).map(String),
     ]),
   ];
-  const [ids, enabled, running] = await Promise.all([
+  const [ids, enabled, running, named] = await Promise.all([
     imageIds(images),
     listEnabledUnits(),
     listActiveUnits(),
+    commandPathsOf(inspection.units.map(({ unit }) => unit)),
   ]);
   return {
     ...{
@@ -60,6 +67,7 @@ async function discover({ units, replicated }: ManifestScope): Promise<Discovery
       users: [...keysOf("uid"), ...jobUsers],
       groups: keysOf("gid"),
     },
+    programs: [...new Set([...named, ...(await Promise.all(named.map(targetOf)))])],
     owners: { uid: idsOf("uid"), gid: idsOf("gid") },
     images: [...ids].map(([name, id]) => ({ name, id })),
     enabledUnits: enabled.map((unit) => ({

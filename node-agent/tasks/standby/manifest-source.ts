@@ -143,7 +143,8 @@ export class ManifestSource {
     if (!isFresh && stamp === this.#current?.stamp) return this.#current;
     if (isFresh || started !== this.#discovered?.stamp)
       this.#discovered = { stamp: started, discovery: await this.#discover(this.scope) };
-    const { needs, images, jobTerms, enabledUnits, ...found } = this.#discovered.discovery;
+    const { needs, images, programs, jobTerms, enabledUnits, ...found } =
+      this.#discovered.discovery;
     const paths = neededPaths(needs.paths, this.scope);
     const pathsOf = (kind: string): string[] =>
       paths.flatMap((one) => (one.kind === kind ? one.path : []));
@@ -155,6 +156,7 @@ export class ManifestSource {
     const manifest: Manifest = {
       ...{
         images,
+        programs,
         jobTerms,
         enabledUnits,
         packages: needs.packages,

@@ -419,6 +419,43 @@ describe.skipIf(!canUnshare)(
       expect((await newNode().run(...steps)).text).toBe(job("a"));
     });
 
+    test("the jobs are released, and the records dropped, before an uninstall ends", async () => {
+      const { folder, run } = newNode();
+      const uninstall = `const { StandbyTask } = await import("./standby-task.ts");
+        await new StandbyRecords("/etc").update("shop", { logins: { ann: "" }, installed: ["/a"] });
+        await new StandbyTask("/etc", null, null, () => ({})).uninstall("shop");`;
+      const own = write(`${job("held")}@daily root purge\n`);
+      const steps = [own, hear(), claim("standby"), peer(job("a")), claim("standby"), uninstall];
+      expect((await run(...steps)).text).toBe(`${job("held")}@daily root purge\n${job("a")}`);
+      expect(readFileSync(`${folder}/standby/shop.json`, "utf8")).not.toMatch(/logins|installed/);
+    });
+
+    /** A mount point cannot be replaced. */
+    const LOCK = `(await import("node:child_process")).execSync("mount --bind /etc/cron.d/own /etc/cron.d/own");`;
+
+    test("a former primary's unwritable crontab does not keep the other copies back", async () => {
+      const served = [write(job("a")), SERVE, claim("primary"), LOCK, claim("standby")];
+      const { text } = await newNode().run(...served, peer(job("b")), claim("standby"));
+      expect(text).toBe(job("a") + OFF + job("b"));
+    });
+
+    test("an unwritable crontab does not keep the other pauses after an uninstall", async () => {
+      const paused = [write(job("a")), put(THEIRS, job("b")), hear(), claim("standby", "/x")];
+      const { text } = await newNode().run(...paused, LOCK, "await jobs.release().catch(String);");
+      expect(text).toBe(job("a", PAUSE) + job("b"));
+    });
+
+    test.each([
+      ["", [expect.stringContaining(`${THEIRS} sets DATABASE only on this node`)]],
+      ["DATABASE=live\n", []],
+    ])("a standby's variable is named if it reaches a job after %j", async (before, expected) => {
+      const { folder, run } = newNode();
+      const own = put(THEIRS, "MAILTO=ops\nDATABASE=test\n@daily root backup\n");
+      const errors = `fs.writeFileSync("/etc/errors", JSON.stringify(${claim("standby").slice(0, -1)}));`;
+      await run(own, claim("standby"), peer(before + job("a")), errors);
+      expect(JSON.parse(readFileSync(`${folder}/errors`, "utf8"))).toEqual(expected);
+    });
+
     test("the guard's unit comments the jobs out, and the agent restores them", async () => {
       const { folder, run } = newNode();
       await run(write(job("a")), SERVE, claim("primary"));

@@ -19,7 +19,7 @@ import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
 import { jobDigest, readCrontabs, readUnchangeableCrontabs } from "../inspection/crontabs.ts";
 import { jobKey, ownJobsOf } from "../inspection/scheduled-jobs.ts";
-import { crontabStamp, rewrite, timerStamp } from "./crontab-files.ts";
+import { changeCrontabs, crontabStamp, failedPaths, timerStamp } from "./crontab-files.ts";
 import { CRON_PROGRAM, installJobGuard, removeJobGuard } from "./job-guard.ts";
 import { PausedJobs } from "./paused-jobs.ts";
 import type { PeerJobs } from "./peer-requests.ts";
@@ -29,7 +29,6 @@ import { type StandbyRecord, StandbyRecords } from "./standby-record.ts";
 
 const FINDER_LIMITS = { cwd: "/", maxBuffer: 32 * 2 ** 20 };
 const RETRY_MS = 60_000;
-const UNCHANGED = " cannot be changed: ";
 const NOTICE = /^# Mirrorfarm copies this from (".*") on .*\n/mu;
 
 type Jobs = NonNullable<StandbyRecord["jobs"]>;
@@ -105,7 +104,7 @@ export class ModuleJobs {
   /** Comments the application's lines out or in, and changes nothing else. */
   switchLines(isLive: boolean): Promise<string[]> {
     const known = copy.jobTexts(this.#records.read(this.#moduleId).jobs?.parts ?? []);
-    return this.#change([], (crontab) => {
+    return changeCrontabs((crontab) => {
       const divided = copy.divide(
         crontab,
         this.#moduleId,
@@ -159,7 +158,7 @@ export class ModuleJobs {
     const errors =
       lost.size === 0
         ? []
-        : await this.#change([], (crontab) => {
+        : await changeCrontabs((crontab) => {
             const divided = copy.divide(crontab, this.#moduleId, () => false);
             const held = cron
               .jobsOf(divided.crontab)
@@ -180,11 +179,20 @@ export class ModuleJobs {
           });
     // Only the comment marks identify the old lines afterwards.
     if (!areEqual(parts, jobs.parts)) errors.push(...(await this.switchLines(false)));
-    if (errors.length === 0)
+    // A crontab that cannot be changed keeps its old copy, which identifies its lines.
+    const failed = failedPaths(errors);
+    const merged = (
+      next: readonly copy.SharedJobs[] = [],
+      old: readonly copy.SharedJobs[] = [],
+    ) => [
+      ...next.filter(({ path }) => !failed.includes(path)),
+      ...old.filter(({ path }) => failed.includes(path)),
+    ];
+    if (errors.length === 0 || !jobs.isPrimary)
       await this.#update({
-        parts,
-        base,
-        isWritten: jobs.isWritten && areEqual(parts, jobs.parts),
+        parts: merged(parts, jobs.parts),
+        base: base && merged(base, jobs.base),
+        isWritten: jobs.isWritten && areEqual(merged(parts, jobs.parts), jobs.parts),
         ...(areEqual(base, offered.copy?.parts) && { basePeer: peer }),
       });
     return errors;
@@ -220,14 +228,15 @@ export class ModuleJobs {
     const { jobs, peerMachine } = this.#records.read(moduleId);
     if (peerMachine !== undefined) await this.#begin(!isRetired);
     await removeJobGuard(moduleId);
-    await this.paused.release();
+    const errors = await this.paused.release();
     const { isWritten = true, failed = [] } = this.#records.read(moduleId).jobs ?? {};
-    const errors = !isWritten || failed.length > 0 ? await this.#write(false, () => false) : [];
+    if (!isWritten || failed.length > 0)
+      errors.push(...(await this.#write(false, () => false)).errors);
     errors.push(...(await this.switchLines(!isRetired)));
     // On the node that keeps the live data, the holds stay.
     if (jobs !== undefined && (isRetired || !jobs.isPrimary))
       errors.push(
-        ...(await this.#change([], ({ text }) => cron.withoutPrefix(text, cron.holdOf(moduleId)))),
+        ...(await changeCrontabs(({ text }) => cron.withoutPrefix(text, cron.holdOf(moduleId)))),
       );
     if (errors.length > 0) throw new Error(listText(errors));
     this.#nodeJobs = undefined;
@@ -248,33 +257,20 @@ export class ModuleJobs {
     return this.#records.update(this.#moduleId, { jobs: { ...this.#jobs, ...change } });
   }
 
-  /** Rewrites each crontab, including those of `paths` that do not exist yet. Returns the errors. */
-  async #change(
-    paths: readonly string[],
-    textOf: (crontab: cron.Crontab) => string | Promise<string>,
-  ): Promise<string[]> {
-    const crontabs = await readCrontabs();
-    const added = [...new Set(paths)].filter((path) => crontabs.every((one) => one.path !== path));
-    const errors: string[] = [];
-    for (const crontab of [...crontabs, ...added.map((path) => cron.crontabAt(path, ""))])
-      try {
-        await rewrite(crontab, await textOf(crontab));
-      } catch (error) {
-        errors.push(crontab.path + UNCHANGED + describeError(error));
-      }
-    return errors;
-  }
-
   /** Puts the copy into the crontabs, in place of the same jobs and of all that are commented out. */
-  async #write(isLive: boolean, isIgnored: (path: string) => boolean): Promise<string[]> {
+  async #write(
+    isLive: boolean,
+    isIgnored: (path: string) => boolean,
+  ): Promise<Record<"errors" | "inherited", string[]>> {
     const parts = this.#jobs.parts.filter(
       ({ path }) => !isIgnored(path) && cron.isCrontabPath(path),
     );
     const [paths, known] = [parts.map(({ path }) => path), copy.jobTexts(parts)];
     const replaced = new ReplacedFiles(dirname(this.#records.folder), this.#moduleId);
     const { isWritten, isPrimary, failed = [] } = this.#jobs;
+    const inherited: string[] = [];
     const hasCopy = (path: string): boolean => isWritten && !failed.includes(path);
-    const errors = await this.#change(paths, async (crontab) => {
+    const errors = await changeCrontabs(async (crontab) => {
       if (isPrimary && hasCopy(crontab.path)) return crontab.text;
       const divided = copy.divide(crontab, this.#moduleId, (job) => known.has(cron.jobText(job)));
       const isTouched = divided.isShared.size > 0 || paths.includes(crontab.path);
@@ -285,13 +281,15 @@ export class ModuleJobs {
         !wanted.has(line) &&
         (divided.isShared.has(index) ? hasCopy(crontab.path) : crontab.isScript);
       if (divided.crontab.text.split("\n").some(isLost)) await replaced.keep(crontab.path);
+      const names = listText(copy.inheritedVariables(divided, parts));
+      if (names !== "")
+        inherited.push(
+          `${crontab.path} sets ${names} only on this node, and the application's jobs would inherit that after a failover`,
+        );
       return copy.withParts(divided, parts, this.#moduleId, isLive);
-    });
-    await this.#update({
-      isWritten: true,
-      failed: errors.map((text) => text.split(UNCHANGED)[0] ?? ""),
-    });
-    return errors;
+    }, paths);
+    await this.#update({ isWritten: true, failed: failedPaths(errors) });
+    return { errors, inherited };
   }
 
   /** A job that names the application joins the copy if it was written on the primary, and is held if not. */
@@ -304,7 +302,7 @@ export class ModuleJobs {
     const known = copy.jobTexts(before);
     const isKnown = (job: cron.CronJob): boolean => known.has(cron.jobText(job));
     if (before.length > 0) await installJobGuard(moduleId, dirname(this.#records.folder));
-    const errors = await this.#write(isLive, isIgnored);
+    const { errors, inherited } = await this.#write(isLive, isIgnored);
     const { failed = [] } = this.#jobs;
     const { jobTerms, scheduledOrigins, peerPrimaryJobs } = this.#records.read(moduleId);
     const { users = [], programs = [], paths = [] } = jobTerms ?? {};
@@ -355,10 +353,11 @@ export class ModuleJobs {
     if (parts.length > 0) await installJobGuard(moduleId, dirname(this.#records.folder));
     await this.#update({ isPrimary, ...(wasPrimary && { parts }) });
     return errors.concat(
-      await this.#change([], ({ path, text }) => {
+      await changeCrontabs(({ path, text }) => {
         const [read, changed = text] = changes.get(path) ?? [];
         return read === text ? changed : text;
       }),
+      inherited,
     );
   }
 

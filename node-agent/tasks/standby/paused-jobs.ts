@@ -10,7 +10,6 @@ import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { isInside } from "#model/module/directory.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { listText } from "#model/protect/findings.ts";
-import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import {
   type CronJob,
@@ -25,7 +24,6 @@ import { jobTexts } from "#model/standby/job-copy.ts";
 import { nextOrigins } from "#model/standby/job-origins.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
-import { readCrontabs } from "../inspection/crontabs.ts";
 import {
   findPackaged,
   type JobSource,
@@ -34,7 +32,7 @@ import {
   readJobSources,
   serviceOf,
 } from "../inspection/scheduled-jobs.ts";
-import { rewrite } from "./crontab-files.ts";
+import { changeCrontabs } from "./crontab-files.ts";
 import type { PeerJobs } from "./peer-requests.ts";
 import type { StandbyRecords } from "./standby-record.ts";
 
@@ -79,21 +77,7 @@ export class PausedJobs {
     if (this.#records.read(this.#moduleId).pausesJobs !== true) return [];
     // The role may have changed again since this call was queued.
     if (this.#isPaused !== null || isPrimary) this.#mark(this.#isPaused ?? true);
-    const errors: string[] = [];
-    for (const source of sources.filter(({ guard }) => guard === "prefix")) {
-      const keys = jobs.filter((one) => one.source === source).map(({ key }) => key);
-      const isPaused = (job: CronJob): boolean =>
-        isUnclaimed(job) && keys.includes(jobKey(source, job));
-      await rewrite(source, withPauses(source, this.#moduleId, isPaused)).catch((error: unknown) =>
-        errors.push(`${source.path} cannot be changed: ${describeError(error)}`),
-      );
-    }
-    await this.#pauseServices(
-      jobs.flatMap(({ source: { guard, unit } }) =>
-        guard === "dropIn" && unit !== undefined ? serviceOf(unit) : [],
-      ),
-    );
-    return errors;
+    return await this.#pause(jobs);
   }
 
   problems(peerId: string): NodeProblem[] {
@@ -118,21 +102,37 @@ export class PausedJobs {
     ].filter((problem) => problem !== false);
   }
 
-  async release(): Promise<void> {
+  /** Returns what it could not do. */
+  async release(): Promise<string[]> {
     if (this.#records.read(this.#moduleId).pausesJobs === true) {
       this.#mark(false);
-      for (const crontab of await readCrontabs())
-        await rewrite(
-          crontab,
-          withPauses(crontab, this.#moduleId, () => false),
-        );
-      await this.#pauseServices([]);
+      const errors = await this.#pause([]);
+      if (errors.length > 0) return errors;
     }
     await this.#records.update(this.#moduleId, {
       scheduledOrigins: undefined,
       peerPrimaryJobs: undefined,
       pausesJobs: undefined,
     });
+    return [];
+  }
+
+  /** Exactly these jobs have the pause afterwards. */
+  async #pause(jobs: readonly Job[]): Promise<string[]> {
+    const errors = await changeCrontabs((crontab) => {
+      const keys = jobs.filter(({ source }) => source.path === crontab.path).map(({ key }) => key);
+      return withPauses(
+        crontab,
+        this.#moduleId,
+        (job) => isUnclaimed(job) && keys.includes(jobKey({}, job)),
+      );
+    });
+    await this.#pauseServices(
+      jobs.flatMap(({ source: { guard, unit } }) =>
+        guard === "dropIn" && unit !== undefined ? serviceOf(unit) : [],
+      ),
+    );
+    return errors;
   }
 
   #mark(isPaused: boolean): void {

@@ -6,6 +6,7 @@ import { InventoryCopy, isLeftOut, PACKAGES } from "#model/standby/inventory.ts"
 import type { Entry, Manifest } from "#model/standby/manifest.ts";
 import { imageIds } from "../inspection/container-images.ts";
 import { packageDatabase } from "../inspection/package-database.ts";
+import { commandPathsOf } from "../inspection/unit-settings.ts";
 import { otherEntry } from "./entry-reader.ts";
 import { accountStamp, LocalAccounts } from "./local-accounts.ts";
 import type { PeerReader } from "./peer-reader.ts";
@@ -63,10 +64,19 @@ export class StandbyComparison {
       const isChanged = now?.content !== content || now.type !== type;
       if (isChanged && type !== "other" && found.get(path)?.content === content) followed.add(path);
     }
+    // A node of 0.5.0 names no programs, but this node has the same units.
+    const units = manifest.enabledUnits.flatMap(({ unit, isOwn }) => (isOwn ? unit : []));
+    const programs = manifest.programs ?? (await commandPathsOf(units));
     const differences = compareNodes(
-      { manifest, entries: wanted, lackingJobs, foreign: theirs?.foreign ?? [] },
+      {
+        manifest: { ...manifest, programs },
+        entries: wanted,
+        lackingJobs,
+        foreign: theirs?.foreign ?? [],
+      },
       {
         ...{ entries: found, followed, foreign, agreedLogins: record.logins ?? {} },
+        hasServed: record.hasServed === true,
         accounts: (await LocalAccounts.read()).all,
         imageIds: await imageIds(manifest.images.map(({ name }) => name)),
         olderPackages: await this.#olderPackages(wanted, found),

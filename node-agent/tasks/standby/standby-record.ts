@@ -16,6 +16,7 @@ const StandbyRecord = z.object({
   installed: z.optional(z.array(z.string())),
   /** Since 0.6.0, like all fields up to `pausesJobs`. */
   obsolete: z.optional(z.array(z.string())),
+  hasServed: z.optional(z.boolean()),
   logins: z.optional(z.record(z.string(), z.string())),
   /** `isWritten`: all crontabs but the `failed` have the copy, so that a missing job was deleted by a user. */
   jobs: z.optional(

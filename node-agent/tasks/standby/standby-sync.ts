@@ -1,12 +1,15 @@
 /** Compares this node with its peer's manifest, and brings it to that manifest. */
 
+import { lstat } from "node:fs/promises";
 import { join } from "node:path";
+import { AbsolutePath } from "#model/contract/protect/protect-terms.ts";
 import {
   type NeededPackage,
   RUN_DETAILS_MAX,
   type SyncSelection,
 } from "#model/contract/protect/standby.ts";
 import { isInside } from "#model/module/directory.ts";
+import { prefixesOf } from "#model/protect/classify-path.ts";
 import { listText } from "#model/protect/findings.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { compareAccounts } from "#model/standby/compare-accounts.ts";
@@ -15,6 +18,8 @@ import {
   differenceLines,
   isOpen,
   isSelected,
+  type Selection,
+  smallTreesFirst,
   unattended,
 } from "#model/standby/difference.ts";
 import type { Manifest } from "#model/standby/manifest.ts";
@@ -46,8 +51,12 @@ export type SyncNode = {
 const packagesOf = (differences: readonly Difference[]): NeededPackage[] =>
   differences.flatMap((one) => (one.kind === "package" ? one.package : []));
 
-const countText = ({ length }: readonly string[]): string =>
-  `${length} ${length === 1 ? "difference" : "differences"}`;
+function countText(differences: readonly Difference[]): string {
+  const { length } = differenceLines(differences.filter(isOpen), Number.POSITIVE_INFINITY);
+  return `${length} ${length === 1 ? "difference" : "differences"}`;
+}
+
+const PROGRESS_FILES = 500;
 
 const HINTS = {
   application: "",
@@ -96,6 +105,7 @@ export class StandbySync {
     );
     await records.agreeOnLogins(this.#moduleId, manifest.accounts, open);
     this.peer.acknowledge(manifest, open);
+    await this.#createHomes(manifest, changed);
     return [...deleted, ...changed];
   }
 
@@ -103,10 +113,11 @@ export class StandbySync {
     const open = (await this.comparison.compare(manifest, true))
       .filter(isOpen)
       .filter((one) => paths.length === 0 || paths.some((path) => isInside(one.path, path)));
-    const textOf = ({ text, scope }: Difference): string => text + HINTS[scope];
+    const textOf = ({ text, scope, needsPath }: Difference): string =>
+      text + HINTS[needsPath ? "path" : scope];
     return {
       state: "done",
-      text: `${countText(differenceLines(open, Number.POSITIVE_INFINITY))} from ${this.peer.peering.peerId}`,
+      text: `${countText(open)} from ${this.peer.peering.peerId}`,
       details: differenceLines(open, RUN_DETAILS_MAX, textOf),
     };
   }
@@ -125,7 +136,7 @@ export class StandbySync {
   /** The application's accounts come before packages, which would otherwise create them with other ids. */
   async apply(
     manifest: Manifest,
-    selection: SyncSelection,
+    selection: Selection,
     onProgress: OnProgress,
   ): Promise<RunResult> {
     const replaced = this.#newReplaced();
@@ -149,34 +160,35 @@ export class StandbySync {
         const accounts = await this.#select(manifest, selection);
         await this.#installAccounts(accounts);
         await installLogins(accounts, replaced);
-        onProgress("Copying files and images.");
-        errors.push(
-          ...(await this.#installFiles(await this.#select(manifest, selection), replaced)),
+        await this.#createHomes(manifest, accounts).catch((error) =>
+          errors.push(describeError(error)),
         );
+        const files = await this.#select(manifest, selection);
+        errors.push(...(await this.#installFiles(files, replaced, onProgress)));
       } finally {
         await release();
         await alignNewUnits(manifest, unitsBefore);
       }
     }
     const left = (await this.comparison.compare(manifest, true)).filter(isOpen);
-    const linesOf = (some: readonly Difference[]): string[] =>
-      differenceLines(some, RUN_DETAILS_MAX);
-    const failed = linesOf(left.filter(({ scope }) => scope === "application"));
+    const needed = left.filter((one) => one.scope === "application" && isSelected(one, selection));
+    const failed = differenceLines(needed, RUN_DETAILS_MAX);
     if (failed.length > 0) throw new Error(`still different: ${listText([...errors, ...failed])}`);
     const texts = new Set(left.map(({ text }) => text));
-    const details = linesOf(first.filter(({ text }) => !texts.has(text)));
+    const resolved = first.filter(({ text }) => !texts.has(text));
     const notes = [
-      first.length === 0 ? "Nothing had to change" : `Resolved ${countText(details)}`,
+      first.length === 0 ? "Nothing had to change" : `Resolved ${countText(resolved)}`,
       replaced.isUsed &&
         `The previous files are in the set ${replaced.id.slice(0, 8)}: see mirrorfarm replication aside ls ${this.#moduleId}`,
       left.length > 0 &&
-        `Still open: ${countText(linesOf(left))}; see mirrorfarm module sync ${this.#moduleId} --dry-run`,
+        `Still open: ${countText(left)}; see mirrorfarm module sync ${this.#moduleId} --dry-run`,
       errors.length > 0 && `Errors: ${listText(errors)}`,
     ];
+    const details = differenceLines(resolved, RUN_DETAILS_MAX);
     return { state: "done", text: notes.filter(Boolean).join(". "), details };
   }
 
-  async #select(manifest: Manifest, selection: SyncSelection): Promise<Difference[]> {
+  async #select(manifest: Manifest, selection: Selection): Promise<Difference[]> {
     return (await this.comparison.compare(manifest, true)).filter((one) =>
       isSelected(one, selection),
     );
@@ -206,10 +218,26 @@ export class StandbySync {
     };
   }
 
+  /** A login fails without its home directory. A node of 0.5.0 cannot describe one. */
+  async #createHomes({ node }: Manifest, differences: readonly Difference[]): Promise<void> {
+    const homes = differences.flatMap((one) =>
+      one.kind === "login" && one.account.isLogin ? (one.account.user?.home ?? "") : [],
+    );
+    if (node === undefined || homes.length === 0) return;
+    const ports = await this.#entryPorts(this.#newReplaced());
+    const paths = new Set(
+      homes.filter((home) => AbsolutePath.safeParse(home).success).flatMap(prefixesOf),
+    );
+    for (const entry of await this.peer.entries([...paths].sort()))
+      if (entry.type === "directory" && (await lstat(entry.path).catch(() => null)) === null)
+        await installEntry(entry, ports);
+  }
+
   /** Returns the errors, because one file must not keep the others back. */
   async #installFiles(
     differences: readonly Difference[],
     replaced: ReplacedFiles,
+    onProgress: OnProgress,
   ): Promise<string[]> {
     const { records } = this.#node;
     const ports = await this.#entryPorts(replaced);
@@ -219,8 +247,11 @@ export class StandbySync {
     ];
     const isRemoval = (one: Difference): boolean => one.kind === "entry" && one.entry === undefined;
     const removals = differences.filter(isRemoval).reverse();
-    for (const one of [...removals, ...differences.filter((other) => !isRemoval(other))]) {
+    const all = [...removals, ...smallTreesFirst(differences.filter((one) => !isRemoval(one)))];
+    for (const [index, one] of all.entries()) {
       this.#requireStandby();
+      if (index % PROGRESS_FILES === 0)
+        onProgress(`Copying files and images: ${index} of ${all.length}.`);
       const { path } = one;
       try {
         if (one.kind === "image")

@@ -4,18 +4,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
-import type {
-  ManifestScope,
-  OfferOrder,
-  SyncOrder,
-  SyncSelection,
-} from "#model/contract/protect/standby.ts";
+import type { ManifestScope, OfferOrder, SyncOrder } from "#model/contract/protect/standby.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { hasCode } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
-import { isAddition, isSelected } from "#model/standby/difference.ts";
+import { isAddition, isSelected, type Selection } from "#model/standby/difference.ts";
 import type { Manifest } from "#model/standby/manifest.ts";
 import { isServing } from "#model/states/lifecycle.ts";
 import { PeerUnavailable } from "../../cluster/peer/peer-calls.ts";
@@ -123,6 +118,20 @@ export class StandbyTask implements NodeTask {
     setInterval(() => this.#poll(), POLL_MS).unref();
   }
 
+  /** If this fails, `#releaseJobs` repeats the release. */
+  async uninstall(moduleId: string): Promise<void> {
+    const { records } = this.#node;
+    await this.#watches.get(moduleId)?.end();
+    if ((await records.moduleIds()).includes(moduleId))
+      await records.update(moduleId, {
+        logins: undefined,
+        installed: undefined,
+        obsolete: undefined,
+        hasServed: undefined,
+      });
+    if (records.read(moduleId).claimsJobs) await new ModuleJobs(moduleId, records).release();
+  }
+
   moduleReport({ moduleId, problems = [] }: ModuleReport): Partial<ModuleReport> {
     const found = this.#watches.get(moduleId)?.problems ?? [];
     return found.length > 0 ? { problems: reportedProblems([...problems, ...found]) } : {};
@@ -201,9 +210,10 @@ export class StandbyTask implements NodeTask {
       const sync = this.#syncWith(peering, moduleId);
       const manifest = await sync.peer.manifest(true);
       const differences = await sync.comparison.compare(manifest, true);
-      const change = differences.find((one) => isSelected(one, {}) && !isAddition(one));
+      const selection = { isUnattended: true };
+      const change = differences.find((one) => isSelected(one, selection) && !isAddition(one));
       if (change !== undefined) throw new Error(`this machine is not empty, and ${change.text}`);
-      await this.#apply(moduleId, sync, manifest, {}, () => undefined);
+      await this.#apply(moduleId, sync, manifest, selection, () => undefined);
     } catch (error) {
       const text = `cannot install the application: ${describeError(error)}; run mirrorfarm module sync ${moduleId}`;
       if (error instanceof PeerUnavailable) this.#built.delete(moduleId);
@@ -272,6 +282,7 @@ export class StandbyTask implements NodeTask {
       return { state: "skipped", text: `this node serves ${moduleId}` };
     onProgress(`Reading the manifest of ${peerId}.`);
     const { sync, manifest } = await this.#connect(moduleId, peerId);
+    onProgress(`Comparing with ${peerId}, after any sync that is still running.`);
     if (action === "apply") return await this.#apply(moduleId, sync, manifest, order, onProgress);
     return await this.#exclusively(() =>
       action === "download" ? sync.download(manifest) : sync.describe(manifest, order),
@@ -289,7 +300,7 @@ export class StandbyTask implements NodeTask {
     moduleId: string,
     sync: StandbySync,
     manifest: Manifest,
-    selection: SyncSelection,
+    selection: Selection,
     onProgress: OnProgress,
   ): Promise<RunResult> {
     return this.#exclusively(async () => {

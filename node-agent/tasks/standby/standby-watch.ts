@@ -43,6 +43,7 @@ export class StandbyWatch {
   #claimDueMs = 0;
   #wasSecond = false;
   #role = "";
+  #isEnded = false;
   #claiming: Promise<void> = Promise.resolve();
 
   constructor(mirror: HostedMirror, node: SyncNode, log: (text: string) => void) {
@@ -86,6 +87,12 @@ export class StandbyWatch {
     this.#role = role;
   }
 
+  /** Resolves once the watch changes no more cron jobs. */
+  end(): Promise<void> {
+    this.#isEnded = true;
+    return this.#claiming;
+  }
+
   get #isPrimary(): boolean {
     const { primary, nodeId } = this.mirror.module.durable;
     return primary === nodeId;
@@ -101,6 +108,7 @@ export class StandbyWatch {
     const { jobs, peerMachine } = this.#node.records.read(installed.moduleId);
     const hasHadRole = jobs !== undefined || peerMachine !== undefined;
     return (
+      !this.#isEnded &&
       module.durable.epoch > 0 &&
       (hasHadRole || isServing(module.service.view.state) || this.#isSecond)
     );
@@ -110,10 +118,13 @@ export class StandbyWatch {
     const isPrimary = this.#isPrimary;
     this.#claimDueMs = Number.POSITIVE_INFINITY;
     this.#claiming = this.#claiming.then(async () => {
+      if (this.#isEnded) return;
       try {
         await before?.();
         this.#jobErrors.own = await this.jobs.claim(this.scope, isPrimary);
         this.#jobProblems = this.jobs.problems(this.mirror.watched.peering.peerId);
+        if (isPrimary)
+          await this.#node.records.update(this.mirror.installed.moduleId, { hasServed: true });
       } catch (error) {
         this.#jobErrors.own = [describeError(error)];
       }
@@ -142,7 +153,7 @@ export class StandbyWatch {
         await this.#node.records.update(moduleId, { trees, jobTerms });
         this.sync.comparison.lackingJobs = this.jobs.lacking(offered);
         await exclusively(async () => {
-          if (this.#node.isServing(moduleId)) return;
+          if (this.#isEnded || this.#node.isServing(moduleId)) return;
           if (manifest !== this.#followed?.manifest || accountStamp() !== this.#followed.stamp) {
             const followed = await this.sync.follow(manifest).catch((error: unknown) => {
               this.#log(`cannot follow the users of ${peerId}: ${describeError(error)}`);

@@ -1,6 +1,7 @@
 /** A protected node waits for events instead of running programs, and still notices each fault. */
 // @module-tag extra
 import { beforeAll, expect, test } from "vitest";
+import { followRemedy } from "../../site/remedy.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 const site = useSite();
@@ -13,14 +14,15 @@ const STARTED = `read -r a </proc/sys/kernel/ns_last_pid; sleep 60; read -r b </
 beforeAll(async () => {
   await site.on(
     "node1",
-    `mkdir /opt/shop; echo '${SERVER}' >/opt/shop/shop.py; touch /etc/shop.env`,
+    `mkdir /opt/shop; echo '${SERVER}' >/opt/shop/shop.py; touch /etc/shop.env
+    printf '#!/bin/sh\\nexec python3 /opt/shop/shop.py\\n' | install /dev/stdin /usr/local/bin/shop`,
   );
   await site.addUnit(
     "node1",
     "shop",
     "StateDirectory=shop",
     "EnvironmentFile=/etc/shop.env",
-    "ExecStart=python3 /opt/shop/shop.py",
+    "ExecStart=/usr/local/bin/shop",
   );
   await site.on("node1", "systemctl start shop; until ss -ltn | grep -q :8080; do sleep 1; done");
   await site.cli("protect shop --node node1 --vip 10.77.0.50 --yes");
@@ -44,6 +46,18 @@ test("the standby's start check notices a masked unit, and its end", async () =>
     "mv /root/shop.service /etc/systemd/system/; systemctl unmask --runtime shop",
   );
   await eventually(() => site.cli("status || true")).not.toContain("would not start");
+});
+
+test("a program that the primary loses is that node's fault, and the standby's copy restores it", async () => {
+  await site.on("node1", "mv /usr/local/bin/shop /root/");
+  await eventually(() => site.cli("status || true")).toMatch(/node1.*would not start/);
+  await site.cli("module sync shop --all --path /usr/local/bin");
+  await site.on("node2", "test -x /usr/local/bin/shop");
+  await followRemedy(site, /node1 has lost .*\/usr\/local\/bin\/shop/);
+  await site.on("node1", "test -x /usr/local/bin/shop");
+  await eventually(() => site.cli("status || true")).not.toContain("would not start");
+  await site.cli("module wait shop --health Protected");
+  await site.cli("module switch shop");
 });
 
 test("a stopped unit is restarted", async () => {

@@ -258,6 +258,8 @@ test("a sync removes a file that it has installed, and no other", EXTRA, async (
 test("the remedy keeps a release that only the former primary has", EXTRA, async () => {
   await site.on("node1", "echo '# fixed' >>/usr/local/bin/shop-migrate");
   await site.cli("module switch shop");
+  await eventually(() => site.cli("status")).toMatch(/is newer.*switch back first/);
+  expect(await site.cli("module sync shop --all")).toContain("Still open");
   await followRemedy(site, /differs from node2: .* is newer/);
   expect(await site.onNodes("tail -1 /usr/local/bin/shop-migrate")).toEqual(["# fixed", "# fixed"]);
 });
@@ -316,8 +318,8 @@ test(
 test("after the module's removal, its jobs run on the node with the data", EXTRA, async () => {
   await site.cli("module uninstall shop --yes --confirm shop");
   const jobs = (node: string) => site.on(node, "grep -h invoices /etc/cron.d/*");
-  await eventually(() => jobs("node2")).toMatch(/^\* /);
-  await eventually(() => jobs("node1")).toMatch(/^#mirrorfarm-shop# /);
+  expect(await jobs("node2")).toMatch(/^\* /);
+  expect(await jobs("node1")).toMatch(/^#mirrorfarm-shop# /);
   expect(await site.on("node2", "cat /etc/cron.d/reset")).toContain("held by");
   expect(await site.on("node2", "cat /etc/cron.d/purge")).not.toContain("mirrorfarm");
 });

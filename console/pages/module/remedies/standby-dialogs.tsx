@@ -112,7 +112,7 @@ export function SyncDialog({ module: { id, nodes }, onClose }: StandbyDialogProp
       </Box>
       {isNewer && (
         <Alert type="warning">
-          The standby has newer changes, which a sync discards. To keep them, switch over first.
+          The standby has newer changes, which a sync leaves open. To apply them, switch over first.
         </Alert>
       )}
       <RunResult run={sync.run ?? comparison.run} />
