@@ -226,7 +226,7 @@ test("status names what a release has changed, and its remedy sets the standby's
     printf '[Service]\\nEnvironment=RELEASE=2\\n' >${DROP_IN}; systemctl daemon-reload; systemctl restart shop`,
   );
   await eventually(doctor).toMatch(
-    /red +standby differs on node2: .*override.conf is missing.*shop-migrate differs/,
+    /red +standby differs on node2: .*shop-migrate differs.*override.conf is missing/,
   );
   expect(await new Guide(site, "standby").follow("After a release")).toContain(
     "shop-migrate differs",
