@@ -1,7 +1,7 @@
 /** The files of earlier releases, from the Git history. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { Parser } from "tar";
+import { entriesSync } from "tar";
 import type { ModuleTemplate } from "#model/contract/cluster/drafts.ts";
 import { PARTS_FOLDER } from "#model/module-file/application-users.ts";
 import type { ModuleFiles } from "#model/module-file/module-files.ts";
@@ -21,10 +21,10 @@ export function releasedTemplates(commit: string): Templates {
 
 function readTemplates(commit: string): Templates {
   const files = new Map<string, string>();
-  new Parser({
-    onReadEntry: (entry) =>
-      entry.on("data", (bytes) => files.set(entry.path, `${files.get(entry.path) ?? ""}${bytes}`)),
-  }).end(execFileSync("git", ["archive", `${commit}:modules`], { cwd }));
+  const archive = execFileSync("git", ["archive", `${commit}:modules`], { cwd });
+  for (const entry of entriesSync(archive)) {
+    if (entry.size > 0) files.set(entry.path, entry.text());
+  }
   // Later releases have added these files to a module.
   const isUsed = (path: string): boolean =>
     path.startsWith(PARTS_FOLDER)

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { cpSync, existsSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { create } from "tar";
+import { createSync } from "tar";
 import { buildDeb } from "../deb.ts";
 import { buildRpm } from "../rpm.ts";
 import { MAINTAINER_SCRIPTS, readScript } from "../system-package.ts";
@@ -24,18 +24,17 @@ const DATE = new Date("2000-01-01T00:00:00Z");
 export function writeTarball(installation: string, file: string): void {
   withStaging(dirname(file), (staging) => {
     const partial = join(staging, "archive");
-    create(
+    createSync(
       {
         file: partial,
         cwd: installation,
-        sync: true,
         strict: true,
         portable: true,
         noDirRecurse: true,
         gzip: { level: 4 },
         mtime: DATE,
-        onWriteEntry({ stat, absolute }) {
-          if (stat) stat.mode = (stat.mode & ~0o7777) | packagedMode(absolute);
+        onWriteEntry(entry) {
+          entry.mode = packagedMode(join(installation, entry.path));
         },
       },
       listTree(installation),

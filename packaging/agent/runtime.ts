@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { extract } from "tar";
+import { extractSync } from "tar";
 import lock from "../../package-lock.json" with { type: "json" };
 import type { Architecture } from "./architecture.ts";
 import { listFiles, withStaging } from "./files.ts";
@@ -79,7 +79,7 @@ export function download(spec: string, integrity: string, folder: string): void 
     }
     const cwd = join(staging, "package");
     mkdirSync(cwd);
-    extract({ file, cwd, strip: 1, strict: true, preserveOwner: false, sync: true });
+    extractSync({ file, cwd, strip: 1, strict: true, preserveOwner: false });
     if (!existsSync(folder)) renameSync(cwd, folder);
   });
 }
