@@ -11,7 +11,7 @@
 
 import { join } from "node:path";
 import { KMSClient } from "@aws-sdk/client-kms";
-import { handle } from "hono/aws-lambda";
+import { handle } from "@hono/aws-lambda";
 import * as z from "zod/mini";
 import { NewKey } from "#model/contract/access/users.ts";
 import packageFacts from "../../../package.json" with { type: "json" };

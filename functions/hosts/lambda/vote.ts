@@ -2,7 +2,7 @@
  * Serves votes, reports and commands. Failovers wait for this function, so it loads no address
  * driver, certificate library or module parser.
  */
-import { handle } from "hono/aws-lambda";
+import { handle } from "@hono/aws-lambda";
 import * as z from "zod/mini";
 import { SIGNATURE_HEADERS } from "#model/contract/access/signature.ts";
 import { Environment } from "./environment.ts";

@@ -248,7 +248,7 @@ export const azure = new Hono()
   })
   .patch("*", async (c) => {
     const resource = find(canonical(c.req.path));
-    const { properties = {} } = await c.req.json();
+    const { properties = {} } = await c.req.json<Json>();
     const { diskControllerType } = resource.properties.storageProfile ?? {};
     if (properties.hardwareProfile && controllerOf(properties) !== diskControllerType)
       return refusal("InvalidParameter", "The VM size cannot boot with the disk controller type.");
