@@ -157,13 +157,13 @@ const KINDS = [
   ...(["blocked", "unblocked", "ticked"] as const),
 ];
 
-test("after any events, only a running node gets clients and the last request takes effect", () => {
+test("after any events, only a running node gets clients and the last request takes effect", async () => {
   const step = fc.oneof(
     fc.constantFrom(...KINDS),
     fc.constantFrom("…" as const),
     fc.integer({ min: 1, max: 2 * DRAIN_MS }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const { state, scripts, nowMs } = runScenario(...steps);
       if (weightNow(state, 100, 0, nowMs) > 0) expect(scripts.target).toBe("UP");

@@ -48,10 +48,10 @@ test("power acts as a weight, and 64 times the power takes every bucket", () => 
   ).toHaveLength(256);
 });
 
-test("two nodes that see each other never share a bucket, whichever other nodes they see", () => {
+test("two nodes that see each other never share a bucket, whichever other nodes they see", async () => {
   const others = fc.uniqueArray(fc.integer({ min: 3, max: 9 }), { maxLength: 5 });
   const power = fc.constantFrom(1, 2, 5, 64, 4096);
-  fc.assert(
+  await fc.assert(
     fc.property(
       others,
       others,

@@ -30,16 +30,16 @@ describe("a datagram", () => {
     expect(parseDatagram(text)).toEqual({ ok: false, error: "malformed" });
   });
 
-  test("parsing never throws on arbitrary input", () => {
+  test("parsing never throws on arbitrary input", async () => {
     const parses = (text: string): boolean => parseDatagram(text).ok;
-    fc.assert(fc.property(fc.string(), (text) => !parses(text)));
-    fc.assert(fc.property(fc.json(), (text) => !parses(text)));
+    await fc.assert(fc.property(fc.string(), (text) => !parses(text)));
+    await fc.assert(fc.property(fc.json(), (text) => !parses(text)));
   });
 });
 
-test("packing keeps all modules in order and respects the datagram limits", () => {
+test("packing keeps all modules in order and respects the datagram limits", async () => {
   const modules = fc.array(fc.string({ maxLength: 1_000 }), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(modules, (all) => {
       const packs = packModules(all);
       expect(packs.flat()).toEqual(all);

@@ -58,9 +58,9 @@ describe("the holder of a lease", () => {
   });
 });
 
-test("the lease expires for the holder before the grantor under any network delay", () => {
+test("the lease expires for the holder before the grantor under any network delay", async () => {
   const beat = fc.record({ gapMs: fc.nat(500), sendMs: fc.nat(5_000), replyMs: fc.nat(5_000) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(beat, { minLength: 1, maxLength: 40 }), (beats) => {
       let leases = requestLease(NO_LEASES, "shop", 7);
       let table = granting;

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { fc } from "../testing/random-cases.ts";
 import { FRESH_WINDOW, isFresh, noteSeen, REPLAY_WINDOW } from "./replay-window.ts";
 
-test("takes each counter once, in any order within the window", () => {
-  fc.assert(
+test("takes each counter once, in any order within the window", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 600 }), { maxLength: 300 }), (counters) => {
       let window = FRESH_WINDOW;
       const seen = new Set<number>();

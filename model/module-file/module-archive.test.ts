@@ -24,7 +24,7 @@ describe("an archive", () => {
   test("survives a round trip with any file contents", async () => {
     const contents = fc.uint8Array({ maxLength: 5000 });
     await fc.assert(
-      fc.asyncProperty(contents, contents, async (first, second) => {
+      fc.property(contents, contents, async (first, second) => {
         const files: ModuleFiles = [
           { path: "bin/a", mode: 0o755, bytes: Buffer.from(first) },
           ...FILES,

@@ -34,8 +34,8 @@ describe("durations", () => {
   test("a value above ten years is rejected", () => {
     expect(duration("d").parse("999999999999999").ok).toBe(false);
   });
-  test("formatting and parsing round-trip", () => {
-    fc.assert(
+  test("formatting and parsing round-trip", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 3_650 * 86_400_000 }), (milliseconds) => {
         const type = duration("ms");
         return read(type.parse(type.format(milliseconds))) === milliseconds;

@@ -190,8 +190,8 @@ describe("late, lost and duplicated requests", () => {
     expect(outcome(refused.record, promoteB, 60_000)).toBe("versionMoved");
   });
 
-  test("of a shrink and a promotion for the same version, exactly one is granted", () => {
-    fc.assert(
+  test("of a shrink and a promotion for the same version, exactly one is granted", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...permutations), (order) => {
         let record: WitnessRecord | null = inSyncRecord;
         const grantedKinds: string[] = [];

@@ -27,7 +27,7 @@ function modelOf(ranges: Ranges, fromBytes = 0, toBytes = SIZE) {
   return [...text.matchAll(/1+/g)].map((run) => rangeAt(run.index, run[0].length));
 }
 
-test("merging, clipping and the bitmap agree with a list of bytes", () => {
+test("merging, clipping and the bitmap agree with a list of bytes", async () => {
   const property = fc.property(list, list, fc.nat(SIZE), fc.nat(SIZE), (a, b, from, to) => {
     expect([...eachRange(clipRanges(a, from, to))]).toEqual(modelOf(a, from, to));
     const union = modelOf([...a, ...b]);
@@ -46,7 +46,7 @@ test("merging, clipping and the bitmap agree with a list of bytes", () => {
     expect([...eachRange(bitmap.ranges())]).toEqual(modelOf(rounded));
     expect([...eachRange(snapshot)]).toEqual(modelOf(a));
   });
-  fc.assert(property, { numRuns: cases(20) });
+  await fc.assert(property, { numRuns: cases(20) });
 });
 
 test("a snapshot of many scattered writes is one array", () => {

@@ -120,9 +120,9 @@ describe("dirty set", () => {
     },
   );
 
-  test("covers every reported path within its bound", () => {
+  test("covers every reported path within its bound", async () => {
     const path = fc.array(fc.nat(4), { minLength: 1, maxLength: 4 }).map((all) => all.join("/"));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(path, { maxLength: 100, size: "max" }), (paths) => {
         const set = new DirtySet({ ...DIRTY_LIMITS, entriesMax: 16 });
         for (const path of paths) set.changedSubtree(0, bytes(path));
@@ -168,7 +168,7 @@ describe("dirty set", () => {
     expect(set.isEverything).toBe(true);
   });
 
-  test("ranges are sorted, disjoint, within the bound, and cover every reported byte", () => {
+  test("ranges are sorted, disjoint, within the bound, and cover every reported byte", async () => {
     const report = fc.record({
       offset: fc.nat({ max: 1 << 26 }),
       length: fc.oneof(
@@ -176,7 +176,7 @@ describe("dirty set", () => {
         fc.constant(Number.POSITIVE_INFINITY),
       ),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(report, { minLength: 1, maxLength: 200, size: "max" }), (reports) => {
         const set = new DirtySet({ ...DIRTY_LIMITS, allRangesMax: 24 });
         for (const { offset, length } of reports)

@@ -26,9 +26,9 @@ describe("a histogram of latencies", () => {
     expect(histogram.counts.at(-1)).toBe(2);
   });
 
-  test("a quantile is between the exact value and twice that value", () => {
+  test("a quantile is between the exact value and twice that value", async () => {
     const times = fc.array(fc.double({ min: 0.04, max: 10_000, noNaN: true }), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(times, fc.constantFrom(0.5, 0.9, 0.99, 1), (samples, share) => {
         const histogram = new LatencyHistogram();
         for (const ms of samples) histogram.add(ms);

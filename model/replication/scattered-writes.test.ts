@@ -137,7 +137,7 @@ test("a primary without a peer announces whole extents", () => {
   expect(bytesIn(primary.announced)).toBe(200 * EXTENT_BYTES);
 });
 
-test("every written byte is announced, and stays in a rewritten log", () => {
+test("every written byte is announced, and stays in a rewritten log", async () => {
   const nearBoundary = fc
     .tuple(fc.integer({ min: 1, max: 4 }), fc.integer({ min: -30_000, max: 30_000 }))
     .map(([extent, shift]) => extent * EXTENT_BYTES + shift);
@@ -154,5 +154,5 @@ test("every written byte is announced, and stays in a rewritten log", () => {
       }
     }
   });
-  fc.assert(property, { numRuns: cases(300) });
+  await fc.assert(property, { numRuns: cases(300) });
 });

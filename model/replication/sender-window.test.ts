@@ -137,12 +137,12 @@ describe("SenderWindow", () => {
     expect(window.oldestSubmittedAtMs()).toBeNull();
   });
 
-  test("for any events, releases each operation exactly once and never early", () => {
+  test("for any events, releases each operation exactly once and never early", async () => {
     const step = fc.oneof(
       { weight: 5, arbitrary: fc.constantFrom("write", "sync") },
       fc.constantFrom("applied", "durable", "attach", "complete", "detach", "require"),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const released = new Map<number, number>();
         const window = new SenderWindow<number>((tag) =>

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { fc } from "../testing/random-cases.ts";
 import { areEqual } from "./equal.ts";
 
-test("values with the same JSON are equal", () => {
-  fc.assert(
+test("values with the same JSON are equal", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.jsonValue(), (a, b) => {
       const copy: unknown = JSON.parse(JSON.stringify(a));
       expect(areEqual(copy, JSON.parse(JSON.stringify(a)))).toBe(true);

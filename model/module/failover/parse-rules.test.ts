@@ -105,7 +105,7 @@ describe("hostile rules", () => {
       parseRules(`a: if (${"!".repeat(10_000)}tcp.x == down) then stop();`).errors,
     ).toHaveLength(1);
   });
-  test("produce a bounded number of rules and errors", () => {
+  test("produce a bounded number of rules and errors", async () => {
     const pieces = fc.constantFrom(
       "a",
       ":",
@@ -126,7 +126,7 @@ describe("hostile rules", () => {
       "💥",
       "\n",
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pieces, { maxLength: 200 }), (words) => {
         const { rules, errors } = parseRules(words.join(" "));
         return rules.length <= 500 && errors.length <= 50;

@@ -21,21 +21,24 @@ const fileOf = (elementCase: ElementCase<ModuleConfig>, names: readonly string[]
 };
 
 describe("a written configuration parses to the same value", () => {
-  test.each(Object.entries(USER_CASES))("%s, with any of its attributes", (_, elementCase) => {
-    const subsets = fc.subarray(Object.keys(elementCase.attributes));
-    fc.assert(
-      fc.property(subsets, (names) => {
-        const config = configOf(fileOf(elementCase, names));
-        // Some attributes exclude each other: such a file is refused, and there is nothing to write.
-        fc.pre(config !== null);
-        expect(configOf(writeUserConfig(config))).toEqual(config);
-      }),
-      { numRuns: cases(20) },
-    );
-  });
-  test("with arbitrary characters in a value", () => {
+  test.each(Object.entries(USER_CASES))(
+    "%s, with any of its attributes",
+    async (_, elementCase) => {
+      const subsets = fc.subarray(Object.keys(elementCase.attributes));
+      await fc.assert(
+        fc.property(subsets, (names) => {
+          const config = configOf(fileOf(elementCase, names));
+          // Some attributes exclude each other: such a file is refused, and there is nothing to write.
+          fc.pre(config !== null);
+          expect(configOf(writeUserConfig(config))).toEqual(config);
+        }),
+        { numRuns: cases(20) },
+      );
+    },
+  );
+  test("with arbitrary characters in a value", async () => {
     const texts = fc.string({ unit: "grapheme", maxLength: 50 });
-    fc.assert(
+    await fc.assert(
       fc.property(texts, texts, (value, other) => {
         const config = configOf(
           inMirror(`<user><var name="A" value="1"/><var name="B" value="2"/></user>`),

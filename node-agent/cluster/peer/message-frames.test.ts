@@ -2,9 +2,9 @@ import { expect, test } from "vitest";
 import { fc } from "#model/testing/random-cases.ts";
 import { encodeFrame, FrameReader } from "./message-frames.ts";
 
-test("messages are decoded wherever the stream is split", () => {
+test("messages are decoded wherever the stream is split", async () => {
   const messages = fc.array(fc.jsonValue(), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, fc.array(fc.nat(40), { maxLength: 40 }), (sent, cuts) => {
       const frames = sent.map((message) => encodeFrame(message) ?? Buffer.alloc(0));
       let stream = Buffer.concat(frames);

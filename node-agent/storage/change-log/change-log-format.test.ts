@@ -56,8 +56,8 @@ const joined = (all: readonly DirtySnapshot[]): DirtySnapshot => {
 };
 
 describe("the change log format", () => {
-  test("round-trips, wherever the flushes fall", () => {
-    fc.assert(
+  test("round-trips, wherever the flushes fall", async () => {
+    await fc.assert(
       fc.property(changes, fc.array(fc.tuple(changes, fc.boolean())), (first, later) => {
         const start = encodeStart({ ...START, points: ["abc:0", "abc:7"], changes: first }, "boot");
         const appends = later.map(([more, isFlushed], at) => {
@@ -98,8 +98,8 @@ describe("the change log format", () => {
     }
   });
 
-  test("distrusts a log with a flipped bit before its last batch", () => {
-    fc.assert(
+  test("distrusts a log with a flipped bit before its last batch", async () => {
+    await fc.assert(
       fc.property(changes, changes, fc.nat(), (one, two, where) => {
         const parts = [
           { bytes: encodeStart({ ...START, changes: one }, "boot"), isFlushed: true },
@@ -118,8 +118,8 @@ describe("the change log format", () => {
     );
   });
 
-  test("distrusts arbitrary bytes without throwing", () => {
-    fc.assert(
+  test("distrusts arbitrary bytes without throwing", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         expect(decodeLog(Buffer.from(bytes)).kind).toBe("doubtful");
       }),

@@ -257,9 +257,9 @@ describe.skipIf(!canMount)("a resync under load (needs root and FUSE)", { timeou
       await shell("ln d/g/a e/link; ln -f e/b d/c");
       await open(24 * MIB);
       let round = 1000 * seed;
-      const work = () => {
+      const work = async () => {
         round += 1;
-        return shell(`${randomCommands(round, 2)}\nsleep 0.05`);
+        return shell(`${await randomCommands(round, 2)}\nsleep 0.05`);
       };
       for (let attempt = 0; attempt < 3; attempt += 1) {
         await startResync();

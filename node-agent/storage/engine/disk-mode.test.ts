@@ -91,7 +91,7 @@ describe.skipIf(!canMount)('sync="disk" (needs root and FUSE)', { timeout: 120_0
 
   test("changes reach the peer without an fsync", async () => {
     await attach();
-    await shell(pair.a.tree(), randomCommands(FIRST_SEED, 200));
+    await shell(pair.a.tree(), await randomCommands(FIRST_SEED, 200));
     await fs.writeFile(mounted("large"), Buffer.alloc(40 * 1024 * 1024, "large"));
     await expect.poll(() => pair.differences(), { timeout: 30_000 }).toEqual([]);
   });
@@ -199,11 +199,13 @@ describe.skipIf(!canMount)('sync="disk" (needs root and FUSE)', { timeout: 120_0
     "a delta resync finds random unsent changes, seed %i, writeback cache %s",
     async (seed, isCached) => {
       await crashWith(
-        Array.from({ length: 12 }, (_, at) => ({
-          beforeSync: `mkdir d e; ${randomCommands(seed * 100 + at, 40)}`,
-          whileInSync: `echo > announced; ${randomCommands(seed * 100 + at + 20, at * 4)}`,
-          unsent: `echo > unsent; ${randomCommands(seed * 100 + at + 40, 20)}`,
-        })),
+        await Promise.all(
+          Array.from({ length: 12 }, async (_, at) => ({
+            beforeSync: `mkdir d e; ${await randomCommands(seed * 100 + at, 40)}`,
+            whileInSync: `echo > announced; ${await randomCommands(seed * 100 + at + 20, at * 4)}`,
+            unsent: `echo > unsent; ${await randomCommands(seed * 100 + at + 40, 20)}`,
+          })),
+        ),
         isCached,
       );
     },

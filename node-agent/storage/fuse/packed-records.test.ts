@@ -11,9 +11,9 @@ const step = fc.record({
   payload: fc.uint8Array({ maxLength: 300 }),
 });
 
-test("behaves like a Map for any additions and removals", () => {
+test("behaves like a Map for any additions and removals", async () => {
   const history = fc.array(step, { maxLength: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(history, (steps) => {
       const records = new PackedRecords();
       const expected = new Map<number, { second: number; payload: Uint8Array }>();

@@ -70,7 +70,7 @@ function expectUntouched(): void {
 describe("a delta resync", () => {
   test("completes a target that has only some of the changes, without comparing unchanged files", async () => {
     await fc.assert(
-      fc.asyncProperty(seeds, fc.nat(60), async (seed, targetSteps) => {
+      fc.property(seeds, fc.nat(60), async (seed, targetSteps) => {
         pair.empty();
         for (const root of [pair.source, pair.target]) changeRandomly(80, root, seed);
         expect(await pair.run()).toMatchObject({ source: { ok: true }, target: { ok: true } });
@@ -140,7 +140,7 @@ describe("a delta resync", () => {
 
   test("reverts the returning node's unreplicated changes", async () => {
     await fc.assert(
-      fc.asyncProperty(seeds, async (seed) => {
+      fc.property(seeds, async (seed) => {
         pair.empty();
         changeRandomly(80, pair.source, seed);
         expect(await pair.run()).toMatchObject({ source: { ok: true }, target: { ok: true } });

@@ -14,7 +14,7 @@ const seeds = fc.integer({ min: 0, max: 2 ** 31 });
 describe("a resync of random trees", () => {
   test("makes any target equal to any source, and a second run changes nothing", async () => {
     await fc.assert(
-      fc.asyncProperty(seeds, seeds, async (sourceSeed, targetSeed) => {
+      fc.property(seeds, seeds, async (sourceSeed, targetSeed) => {
         pair.empty();
         for (const [path, seed] of [
           [pair.source, sourceSeed],
@@ -37,7 +37,7 @@ describe("a resync of random trees", () => {
 
   test("makes a copy equal again after unreported changes", async () => {
     await fc.assert(
-      fc.asyncProperty(seeds, async (seed) => {
+      fc.property(seeds, async (seed) => {
         pair.empty();
         const writer = new RandomWriter(pair.source, seed);
         writer.steps(40);
@@ -53,7 +53,7 @@ describe("a resync of random trees", () => {
 
   test("keeps up with an application that changes things between any two records", async () => {
     await fc.assert(
-      fc.asyncProperty(seeds, async (seed) => {
+      fc.property(seeds, async (seed) => {
         pair.empty();
         const dirty = new DirtySet();
         const writer = new RandomWriter(pair.source, seed, dirty);

@@ -123,8 +123,8 @@ const plain = (value: unknown): unknown =>
   );
 
 describe("resync records", () => {
-  test("round-trip unchanged", () => {
-    fc.assert(
+  test("round-trip unchanged", async () => {
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 5 }), (messages) => {
         const decoded = decodeRecord(encode(messages));
         expect(decoded.ok).toBe(true);
@@ -134,8 +134,8 @@ describe("resync records", () => {
     );
   });
 
-  test("are refused if truncated", () => {
-    fc.assert(
+  test("are refused if truncated", async () => {
+    await fc.assert(
       fc.property(message, fc.double({ min: 0, max: 1, noNaN: true }), (each, part) => {
         const record = encode([each]);
         const length = Math.floor(part * (record.length - 1));
@@ -146,7 +146,7 @@ describe("resync records", () => {
     );
   });
 
-  test("of arbitrary bytes never make the decoder throw", () => {
+  test("of arbitrary bytes never make the decoder throw", async () => {
     const mutated = fc
       .tuple(
         fc.array(message, { minLength: 1, maxLength: 3 }),
@@ -157,7 +157,7 @@ describe("resync records", () => {
         for (const [at, value] of changes) record[at % record.length] = value;
         return record;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(bytes(400), mutated), (record) => {
         decodeRecord(record);
       }),

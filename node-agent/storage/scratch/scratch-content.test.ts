@@ -1,6 +1,6 @@
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { PAGE_BYTES, PageStore, ScratchContent } from "./scratch-content.ts";
@@ -17,13 +17,13 @@ function openStore(bytesMax: number): PageStore {
 const copyOf = (store: PageStore) =>
   new ScratchContent(store, ORIGINAL.length, (offset, into) => ORIGINAL.copy(into, 0, offset));
 
-test("writes and truncations give the content of a plain file, and a deleted file frees its pages", () => {
+test("writes and truncations give the content of a plain file, and a deleted file frees its pages", async () => {
   const store = openStore(2 * SIZE);
   const position = fc.oneof(
     fc.nat(SIZE),
     fc.nat(5).map((page) => page * PAGE_BYTES),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.constantFrom(null, 0, 255), position, position)),
       (changes) => {

@@ -97,8 +97,8 @@ function decode(record: Buffer): { frames: Frame[]; error: string | null } {
 }
 
 describe("frames", () => {
-  test("round-trip with their epoch, several per record", () => {
-    fc.assert(
+  test("round-trip with their epoch, several per record", async () => {
+    await fc.assert(
       fc.property(fc.array(frame, { maxLength: 5 }), u53, (frames, epoch) => {
         const epochs: number[] = [];
         const read: Frame[] = [];
@@ -115,8 +115,8 @@ describe("frames", () => {
     );
   });
 
-  test("arbitrary bytes never throw, and no frame follows the first malformed one", () => {
-    fc.assert(
+  test("arbitrary bytes never throw, and no frame follows the first malformed one", async () => {
+    await fc.assert(
       fc.property(bytes(200), (raw) => {
         decode(Buffer.from(raw));
       }),
@@ -124,8 +124,8 @@ describe("frames", () => {
     );
   });
 
-  test("a frame cut short at any byte, or with a byte changed, never throws", () => {
-    fc.assert(
+  test("a frame cut short at any byte, or with a byte changed, never throws", async () => {
+    await fc.assert(
       fc.property(frame, fc.nat(), fc.nat(255), (item, at, value) => {
         const encoded = encode([item]);
         const cut = decode(encoded.subarray(0, at % encoded.length));

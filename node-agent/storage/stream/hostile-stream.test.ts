@@ -171,8 +171,8 @@ describe("a stream that a third party can tamper with", () => {
   ];
   test.each(damage)(
     "is refused if %s",
-    (_, change) => {
-      fc.assert(
+    async (_, change) => {
+      await fc.assert(
         fc.property(records, fc.nat(), pieces, (count, position, pieceBytes) => {
           const sealed = sealAll(history(count));
           const at = position % count;
@@ -192,8 +192,8 @@ describe("a stream that a third party can tamper with", () => {
 
   test(
     "is applied only up to the first corrupted or truncated record",
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(
           records,
           fc.nat(),
@@ -235,8 +235,8 @@ describe("an authenticated peer that violates the protocol", () => {
 
   test(
     "gets only consecutive operations of the followed epoch applied, once each",
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(
           fc.array(deviation, { minLength: 10, maxLength: 40 }),
           pieces,
@@ -266,8 +266,8 @@ describe("an authenticated peer that violates the protocol", () => {
 
   test(
     "gets nothing applied from a corrupted frame header on",
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(
           records,
           fc.nat(),

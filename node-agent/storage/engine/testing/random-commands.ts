@@ -1,5 +1,5 @@
 /** Random shell commands over a few names, so that names are often reused. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const directory = fc.constantFrom("d", "e", "f", "d/g");
 const name = fc.constantFrom("a", "b", "c");
@@ -23,5 +23,5 @@ const command = fc.oneof(
 );
 
 /** Commands may fail; the script goes on. */
-export const randomCommands = (seed: number, count: number): string =>
-  fc.sample(command, { seed, numRuns: count }).join("\n");
+export const randomCommands = async (seed: number, count: number): Promise<string> =>
+  (await fc.sample(command, { seed, numRuns: count })).join("\n");

@@ -565,7 +565,7 @@ describe("the server", () => {
     expect(faults).toEqual(["WRITE: broken on purpose"]);
   });
 
-  test("any random request gets exactly one reply", () => {
+  test("any random request gets exactly one reply", async () => {
     const opcodes = Object.values(OPCODE).filter(
       (opcode) =>
         ![OPCODE.FORGET, OPCODE.BATCH_FORGET, OPCODE.INTERRUPT, OPCODE.INIT].some(
@@ -581,7 +581,7 @@ describe("the server", () => {
       }),
       tail: fc.stringMatching(/^[a-c]{0,3}$/),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(request, ({ opcode, nodeId, words, tail }) => {
         const unique = kernel.send(opcode, nodeId, body(...words, tail, tail));
         server.handleReadable(1);
