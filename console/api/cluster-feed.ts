@@ -49,8 +49,7 @@ const HIDDEN_POLL_MS = 15_000;
 const STREAM_RETRY_MS = 60_000;
 
 type Outcome =
-  | { readonly kind: "ended" }
-  | { readonly kind: "failed"; readonly problem: ApiProblem };
+  { readonly kind: "ended" } | { readonly kind: "failed"; readonly problem: ApiProblem };
 
 export class ClusterFeed {
   readonly #clusterId: string;

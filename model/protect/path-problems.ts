@@ -27,8 +27,7 @@ export type PathFindings = {
 const GROUPS_MAX = 4;
 
 type PathKey =
-  | "configurationDiffers"
-  | `stateNotReplicated${"" | ": container layer" | ": system path"}`;
+  "configurationDiffers" | `stateNotReplicated${"" | ": container layer" | ": system path"}`;
 
 /**
  * Drops the findings that a new version has outdated before the watch's next check. `path add`

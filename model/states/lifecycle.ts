@@ -22,11 +22,7 @@ const ROLES = ["both", "prim", "second", "sec"] as const;
 /** `both`: any running state; `prim`: PRIM or ALONE; `second`: SECOND; `sec`: SECOND or ALONE. */
 export type ScriptRole = (typeof ROLES)[number];
 export type ScriptName =
-  | "prestart"
-  | "poststop"
-  | "transition"
-  | `start_${ScriptRole}`
-  | `stop_${ScriptRole}`;
+  "prestart" | "poststop" | "transition" | `start_${ScriptRole}` | `stop_${ScriptRole}`;
 
 /** One run of one script. `kind` says which timeout applies and whether a new target may skip it. */
 export type ScriptCall = {

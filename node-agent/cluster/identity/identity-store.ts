@@ -30,8 +30,7 @@ export type NodeIdentity = {
 };
 
 export type IdentityError =
-  | { readonly kind: "notEnrolled" }
-  | { readonly kind: "damaged"; readonly detail: string };
+  { readonly kind: "notEnrolled" } | { readonly kind: "damaged"; readonly detail: string };
 
 const NodeFile = z.strictObject({
   format: z.literal(1),

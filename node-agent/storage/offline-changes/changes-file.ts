@@ -21,8 +21,7 @@ export type StoredOfflineChanges = OfflineChanges & {
 };
 
 type EncodedPaths =
-  | "everything"
-  | (readonly [tree: number, path: string, listing: boolean, subtree: boolean])[];
+  "everything" | (readonly [tree: number, path: string, listing: boolean, subtree: boolean])[];
 /** On disk, `certain` is named `uncovered`, and `possible` is named `doubtful`. */
 type Encoded = Omit<StoredOfflineChanges, keyof OfflineChanges> &
   Record<"uncovered" | "doubtful", EncodedPaths>;

@@ -120,13 +120,7 @@ export type Checkpoint = {
 };
 
 export type ResyncPhase =
-  | "counting"
-  | "comparing"
-  | "catchingUp"
-  | "finalPass"
-  | "backfilling"
-  | "syncing"
-  | "finished";
+  "counting" | "comparing" | "catchingUp" | "finalPass" | "backfilling" | "syncing" | "finished";
 
 export type ResyncProgress = {
   readonly phase: ResyncPhase;

@@ -6,8 +6,7 @@
 export const DISK_FAULTS = ["ok", "eio", "slow", "hang"] as const;
 /** `eio` fails every call, `slow` delays it, and `hang` blocks it until the next command. */
 export type DiskFault =
-  | { readonly kind: "ok" | "eio" | "hang" }
-  | { readonly kind: "slow"; readonly delayMs: number };
+  { readonly kind: "ok" | "eio" | "hang" } | { readonly kind: "slow"; readonly delayMs: number };
 
 /**
  * One JSON line on the control socket, acknowledged by one line. `lose` discards unflushed writes,

@@ -30,8 +30,7 @@ export interface StepContext extends StepPosition {
 
 /** Safe to repeat, so that another process can continue after a crash. */
 export type StepAction =
-  | { readonly kind: "command"; readonly request: CommandRequest }
-  | { readonly kind: "act" };
+  { readonly kind: "command"; readonly request: CommandRequest } | { readonly kind: "act" };
 
 /** How an action's outcome changes the task; null if the next observation shows the outcome. */
 export type TaskUpdate = ((task: JobTask, nowMs: number) => JobTask) | null;
@@ -57,10 +56,7 @@ export interface StepResult {
 type Prerequisite = { readonly kind: "prerequisite"; readonly step: JobStep };
 
 export type Verdict =
-  | StepResult
-  | StepAction
-  | Prerequisite
-  | { readonly kind: "wait"; readonly text: string };
+  StepResult | StepAction | Prerequisite | { readonly kind: "wait"; readonly text: string };
 
 /** A step that concerns one module. */
 export interface StepRule<Observed = object> {

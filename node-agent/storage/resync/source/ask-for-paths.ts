@@ -4,11 +4,7 @@ import type { SourceMessage } from "../wire.ts";
 import type { Outbox } from "./outbox.ts";
 
 type PathsRequest =
-  | "recordAsked"
-  | "findingsAsked"
-  | "remainingAsked"
-  | "droppedAsked"
-  | SourceMessage;
+  "recordAsked" | "findingsAsked" | "remainingAsked" | "droppedAsked" | SourceMessage;
 
 /** Repeats a request until the target has sent the last part of its list of paths. */
 export function requestPaths(

@@ -13,8 +13,7 @@ const ROOT = 1;
 
 /** Identifies an operation by id, or by kind and file if its wire form has no room for the id. */
 export type Applied =
-  | { readonly id: number }
-  | { readonly kind: "rename" | "unlink"; readonly stamp: number };
+  { readonly id: number } | { readonly kind: "rename" | "unlink"; readonly stamp: number };
 
 export type ApplierOptions = {
   readonly disk: SimDisk;
