@@ -12,7 +12,7 @@ export type Machine = {
 /** Unit tests that use Linux's system calls, /proc, GNU tools or further loopback addresses. */
 const LINUX_UNIT_TESTS = [
   "{node-agent,packaging,infra/terraform,test/bench}/**",
-  "test/{machine-scripts,ready-checks,recovery-target,unit-claims}.test.ts",
+  "test/{machine-scripts,ready-checks,recovery-target,release-checkout,unit-claims}.test.ts",
   "command/{module/change-paths,help/completion,cloud/create-cluster}.test.ts",
   "functions/{addresses/drivers/local-proxy/proxy,operations/jobs/kinds/upgrade/old-nodes}.test.ts",
 ];

@@ -1,17 +1,17 @@
 /** An upgrade by hand, from the last release's package to the one under test. */
-import { globSync, mkdirSync } from "node:fs";
+import { globSync } from "node:fs";
 import { join } from "node:path";
 import manifest from "../../package.json" with { type: "json" };
 import { agentProcessId } from "../lab/agent-process.ts";
 import { must, waitFor } from "../lab/command.ts";
-import { LAST_RELEASE, LAST_VERSION } from "../setup/last-release.ts";
+import { LAST_VERSION } from "../setup/last-release.ts";
+import { checkOutRelease } from "../setup/release-checkout.ts";
 import { buildShared } from "../setup/shared-builds.ts";
 import { QUICK_SYNTHESIS } from "../setup/synthesized-stack.ts";
 import type { Release, Site } from "./site.ts";
 
 /** The last release's package, which is otherwise built from the Git history. */
 export const PREVIOUS_DEB: string | undefined = process.env["PREVIOUS_DEB"];
-const ROOT = join(import.meta.dirname, "../..");
 const BUILD_MS_MAX = 240_000;
 const RELOAD_MS_MAX = 90_000;
 const POLL_MS = 200;
@@ -27,15 +27,14 @@ function inRelease(folder: string, name: string, script: string): Promise<string
 }
 
 async function unpackRelease(folder: string): Promise<void> {
-  mkdirSync(folder);
-  const script = `cd "$1"; git -C "$0" archive ${LAST_RELEASE} | tar -x; ln -s "$0/node_modules" .
-    "$2" node_modules/vite/bin/vite.js build console --logLevel warn`;
-  await must("sh", ["-ec", script, ROOT, folder, process.execPath], { limitMs: BUILD_MS_MAX });
+  await checkOutRelease(LAST_VERSION, folder);
+  const script = `cd "$0"; "$1" node_modules/vite/bin/vite.js build console --logLevel warn`;
+  await must("sh", ["-ec", script, folder, process.execPath], { limitMs: BUILD_MS_MAX });
 }
 
 /** Builds the last release from the Git history. */
 export async function lastRelease(folder: string): Promise<Release> {
-  // Not `npm run package`, whose setup would empty this checkout's node_modules through the link.
+  // Not `npm run package`, whose setup would empty the shared node_modules through the link.
   const pack = `"$1" packaging/main.ts --format deb --arch ${process.arch} --output "$2"`;
   return {
     deb: PREVIOUS_DEB ?? globSync(join(await inRelease(folder, "deb", pack), "*.deb")).join(),

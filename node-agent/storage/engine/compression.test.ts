@@ -1,10 +1,11 @@
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { promises as fs } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
 import { LAST_VERSION, RELEASES } from "../../../test/setup/last-release.ts";
+import { checkOutRelease, INSTALL_MS_MAX } from "../../../test/setup/release-checkout.ts";
 import type { ReplicationEngine } from "../engine-port.ts";
 import { canMount, TestNode, TestPair } from "./testing/pair.ts";
 
@@ -63,12 +64,10 @@ describe.skipIf(!canMount)("the live stream (needs root and FUSE)", { timeout: 6
     ["compressed", "secondary", LAST_VERSION],
   ] as const)(
     "is %s if the %s's engine is %s (optional: Git history)",
-    EXTRA,
+    { ...EXTRA, timeout: INSTALL_MS_MAX },
     async (result, role, version) => {
       const node = role === "primary" ? "a" : "b";
-      const unpack = `git -C "$0" archive ${RELEASES[version]} package.json model node-agent | tar -x
-      ln -s "$0/node_modules" .`;
-      execFileSync("sh", ["-ec", unpack, ROOT], { cwd: pair.folder });
+      await checkOutRelease(version, pair.folder, ["package.json", "model", "node-agent"]);
       // Such an engine has survived upgrades, and loads the installed release's resync thread.
       if (version !== LAST_VERSION) {
         const thread = "node-agent/storage/engine/resync-thread.ts";

@@ -3,7 +3,7 @@
 import { readlinkSync, writeFileSync } from "node:fs";
 import { describe, expect, test, vi } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
-import { RELEASES } from "../../../test/setup/last-release.ts";
+import { checkOutRelease, INSTALL_MS_MAX } from "../../../test/setup/release-checkout.ts";
 import { storeOf } from "../../platform/file-stores.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import * as content from "../../storage/tree/content.ts";
@@ -13,7 +13,6 @@ import { restoreToDirectory } from "./fetch-files.ts";
 import { BackupRig, plainSource } from "./testing/backup-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
-const ROOT = `${import.meta.dirname}/../../..`;
 const FILES = ["a/file", "a/sub/file", "b/file", "etc/app.conf", "etc/other"];
 
 /** `paths` are below `live`, and one that ends in `.conf` is a single file. */
@@ -134,7 +133,7 @@ describe.runIf(canMount)("other paths (needs root and FUSE)", { timeout: 240_000
     ],
   ] as const)(
     "a backup that release %s took is restored after a path was added",
-    EXTRA,
+    { ...EXTRA, timeout: INSTALL_MS_MAX },
     async (version, layer, backUp) => {
       const { backups, rig, live, filesWith } = await createApp(
         ["a", "etc/app.conf"],
@@ -150,8 +149,12 @@ describe.runIf(canMount)("other paths (needs root and FUSE)", { timeout: 240_000
       const archive = Buffer.from("module");
       ${backUp};`;
       writeFileSync(`${backups.base}/script`, script);
-      backups.shell(`mv view ${rig.folder}; mkdir release; cd release; ln -s ${ROOT}/node_modules .
-      git -C ${ROOT} archive ${RELEASES[version]} package.json model node-agent | tar -x
+      await checkOutRelease(version, `${backups.base}/release`, [
+        "package.json",
+        "model",
+        "node-agent",
+      ]);
+      backups.shell(`mv view ${rig.folder}; cd release
       cp ../script back-up.mjs; ${process.execPath} back-up.mjs`);
       const { backups: all } = await backups.read().list();
       await rig.restore(rig.fromBackup(all.find(({ takenOn }) => takenOn === "old")?.id ?? ""));

@@ -12,6 +12,7 @@ import {
 import { ROOT } from "../../../packaging/sources.ts";
 import { run } from "../../lab/command.ts";
 import { RELEASES, VERSIONS, type Version } from "../../setup/last-release.ts";
+import { checkOutRelease } from "../../setup/release-checkout.ts";
 import { bareWorkstation } from "./bare-workstation.ts";
 import type { Workstation } from "./workstation.ts";
 
@@ -38,7 +39,7 @@ beforeEach(async () => {
   return bare.stop;
 }, 300_000);
 
-const checkOut = (version: Version): Promise<string> =>
+const unpackTerraform = (version: Version): Promise<string> =>
   workstation.type(`git -C ${ROOT} archive ${RELEASES[version]} | tar -x`);
 
 const tofu = (cloud: string, line: string): Promise<string> =>
@@ -66,13 +67,12 @@ describe.skipIf(!hasReleases)(
   `released stacks${hasReleases ? "" : " (needs the Git history)"}`,
   () => {
     test.each(VERSIONS)("AWS, from %s", async (version) => {
-      await checkOut(version);
-      const diff =
-        await workstation.type(`ln -s ${ROOT}/node_modules; cp ${import.meta.dirname}/synthesize.txt app.mjs
+      await checkOutRelease(version, workstation.home);
+      const diff = await workstation.type(`cp ${import.meta.dirname}/synthesize.txt app.mjs
       export CDK_VALIDATION=false CDK_DISABLE_CLI_TELEMETRY=true
       node app.mjs $PWD old; node app.mjs ${ROOT} new
       for file in old/*.template.json; do
-        node_modules/.bin/cdk diff --no-notices --app new --template $file $(basename $file .template.json)
+        ${ROOT}/node_modules/.bin/cdk diff --no-notices --app new --template $file $(basename $file .template.json)
       done`);
       expect(diff).toMatch(/^Stack /m);
       if (["0.1.0", "0.2.0"].includes(version))
@@ -82,7 +82,7 @@ describe.skipIf(!hasReleases)(
 
     test.each(TERRAFORM_RELEASES)("Azure, from %s", async (version) => {
       const group = `/subscriptions/${SUBSCRIPTION}/resourceGroups/shop`;
-      await checkOut(version);
+      await unpackTerraform(version);
       await send("PUT", `https://${AZURE_HOST}${group}`, { location: "westeurope" });
       const deleted = await deletedByUpdate("azure", {
         subscription: SUBSCRIPTION,
@@ -102,7 +102,7 @@ describe.skipIf(!hasReleases)(
       "Google Cloud, from %s; an old VM is replaced, and the identity is created again",
       async (version) => {
         const project = `${API_URL}/google/compute/v1/projects/${PROJECT}`;
-        await checkOut(version);
+        await unpackTerraform(version);
         await send("POST", `${project}/regions/europe-west1/subnetworks`, {
           name: "shop",
           network: `projects/${PROJECT}/global/networks/shop`,

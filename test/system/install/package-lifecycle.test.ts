@@ -8,8 +8,9 @@ import { DEFAULT_ARCHITECTURE } from "../../../packaging/agent/architecture.ts";
 import { buildPackages } from "../../../packaging/packages.ts";
 import { ROOT } from "../../../packaging/sources.ts";
 import { must, waitFor } from "../../lab/command.ts";
-import { LAST_RELEASE, LAST_VERSION } from "../../setup/last-release.ts";
+import { LAST_VERSION } from "../../setup/last-release.ts";
 import { lacking } from "../../setup/needs.ts";
+import { checkOutRelease } from "../../setup/release-checkout.ts";
 import { folderForFile } from "../../setup/temporary-folder.ts";
 import { mirrorArchive } from "../../site/module-source.ts";
 import { SystemdMachine, whyNoSystemd } from "../systemd/systemd-machine.ts";
@@ -48,10 +49,9 @@ async function copyPackages(): Promise<void> {
     compress: false,
   });
   const layOut = `await (await import("./packaging/agent/agent-package.ts")).layOutAgent("${folder}/mirrorfarm")`;
+  await checkOutRelease(LAST_VERSION, folder);
   const script = `cd "${folder}"
     cp mirrorfarm* ${machine.path("/srv")}
-    git -C "${ROOT}" archive ${LAST_RELEASE} | tar -x
-    ln -s "${ROOT}/node_modules" .
     "${process.execPath}" -e '${layOut}'
     mkdir -p ${machine.path("/opt/mirrorfarm")}
     cp -a mirrorfarm/. ${machine.path("/opt/mirrorfarm")}`;

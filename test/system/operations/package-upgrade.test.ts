@@ -1,10 +1,11 @@
 /** Upgrades with real packages, checked by PostgreSQL's own client. */
 // @module-tag extra
-import { describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { PART } from "#model/testing/length.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { LAB_VIP } from "../../lab/lab.ts";
 import { LAST_VERSION } from "../../setup/last-release.ts";
+import { INSTALL_MS_MAX, installDependencies } from "../../setup/release-checkout.ts";
 import { postgresVersion, psql } from "../../site/databases.ts";
 import { Guide } from "../../site/guide.ts";
 import {
@@ -28,6 +29,8 @@ async function installRelease(site: Site): Promise<void> {
   await site.cli(`module create db --template postgresql --set vip=${LAB_VIP} --data-from node1`);
   await site.waitForHealth("db", "Protected");
 }
+
+beforeAll(() => installDependencies(LAST_VERSION), INSTALL_MS_MAX);
 
 describe(`an upgrade of the ${LAST_VERSION} package`, () => {
   const site = useSite({ disks: ["/var/lib/postgresql"] }, installRelease);

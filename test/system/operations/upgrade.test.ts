@@ -1,13 +1,18 @@
 /** Builds a cluster with each earlier release, then upgrades it under load as the manual says. */
 
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { EXTRA, partUnless } from "#model/testing/length.ts";
 import { dataProcessIds } from "../../lab/agent-process.ts";
 import { BareSite } from "../../lab/bare-site.ts";
 import { LabCluster, machineIdOf, startControlPlane, stopControlPlane } from "../../lab/cluster.ts";
-import { must, run } from "../../lab/command.ts";
-import { LAST_VERSION, RELEASES, VERSIONS } from "../../setup/last-release.ts";
+import { run } from "../../lab/command.ts";
+import { LAST_VERSION, RELEASES, VERSIONS, type Version } from "../../setup/last-release.ts";
+import {
+  checkOutRelease,
+  INSTALL_MS_MAX,
+  installDependencies,
+} from "../../setup/release-checkout.ts";
 import { OWN_CODE_CACHE } from "../../setup/shared-builds.ts";
 import { farmArchive, mirrorArchive } from "../../site/module-source.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
@@ -53,18 +58,12 @@ const previousCli = (args: string, secret = "$MIRRORFARM_SECRET"): Promise<strin
     `. /srv/mirrorfarm/environment; MIRRORFARM_SECRET=${secret} ${RUN}/node-agent/cli/cli-main.ts ${args}`,
   );
 
-async function unpackRelease(commit: string, machine: string): Promise<void> {
-  const present = `$(git -C "$0" ls-tree --name-only ${commit} ${FILES})`;
-  const unpack = `git -C "$0" archive ${commit} ${present} | tar -x -C "$1"`;
-  await must("sh", ["-c", unpack, ROOT, site.lab.machine(machine).path("/srv/product")]);
-}
+const unpackRelease = (version: Version, machine: string): Promise<void> =>
+  checkOutRelease(version, site.lab.machine(machine).path("/srv/product"), FILES.split(" "));
 
-async function startRelease(commit: string): Promise<LabCluster> {
+async function startRelease(version: Version): Promise<LabCluster> {
   const { lab } = site;
-  for (const name of ["control", ...NODES]) {
-    await site.on(name, `mkdir /srv/product; ln -s '${ROOT}/node_modules' /srv/product/`);
-    await unpackRelease(commit, name);
-  }
+  for (const name of ["control", ...NODES]) await unpackRelease(version, name);
   const nodes = NODES.map((name) => `${name}=${lab.network.address(name)}`);
   const server = `exec ${RUN}/functions/local.ts ${STATE} --port 7400 --cluster lab --nodes ${nodes} \
     --agent-listen ${lab.network.address("control")}:7443 --address-driver arp`;
@@ -105,21 +104,24 @@ async function startModules(): Promise<void> {
   await site.module("web").command({ kind: "start" });
 }
 
-/** Installs the release of `commit`, or this checkout. */
-async function replaceFiles(node: string, commit?: string): Promise<void> {
+/** Installs a release, or this checkout. */
+async function replaceFiles(node: string, version?: Version): Promise<void> {
   await site.on(node, `cd /srv/product; rm -rf ${FILES}`);
-  if (commit === undefined) await site.on(node, `cd '${ROOT}'; cp -r ${FILES} /srv/product`);
-  else await unpackRelease(commit, node);
+  if (version !== undefined) return await unpackRelease(version, node);
+  await site.on(
+    node,
+    `cd '${ROOT}'; cp -r ${FILES} /srv/product; ln -sfn "$PWD/node_modules" /srv/product/node_modules`,
+  );
 }
 
-async function upgradeNode(node: string, commit?: string): Promise<void> {
+async function upgradeNode(node: string, version?: Version): Promise<void> {
   const machine = site.lab.machine(node);
   // The sources are missing for a moment, so a verification's thread could not load them.
   await site.waitForView("shop", ({ nodes }) =>
     nodes.every(({ report }) => report?.replication?.comparison?.running == null),
   );
   const offset = machine.log("agent").length;
-  await replaceFiles(node, commit);
+  await replaceFiles(node, version);
   await site.on(node, "kill -HUP $(cat /run/guard.pid)");
   await eventually(() => machine.log("agent").slice(offset)).toMatch(
     /shop .*after an agent restart/,
@@ -187,13 +189,15 @@ for (const { version, route } of UPGRADES)
       const ownSite: BareSite = new BareSite(() => {
         site = ownSite;
         restarts = 0;
-        return startRelease(RELEASES[version]);
+        return startRelease(version);
       });
-      useSite(ownSite);
       const laterVersions = VERSIONS.slice(VERSIONS.indexOf(version) + 1);
       const lacksBackups = laterVersions.includes("0.3.0");
       const lacksRepairs = laterVersions.includes("0.4.0");
       const keepsDataProcesses = route !== "with both nodes stopped";
+      for (const installed of [version, ...(keepsDataProcesses ? laterVersions : [])])
+        beforeAll(() => installDependencies(installed), INSTALL_MS_MAX);
+      useSite(ownSite);
 
       test("upgrading the control plane keeps users, keys, history and running modules", async () => {
         const [password, key] = await Promise.all([
@@ -226,9 +230,9 @@ for (const { version, route } of UPGRADES)
             await eventually(() => site.cli("status")).toContain("upgrade node1 to 0.4.0 first");
             await site.waitForView("shop", ({ nodes }) => nodes[0]?.report?.state === "ALONE");
           }
-          for (const commit of [...laterVersions.map((later) => RELEASES[later]), undefined]) {
+          for (const next of [...laterVersions, undefined]) {
             for (const node of skips ? ["node1"] : ["node2", "node1"]) {
-              await upgradeNode(node, commit);
+              await upgradeNode(node, next);
               await expectUndisturbed();
             }
           }
