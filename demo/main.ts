@@ -149,6 +149,9 @@ function watch(): void {
   child.on("exit", (code) => process.exit(code ?? 0));
 }
 
+/** Longer than the limits of the steps of `Playground.stop` together. */
+const SHUTDOWN_MS_MAX = 180_000;
+
 type Values = {
   readonly pagePort: number;
   readonly folder: string;
@@ -170,9 +173,16 @@ async function run(
     if (isEnding) return;
     isEnding = true;
     if (!json) print("\nshutting down …");
-    supervisor.close();
-    await playground.stop();
-    if (!keep) removeFolder(folder);
+    const giveUp = (reason: string): never =>
+      exitWithError(`shutdown incomplete, ${folder} was not removed: ${reason}`);
+    setTimeout(() => giveUp(`timed out after ${SHUTDOWN_MS_MAX / 1000} s`), SHUTDOWN_MS_MAX);
+    try {
+      supervisor.close();
+      await playground.stop();
+      if (!keep) removeFolder(folder);
+    } catch (error) {
+      giveUp(error instanceof Error ? error.message : String(error));
+    }
     process.exit(code);
   };
   const fail = (error: unknown) => {

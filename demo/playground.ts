@@ -4,8 +4,9 @@
  * survive injected faults: the relay between the nodes, the proxy, the clients and the page.
  */
 
-import { spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -33,6 +34,7 @@ const REPLICATION_PORTS = [0, 1, 2, 3].map((n) => PORTS.replication + n);
 const POLL_MS = 250;
 const PROGRESS_MS = 10_000;
 const LAST_STEP_MS_MAX = 30_000;
+const UNMOUNT_MS_MAX = 10_000;
 
 /** The farm module (a stateless web site on both nodes) that runs beside the replicated module. */
 const FARM = { name: "web", port: 8088 } as const;
@@ -329,7 +331,7 @@ export class Playground {
   async killNode(name: string): Promise<void> {
     const node = this.#node(name);
     await killAll(`MIRRORFARM_STATE=${node.folder}`);
-    detachMounts(node.data);
+    await detachMounts([node.data]);
   }
 
   cut(): void {
@@ -340,7 +342,7 @@ export class Playground {
     this.#relay?.heal();
   }
 
-  /** Stops everything gracefully, and leaves only the folder. */
+  /** Stops everything gracefully, and leaves only the folder. Throws if a mount remains. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     // Wait for the current startup step, so that its process is stopped too.
@@ -362,8 +364,9 @@ export class Playground {
 
   /** Removes leftover processes and mounts, including those of an earlier run that was killed. */
   async #cleanUp(): Promise<void> {
-    for (const node of this.nodes) await this.killNode(node.name);
+    for (const { folder } of this.nodes) await killAll(`MIRRORFARM_STATE=${folder}`);
     await killAll(this.#processMarker);
+    await detachMounts(this.nodes.map(({ data }) => data));
   }
 
   #spawn(options: StartOptions): ManagedProcess {
@@ -474,13 +477,19 @@ type ControlReady = {
 const hostPortOf = (url: string): string => new URL(url).host;
 
 /** Unlike a real crash, killing the processes leaves dead FUSE mounts behind. */
-function detachMounts(folder: string): void {
-  const mounts = readMounts()
-    .map(({ path }) => path)
-    .filter((mountPoint) => mountPoint === folder || mountPoint.startsWith(`${folder}/`));
-  const isRoot = process.getuid?.() === 0;
-  for (const mountPoint of mounts.reverse()) {
-    if (isRoot) spawnSync("umount", ["-l", mountPoint]);
-    else spawnSync("fusermount3", ["-u", "-z", mountPoint]);
+async function detachMounts(folders: readonly string[]): Promise<void> {
+  const mountPoints = (): string[] =>
+    readMounts()
+      .map(({ path }) => path)
+      .filter((path) => folders.some((folder) => `${path}/`.startsWith(`${folder}/`)));
+  const [program, flags] = process.getuid?.() === 0 ? ["umount", "-l"] : ["fusermount3", "-uz"];
+  for (const mountPoint of mountPoints().reverse()) {
+    const signal = AbortSignal.timeout(UNMOUNT_MS_MAX);
+    const options = { stdio: "ignore", signal, killSignal: "SIGKILL" } as const;
+    // The mount table decides, because a FUSE mount may also disappear by itself.
+    await once(spawn(program, [flags, mountPoint], options), "exit").catch(() => undefined);
   }
+  const remaining = mountPoints().reverse().join(" ");
+  if (remaining !== "")
+    throw new Error(`cannot unmount ${remaining}: run ${program} ${flags} on each path`);
 }

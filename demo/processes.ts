@@ -1,7 +1,11 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { openSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { environmentOf, listProcesses, signal } from "../node-agent/platform/proc/process-table.ts";
+
+/** A process that waits for a frozen FUSE mount survives SIGKILL until the mount's server exits. */
+const KILL_MS_MAX = 5_000;
 
 export type StartOptions = {
   readonly args: readonly string[];
@@ -75,7 +79,7 @@ export class ManagedProcess {
     if (!this.isRunning) return;
     this.#child.kill("SIGTERM");
     const timer = setTimeout(() => this.#child.kill("SIGKILL"), limitMs);
-    await this.ended;
+    await Promise.race([this.ended, sleep(limitMs + KILL_MS_MAX, null, { ref: false })]);
     clearTimeout(timer);
   }
 }

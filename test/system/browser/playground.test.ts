@@ -3,14 +3,22 @@
  * and nothing may be left behind.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Browser, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import * as z from "zod/mini";
 import { EXTRA } from "#model/testing/length.ts";
 import { whyNoFuse } from "../../../demo/fuse-check.ts";
@@ -18,6 +26,7 @@ import { IS_PRIVILEGED } from "../../../node-agent/platform/testing/privileges.t
 import { readIfThere } from "../../lab/read-if-there.ts";
 import { lacking, whyNoChromium } from "../../setup/needs.ts";
 import { OWN_CODE_CACHE } from "../../setup/shared-builds.ts";
+import { folderForTest } from "../../setup/temporary-folder.ts";
 import { HAS_CHROMIUM, launch, openPage, problemsOn } from "./browser.ts";
 
 const PROGRAM = join(import.meta.dirname, "../../../demo/main.ts");
@@ -56,11 +65,11 @@ type Running = {
   readonly stderr: () => string;
 };
 
-function startPlayground(extraArgs: readonly string[] = []): Running {
+function startPlayground(extraArgs: readonly string[] = [], env: NodeJS.ProcessEnv = {}): Running {
   const ports = ["--port", "0", "--service-port", "0", "--control-port", "0"];
   const location = ["--folder", folder, "--network", String(NETWORK)];
   const child = spawn(process.execPath, [PROGRAM, "--json", ...location, ...ports, ...extraArgs], {
-    env: { ...process.env, ...OWN_CODE_CACHE },
+    env: { ...process.env, ...OWN_CODE_CACHE, ...env },
     stdio: ["ignore", "pipe", "pipe"],
   });
   children.push(child);
@@ -234,6 +243,33 @@ describe.skipIf(!HAS_CHROMIUM || !HAS_FUSE)(`the playground${SKIP_NOTE}`, () => 
     expect(await waitForExit(running.child, "SIGINT")).toBe(0);
     expect(leftovers()).toEqual([]);
   });
+
+  test.runIf(IS_PRIVILEGED).each([
+    ["fails", "exit 32"],
+    ["hangs", "exec sleep 60"],
+  ])(
+    "exits with an error and keeps the folder if umount %s (needs root)",
+    EXTRA,
+    async (_, body) => {
+      const bin = folderForTest("umount-");
+      const running = startPlayground([], { PATH: `${bin}:${process.env["PATH"]}` });
+      await expect.poll(() => existsSync(join(folder, "control.log")), bounded).toBe(true);
+      const mountPoint = join(folder, "data-of-node1/disk");
+      mkdirSync(mountPoint);
+      execFileSync("mount", ["-t", "tmpfs", "tmpfs", mountPoint]);
+      onTestFinished(() => {
+        execFileSync("umount", [mountPoint]);
+        rmSync(folder, { recursive: true });
+      });
+      writeFileSync(join(mountPoint, "file"), "");
+      writeFileSync(join(bin, "umount"), `#!/bin/sh\n${body}\n`, { mode: 0o755 });
+
+      expect(await waitForExit(running.child, "SIGINT")).toBe(1);
+      expect(running.stderr()).toContain(`cannot unmount ${mountPoint}`);
+      expect(readdirSync(mountPoint)).toEqual(["file"]);
+      expect(leftovers()).toEqual([expect.stringContaining(` ${mountPoint} `), folder]);
+    },
+  );
 
   test("reports a port conflict and suggests an option", EXTRA, async () => {
     const running = startPlayground();
