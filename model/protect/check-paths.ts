@@ -115,10 +115,7 @@ function problemOf(path: string, isAdded: boolean): string | null {
 }
 
 type LeftOut =
-  | "node-host-key"
-  | "written-not-replicated"
-  | "written-in-container"
-  | "administrator-home";
+  "node-host-key" | "written-not-replicated" | "written-in-container" | "administrator-home";
 
 function checkLeftOut(sightings: Inspection["sightings"]): Finding[] {
   const findings: Finding[] = [];
