@@ -31,6 +31,12 @@ const COMMON = {
   },
 };
 
+/** The CDK uploads files to S3 with these layers. A layer is immutable, so a newer CDK replaces it. */
+const REPLACED_LAYERS = [
+  "[~] AWS::Lambda::LayerVersion Door/Assets/AwsCliLayer DoorAssetsAwsCliLayer174B256A replace",
+  "[~] AWS::Lambda::LayerVersion Door/Documents/AwsCliLayer DoorDocumentsAwsCliLayer78A2BF60 replace",
+];
+
 let workstation: Workstation;
 
 beforeEach(async () => {
@@ -77,7 +83,9 @@ describe.skipIf(!hasReleases)(
       expect(diff).toMatch(/^Stack /m);
       if (["0.1.0", "0.2.0"].includes(version))
         expect(diff).toContain("[+] AWS::EC2::SecurityGroupIngress");
-      expect(diff.match(/^\[[~-]\] .*(replace|replaced|destroy|orphan)$/gm) ?? []).toEqual([]);
+      expect(diff.match(/^\[[~-]\] .*(replace|replaced|destroy|orphan)$/gm)).toEqual(
+        REPLACED_LAYERS,
+      );
     });
 
     test.each(TERRAFORM_RELEASES)("Azure, from %s", async (version) => {
