@@ -15,7 +15,7 @@ import type { Workload } from "./workload.ts";
 
 const NODES: readonly NodeName[] = ["node1", "node2"];
 /** Enough for all workloads, many of which share files. */
-const DISK_MIB_MAX = 10 * 1024;
+const DISK_MIB_MAX = 20 * 1024;
 const DISK_MIB_MIN = 1024;
 const WORKLOAD_MIB = 64;
 const DISK_INODES = 500_000;
