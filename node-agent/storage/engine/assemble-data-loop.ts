@@ -3,6 +3,7 @@
  * (data-thread.ts) and the simulation run the same loop.
  */
 
+import type { ChangeRecord } from "#model/replication/change-record.ts";
 import type { MutationListener } from "#model/replication/dirty-set.ts";
 import { ScatteredWrites } from "#model/replication/scattered-writes.ts";
 import { VacatedNames } from "#model/replication/vacated-names.ts";
@@ -182,7 +183,7 @@ export function assembleDataLoop(ports: LoopPorts): DataLoop {
   });
 }
 
-function bothOf(a: MutationListener, b: MutationListener): MutationListener {
+function bothOf(a: ChangeRecord, b: MutationListener): MutationListener {
   return {
     changedFile: (tree, path, change) => {
       a.changedFile(tree, path, change);
@@ -206,7 +207,10 @@ function bothOf(a: MutationListener, b: MutationListener): MutationListener {
     },
     lostName: (tree, inode) => {
       a.lostName(tree, inode);
-      b.lostName(tree, inode);
+      // The listener has forgotten the changes that it gave to a pass, which may not have reached
+      // this name yet.
+      if (a.knows(tree, inode)) b.changedInode(tree, inode);
+      else b.lostName(tree, inode);
     },
     changedEverything: () => {
       a.changedEverything();

@@ -246,6 +246,29 @@ describe.skipIf(!canMount)("a resync under load (needs root and FUSE)", { timeou
     await expectEqualCopies();
   });
 
+  test.each([
+    ["a write", "echo changed >>z/link", "rm z/link"],
+    ["a change of attributes", "chmod 600 z/link", "touch z/new; mv z/new z/link"],
+  ])(
+    "a delta finds %s through a link that is removed before its turn",
+    async (_, change, remove) => {
+      await create("untouched/file", 100);
+      await shell("mkdir z; ln untouched/file z/link");
+      await open(MIB);
+      await pair.attach(epoch);
+      await unwrap(pair.a.engine.acknowledgeAlone(epoch));
+      await shell(change);
+      // A pass takes these first.
+      for (let count = 0; count < 30; count += 1) await create(`small-${count}`, MIB / 8);
+      await startResync();
+      await workUntil(hasSent(MIB / 4));
+      await shell(remove);
+      await workUntil(isAttached);
+      expect(progress()?.comparison?.kind).toBe("delta");
+      await expectEqualCopies();
+    },
+  );
+
   const seeds = Array.from({ length: cases(1) }, (_, seed) => seed);
   test.each(seeds)(
     "survives interruptions among random operations, seed %i",
