@@ -1,5 +1,5 @@
 /** The part of an installation that all architectures and package formats share. */
-import { cpSync, existsSync } from "node:fs";
+import { cpSync, existsSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { bashCompletion, zshCompletion } from "../command/help/completion-scripts.ts";
@@ -64,6 +64,8 @@ function addHelp(folder: string): void {
   const commands = describeCommands(folder);
   const share = join(folder, "system/usr/share");
   writeFile(join(folder, "command/help.txt"), commands[0]?.text ?? "");
+  // That bundle is a copy of the whole client, and `--help` prints help.txt instead of running it.
+  rmSync(join(folder, "command/help-main.js"));
   writeFile(join(share, "man/man1/mirrorfarm.1.gz"), gzipSync(manPage(commands), { level: 9 }));
   writeFile(join(share, "bash-completion/completions/mirrorfarm"), bashCompletion(commands));
   writeFile(join(share, "zsh/site-functions/_mirrorfarm"), zshCompletion(commands));
