@@ -36,18 +36,33 @@ export const otherEntry = (path: string, content: string): Entry => ({
   ...{ mode: 0, owner: "", group: "" },
 });
 
+const PODMAN_NETWORK = /^\/etc\/(?:containers\/networks|cni\/net\.d)\/[^/]+$/u;
+
+/** Compose creates its networks on whichever node starts the project, each time with a new id. */
+function isComposeNetwork(path: string, held: string): boolean {
+  if (!PODMAN_NETWORK.test(path)) return false;
+  const [fd, start] = [fs.openSync(held, READ_FLAGS), Buffer.alloc(2 ** 16)];
+  try {
+    const text = start.toString("latin1", 0, fs.readSync(fd, start));
+    return /"(?:io\.podman|com\.docker)\.compose\.project"\s*:/u.test(text);
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
 export class EntryReader {
   accounts: Pick<LocalAccounts, "nameOf" | "ids"> = { ids: "", nameOf: (_, id) => String(id) };
   readonly #contents = new Map<string, readonly [stamp: string, Content]>();
   readonly #buffer = Buffer.allocUnsafe(2 ** 18);
 
-  /** `held` leads to `path` through its directory's descriptor. Null for a socket, FIFO or device. */
+  /** `held` leads to `path` through its directory's descriptor. Null for a socket, FIFO, device or Compose network. */
   read(path: string, held: string, stats: fs.Stats, owner?: PackagedFile): Entry | null {
     const entry = this.attributesOf(path, stats);
     if (stats.isDirectory())
       return { ...entry, type: "directory", ...(owner && { packaged: "pristine" }) };
     try {
       if (stats.isFile()) {
+        if (isComposeNetwork(path, held)) return null;
         const changedAtMs = Math.floor(stats.ctimeMs);
         return { ...entry, type: "file", changedAtMs, ...this.contentOf(path, held, stats, owner) };
       }

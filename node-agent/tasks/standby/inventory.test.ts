@@ -57,6 +57,23 @@ test("an inventory has the packages and what differs from them, without identity
   expect(copy.entries.has("/var/log/shop")).toBe(true);
 });
 
+test("an inventory leaves out the networks that Compose creates, and has those of an administrator", () => {
+  const { put, list } = newNode();
+  const network = (labels: object) => JSON.stringify({ name: "net", labels }, null, 5);
+  const [podman = "", docker = ""] = ["io.podman", "com.docker"].map((tool) =>
+    network({ [`${tool}.compose.project`]: "shop" }),
+  );
+  put("/etc/containers/networks/shop_default.json", podman);
+  put("/etc/cni/net.d/shop_default.conflist", docker);
+  put("/etc/containers/networks/own.json", network({}));
+  put("/etc/shop/labels.json", podman);
+  expect(list()).toEqual([
+    "/etc/containers/networks/own.json file",
+    "/etc/shop/labels.json file",
+    "/packages/tool other",
+  ]);
+});
+
 test("an inventory follows directories that are moved, replaced and removed", () => {
   const { root, put, list } = newNode();
   for (let index = 0; index < 100; index += 1) put(`/opt/a/${index}/file`, "");
