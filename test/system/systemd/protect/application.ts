@@ -29,7 +29,7 @@ export type Application = {
   readonly processes: readonly RegExp[];
   /** Units of the node itself, which must keep running on both nodes. */
   readonly nodeUnits?: readonly string[];
-  /** A path of another user, which the plan must not list. */
+  /** A path of another user, which the plan must list only as a difference between the nodes. */
   readonly notReplicated?: string;
   /** For the serving node: succeeds only if a ready template's setting applies to a part of the stack. */
   readonly isTuned?: string;

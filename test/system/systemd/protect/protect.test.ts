@@ -87,7 +87,11 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
       0,
       expect.stringMatching(/In a rehearsal on node2, \S+ started/),
     ]);
-    if (notReplicated) expect(stdout).not.toContain(notReplicated);
+    if (notReplicated) {
+      const [plan, differences] = stdout.split("Other differences between the nodes");
+      expect(plan).not.toContain(notReplicated);
+      expect(differences).toContain(notReplicated);
+    }
     deployment.address = LAB_VIP;
     const { modules } = await site.snapshot();
     expect(modules).toMatchObject([{ health: "Protected" }]);
