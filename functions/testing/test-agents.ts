@@ -68,7 +68,7 @@ export interface Site {
   epoch: number;
   version: number;
   isUnreachable: boolean;
-  /** This node sends no reports. */
+  /** This node sends no reports and runs no commands. */
   lostNode?: string;
   comparisonId: string | null;
   /** Every command that a node has carried out. */
@@ -191,7 +191,7 @@ export class TestAgents {
   }
 
   async #runCommands(id: string, site: Site): Promise<void> {
-    for (const nodeId of NODES) {
+    for (const nodeId of NODES.filter((one) => one !== site.lostNode)) {
       await this.#patch(id, site, nodeId);
       for (const command of await pendingCommands(this.cp, id, nodeId)) {
         site.commands.push(`${command.kind} ${nodeId}`);

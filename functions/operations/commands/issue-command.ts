@@ -18,6 +18,7 @@ import type { ValidateModule } from "../configuration/configure.ts";
 import { lossOf } from "../status/loss-view.ts";
 import { beginVersionChange } from "../versions/version-change.ts";
 import { type NodeObservations, planCommand } from "./plan-command.ts";
+import { isUnreachable } from "./unreachable.ts";
 
 export interface CommandDeps {
   readonly cp: ControlPlane;
@@ -93,8 +94,6 @@ export async function issueCommand(
   return created;
 }
 
-const NEVER_REPORTED = { receivedAtMs: 0 };
-
 async function observeNodes(
   { cp, arbiter }: CommandDeps,
   settings: ClusterSettings,
@@ -120,7 +119,7 @@ async function observeNodes(
           id === nodeId && report?.state === "SECOND" && report.maintenance == null,
       ),
     difference: copiesDiffer(nodes)?.text ?? null,
-    isUnreachable: (nodeId) => isReportStale(reports.get(nodeId) ?? NEVER_REPORTED, nowMs),
+    isUnreachable: (nodeId) => isUnreachable(reports, nodeId, nowMs),
     reportsAside: (nodeId) =>
       nodes.some((node) => node.nodeId === nodeId && node.report?.aside !== undefined),
     canRepair: (nodeId) =>

@@ -12,7 +12,7 @@ import type { ClusterRecord } from "../../state/records.ts";
 import { archiveOn, moduleReportOf } from "../../state/versions/node-versions.ts";
 import { readReports } from "../../state/versions/older-agents.ts";
 import { historyOf, newestOf, withActive } from "../../state/versions/version-history.ts";
-import { isReportStale } from "../../witness/reports.ts";
+import { isUnreachable } from "../commands/unreachable.ts";
 import {
   storedConfig,
   storedVersionProblem,
@@ -46,12 +46,11 @@ export async function readVersionState(
     primary: active.mode === "mirror" ? primary : null,
     problems: await readProblems(cp, clusterId, active),
     nodes: active.nodes.map((id) => {
-      const record = reports.get(id);
-      const report = moduleReportOf(record, active.id);
+      const report = moduleReportOf(reports.get(id), active.id);
       const last = operations.find(({ node }) => node === undefined || node === id);
       return {
         id,
-        isUnreachable: record === undefined || isReportStale(record, cp.clock.nowMs()),
+        isUnreachable: isUnreachable(reports, id, cp.clock.nowMs()),
         isRunning: report !== null && report.state !== "STOP",
         isReady: report?.readiness === "Ready" && report.farm?.drain == null,
         isStoppedByOperator: last?.kind === "stop" && last.node === id,
@@ -171,9 +170,8 @@ export async function skipUnreachableNodes(cp: ControlPlane, clusterId: string):
   for (const { value } of await runningOperations(cp, clusterId)) {
     const { operation } = value;
     if (operation.applies === undefined) continue;
-    const silent = [...(await readReports(cp, clusterId))]
-      .filter(([, record]) => isReportStale(record, cp.clock.nowMs()))
-      .map(([nodeId]) => nodeId);
+    const reports = await readReports(cp, clusterId);
+    const silent = [...reports.keys()].filter((id) => isUnreachable(reports, id, cp.clock.nowMs()));
     const skipped = operation.steps.filter(({ nodeId }) => silent.includes(nodeId));
     if (skipped.length === 0 || skipped.length === operation.steps.length) continue;
     if (await removeFromRollout(cp, clusterId, operation, silent)) {

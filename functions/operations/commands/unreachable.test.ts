@@ -1,0 +1,94 @@
+/** Commands while a node is down, at the Lambda control plane's report interval. */
+import { beforeEach, expect, test } from "vitest";
+import { applyValues } from "#model/module-file/module-parameters.ts";
+import { ok } from "#model/shared/result.ts";
+import { unwrap } from "#model/testing/unwrap.ts";
+import { EVERYWHERE } from "../../state/records.ts";
+import { memoryControlPlane } from "../../testing/memory-control-plane.ts";
+import { type Site, shopArchive, TestAgents } from "../../testing/test-agents.ts";
+import { witnessRecord } from "../../testing/witness-record.ts";
+import { witnessRows } from "../../witness/arbiter/outbox.ts";
+import { putModule } from "../configuration/configure.ts";
+import { issueCommand } from "./issue-command.ts";
+
+const VALUES = "vip=10.0.0.50";
+let nowMs: number;
+let agents: TestAgents;
+let site: Site;
+
+const link = (peer: string, silentMs: number) => ({
+  peer,
+  network: "default",
+  up: silentMs === 0,
+  roundTripMs: null,
+  lossRatio: 0,
+  lastHeardMs: silentMs,
+});
+
+// Both nodes run version 1, and version 2 is pending.
+beforeEach(async () => {
+  nowMs = 1_800_000_000_000;
+  agents = new TestAgents({ ...memoryControlPlane({ nowMs: () => nowMs }), idleReportMs: 30_000 });
+  site = await agents.addSite("prod", VALUES);
+  site.overrideNodeReport = (_, id) => ({ links: [link(id === "node1" ? "node2" : "node1", 0)] });
+  await agents.act();
+  const bytes = unwrap(await applyValues(await shopArchive("false", VALUES), { moduleId: "shop" }));
+  const upload = { moduleId: "shop", nodes: null, seenVersion: null, dryRun: false, actor: "test" };
+  unwrap(await putModule(agents.cp, agents.deps.validateModule, "prod", { ...upload, bytes }));
+});
+
+/** node2 stops reporting and running commands. */
+function loseNode2({ isNoticed }: { isNoticed: boolean }) {
+  const lostAtMs = nowMs;
+  site.lostNode = "node2";
+  if (isNoticed) site.overrideNodeReport = () => ({ links: [link("node2", nowMs - lostAtMs)] });
+}
+
+async function pass(seconds: number) {
+  nowMs += seconds * 1000;
+  await agents.act();
+}
+
+async function issue(kind: "restart" | "stop") {
+  const cluster = (await agents.cp.clusters.read(EVERYWHERE, "prod"))?.value;
+  const module = cluster?.modules[0];
+  if (cluster === undefined || module === undefined) throw new Error("the module is missing");
+  const found = { cluster, module };
+  const { steps } = unwrap(await issueCommand(agents.deps, found, "op", "person:ann", { kind }));
+  return steps.map((step) => `${step.phase} ${step.kind} ${step.nodeId}`);
+}
+
+test("a version change leaves out a node that its peer has lost", async () => {
+  loseNode2({ isNoticed: true });
+  await pass(16);
+  expect(await issue("restart")).toEqual(["0 stop node1", "1 start node1"]);
+});
+
+test("a version change includes a node that only has not reported again yet", async () => {
+  loseNode2({ isNoticed: false });
+  await pass(45);
+  expect(await issue("restart")).toContain("0 stop node2");
+});
+
+test.each([
+  { isNoticed: true, seconds: 16 },
+  { isNoticed: false, seconds: 61 },
+])(
+  "a running version change continues without a lost node after $seconds s (noticed: $isNoticed)",
+  async ({ isNoticed, seconds }) => {
+    loseNode2({ isNoticed });
+    expect(await issue("restart")).toContain("0 stop node2");
+    await pass(seconds);
+    for (const _ of ["stop", "start"]) await pass(1);
+    expect(site.commands).toEqual(["stop node1", "start node1"]);
+    expect((await agents.cp.operations.read("prod", "op"))?.value.operation.state).toBe("done");
+  },
+);
+
+test("the primary's stop does not wait for a lost secondary that is out of sync", async () => {
+  loseNode2({ isNoticed: true });
+  await pass(16);
+  const record = witnessRecord(1, "node1", { inSync: ["node1"] });
+  await witnessRows(agents.cp.records).change("prod", "shop", () => ok(record));
+  expect(await issue("stop")).toEqual(["0 stop node1", "0 stop node2"]);
+});
