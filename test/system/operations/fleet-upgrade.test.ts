@@ -144,9 +144,9 @@ describe(`an upgrade of three clusters of ${LAST_VERSION}`, () => {
     async () => {
       await upgradeControlPlane(site);
       await eventually(pending).toEqual({
-        prod: "package,package",
-        north: "package,package",
-        south: "package,package",
+        prod: "package,package,template",
+        north: "package,package,template",
+        south: "package,package,edited",
       });
       const doctor = async () => (await site.tryCli("--cluster prod doctor")).stdout;
       await eventually(doctor).toContain(`db has the postgresql template of ${TEMPLATE_VERSION}`);
