@@ -1,9 +1,11 @@
 /** Faults in the services and resources of a node's own operating system. */
+import { expect } from "vitest";
 import { agentProcessId, dataProcessId } from "../../../lab/agent-process.ts";
 import { must, run } from "../../../lab/command.ts";
 import { copyProgram } from "../../../site/program.ts";
 import { eventually } from "../../../site/use-site.ts";
 import type { DependencyFault } from "./dependency-fault.ts";
+import { waitForState } from "./events.ts";
 
 type FaultSteps = Pick<DependencyFault, "inject" | "repair">;
 
@@ -84,6 +86,24 @@ export const MACHINE_FAULTS: readonly DependencyFault[] = [
     statusMessage: null,
   },
   { name: "agent out of descriptors", ...withoutDescriptors(agentProcessId), statusMessage: null },
+  {
+    name: "secondary's agent reloaded for lack of descriptors",
+    async inject(testCase) {
+      const { site, node } = testCase;
+      const agent = () => agentProcessId(site.machine(node));
+      const earlier = { agent: agent(), length: site.journal(node).length };
+      await withoutDescriptors(agentProcessId).inject(testCase);
+      // The agent would do this itself within a second, unless another call ended it first.
+      await run("kill", ["-HUP", `${earlier.agent}`]);
+      await eventually(() => agent() ?? earlier.agent).not.toBe(earlier.agent);
+      await waitForState(site, node, "SECOND");
+      expect(site.journal(node).slice(earlier.length)).not.toMatch(/SECOND to WAIT|out of sync/);
+    },
+    // The new agent has the guard's limit.
+    repair: async () => undefined,
+    statusMessage: null,
+    events: ["primary lost"],
+  },
   {
     name: "data process out of descriptors",
     ...withoutDescriptors(dataProcessId),
