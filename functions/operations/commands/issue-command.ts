@@ -119,7 +119,7 @@ async function observeNodes(
           id === nodeId && report?.state === "SECOND" && report.maintenance == null,
       ),
     difference: copiesDiffer(nodes)?.text ?? null,
-    isUnreachable: (nodeId) => isUnreachable(reports, nodeId, nowMs),
+    isUnreachable: (nodeId) => isUnreachable(reports, witness?.inSync, nodeId, nowMs),
     reportsAside: (nodeId) =>
       nodes.some((node) => node.nodeId === nodeId && node.report?.aside !== undefined),
     canRepair: (nodeId) =>

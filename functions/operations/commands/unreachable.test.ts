@@ -9,6 +9,7 @@ import { type Site, shopArchive, TestAgents } from "../../testing/test-agents.ts
 import { witnessRecord } from "../../testing/witness-record.ts";
 import { witnessRows } from "../../witness/arbiter/outbox.ts";
 import { putModule } from "../configuration/configure.ts";
+import { sweepCluster } from "../sweep/sweep.ts";
 import { issueCommand } from "./issue-command.ts";
 
 const VALUES = "vip=10.0.0.50";
@@ -44,9 +45,13 @@ function loseNode2({ isNoticed }: { isNoticed: boolean }) {
   if (isNoticed) site.overrideNodeReport = () => ({ links: [link("node2", nowMs - lostAtMs)] });
 }
 
-async function pass(seconds: number) {
+/** The witness then records `inSync`, and the sweep runs. */
+async function pass(seconds: number, inSync = ["node1"]) {
   nowMs += seconds * 1000;
   await agents.act();
+  const record = witnessRecord(1, "node1", { inSync });
+  await witnessRows(agents.cp.records).change("prod", "shop", () => ok(record));
+  await sweepCluster(agents.cp, "prod");
 }
 
 async function issue(kind: "restart" | "stop") {
@@ -78,7 +83,9 @@ test.each([
   async ({ isNoticed, seconds }) => {
     loseNode2({ isNoticed });
     expect(await issue("restart")).toContain("0 stop node2");
-    await pass(seconds);
+    await pass(seconds - 2);
+    nowMs += 2000;
+    await sweepCluster(agents.cp, "prod");
     for (const _ of ["stop", "start"]) await pass(1);
     expect(site.commands).toEqual(["stop node1", "start node1"]);
     expect((await agents.cp.operations.read("prod", "op"))?.value.operation.state).toBe("done");
@@ -88,7 +95,26 @@ test.each([
 test("the primary's stop does not wait for a lost secondary that is out of sync", async () => {
   loseNode2({ isNoticed: true });
   await pass(16);
-  const record = witnessRecord(1, "node1", { inSync: ["node1"] });
-  await witnessRows(agents.cp.records).change("prod", "shop", () => ok(record));
   expect(await issue("stop")).toEqual(["0 stop node1", "0 stop node2"]);
+});
+
+test.each([
+  { isNoticed: true, seconds: 16 },
+  { isNoticed: false, seconds: 61 },
+])(
+  "a node that can still take over stops first after $seconds s (noticed: $isNoticed)",
+  async ({ isNoticed, seconds }) => {
+    loseNode2({ isNoticed });
+    await pass(seconds, ["node1", "node2"]);
+    expect(await issue("restart")).toContain("0 stop node2");
+  },
+);
+
+test("a running version change keeps a primary whose last report is 61 s old", async () => {
+  site.lostNode = "node1";
+  await pass(29, ["node1", "node2"]);
+  await issue("restart");
+  await pass(32, ["node1", "node2"]);
+  const steps = (await agents.cp.operations.read("prod", "op"))?.value.operation.steps;
+  expect(steps?.filter(({ nodeId }) => nodeId === "node1")).toHaveLength(2);
 });

@@ -6,15 +6,20 @@ import { isReportStale } from "../../witness/reports.ts";
 
 /**
  * With a long report interval, as on Lambda, a report stays current for longer than a step waits.
- * A peer's loss of the node therefore restores the ordinary time limit. Without that evidence, the
- * node counts as unreachable by the time that its step would expire.
+ * A node that cannot serve a mirror is therefore unreachable sooner: by the time that its step would
+ * expire, or after the ordinary time limit if its peer has lost it. `inSync` is absent for a farm.
  */
 export function isUnreachable(
   reports: ReadonlyMap<string, ReportRecord>,
+  inSync: readonly string[] | undefined,
   nodeId: string,
   nowMs: number,
 ): boolean {
-  const receivedAtMs = reports.get(nodeId)?.receivedAtMs;
-  if (receivedAtMs === undefined || nowMs - receivedAtMs >= STEP_START_MS) return true;
-  return isReportStale({ receivedAtMs }, nowMs) && currentReport(reports, nodeId, nowMs) === null;
+  const record = reports.get(nodeId);
+  if (record === undefined || isReportStale(record, nowMs)) return true;
+  if (inSync?.includes(nodeId)) return false;
+  const { receivedAtMs } = record;
+  if (nowMs - receivedAtMs >= STEP_START_MS) return true;
+  const isLost = inSync !== undefined && currentReport(reports, nodeId, nowMs) === null;
+  return isLost && isReportStale({ receivedAtMs }, nowMs);
 }

@@ -12,6 +12,7 @@ import type { ClusterRecord } from "../../state/records.ts";
 import { archiveOn, moduleReportOf } from "../../state/versions/node-versions.ts";
 import { readReports } from "../../state/versions/older-agents.ts";
 import { historyOf, newestOf, withActive } from "../../state/versions/version-history.ts";
+import { witnessRows } from "../../witness/arbiter/outbox.ts";
 import { isUnreachable } from "../commands/unreachable.ts";
 import {
   storedConfig,
@@ -28,6 +29,13 @@ interface FoundModule {
   readonly module: ModuleEntry;
 }
 
+const readInSync = async (
+  cp: ControlPlane,
+  clusterId: string,
+  moduleId: string,
+): Promise<readonly string[] | undefined> =>
+  (await witnessRows(cp.records).read(clusterId, moduleId))?.value.inSync;
+
 export async function readVersionState(
   cp: ControlPlane,
   { cluster, module: active }: FoundModule,
@@ -35,6 +43,7 @@ export async function readVersionState(
 ): Promise<ModuleVersionState> {
   const clusterId = cluster.settings.id;
   const reports = await readReports(cp, clusterId);
+  const inSync = await readInSync(cp, clusterId, active.id);
   const operations = (await cp.operations.list(clusterId))
     .map(({ value }) => value.operation)
     .filter(({ moduleId, kind }) => moduleId === active.id && ["start", "stop"].includes(kind))
@@ -50,7 +59,7 @@ export async function readVersionState(
       const last = operations.find(({ node }) => node === undefined || node === id);
       return {
         id,
-        isUnreachable: isUnreachable(reports, id, cp.clock.nowMs()),
+        isUnreachable: isUnreachable(reports, inSync, id, cp.clock.nowMs()),
         isRunning: report !== null && report.state !== "STOP",
         isReady: report?.readiness === "Ready" && report.farm?.drain == null,
         isStoppedByOperator: last?.kind === "stop" && last.node === id,
@@ -171,7 +180,10 @@ export async function skipUnreachableNodes(cp: ControlPlane, clusterId: string):
     const { operation } = value;
     if (operation.applies === undefined) continue;
     const reports = await readReports(cp, clusterId);
-    const silent = [...reports.keys()].filter((id) => isUnreachable(reports, id, cp.clock.nowMs()));
+    const inSync = await readInSync(cp, clusterId, operation.moduleId);
+    const silent = [...reports.keys()].filter((id) =>
+      isUnreachable(reports, inSync, id, cp.clock.nowMs()),
+    );
     const skipped = operation.steps.filter(({ nodeId }) => silent.includes(nodeId));
     if (skipped.length === 0 || skipped.length === operation.steps.length) continue;
     if (await removeFromRollout(cp, clusterId, operation, silent)) {

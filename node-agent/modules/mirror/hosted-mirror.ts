@@ -267,7 +267,8 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     const { data, target } = this.module;
     if (!data.isServing && !(target.state === "SECOND" && target.isReady)) return;
     // A secondary must save its longer promise, and would fall out of sync if it could not.
-    if (!data.isServing && isOutOfDescriptors()) return;
+    const isSaved = this.module.durable.longestPromiseMs >= this.module.timers.witnessLeaseMs;
+    if (!data.isServing && !isSaved && isOutOfDescriptors()) return;
     this.#isReloading = true;
     this.module.announceReload();
     // Three heartbeats carry the notice, as any one may be lost.
