@@ -9,7 +9,8 @@ import { ok, type Result } from "#model/shared/result.ts";
 import { balancerOf, balancerProblems } from "#model/states/balancer-probes.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
 import { copyDoubt } from "#model/states/copy-doubt.ts";
-import { createOperation, requestHash } from "../../state/commands/operations.ts";
+import { runningOperations } from "../../state/commands/operation-activity.ts";
+import { createOperation, dropSteps, requestHash } from "../../state/commands/operations.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import type { Arbiter } from "../../witness/arbiter/step.ts";
@@ -73,6 +74,7 @@ export async function issueCommand(
     ...(loss === undefined ? {} : { loss: loss.text }),
   });
   if (!created.ok || existing !== null) return created;
+  if (isMaintenance(created.value)) await dropEarlierMaintenance(cp, clusterId, created.value);
   if (kind === "start" || (kind === "stop" && node === undefined)) {
     const desiredState = { isWanted: kind === "start", sinceMs: cp.clock.nowMs() };
     await cp.wanted.change(clusterId, moduleId, (current) =>
@@ -92,6 +94,25 @@ export async function issueCommand(
     dedupeKey: `asked/${id}`,
   });
   return created;
+}
+
+const isMaintenance = ({ kind }: Operation): boolean =>
+  kind === "maintenance-on" || kind === "maintenance-off";
+
+/** A node that `latest` leaves out would otherwise run an earlier command when it returns. */
+async function dropEarlierMaintenance(
+  cp: ControlPlane,
+  clusterId: string,
+  latest: Operation,
+): Promise<void> {
+  for (const { value } of await runningOperations(cp, clusterId)) {
+    const { id, moduleId, steps } = value.operation;
+    if (moduleId !== latest.moduleId || !isMaintenance(value.operation)) continue;
+    const omitted = steps
+      .map(({ nodeId }) => nodeId)
+      .filter((nodeId) => !latest.steps.some((step) => step.nodeId === nodeId));
+    if (omitted.length > 0) await dropSteps(cp, clusterId, id, omitted);
+  }
 }
 
 async function observeNodes(

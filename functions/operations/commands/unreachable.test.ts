@@ -54,12 +54,14 @@ async function pass(seconds: number, inSync = ["node1"]) {
   await sweepCluster(agents.cp, "prod");
 }
 
-async function issue(kind: "restart" | "stop") {
+async function issue(kind: "restart" | "stop" | "maintenance-on" | "maintenance-off") {
   const cluster = (await agents.cp.clusters.read(EVERYWHERE, "prod"))?.value;
   const module = cluster?.modules[0];
   if (cluster === undefined || module === undefined) throw new Error("the module is missing");
   const found = { cluster, module };
-  const { steps } = unwrap(await issueCommand(agents.deps, found, "op", "person:ann", { kind }));
+  const request = { kind, ...(kind === "maintenance-on" && { forMs: 600_000 }) };
+  const id = kind === "maintenance-off" ? "later" : "op";
+  const { steps } = unwrap(await issueCommand(agents.deps, found, id, "person:ann", request));
   return steps.map((step) => `${step.phase} ${step.kind} ${step.nodeId}`);
 }
 
@@ -117,4 +119,14 @@ test("a running version change keeps a primary whose last report is 61 s old", a
   await pass(32, ["node1", "node2"]);
   const steps = (await agents.cp.operations.read("prod", "op"))?.value.operation.steps;
   expect(steps?.filter(({ nodeId }) => nodeId === "node1")).toHaveLength(2);
+});
+
+test("a node that returns does not begin a maintenance that has been ended", async () => {
+  loseNode2({ isNoticed: true });
+  await issue("maintenance-on");
+  await pass(20);
+  await issue("maintenance-off");
+  site.lostNode = undefined;
+  await pass(5);
+  expect(site.commands).toEqual(["maintenance-on node1", "maintenance-off node1"]);
 });
