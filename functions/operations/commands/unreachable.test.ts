@@ -126,7 +126,7 @@ test("a node that returns does not begin a maintenance that has been ended", asy
   await issue("maintenance-on");
   await pass(20);
   await issue("maintenance-off");
-  site.lostNode = undefined;
+  delete site.lostNode;
   await pass(5);
   expect(site.commands).toEqual(["maintenance-on node1", "maintenance-off node1"]);
 });
