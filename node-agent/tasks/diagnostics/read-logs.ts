@@ -182,8 +182,9 @@ async function readOutput(
     (isEmptied ? await readTail(`${path}.1`, { bytesMax: OUTPUT_BYTES_MAX }) : null) ?? current;
   if (tail === null) return { output: [], omittedBytes: 0 };
   const texts = redact(tail.bytes.toString()).split("\n");
-  const isPaused =
-    tail.modifiedAtMs <= (end?.atMs ?? 0) || nowMs - tail.modifiedAtMs > PARTIAL_LINE_MS;
+  // A file's time has fractions of a millisecond, and the end of a run does not.
+  const modifiedAtMs = Math.floor(tail.modifiedAtMs);
+  const isPaused = modifiedAtMs <= (end?.atMs ?? 0) || nowMs - modifiedAtMs > PARTIAL_LINE_MS;
   if (texts.at(-1) === "" || !(isPaused || to !== undefined)) texts.pop();
   let position = 0;
   const lines = texts.map((text) => {
