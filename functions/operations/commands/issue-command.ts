@@ -14,6 +14,7 @@ import { createOperation, dropSteps, requestHash } from "../../state/commands/op
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import type { Arbiter } from "../../witness/arbiter/step.ts";
+import { currentReport } from "../../witness/current-report.ts";
 import { isReportStale } from "../../witness/reports.ts";
 import type { ValidateModule } from "../configuration/configure.ts";
 import { lossOf } from "../status/loss-view.ts";
@@ -141,6 +142,7 @@ async function observeNodes(
       ),
     difference: copiesDiffer(nodes)?.text ?? null,
     isUnreachable: (nodeId) => isUnreachable(reports, witness?.inSync, nodeId, nowMs),
+    isLostByPeer: (nodeId) => currentReport(reports, nodeId, nowMs) === null,
     reportsAside: (nodeId) =>
       nodes.some((node) => node.nodeId === nodeId && node.report?.aside !== undefined),
     canRepair: (nodeId) =>

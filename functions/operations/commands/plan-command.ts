@@ -25,6 +25,8 @@ export interface CommandPlan {
 /** The nodes' current state, used to explain refusals and to skip unreachable nodes. */
 export interface NodeObservations {
   isUnreachable(nodeId: string): boolean;
+  /** Its peer has lost the node, which shows several seconds before `isUnreachable`. */
+  isLostByPeer?(nodeId: string): boolean;
   /** False for an agent that is too old to know the `checker` commands. */
   reportsCheckers?(nodeId: string): boolean;
   /** False for an agent that is too old to know the `aside` commands. */
@@ -300,7 +302,8 @@ function stopPhases(
   const others = module.nodes.filter((id) => id !== primary);
   // A node that is down and out of sync cannot take over, and must not keep the primary running.
   const isLost = (id: string): boolean =>
-    observed.isUnreachable(id) && !record?.inSync.includes(id);
+    (observed.isUnreachable(id) || observed.isLostByPeer?.(id) === true) &&
+    !record?.inSync.includes(id);
   return others.every(isLost) ? [module.nodes] : [others, [primary]];
 }
 

@@ -94,10 +94,22 @@ test.each([
   },
 );
 
-test("the primary's stop does not wait for a lost secondary that is out of sync", async () => {
-  loseNode2({ isNoticed: true });
-  await pass(16);
-  expect(await issue("stop")).toEqual(["0 stop node1", "0 stop node2"]);
+test.each([3, 16])(
+  "the primary's stop does not wait for a secondary that was lost %i s ago and is out of sync",
+  async (seconds) => {
+    loseNode2({ isNoticed: true });
+    await pass(seconds);
+    expect(await issue("stop")).toEqual(["0 stop node1", "0 stop node2"]);
+  },
+);
+
+test.each([
+  { secondary: "lost but in sync", isNoticed: true, inSync: ["node1", "node2"] },
+  { secondary: "out of sync but connected", isNoticed: false, inSync: ["node1"] },
+])("a secondary that is $secondary stops before the primary", async ({ isNoticed, inSync }) => {
+  loseNode2({ isNoticed });
+  await pass(3, inSync);
+  expect(await issue("stop")).toEqual(["0 stop node2", "1 stop node1"]);
 });
 
 test.each([
