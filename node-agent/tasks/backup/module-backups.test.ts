@@ -53,7 +53,7 @@ for (const fault of ALL_FAULTS)
       damage(rig, fault, "$(find state/cache -type f)");
       // A small cache would be discarded anyway.
       rig.shell("head -c 17M /dev/zero >state/cache/app/filler");
-      rig.passedMs = 60_000;
+      rig.passedMs += 60_000;
       await rig.backups.runSchedule(rig.settings);
       expect(await rig.ids()).toEqual([rig.status.last?.id, first]);
       expect([rig.status.state, ...rig.events]).toEqual(["current"]);
@@ -198,12 +198,13 @@ describe("rarer faults", EXTRA, () => {
 
   test("after a retry, the complete snapshot is restored, not the partial one", async () => {
     const rig = await BackupRig.create({ everyMs: 60_000 });
-    await rig.backUp();
+    const first = await rig.backUp();
     rig.shell("head -c 17M /dev/zero >state/cache/app/filler");
     rig.beforeRestic("backup*", 'shift; restic backup --exclude=quota "$@"; exit 3');
-    rig.passedMs = 60_000;
+    rig.passedMs += 60_000;
     await rig.backups.runSchedule(rig.settings);
-    const [newest = ""] = await rig.ids();
+    const [newest = "", ...older] = await rig.ids();
+    expect(older).toEqual([first]);
     expect([rig.status.state, await rig.restore(newest)]).toEqual(["current", ""]);
   });
 
