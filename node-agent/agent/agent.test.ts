@@ -275,7 +275,7 @@ describe("following the configuration", () => {
     expect(shop()?.installed.version).toBe(1);
     configure(3, [{ ...replacing, rollout: [] }]);
     await expect
-      .poll(() => node.peer.lastSent, { timeout: 15_000 })
+      .poll(() => node.peer.lastSent.get("replication"), { timeout: 15_000 })
       .toMatchObject({ versions: { shop: { version: 2, replaces: first.sha256, layout } } });
     await expect.poll(async () => (await running.report()).configurationVersion).toBe(3);
     expect(await problemsBeside(first)).not.toContain("versionMismatch");

@@ -6,8 +6,8 @@ import { Peering } from "../../../cluster/peer/peering.ts";
 export class UnreachablePeering {
   readonly fenceTargets: unknown[] = [];
   readonly peering: Peering;
-  /** The body of the last message to the peer. */
-  lastSent: unknown = null;
+  /** The body of each topic's last message to the peer. */
+  readonly lastSent = new Map<string, unknown>();
   /** Delivers a message as if the peer had sent it. */
   receive: Parameters<PeerLink["onMessage"]>[0] = () => undefined;
   #onView: (view: HeartbeatView) => void = () => undefined;
@@ -49,8 +49,8 @@ export class UnreachablePeering {
         this.receive = listener;
       },
       onDuplicatePeer: () => undefined,
-      send: (_topic, body) => {
-        this.lastSent = body;
+      send: (topic, body) => {
+        this.lastSent.set(topic, body);
         return false;
       },
       replaceIdentity: () => undefined,
