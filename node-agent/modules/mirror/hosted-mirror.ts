@@ -15,7 +15,6 @@ import type { InstalledModule } from "../../cluster/configuration/module-store.t
 import { VersionAgreement } from "../../cluster/configuration/version-agreement.ts";
 import { ConditionWaiter } from "../../platform/condition-waiter.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
-import { isOutOfDescriptors } from "../../platform/proc/descriptors.ts";
 import { type Outcome, refused } from "../../platform/reports/outcome.ts";
 import type { AsideStore } from "../../storage/aside/aside-store.ts";
 import { layoutHash } from "../../storage/directories/layout-of.ts";
@@ -268,7 +267,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     if (!data.isServing && !(target.state === "SECOND" && target.isReady)) return;
     // A secondary must save its longer promise, and would fall out of sync if it could not.
     const isSaved = this.module.durable.longestPromiseMs >= this.module.timers.witnessLeaseMs;
-    if (!data.isServing && !isSaved && isOutOfDescriptors()) return;
+    if (!data.isServing && !isSaved && this.#options.ports.machine.isOutOfDescriptors()) return;
     this.#isReloading = true;
     this.module.announceReload();
     // Three heartbeats carry the notice, as any one may be lost.

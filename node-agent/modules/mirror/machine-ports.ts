@@ -8,6 +8,7 @@ import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { type Accounts, polledAccounts } from "../../platform/accounts.ts";
 import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
+import { isOutOfDescriptors } from "../../platform/proc/descriptors.ts";
 import { type Mount, readMounts } from "../../platform/proc/mounts.ts";
 import { inDirectory } from "../../platform/safe-path.ts";
 import { AsideStore } from "../../storage/aside/aside-store.ts";
@@ -53,6 +54,8 @@ import { syncTrees } from "./sync-trees.ts";
 /** A mirror module's access to its machine. `folder` is the module's state folder. */
 export interface MirrorMachine extends ModuleMachine {
   openStore(path: string, moduleId: ModuleId, nodeId: NodeId): Pick<QuorumStore, keyof QuorumStore>;
+  /** The agent cannot open another file, and so cannot save its state. */
+  isOutOfDescriptors(): boolean;
   /** Reads the unmounted directories, and creates those that are missing. */
   inspectData(trees: readonly string[]): "empty" | "hasData" | "unknown";
   /** The mount table; absent on a simulated machine. */
@@ -108,6 +111,7 @@ const IGNORED = new Set(["lost+found", ASIDE_FOLDER]);
 export const thisMachine: MirrorMachine = {
   openContainment: (nodeId, moduleId) => openContainment(readCgroupFiles(), nodeId, moduleId),
   openStore: (path, moduleId, nodeId) => new QuorumStore(path, moduleId, nodeId),
+  isOutOfDescriptors,
   makeFolder: (path) => {
     mkdirSync(path, { recursive: true, mode: 0o755 });
   },

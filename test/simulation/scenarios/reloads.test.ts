@@ -58,3 +58,28 @@ test("a primary's agent exits only when a slow secondary has granted the longer 
   await w.runFor(4000);
   expect(w.world.a.shop.hosted?.hasLease).toBe(true);
 });
+
+test("a secondary that reloads without descriptors stays in sync", async () => {
+  const w = await Scenario.inSync();
+  w.world.b.faults.stateError = "EMFILE";
+  w.a.log = "";
+  void w.world.b.shop.hosted?.announceReload();
+  await w.runFor(1000);
+  expect(w.a.log).not.toMatch(/fenced|ALONE/);
+  expect(w.isInSync()).toBe(true);
+});
+
+test("a secondary without descriptors announces its reload if the longer lease is already saved", async () => {
+  const w = await announceReload("b");
+  w.b.killAgent();
+  await w.b.boot();
+  await w.runUntil("in sync", () => w.isInSync());
+  await w.runFor(10_000);
+  w.world.b.faults.stateError = "EMFILE";
+  void w.world.b.shop.hosted?.announceReload();
+  await w.runFor(1000);
+  w.a.log = "";
+  w.cutPair();
+  await w.runFor(3500);
+  expect(w.a.log).not.toMatch(/fenced|ALONE/);
+});

@@ -10,7 +10,7 @@ import { SimTree } from "./sim-tree.ts";
 export type DiskFaults = {
   /** The errno with which calls fail, or null. */
   dataError: "EIO" | "ENOSPC" | "EROFS" | null;
-  stateError: "EIO" | "ENOSPC" | "EROFS" | null;
+  stateError: "EIO" | "ENOSPC" | "EROFS" | "EMFILE" | null;
   /** A healthy data disk stands in for the state disk (node-agent/storage/state). */
   hasStateFallback: boolean;
   /** Extra latency of each call to the data disk. Infinity is a hang. */

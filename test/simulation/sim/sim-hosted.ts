@@ -109,6 +109,7 @@ export class SimHosted {
           readWatermarks: () => disk.watermarks,
           writeWatermarks: (watermarks) => this.#saveWatermarks(watermarks),
         }),
+        isOutOfDescriptors: () => disk.faults.stateError === "EMFILE",
         makeFolder: () => undefined,
         inspectData: () => this.replica.inspectData(),
         directories: {
