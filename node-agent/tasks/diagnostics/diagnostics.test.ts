@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { LogsQuestion, QueryAnswer } from "#model/contract/agent/node-queries.ts";
 import { NodeLogs } from "#model/contract/diagnostics/logs.ts";
 import { HistoryPoints } from "#model/contract/diagnostics/replication-history.ts";
@@ -62,6 +62,16 @@ test("two runs that share a file keep their own output and exit code", async () 
   expect(outputs(found)).toEqual([["first"], ["second", "\\u001b[31mno newline"]]);
   expect(found.entries.map(({ run }) => run?.exitCode)).toEqual([1, 0]);
   expect(outputs(await read({ severity: "E" }))).toEqual([["first"]]);
+});
+
+test("a last line without a newline shows if its script ended in the same millisecond", async () => {
+  const nowMs = Date.now();
+  vi.setSystemTime(nowMs);
+  onTestFinished(() => void vi.useRealTimers());
+  await logScriptRun(0, "no newline", 0);
+  const seconds = (nowMs + 0.5) / 1000;
+  utimesSync(join(logs, ULOG), seconds, seconds);
+  expect(outputs(await read())).toEqual([["no newline"]]);
 });
 
 test("long output is truncated to its last complete lines", async () => {
