@@ -344,6 +344,31 @@ describe("the reconciler", () => {
     expect(log).toEqual(["node1@1"]);
   });
 
+  test.each([{ isRecovering: true }, { storeId: "store-0" }])(
+    "shows an address that moves away from the primary of a record with %o",
+    async (restored) => {
+      const { deps, reconcile, advance, state, log, view } = await open();
+      const ref = { clusterId: "prod", moduleId: "shop" };
+      await reconcile();
+      state.record = { ...state.record, ...restored };
+      await reconcile();
+      expect(await view()).toMatchObject({ state: "confirmed" });
+      state.addressOn = "node2";
+      expect(await needsPass(deps, ref)).toBe(true);
+      await reconcile();
+      expect(await view()).toMatchObject({
+        state: "requested",
+        text: "on node2; it stays there until every data node has reported to the restored witness",
+      });
+      expect(await needsPass(deps, ref)).toBe(false);
+      await advance(600_000);
+      expect(log).toEqual(["node1@1"]);
+      state.record = recordOf(1, "node1");
+      await advance(10_000);
+      expect(await view()).toMatchObject({ state: "confirmed", text: "on node1" });
+    },
+  );
+
   test("moves the address within 10 s after a long cloud outage", async () => {
     const { reconcile, state, advance } = await open();
     state.stepWorks = false;
