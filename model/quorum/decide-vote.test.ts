@@ -303,6 +303,12 @@ describe("a witness that lost its store", () => {
     const two = decide(one, reportOf("b", 41)).record;
     expect(two).toMatchObject({ epoch: 3, storeId: "s1", isRecovering: false });
   });
+  test("the end of a recovery checks the address, even if the primary is the same", () => {
+    const one = decide({ ...inSyncRecord, storeId: "s0", version: 40 }, reportOf("a", 40));
+    expect(one.effects).toEqual([]);
+    const two = decide(one.record, reportOf("b", 41));
+    expect(two.effects).toEqual([{ kind: "reconcile", epoch: 3, primary: "a" }]);
+  });
 });
 
 describe("force", () => {

@@ -330,8 +330,11 @@ function grant(context: VoteContext, next: WitnessRecord, why: string): VoteDeci
   const effects: VoteEffect[] = [];
   const hasMoved =
     context.stored?.epoch !== record.epoch || context.stored?.primary !== record.primary;
-  if (hasMoved && record.primary !== null) {
+  const hasRecovered = context.record?.isRecovering === true && !record.isRecovering;
+  if ((hasMoved || hasRecovered) && record.primary !== null) {
     effects.push({ kind: "reconcile", epoch: record.epoch, primary: record.primary });
+  }
+  if (hasMoved && record.primary !== null) {
     const isForced = context.request.kind === "force";
     const isLastResort = context.request.kind === "promote" && context.request.isLastResort;
     const severity = isForced || isLastResort ? "critical" : "event";

@@ -155,7 +155,7 @@ export type VoteAnswer =
 
 /** The shell runs these only after it has stored the record. */
 export type VoteEffect =
-  /** The primary or epoch changed, so addresses and load balancer targets must follow. */
+  /** The primary or epoch changed, or a recovery ended, so the addresses must follow. */
   | { readonly kind: "reconcile"; readonly epoch: Epoch; readonly primary: NodeId }
   | {
       readonly kind: "report";

@@ -37,9 +37,6 @@ export interface ReconcileTarget extends ModuleRef {
   readonly step: (call: Call, observed: Observation) => Promise<Step>;
 }
 
-/** A recovery lasts as long as a node is down, so its polls are sparse. */
-const RECOVERY_POLL_MS = 10_000;
-
 interface Deps {
   readonly cp: ControlPlane;
   readonly arbiter: Arbiter;
@@ -74,31 +71,14 @@ async function mirrorTarget(
   const driver = await driverOf(settings, ref.moduleId);
   if (driver === null) return null;
   const { epoch, primary: nodeId } = record;
-  const desired = { ...ref, epoch, nodeId, nodeAddress: addressOf(settings, nodeId), nodes };
-  const target = bindDriver(driver, desired, { epoch, nodeId });
-  if (record.isRecovering || record.storeId !== cp.records.storeId) return observeOnly(target);
+  if (record.isRecovering || record.storeId !== cp.records.storeId) {
+    return recoveringTarget(driver.kind, ref, epoch, nodeId);
+  }
   if (settings.addressMoves === "afterStart" && (await isStarting(cp, ref, nodeId, epoch))) {
     return waitingTarget(driver.kind, ref, epoch, nodeId);
   }
-  return target;
-}
-
-/**
- * A record restored from a backup may name a former primary, so it moves nothing. The address is
- * still observed, or the status would keep an outdated confirmation.
- */
-function observeOnly(target: ReconcileTarget): ReconcileTarget {
-  const text = "it stays there until every data node has reported to the restored witness";
-  const problem = { kind: "wait", text, pollMs: RECOVERY_POLL_MS } as const;
-  return {
-    ...target,
-    observe: async (call) => {
-      const observed = await target.observe(call);
-      if (observed.kind !== "differs" || observed.problem !== undefined) return observed;
-      return { ...observed, text: `${observed.text}; ${text}`, problem };
-    },
-    step: async () => problem,
-  };
+  const nodeAddress = addressOf(settings, nodeId);
+  return bindDriver(driver, { ...ref, epoch, nodeId, nodeAddress, nodes }, { epoch, nodeId });
 }
 
 async function farmTarget(
@@ -163,6 +143,27 @@ function waitingTarget(
     nodeId,
     observe: async () => ({ kind: "unknown", address: null, text, problem }),
     step: async () => problem,
+  };
+}
+
+/**
+ * A record restored from a backup may name a former primary, so it neither moves nor confirms the
+ * address. The vote that ends the recovery triggers a check.
+ */
+function recoveringTarget(
+  kind: string,
+  ref: ModuleRef,
+  epoch: number,
+  nodeId: string,
+): ReconcileTarget {
+  const text = "the address is not checked until every node has reported to the restored witness";
+  return {
+    ...ref,
+    kind,
+    epoch,
+    nodeId,
+    observe: async () => ({ kind: "agrees", isUnconfirmed: true, address: null, text }),
+    step: async () => ({ kind: "wait", text }),
   };
 }
 

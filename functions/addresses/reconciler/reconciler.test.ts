@@ -345,26 +345,25 @@ describe("the reconciler", () => {
   });
 
   test.each([{ isRecovering: true }, { storeId: "store-0" }])(
-    "shows an address that moves away from the primary of a record with %o",
+    "withdraws the confirmation while the record has %o",
     async (restored) => {
       const { deps, reconcile, advance, state, log, view } = await open();
       const ref = { clusterId: "prod", moduleId: "shop" };
       await reconcile();
-      state.record = { ...state.record, ...restored };
-      await reconcile();
       expect(await view()).toMatchObject({ state: "confirmed" });
+      state.record = { ...state.record, ...restored };
       state.addressOn = "node2";
       expect(await needsPass(deps, ref)).toBe(true);
-      await reconcile();
-      expect(await view()).toMatchObject({
-        state: "requested",
-        text: "on node2; it stays there until every data node has reported to the restored witness",
-      });
+      expect(await reconcileOnce(deps, ref, 0)).toEqual({ retryMs: null, hasMoved: false });
       expect(await needsPass(deps, ref)).toBe(false);
       await advance(600_000);
+      expect(await view()).toMatchObject({
+        state: "unknown",
+        text: "the address is not checked until every node has reported to the restored witness",
+      });
       expect(log).toEqual(["node1@1"]);
       state.record = recordOf(1, "node1");
-      await advance(10_000);
+      await reconcile();
       expect(await view()).toMatchObject({ state: "confirmed", text: "on node1" });
     },
   );
