@@ -9,8 +9,7 @@ import { ok, type Result } from "#model/shared/result.ts";
 import { balancerOf, balancerProblems } from "#model/states/balancer-probes.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
 import { copyDoubt } from "#model/states/copy-doubt.ts";
-import { runningOperations } from "../../state/commands/operation-activity.ts";
-import { createOperation, dropSteps, requestHash } from "../../state/commands/operations.ts";
+import { createOperation, requestHash } from "../../state/commands/operations.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import type { Arbiter } from "../../witness/arbiter/step.ts";
@@ -19,6 +18,7 @@ import { isReportStale } from "../../witness/reports.ts";
 import type { ValidateModule } from "../configuration/configure.ts";
 import { lossOf } from "../status/loss-view.ts";
 import { beginVersionChange } from "../versions/version-change.ts";
+import { cancelOpposites, dropEarlierMaintenance } from "./earlier-commands.ts";
 import { type NodeObservations, planCommand } from "./plan-command.ts";
 import { isUnreachable } from "./unreachable.ts";
 
@@ -58,6 +58,8 @@ export async function issueCommand(
   const { kind, node, dataFrom, forMs, reason } = request;
   const loss = plan.ok ? plan.value.loss : undefined;
   const target = plan.ok ? (plan.value.node ?? node) : node;
+  const lastKind = change.value?.phaseKinds?.at(-1) ?? kind;
+  if (existing === null) await cancelOpposites(cp, clusterId, { moduleId, kind: lastKind, node });
   const created = await createOperation(cp, clusterId, id, fingerprint, {
     moduleId,
     kind,
@@ -75,7 +77,7 @@ export async function issueCommand(
     ...(loss === undefined ? {} : { loss: loss.text }),
   });
   if (!created.ok || existing !== null) return created;
-  if (isMaintenance(created.value)) await dropEarlierMaintenance(cp, clusterId, created.value);
+  await dropEarlierMaintenance(cp, clusterId, created.value);
   if (kind === "start" || (kind === "stop" && node === undefined)) {
     const desiredState = { isWanted: kind === "start", sinceMs: cp.clock.nowMs() };
     await cp.wanted.change(clusterId, moduleId, (current) =>
@@ -95,25 +97,6 @@ export async function issueCommand(
     dedupeKey: `asked/${id}`,
   });
   return created;
-}
-
-const isMaintenance = ({ kind }: Operation): boolean =>
-  kind === "maintenance-on" || kind === "maintenance-off";
-
-/** A node that `latest` leaves out would otherwise run an earlier command when it returns. */
-async function dropEarlierMaintenance(
-  cp: ControlPlane,
-  clusterId: string,
-  latest: Operation,
-): Promise<void> {
-  for (const { value } of await runningOperations(cp, clusterId)) {
-    const { id, moduleId, steps } = value.operation;
-    if (moduleId !== latest.moduleId || !isMaintenance(value.operation)) continue;
-    const omitted = steps
-      .map(({ nodeId }) => nodeId)
-      .filter((nodeId) => !latest.steps.some((step) => step.nodeId === nodeId));
-    if (omitted.length > 0) await dropSteps(cp, clusterId, id, omitted);
-  }
 }
 
 async function observeNodes(

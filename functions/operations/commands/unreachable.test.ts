@@ -1,5 +1,6 @@
 /** Commands while a node is down, at the Lambda control plane's report interval. */
 import { beforeEach, expect, test } from "vitest";
+import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import { applyValues } from "#model/module-file/module-parameters.ts";
 import { ok } from "#model/shared/result.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
@@ -54,13 +55,12 @@ async function pass(seconds: number, inSync = ["node1"]) {
   await sweepCluster(agents.cp, "prod");
 }
 
-async function issue(kind: "restart" | "stop" | "maintenance-on" | "maintenance-off") {
+async function issue(kind: CommandRequest["kind"], id = "op", node?: string) {
   const cluster = (await agents.cp.clusters.read(EVERYWHERE, "prod"))?.value;
   const module = cluster?.modules[0];
   if (cluster === undefined || module === undefined) throw new Error("the module is missing");
   const found = { cluster, module };
-  const request = { kind, ...(kind === "maintenance-on" && { forMs: 600_000 }) };
-  const id = kind === "maintenance-off" ? "later" : "op";
+  const request = { kind, node, ...(kind === "maintenance-on" && { forMs: 600_000 }) };
   const { steps } = unwrap(await issueCommand(agents.deps, found, id, "person:ann", request));
   return steps.map((step) => `${step.phase} ${step.kind} ${step.nodeId}`);
 }
@@ -137,8 +137,77 @@ test("a node that returns does not begin a maintenance that has been ended", asy
   loseNode2({ isNoticed: true });
   await issue("maintenance-on");
   await pass(20);
-  await issue("maintenance-off");
+  await issue("maintenance-off", "later");
   delete site.lostNode;
   await pass(5);
   expect(site.commands).toEqual(["maintenance-on node1", "maintenance-off node1"]);
+});
+
+const BOTH = ["node1", "node2"];
+const operation = async (id: string) =>
+  (await agents.cp.operations.read("prod", id))?.value.operation;
+
+/** node2 returns, and every phase gets time to run. */
+async function reconnect() {
+  delete site.lostNode;
+  for (let phase = 0; phase < 4; phase += 1) await pass(1, BOTH);
+}
+
+test.each([
+  { node: undefined, commands: ["start node1", "start node2"] },
+  { node: "node1", commands: ["start node1"] },
+])("a start (node: $node) cancels a stop that still waits", async ({ node, commands }) => {
+  loseNode2({ isNoticed: false });
+  await pass(1, BOTH);
+  await issue("stop");
+  await pass(5, BOTH);
+  await issue("start", "later", node);
+  await pass(5, BOTH);
+  await reconnect();
+  expect(site.commands).toEqual(commands);
+  expect(await operation("op")).toMatchObject({
+    state: "failed",
+    text: "stop shop failed: cancelled by a later start",
+  });
+  expect((await operation("later"))?.state).toBe("done");
+});
+
+test("a node that a start leaves out does not run the earlier stop when it returns", async () => {
+  loseNode2({ isNoticed: true });
+  await pass(16);
+  await issue("stop");
+  await pass(1);
+  expect(await issue("start", "later")).toEqual(["0 start node1"]);
+  await reconnect();
+  expect(site.commands).toEqual(["stop node1", "start node1"]);
+});
+
+test("a start of one node keeps the stop of the other", async () => {
+  loseNode2({ isNoticed: false });
+  await pass(1, BOTH);
+  await issue("stop", "op", "node2");
+  await issue("start", "later", "node1");
+  await reconnect();
+  expect(site.commands).toEqual(["start node1", "stop node2"]);
+});
+
+test("a version change does not start a module that was stopped meanwhile", async () => {
+  loseNode2({ isNoticed: false });
+  await pass(1, BOTH);
+  await issue("restart");
+  await pass(1, BOTH);
+  await issue("stop", "later");
+  await reconnect();
+  expect(site.commands).toEqual(["stop node2", "stop node1"]);
+  expect((await operation("op"))?.text).toBe("restart shop failed: cancelled by a later stop");
+  await issue("start", "last");
+  expect((await operation("last"))?.applies?.version).toBe(2);
+});
+
+test("a stop of one node lets a version change start the other", async () => {
+  await pass(1, BOTH);
+  await issue("restart");
+  await issue("stop", "later", "node2");
+  await reconnect();
+  expect(site.commands).toContain("start node1");
 });

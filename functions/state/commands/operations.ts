@@ -190,8 +190,10 @@ function asCommand(operation: Operation, step: OperationStep, nowMs: number): No
   };
 }
 
-const isOpen = (step: OperationStep): boolean =>
-  step.state === "waiting" || step.state === "sent" || step.state === "running";
+export const isUnstarted = (step: OperationStep): boolean =>
+  step.state === "waiting" || step.state === "sent";
+
+const isOpen = (step: OperationStep): boolean => isUnstarted(step) || step.state === "running";
 
 /** The step may have run, so a late result is still accepted. */
 const isUnknown = (step: OperationStep): boolean =>
@@ -209,8 +211,7 @@ function advance(previous: Operation, nowMs: number): Operation {
   if (previous.state !== "running") return previous;
   const startable = new Set(openSteps(previous).map((step) => step.id));
   const steps = previous.steps.map((step): OperationStep => {
-    const isUnstarted = step.state === "waiting" || step.state === "sent";
-    if (!isUnstarted || !startable.has(step.id)) return step;
+    if (!isUnstarted(step) || !startable.has(step.id)) return step;
     if (nowMs < step.updatedAtMs + STEP_START_MS) return step;
     return {
       ...step,
@@ -333,16 +334,39 @@ async function undoStops(cp: ControlPlane, clusterId: string, operation: Operati
 }
 
 /** Continues a running operation without these nodes. */
-export async function dropSteps(
+export const dropSteps = (
   cp: ControlPlane,
   clusterId: string,
   id: string,
   nodeIds: readonly string[],
+): Promise<void> =>
+  changeSteps(cp, clusterId, id, (steps) =>
+    steps.filter(({ nodeId }) => !nodeIds.includes(nodeId)),
+  );
+
+/** Fails a running operation, unless all its steps have begun. */
+export const cancelOperation = (
+  cp: ControlPlane,
+  clusterId: string,
+  id: string,
+  text: string,
+): Promise<void> =>
+  changeSteps(cp, clusterId, id, (steps) =>
+    steps.map((step) =>
+      isUnstarted(step) ? { ...step, state: "refused", text, updatedAtMs: cp.clock.nowMs() } : step,
+    ),
+  );
+
+async function changeSteps(
+  cp: ControlPlane,
+  clusterId: string,
+  id: string,
+  change: (steps: readonly OperationStep[]) => OperationStep[],
 ): Promise<void> {
   const changed = await cp.operations.change(clusterId, id, (previous) => {
     if (previous?.operation.state !== "running")
       return err(failure("stale", "the operation has already finished"));
-    const steps = previous.operation.steps.filter(({ nodeId }) => !nodeIds.includes(nodeId));
+    const steps = change(previous.operation.steps);
     const operation = settle(
       { ...previous.operation, steps },
       cp.clock.nowMs(),
