@@ -64,8 +64,17 @@ function explainWaiting(s: NodeState, nowMs: BootMs): string {
   const verb = intent.kind === "resume" ? "resuming as primary" : "taking over";
   const waiting = isWitnessUnreachable(s, nowMs)
     ? `the control plane ${witnessFailureText(s)}: waiting for it or the peer`
-    : "waiting for quorum";
+    : (missingReportText(s) ?? "waiting for quorum");
   return `${verb}: ${intent.reason}; ${waiting}`;
+}
+
+/** A witness that has lost its store grants nothing until every node has reported. */
+function missingReportText({ witness, config }: NodeState): string | null {
+  const record = witness.record?.known;
+  if (record?.isRecovering !== true) return null;
+  const missing = config.peers.find((id) => !record.reports.some(({ nodeId }) => nodeId === id));
+  if (missing === undefined) return null;
+  return `the restored witness needs a report from ${missing}: start that node, or use force-primary`;
 }
 
 function explainFollowing(s: NodeState, nowMs: BootMs): string {
@@ -92,10 +101,11 @@ function explainFollowing(s: NodeState, nowMs: BootMs): string {
 
 function explainLeading(s: NodeState, role: LeadingRole, nowMs: BootMs): string {
   if (role.fencedSinceMs !== null) {
-    const witnessFailure = isWitnessUnreachable(s, nowMs)
-      ? ` and the control plane ${witnessFailureText(s)}`
-      : "";
-    return `fenced: no quorum for epoch ${role.epoch}${witnessFailure}`;
+    const fenced = `fenced: no quorum for epoch ${role.epoch}`;
+    if (isWitnessUnreachable(s, nowMs))
+      return `${fenced} and the control plane ${witnessFailureText(s)}`;
+    const missingReport = missingReportText(s);
+    return missingReport === null ? fenced : `${fenced}; ${missingReport}`;
   }
   if (!role.hasServed) return "becoming primary: applying received writes";
   if (role.handover?.goal === "stop" && role.handover.to === null) return "stopping";

@@ -63,3 +63,21 @@ test("a force ends the witness's wait for a missing report", async () => {
   await w.runUntil("b serves", () => w.b.isServing(), 20_000);
   expect(w.record).toMatchObject({ isRecovering: false, historyId: "forced-1" });
 });
+
+test("a node that waits for its peer's report says so, and logs the refusal once", async () => {
+  const w = await Scenario.inSync();
+  w.b.killAgent();
+  w.world.controlPlane.restoreStore(true);
+  await w.runFor(30_000);
+  expect(w.a.reason).toBe(
+    "fenced: no quorum for epoch 1; the restored witness needs a report from b: start that node, or use force-primary; before a force, check the service from a client",
+  );
+  const refusals = w.world.trace
+    .last(400)
+    .filter((line) => line.ev === "note" && line.text.includes("I the witness is waiting"));
+  expect(refusals).toHaveLength(1);
+  w.a.killAgent();
+  await w.a.boot();
+  await w.runFor(30_000);
+  expect(w.a.reason).toContain("the restored witness needs a report from b");
+});

@@ -224,6 +224,15 @@ test.each<[NodeCommand["kind"], Partial<NodeCommand>, string]>([
   expect(rig.module.durable.epoch).toBe(1);
 });
 
+test("a force from an earlier epoch does not succeed on a last primary that does not serve", async () => {
+  await startAlone();
+  await run("stop");
+  expect(await run("force-primary", { node: "node1", epoch: 0 })).toMatchObject({
+    outcome: "unknown",
+    text: expect.stringContaining("not primary yet"),
+  });
+});
+
 test("a full resync that outlasts its command still starts the node again", async () => {
   await rig.close();
   rig = new ModuleRig();

@@ -1,5 +1,4 @@
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
-import type { DurableState } from "#model/quorum/durable-state.ts";
 import { MAINTENANCE_MS_DEFAULT } from "#model/quorum/maintenance.ts";
 import { untilText } from "#model/quorum/node/maintenance.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
@@ -56,7 +55,7 @@ async function dispatch(command: NodeCommand, mirror: CommandTarget): Promise<Ou
   if (command.kind === "checker-disable" || command.kind === "checker-enable") {
     return runCheckerCommand(command, mirror.module.service.checks.suspensions);
   }
-  const stale = staleOutcome(command, mirror.module.durable);
+  const stale = staleOutcome(command, mirror.module);
   if (stale !== null) return stale;
   if (mirror.isEnding && command.kind !== "stop") return outcomeDuringShutdown(command, mirror);
   if (command.kind === "aside-restore" && mirror.aside !== undefined) {
@@ -130,12 +129,15 @@ async function startWithChoice(
 }
 
 /** The outcome of a command from an earlier epoch; null if the command is to run. */
-function staleOutcome(command: NodeCommand, { epoch, primary }: DurableState): Outcome | null {
+function staleOutcome(command: NodeCommand, module: MirrorModule): Outcome | null {
+  const { epoch, primary } = module.durable;
   if (command.epoch === undefined || command.epoch >= epoch) return null;
   const { kind, node, dataFrom } = command;
   if (kind === "start" && (dataFrom === undefined || dataFrom === primary)) return null;
   // A command is delivered again if the agent restarts before it has sent the result.
   if ((kind === "switchover" || kind === "force-primary") && node === primary) {
+    if (kind === "force-primary" && !module.data.isServing)
+      return unknown(`not primary yet: ${module.why}`);
     return done(`${primary} is already primary`);
   }
   return refused(

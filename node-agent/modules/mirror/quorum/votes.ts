@@ -36,6 +36,8 @@ type VotesOptions = {
 /** Carries out the protocol's voting effects: grants and requests leases, and asks the witness. */
 export class Votes {
   readonly #options: VotesOptions;
+  /** A refused request is repeated twice a second, so only a new reason is logged. */
+  #lastRefusal: string | null = null;
 
   constructor(options: VotesOptions) {
     this.#options = options;
@@ -95,7 +97,10 @@ export class Votes {
       return;
     }
     const { answer } = outcome;
-    if (answer.kind === "refused") log("voteRefused", "I", answer.reason);
+    if (answer.kind === "refused" && answer.reason !== this.#lastRefusal)
+      log("voteRefused", "I", answer.reason);
+    if (answer.kind !== "record")
+      this.#lastRefusal = answer.kind === "refused" ? answer.reason : null;
     post({ kind: "voteAnswered", requestId, answer });
   }
 }
