@@ -30,6 +30,8 @@ export interface ModuleVersionState {
   readonly primary: string | null;
   readonly nodes: readonly NodeVersionState[];
   readonly problems?: readonly NodeProblem[];
+  /** The control plane was restored, and lacks the version that the nodes run. */
+  readonly areNodesAhead?: boolean;
 }
 
 export interface Phase {
@@ -70,7 +72,8 @@ export function planVersionChange(
     return kind === "start" ? ok(null) : err(diverged);
   const reachable = nodes.filter((node) => !node.isUnreachable);
   const isOutdated = reachable.some((node) => node.hasModule && node.sha256 !== target.sha256);
-  if (version === undefined && history.pending === null && !isOutdated) return ok(null);
+  const isDue = history.pending !== null || (isOutdated && versionState.areNodesAhead !== true);
+  if (version === undefined && !isDue) return ok(null);
   const change = (phases: readonly Phase[]) => {
     const rollout = [...new Set(phases.flatMap((phase) => phase.nodes))];
     return ok({ target: { ...target, rollout }, phases });

@@ -9,7 +9,7 @@ import { runningOperations } from "../../state/commands/operation-activity.ts";
 import { capacityProblem, dropSteps, type Plan } from "../../state/commands/operations.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
-import { archiveOn, moduleReportOf } from "../../state/versions/node-versions.ts";
+import { archiveOn, areNodesAhead, moduleReportOf } from "../../state/versions/node-versions.ts";
 import { readReports } from "../../state/versions/older-agents.ts";
 import { historyOf, newestOf, withActive } from "../../state/versions/version-history.ts";
 import { witnessRows } from "../../witness/arbiter/outbox.ts";
@@ -54,6 +54,7 @@ export async function readVersionState(
     isWanted: (await cp.wanted.read(clusterId, active.id))?.value.isWanted ?? null,
     primary: active.mode === "mirror" ? primary : null,
     problems: await readProblems(cp, clusterId, active),
+    areNodesAhead: areNodesAhead({ cluster, reports }, active),
     nodes: active.nodes.map((id) => {
       const report = moduleReportOf(reports.get(id), active.id);
       const last = operations.find(({ node }) => node === undefined || node === id);

@@ -35,13 +35,29 @@ export function archiveOn(
   );
 }
 
+/**
+ * The nodes run a version that was installed after the backup from which the control plane was
+ * restored. Its own newest version is then no update, and could drop a replicated path.
+ */
+export function areNodesAhead({ cluster, reports }: VersionSource, active: ModuleEntry): boolean {
+  const { pending, earlier } = historyOf(cluster, active);
+  if (pending !== null) return false;
+  const known = [active, ...earlier];
+  const running = active.nodes.flatMap((id) => moduleReportOf(reports.get(id), active.id) ?? []);
+  const isAhead = ({ configurationVersion, archiveSha256 }: ModuleReport): boolean =>
+    known.every(
+      ({ version, sha256 }) => version < configurationVersion && sha256 !== archiveSha256,
+    );
+  return running.length > 0 && running.every(isAhead);
+}
+
 export function versionOn(source: VersionSource, active: ModuleEntry, nodeId: string): NodeVersion {
   const archive = archiveOn(source, active, nodeId);
   const newest = newestOf(source.cluster, active);
   const reported = moduleReportOf(source.reports.get(nodeId), active.id)?.configurationVersion;
   return {
     running: archive === active.sha256 ? active.version : (reported ?? null),
-    pending: archive === newest.sha256 ? null : newest.version,
+    pending: archive === newest.sha256 || areNodesAhead(source, active) ? null : newest.version,
   };
 }
 
