@@ -3,7 +3,13 @@ import type { UnixMs } from "../shared/ids.ts";
 import { oneSentence } from "../shared/one-sentence.ts";
 import { highestEpochInUse, type WitnessRecord } from "./record.ts";
 import { isBehindRecord, recordWatermarks } from "./record-watermarks.ts";
-import { adoptDecision, freshRecord, openRecord, takeReport } from "./recover-record.ts";
+import {
+  adoptDecision,
+  freshRecord,
+  highestEpoch,
+  openRecord,
+  takeReport,
+} from "./recover-record.ts";
 import { TIMER_PROFILES } from "./timers.ts";
 import type {
   FirstPrimaryRequest,
@@ -240,7 +246,7 @@ function decideFirst(context: VoteContext, request: FirstPrimaryRequest): VoteDe
 /** The operator accepts data loss, so only a newer epoch or another node's lease prevents this. */
 function decideForce(context: VoteContext, request: ForceRequest): VoteDecision {
   const previous = context.record ?? freshRecord(request.moduleId, context.settings.storeId);
-  const begun = Math.max(previous.epoch, ...previous.reports.map(({ disk }) => disk.epoch));
+  const begun = highestEpoch(previous);
   if (request.toEpoch <= begun) {
     return refuse(
       context,

@@ -31,6 +31,10 @@ export function openRecord(stored: WitnessRecord, storeId: string): WitnessRecor
   return { ...stored, storeId, isRecovering: true, grant: null, requests: [], reports: [] };
 }
 
+/** During a recovery, a node may have reported a newer epoch than the record's. */
+export const highestEpoch = ({ epoch, reports }: WitnessRecord): number =>
+  Math.max(epoch, ...reports.map(({ disk }) => disk.epoch));
+
 /** A pair decision overrides a record of a lower epoch. */
 export function adoptDecision(record: WitnessRecord, decision: PairDecision | null): WitnessRecord {
   if (decision === null || decision.terms.epoch <= record.epoch) return record;
@@ -71,7 +75,7 @@ export function takeReport(
  * lost its state), the set holds the primary alone.
  */
 function rebuild(withReports: WitnessRecord) {
-  const topEpoch = Math.max(withReports.epoch, ...withReports.reports.map((r) => r.disk.epoch));
+  const topEpoch = highestEpoch(withReports);
   const reportsOfTopEpoch = withReports.reports.filter((r) => r.disk.epoch === topEpoch);
   const histories = new Set(reportsOfTopEpoch.map((r) => r.disk.historyId));
   if (histories.size > 1) {

@@ -7,6 +7,7 @@ import { COMMANDS_PER_POLL_MAX } from "#model/contract/agent/commands.ts";
 import { agentApi } from "#model/contract/routes/agent.ts";
 import { isSwitchoverDue } from "#model/health/probe-results.ts";
 import { ok } from "#model/shared/result.ts";
+import { continueWaitingStops } from "../../operations/commands/waiting-stops.ts";
 import { announceWork } from "../../operations/diagnostics/announce-work.ts";
 import { pendingQueries } from "../../operations/diagnostics/query-mailbox.ts";
 import { jobInCluster } from "../../operations/jobs/engine/job-store.ts";
@@ -33,6 +34,8 @@ const reportRoute = (deps: WorkDeps): Route =>
       const taken = await processReport(deps.cp, clusterId, nodeId, body);
       if (!taken.ok) return taken;
       const { before, isRepeated } = taken.value;
+      if (body.modules.some(({ state }) => state === "ALONE"))
+        await continueWaitingStops(deps.cp, clusterId);
       const answer = await announceWork(deps.cp, asNode(caller), body, taken.value.answer);
       for (const module of body.modules) {
         const last = before?.report.modules.find(({ moduleId }) => moduleId === module.moduleId);

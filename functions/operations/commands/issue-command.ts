@@ -5,6 +5,7 @@ import type { CommandRequest, Operation } from "#model/contract/agent/commands.t
 import type { ClusterSettings, ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
+import { highestEpoch } from "#model/quorum/recover-record.ts";
 import { ok, type Result } from "#model/shared/result.ts";
 import { balancerOf, balancerProblems } from "#model/states/balancer-probes.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
@@ -18,7 +19,7 @@ import { isReportStale } from "../../witness/reports.ts";
 import type { ValidateModule } from "../configuration/configure.ts";
 import { lossOf } from "../status/loss-view.ts";
 import { beginVersionChange } from "../versions/version-change.ts";
-import { cancelOpposites, dropEarlierMaintenance } from "./earlier-commands.ts";
+import { cancelOpposites } from "./earlier-commands.ts";
 import { type NodeObservations, planCommand } from "./plan-command.ts";
 import { isUnreachable } from "./unreachable.ts";
 
@@ -68,7 +69,7 @@ export async function issueCommand(
     ...change.value,
     ...(target === undefined ? {} : { node: target }),
     ...(dataFrom === undefined ? {} : { dataFrom }),
-    ...(record === null ? {} : { epoch: record.epoch }),
+    ...(record === null ? {} : { epoch: highestEpoch(record) }),
     ...(forMs === undefined ? {} : { forMs }),
     ...(request.aside === undefined ? {} : { aside: request.aside }),
     ...(request.paths === undefined ? {} : { paths: request.paths }),
@@ -77,7 +78,6 @@ export async function issueCommand(
     ...(loss === undefined ? {} : { loss: loss.text }),
   });
   if (!created.ok || existing !== null) return created;
-  await dropEarlierMaintenance(cp, clusterId, created.value);
   if (kind === "start" || (kind === "stop" && node === undefined)) {
     const desiredState = { isWanted: kind === "start", sinceMs: cp.clock.nowMs() };
     await cp.wanted.change(clusterId, moduleId, (current) =>

@@ -4,7 +4,10 @@ import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import { applyValues } from "#model/module-file/module-parameters.ts";
 import { ok } from "#model/shared/result.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
+import { pendingCommands } from "../../state/commands/operations.ts";
 import { EVERYWHERE } from "../../state/records.ts";
+import { versionOn } from "../../state/versions/node-versions.ts";
+import { readReports } from "../../state/versions/older-agents.ts";
 import { memoryControlPlane } from "../../testing/memory-control-plane.ts";
 import { type Site, shopArchive, TestAgents } from "../../testing/test-agents.ts";
 import { witnessRecord } from "../../testing/witness-record.ts";
@@ -55,12 +58,21 @@ async function pass(seconds: number, inSync = ["node1"]) {
   await sweepCluster(agents.cp, "prod");
 }
 
-async function issue(kind: CommandRequest["kind"], id = "op", node?: string) {
+async function findModule() {
   const cluster = (await agents.cp.clusters.read(EVERYWHERE, "prod"))?.value;
   const module = cluster?.modules[0];
   if (cluster === undefined || module === undefined) throw new Error("the module is missing");
-  const found = { cluster, module };
-  const request = { kind, node, ...(kind === "maintenance-on" && { forMs: 600_000 }) };
+  return { cluster, module };
+}
+
+async function issue(kind: CommandRequest["kind"], id = "op", node?: string) {
+  const found = await findModule();
+  const request = {
+    kind,
+    node,
+    confirm: "shop",
+    ...(kind === "maintenance-on" && { forMs: 600_000 }),
+  };
   const { steps } = unwrap(await issueCommand(agents.deps, found, id, "person:ann", request));
   return steps.map((step) => `${step.phase} ${step.kind} ${step.nodeId}`);
 }
@@ -133,15 +145,21 @@ test("a running version change keeps a primary whose last report is 61 s old", a
   expect(steps?.filter(({ nodeId }) => nodeId === "node1")).toHaveLength(2);
 });
 
-test("a node that returns does not begin a maintenance that has been ended", async () => {
-  loseNode2({ isNoticed: true });
-  await issue("maintenance-on");
-  await pass(20);
-  await issue("maintenance-off", "later");
-  delete site.lostNode;
-  await pass(5);
-  expect(site.commands).toEqual(["maintenance-on node1", "maintenance-off node1"]);
-});
+test.each([
+  { seconds: 1, onReturn: ["maintenance-off node2"] },
+  { seconds: 20, onReturn: [] },
+])(
+  "a node that returns does not begin a maintenance that was ended after $seconds s",
+  async ({ seconds, onReturn }) => {
+    loseNode2({ isNoticed: true });
+    await issue("maintenance-on");
+    await pass(seconds);
+    await issue("maintenance-off", "later");
+    delete site.lostNode;
+    await pass(5);
+    expect(site.commands).toEqual(["maintenance-on node1", "maintenance-off node1", ...onReturn]);
+  },
+);
 
 const BOTH = ["node1", "node2"];
 const operation = async (id: string) =>
@@ -210,4 +228,27 @@ test("a stop of one node lets a version change start the other", async () => {
   await issue("stop", "later", "node2");
   await reconnect();
   expect(site.commands).toContain("start node1");
+});
+
+test("a plain restart keeps a version that a restored control plane does not know", async () => {
+  await issue("restart");
+  await reconnect();
+  site.overrideReport = () => ({ configurationVersion: 3, archiveSha256: "f".repeat(64) });
+  await pass(1, BOTH);
+  expect(await issue("restart", "later")).toEqual(["0 restart node1"]);
+  const { cluster, module } = await findModule();
+  const source = { cluster, reports: await readReports(agents.cp, "prod") };
+  expect(versionOn(source, module, "node1")).toEqual({ running: 3, pending: null });
+});
+
+test("during a recovery, a command carries the highest epoch that a node has reported", async () => {
+  const terms = { epoch: 2, historyId: "h1", primary: "node2", inSync: ["node2"] };
+  const disk = { ...terms, outdated: false, asked: 0 };
+  const record = witnessRecord(1, "node1", {
+    isRecovering: true,
+    reports: [{ nodeId: "node2", disk }],
+  });
+  await witnessRows(agents.cp.records).change("prod", "shop", () => ok(record));
+  await issue("force-primary", "op", "node2");
+  expect(await pendingCommands(agents.cp, "prod", "node2")).toMatchObject([{ epoch: 2 }]);
 });

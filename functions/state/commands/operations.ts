@@ -357,6 +357,14 @@ export const cancelOperation = (
     ),
   );
 
+/** Lets the later phases of a running operation begin at once. */
+export const beginAllSteps = (cp: ControlPlane, clusterId: string, id: string): Promise<void> =>
+  changeSteps(cp, clusterId, id, (steps) =>
+    steps.map((step) =>
+      step.phase === 0 ? step : { ...step, phase: 0, updatedAtMs: cp.clock.nowMs() },
+    ),
+  );
+
 async function changeSteps(
   cp: ControlPlane,
   clusterId: string,
