@@ -137,7 +137,16 @@ describe.runIf(canAttach)("a path inside a machine (needs root)", { timeout: 240
       const restic = new Restic(${JSON.stringify(rig.settings.repository)}, "${folder}");
       await restoreToDirectory(new BackupRepository(restic, "app", {}), ${JSON.stringify({ backup })},
         "${rig.base}/out", "node1", { path: "/", folder: "${folder}" });`;
-    const agent = spawn(process.execPath, ["--input-type=module", "-e", script]);
+    // The copy would otherwise unmount the image within a fraction of a second.
+    writeFileSync(
+      `${rig.base}/hold.cjs`,
+      `if (process.argv[1]?.endsWith("image-copy-main.ts"))
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120_000);`,
+    );
+    const agent = spawn(process.execPath, ["--input-type=module", "-e", script], {
+      env: { ...process.env, NODE_OPTIONS: `--require ${rig.base}/hold.cjs` },
+      stdio: ["ignore", "ignore", "inherit"],
+    });
     onTestFinished(() => void agent.kill("SIGKILL"));
     const attached = `grep -s ${folder}/view /sys/block/loop*/loop/backing_file || :`;
     await expect.poll(() => rig.shell(attached), { interval: 5, timeout: 60_000 }).not.toBe("");
