@@ -27,7 +27,7 @@ import {
 } from "#model/contract/common.ts";
 import { PreflightFinding, PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
 import { BackupSettings, BackupTarget, FailedRestore } from "#model/contract/jobs/backups.ts";
-import { AddressView } from "#model/contract/status/snapshot.ts";
+import { AddressView } from "#model/contract/status/address-view.ts";
 import { Collection } from "./collection.ts";
 import type { RecordStore } from "./ports.ts";
 

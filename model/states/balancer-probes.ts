@@ -8,7 +8,8 @@ import {
   type ClusterSettings,
 } from "../contract/cluster/configuration.ts";
 import type { PreflightFinding } from "../contract/diagnostics/preflight.ts";
-import type { AddressView, ModuleOnNode } from "../contract/status/snapshot.ts";
+import type { AddressView } from "../contract/status/address-view.ts";
+import type { ModuleOnNode } from "../contract/status/snapshot.ts";
 import { newProblem, type Problem } from "../problems/problem.ts";
 import { isServing } from "./lifecycle.ts";
 import { type ProbeState, probeState } from "./probe-state.ts";

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { ModuleReport, NodeReport, QuorumFacts } from "../contract/agent/report.ts";
+import type { AddressView } from "../contract/status/address-view.ts";
 import type { NodeProblem } from "../contract/status/problems.ts";
-import type { AddressView, ModuleOnNode } from "../contract/status/snapshot.ts";
+import type { ModuleOnNode } from "../contract/status/snapshot.ts";
 import { withProbeProblems } from "../health/probe-problems.ts";
 import { isLostByPeer, markSuperseded } from "./freshness.ts";
 import { healthLabel } from "./module-health.ts";

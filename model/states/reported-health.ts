@@ -1,8 +1,9 @@
 /** Derives a module's health from node reports and control plane records. See docs/reference/status.md. */
 
 import type { ModuleReport, NodeReport } from "../contract/agent/report.ts";
+import type { AddressView } from "../contract/status/address-view.ts";
 import type { FailoverSummary } from "../contract/status/failover.ts";
-import type { AddressView, ModuleOnNode } from "../contract/status/snapshot.ts";
+import type { ModuleOnNode } from "../contract/status/snapshot.ts";
 import { awaitsResult, isSwitchoverDue, probeResults } from "../health/probe-results.ts";
 import { addressGap } from "./address-gap.ts";
 import { copiesDiffer } from "./copies-differ.ts";

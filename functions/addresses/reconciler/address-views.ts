@@ -2,7 +2,7 @@
 import {
   type AddressView,
   AddressView as AddressViewSchema,
-} from "#model/contract/status/snapshot.ts";
+} from "#model/contract/status/address-view.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { clusterTopic } from "../../state/signals.ts";

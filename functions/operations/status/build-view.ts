@@ -8,13 +8,9 @@ import type { Operation } from "#model/contract/agent/commands.ts";
 import type { MaintenanceFacts } from "#model/contract/agent/report.ts";
 import type { WitnessRow } from "#model/contract/agent/votes.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
+import type { AddressView } from "#model/contract/status/address-view.ts";
 import type { FailoverSummary } from "#model/contract/status/failover.ts";
-import type {
-  AddressView,
-  Change,
-  ModuleOnNode,
-  ModuleView,
-} from "#model/contract/status/snapshot.ts";
+import type { Change, ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { withProbeProblems } from "#model/health/probe-problems.ts";
 import { hasCode } from "#model/problems/problem.ts";
 import { utcText } from "#model/shared/utc-text.ts";

@@ -1,5 +1,5 @@
 import type { ModuleReport } from "#model/contract/agent/report.ts";
-import type { AddressView } from "#model/contract/status/snapshot.ts";
+import type { AddressView } from "#model/contract/status/address-view.ts";
 import type { AgentRun } from "#model/quorum/incumbent.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
