@@ -10,7 +10,13 @@ mount --make-rprivate /
 mount -t proc proc /proc
 mount -t ext4 "$device" /srv
 mkdir -p /srv/upper /srv/work /srv/root /srv/srv
+# An overlay mounts read-only if it cannot recreate its work directory, but a VM with a full disk boots
+# writable. The reserve supplies those blocks, and then takes back whatever remains.
+rm -f /srv/reserve
+sync -f /srv
 mount -t overlay overlay -o lowerdir="$root",upperdir=/srv/upper,workdir=/srv/work /srv/root
+[ -w /srv/root ] || { echo "the root overlay of $name is read-only" >&2; exit 1; }
+fallocate -l 1M /srv/reserve 2>/dev/null || true
 cd /srv/root
 
 # Hides what the lower layer has in a directory.
