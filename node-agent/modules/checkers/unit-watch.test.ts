@@ -146,3 +146,23 @@ test("a unit of a stack may fail and be restarted by systemd, but only just afte
   node.nowMs = 60_000;
   expect(await check()).toBe("down: not active");
 });
+
+test.each([
+  ["is being cleaned up", "ActiveState=deactivating; SubState=stop-post"],
+  ["waits for its start job", "ActiveState=inactive; SubState=dead; Job=7"],
+  ["runs ExecStartPre", "ActiveState=activating; SubState=start-pre"],
+  ["is not ready yet", "ActiveState=activating; SubState=start"],
+])("a retrying unit of a stack that %s is down only after the first minute", async (_, state) => {
+  const { node, check } = watchApp({ "app.service": `${state}; Restart=always` }, [], 60_000);
+  expect(await check()).toBe("unknown: systemd is restarting app.service");
+  node.nowMs = 60_000;
+  expect(await check()).toBe("down: not active");
+});
+
+test.each([
+  "ActiveState=failed; Restart=always",
+  "ActiveState=inactive; Restart=always",
+  "ActiveState=deactivating; Restart=no",
+])("a unit of a stack that systemd will not restart is down at once: %s", async (state) => {
+  expect(await watchApp({ "app.service": state }, [], 60_000).check()).toBe("down: not active");
+});

@@ -37,6 +37,10 @@ export type UnitWatchPorts = {
 export const isAwaitingRestart = ({ SubState }: UnitFacts): boolean =>
   SubState.includes("auto-restart");
 
+/** A restart also passes through the unit's stop, its queued job and its start commands. */
+const isBetweenRuns = ({ Restart, ActiveState, Job }: UnitFacts): boolean =>
+  /^(always|on-)/.test(Restart) && (ActiveState.endsWith("activating") || Number(Job) > 0);
+
 export const retryMsOf = ({ errd }: ModuleConfig): number =>
   (errd?.procs.filter(({ isService }) => isService).length ?? 0) > 1 ? RETRY_MS : 0;
 
@@ -67,7 +71,8 @@ export class UnitWatch {
       const own = facts.find(({ Id }) => Id === member.unit);
       if (own === undefined) return unknown(`systemctl did not report ${member.unit}`);
       const fault = this.#faultOf(member, own, facts);
-      const isRetrying = isAwaitingRestart(own) && this.#ports.nowMs() < this.#retriesUntilMs;
+      const isRestarting = isAwaitingRestart(own) || (fault !== null && isBetweenRuns(own));
+      const isRetrying = isRestarting && this.#ports.nowMs() < this.#retriesUntilMs;
       if (isRetrying && !member.isAuxiliary) return unknown(`systemd is restarting ${own.Id}`);
       if (fault !== null && !member.isAuxiliary)
         return down(member.relation === "listed" ? fault : `${own.Id} is ${fault}`);
