@@ -13,6 +13,8 @@ const SCRIPT = join(import.meta.dirname, "read-logins.sh");
 const REPORT_CHARS_MAX = 32 * 2 ** 20;
 const SILENT_MS_MAX = 60_000;
 const RESTART_MS = 3_000;
+/** A login waits for no longer, so that a hung machine locks nobody out of the node. */
+const FIRST_REPORT_MS_MAX = 5_000;
 /**
  * The script arrives on descriptor 3, so that it stays out of the machine's process list. It runs in
  * the background, because a shutdown stops all processes: nsenter would then stop with its child,
@@ -66,13 +68,26 @@ export class MachineLogins {
     return this.#latest;
   }
 
+  /** Starts a new watcher, whose first report includes every change before this call. */
+  async readAgain(): Promise<LoginText | null> {
+    this.#stop?.();
+    if (!this.#isSound) return null;
+    this.#askedMs = performance.now();
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = setTimeout(resolve, FIRST_REPORT_MS_MAX);
+    this.#start(resolve);
+    await promise;
+    clearTimeout(timer);
+    return this.#latest;
+  }
+
   /** After an I/O error, an existing file can seem to be missing. */
   get #isSound(): boolean {
     const device = readOrEmpty(`${machineDirectory(this.#moduleId)}/device`).trim();
     return readOrEmpty(`/sys/fs/ext4/${basename(device)}/errors_count`).trim() === "0";
   }
 
-  #start(): void {
+  #start(onFirstResult?: () => void): void {
     const [program = "", ...args] = machineCommand(this.#moduleId);
     const command = ["enter", "bash", "-c", RUN_INPUT, "mirrorfarm-logins", "watch"];
     // Node closes a child's standard input when that child exits.
@@ -84,6 +99,7 @@ export class MachineLogins {
     const stop = (): void => {
       channel?.destroy();
       if (this.#stop === stop) [this.#stop, this.#latest] = [null, null];
+      onFirstResult?.();
     };
     [this.#stop, this.#heardMs] = [stop, performance.now()];
     child.on("error", stop);
@@ -103,6 +119,7 @@ export class MachineLogins {
         const logins = parseLogins(files);
         const text = JSON.stringify(logins);
         this.#latest = logins && { digest: hash("sha256", text), text };
+        onFirstResult?.();
       }
       if (this.#heardMs - this.#askedMs > SILENT_MS_MAX) stop();
     });

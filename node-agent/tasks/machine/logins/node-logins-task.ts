@@ -5,6 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, globSync, statSync } from "node:fs";
 import { basename } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod/mini";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { Logins } from "#model/machine/logins.ts";
@@ -25,6 +26,7 @@ import { LoginFollower, type Pass, type ReadAdoption } from "./login-follower.ts
 import { type LoginText, MachineLogins } from "./login-reports.ts";
 import { endUngatedTransfers } from "./sessions.ts";
 import { GATE_INPUTS, gatedAtMs, gateOf, installGate, markerPath, removeGate } from "./ssh-gate.ts";
+import { WaitingLogins } from "./waiting-logins.ts";
 
 const POLL_MS = 2_000;
 const RETRY_MS = 60_000;
@@ -38,7 +40,12 @@ const DROPBEAR = "/sys/fs/cgroup/system.slice/dropbear.service";
 const NO_PASS: Pass = { applied: [], errors: [], nodeOnly: [] };
 
 /** The answer is null unless the peer serves, and has no text for the digest `known`. Since 0.7.0. */
-const Request = z.object({ moduleId: z.string(), known: z.string(), offset: z.number() });
+const Request = z.object({
+  moduleId: z.string(),
+  known: z.string(),
+  offset: z.number(),
+  isAwaited: z.boolean(),
+});
 const Chunk = z.nullable(z.object({ digest: z.string(), text: z.string(), isLast: z.boolean() }));
 
 type Host = {
@@ -56,6 +63,8 @@ export class NodeLoginsTask implements NodeTask {
   readonly #readAdoption: ReadAdoption;
   readonly #host: () => Host;
   readonly #machines = new Map<string, MachineLogins>();
+  readonly #logins = new WaitingLogins(() => this.#pause.abort());
+  #pause = new AbortController();
   #follower: LoginFollower | null = null;
   #gate = { stamp: "", error: "", retryMs: 0, hasOldConnections: true };
   #followed = { digest: "", pass: NO_PASS, retryMs: 0, knownMs: performance.now() };
@@ -69,11 +78,17 @@ export class NodeLoginsTask implements NodeTask {
   }
 
   start(): void {
-    if (this.#host().isStopping) return;
-    // The next poll repeats whatever has failed.
-    void this.#poll()
-      .catch(() => undefined)
-      .then(() => setTimeout(() => this.start(), POLL_MS).unref());
+    void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#host().isStopping) {
+      // The next poll repeats whatever has failed.
+      await this.#logins.admitAfter((isAwaited) => this.#poll(isAwaited)).catch(() => undefined);
+      this.#pause = new AbortController();
+      const options = { signal: this.#pause.signal, ref: false };
+      if (this.#logins.isEmpty) await sleep(POLL_MS, null, options).catch(() => undefined);
+    }
   }
 
   moduleReport({ moduleId, problems = [] }: ModuleReport): Partial<ModuleReport> {
@@ -95,14 +110,15 @@ export class NodeLoginsTask implements NodeTask {
     }
   }
 
-  async #poll(): Promise<void> {
+  async #poll(isAwaited: boolean): Promise<void> {
     for (const moduleId of this.#host().modules.keys()) {
       const peering = this.#machine(moduleId)?.watched.peering;
-      peering?.calls.answers.set("logins", async (body) => this.#answer(peering.peerId, body));
+      peering?.calls.answers.set("logins", (body) => this.#answer(peering.peerId, body));
     }
     const [marker] = globSync(markerPath("*"));
     if (marker === undefined) {
       this.#follower = null;
+      this.#logins.close();
       this.#report("", []);
       return await removeGate();
     }
@@ -116,8 +132,9 @@ export class NodeLoginsTask implements NodeTask {
     // The cut-over installs the gate itself. After the module's removal, nothing changes any more.
     if (mirror === undefined || this.#isCuttingOver) return;
     await this.#keepGate(mirror, this.#follower);
-    await this.#follow(mirror, this.#follower);
+    await this.#follow(mirror, this.#follower, isAwaited);
     this.#report(moduleId, this.#describe(moduleId, this.#follower));
+    this.#logins.listen();
   }
 
   async #keepGate(mirror: HostedMirror, follower: LoginFollower): Promise<void> {
@@ -138,13 +155,13 @@ export class NodeLoginsTask implements NodeTask {
       this.#gate.hasOldConnections = await endUngatedTransfers(atMs);
   }
 
-  async #follow(mirror: HostedMirror, follower: LoginFollower): Promise<void> {
+  async #follow(mirror: HostedMirror, follower: LoginFollower, isAwaited: boolean): Promise<void> {
     const { moduleId } = mirror.installed;
     const { pass, retryMs, digest } = this.#followed;
     const known = pass.errors.length > 0 && performance.now() > retryMs ? "" : digest;
     const logins = serves(mirror)
-      ? this.#read(moduleId)
-      : await this.#fetch(mirror, known).catch(() => null);
+      ? await this.#read(moduleId, isAwaited)
+      : await this.#fetch(mirror, known, isAwaited).catch(() => null);
     if (logins === null) return;
     this.#followed.knownMs = performance.now();
     if (logins === "stopped" || logins.digest === known) return;
@@ -166,17 +183,17 @@ export class NodeLoginsTask implements NodeTask {
     this.#host().log(moduleId, { kind: "decided", severity: "I", text });
   }
 
-  #read(moduleId: string): LoginText | null {
+  async #read(moduleId: string, isAwaited: boolean): Promise<LoginText | null> {
     const machine = this.#machines.get(moduleId) ?? new MachineLogins(moduleId);
     this.#machines.set(moduleId, machine);
-    return machine.read();
+    return isAwaited ? await machine.readAgain() : machine.read();
   }
 
-  #answer(peerId: string, body: unknown): z.infer<typeof Chunk> {
-    const { moduleId, known, offset } = Request.parse(body);
+  async #answer(peerId: string, body: unknown): Promise<z.infer<typeof Chunk>> {
+    const { moduleId, known, offset, isAwaited } = Request.parse(body);
     const mirror = this.#machine(moduleId);
     if (mirror?.watched.peering.peerId !== peerId || !serves(mirror)) return null;
-    const logins = this.#read(moduleId);
+    const logins = await this.#read(moduleId, isAwaited && offset === 0);
     if (logins === null) throw new Error("the machine's accounts are unknown");
     const rest = logins.digest === known ? "" : logins.text.slice(offset);
     const isLast = rest.length <= CHUNK_CHARS;
@@ -187,10 +204,17 @@ export class NodeLoginsTask implements NodeTask {
   async #fetch(
     { installed, watched }: HostedMirror,
     known: string,
+    isAwaited: boolean,
   ): Promise<LoginText | "stopped" | null> {
     const deadline = AbortSignal.timeout(REQUEST_MS_MAX);
     for (let [text, digest] = ["", ""]; !deadline.aborted; ) {
-      const request = { kind: "logins", moduleId: installed.moduleId, known, offset: text.length };
+      const request = {
+        kind: "logins",
+        moduleId: installed.moduleId,
+        known,
+        offset: text.length,
+        isAwaited,
+      };
       const chunk = Chunk.parse(await watched.peering.calls.call(randomUUID(), request, deadline));
       if (chunk === null) return "stopped";
       if (digest !== "" && chunk.digest !== digest) break;

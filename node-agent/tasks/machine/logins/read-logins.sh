@@ -9,6 +9,7 @@ SYSTEM_BYTES_MAX=8000000
 KEY_BYTES_MAX=262144
 INCLUDE_DEPTH_MAX=16
 UNSETTLED_POLLS_MAX=2
+SETTLE_SECONDS=0.3
 
 # add NAME PATH BYTES. Fails for an unreadable file, which must not look like a deleted one.
 add() {
@@ -91,5 +92,7 @@ while :; do
   printf '\0\0'
   previous=$current
   [ "$1" = watch ] || break
-  read -r -t $((2 + ${#items[@]} / 500)) || (($? > 128)) || break
+  seconds=$((2 + ${#items[@]} / 500))
+  ((unsettled == 0)) || seconds=$SETTLE_SECONDS
+  read -r -t "$seconds" || (($? > 128)) || break
 done

@@ -58,6 +58,11 @@ case $forced in internal-sftp*) refuse "$advice" ;; esac
 ! is_confined || refuse "$advice
 This key may be confined to a command, so it does not open the node itself."
 
+# The agent first repeats the machine's latest changes, and ends this session if they revoke its login.
+agent=/run/mirrorfarm-logins
+[ ! -S $agent/socket ] || timeout 15 env -i $agent/node \
+  -e 'net.connect(process.argv[1]).resume()' $agent/socket < /dev/null > /dev/null 2>&1
+
 unset SSH_USER_AUTH
 [ -z "$forced" ] || exec "$shell" -c "$forced"
 unset SSH_ORIGINAL_COMMAND

@@ -128,6 +128,11 @@ test("access that is revoked on the other node ends on the original one", async 
   await overSsh(VIP, "rm /etc/sudoers.d/bob");
   await site.boot("node1");
   await eventually(() => bobOnNode("sudo -n true")).toBe(1);
+  // The first login after a change already meets it.
+  await overSsh(VIP, "echo 'bob ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/bob");
+  expect(await bobOnNode("sudo -n true")).toBe(0);
+  await overSsh(VIP, "rm /etc/sudoers.d/bob");
+  expect(await bobOnNode("sudo -n true")).toBe(1);
   const session = bobOnNode("'touch open; sleep 600'");
   await eventually(() => bobOnNode("test -e open")).toBe(0);
   await overSsh(VIP, "userdel bob");

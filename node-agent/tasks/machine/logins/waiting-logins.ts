@@ -1,0 +1,55 @@
+/**
+ * The gate of the node's sshd connects to this socket, and continues when the connection closes. A
+ * session therefore starts only after the node has repeated the machine's latest revocations.
+ */
+import { chmodSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
+import { createServer, type Server, type Socket } from "node:net";
+
+/** ssh-gate.sh has the same paths. */
+const DIRECTORY = "/run/mirrorfarm-logins";
+const SESSIONS_MAX = 256;
+
+export class WaitingLogins {
+  readonly #onLogin: () => void;
+  #server: Server | null = null;
+  readonly #waiting: Socket[] = [];
+
+  constructor(onLogin: () => void) {
+    this.#onLogin = onLogin;
+  }
+
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0;
+  }
+
+  /** Every user may connect, so nothing is read from a connection. */
+  listen(): void {
+    if (this.#server !== null) return;
+    rmSync(DIRECTORY, { recursive: true, force: true });
+    mkdirSync(DIRECTORY);
+    chmodSync(DIRECTORY, 0o755);
+    symlinkSync(process.execPath, `${DIRECTORY}/node`);
+    const server = createServer({ pauseOnConnect: true }, (socket) => {
+      this.#waiting.push(socket.on("error", () => undefined));
+      this.#onLogin();
+    });
+    server.maxConnections = SESSIONS_MAX;
+    server.on("error", () => this.close()).unref();
+    this.#server = server.listen({ path: `${DIRECTORY}/socket`, writableAll: true });
+  }
+
+  close(): void {
+    this.#server?.close();
+    this.#server = null;
+  }
+
+  /** Runs `pass`, and then admits the sessions that were waiting when it began. */
+  async admitAfter(pass: (isAwaited: boolean) => Promise<void>): Promise<void> {
+    const sockets = this.#waiting.splice(0);
+    try {
+      await pass(sockets.length > 0);
+    } finally {
+      for (const socket of sockets) socket.destroy();
+    }
+  }
+}
