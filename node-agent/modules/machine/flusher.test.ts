@@ -27,6 +27,8 @@ async function bootMachine(beforeFlusher?: (root: string, disk: FaultyDisk) => P
   fs.mkdirSync(mount);
   await must("mount", ["-o", "nodelalloc,noatime,errors=remount-ro", device, mount]);
   fs.mkdirSync(join(mount, "up"));
+  fs.chownSync(join(mount, "up"), 33, 35);
+  fs.chmodSync(join(mount, "up"), 0o1770);
   for (const name of ["log", "draft", "untouched", "mapped"])
     fs.writeFileSync(join(mount, name), OLD);
   const cgroup = createOwnGroup(basename(folder)) ?? "";
@@ -145,7 +147,7 @@ describe.runIf(IS_PRIVILEGED)("a machine's flusher (needs root)", () => {
     expect(read("up/final").equals(OLD)).toBe(true);
     expect(read("mapped").toString("latin1", 5, 6)).toBe("!");
     expect(await must("sh", ["-c", `cd ${to}; cat up/caf*; stat -c '%u %g %a' up/caf* up`])).toBe(
-      "new\n33 34 750\n0 0 700\n",
+      "new\n33 34 750\n33 35 1770\n",
     );
     expect(await store.restore({}, true)).toMatchObject({ outcome: "refused" });
   });

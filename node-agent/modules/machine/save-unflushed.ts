@@ -50,7 +50,32 @@ export function saveUnflushed(source: UnflushedFiles, set: SetWriter, spareAt: s
   // Finding a file's blocks may wait for the disk, so it must not delay the cached pages.
   for (const copy of copies) copy.addCachedPages();
   for (const copy of copies) copy.addOtherPages();
-  return copies.map((copy) => ["copied", 0, bytesOf(copy.finish())]);
+  const names = copies.map((copy) => copy.finish());
+  copyDirectoryModes(source.rootFd, folder, names);
+  return names.map((name) => ["copied", 0, bytesOf(name)]);
+}
+
+/**
+ * An operator may copy the whole tree back, with its directories' owners and modes. A directory
+ * that cannot be read stays private, because it may keep other users from its files.
+ */
+function copyDirectoryModes(rootFd: number, folder: string, names: readonly string[]): void {
+  const directories = new Set(names.map(dirname));
+  // The iteration includes the parents that it adds.
+  for (const directory of directories) {
+    if (directory === ".") continue;
+    directories.add(dirname(directory));
+    const below = (top: string): Buffer =>
+      Buffer.concat([Buffer.from(`${top}/`), bytesOf(directory)]);
+    try {
+      const stats = fs.lstatSync(below(pathThrough(rootFd)));
+      if (!stats.isDirectory()) continue;
+      fs.chownSync(below(folder), stats.uid, stats.gid);
+      fs.chmodSync(below(folder), stats.mode);
+    } catch {
+      // The set is complete without it.
+    }
+  }
 }
 
 function describe(source: UnflushedFiles, { handle, isOnlyClosed }: ChangedFile): Found | null {
@@ -131,7 +156,6 @@ class FileCopy {
     const { uid, gid, mode, atimeMs, mtimeMs } = this.#file.stats;
     const name = this.#file.path + (this.#missing?.length === 0 ? "" : BLOCKS_SUFFIX);
     this.#attempt(() => {
-      // In the machine, a directory may keep other users from a file that is readable by all.
       fs.mkdirSync(this.#pathOf(dirname(name)), { recursive: true, mode: 0o700 });
       if (fs.existsSync(this.#pathOf(name))) return;
       fs.renameSync(this.#pathOf(), this.#pathOf(name));
