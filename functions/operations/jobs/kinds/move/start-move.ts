@@ -72,10 +72,15 @@ async function planMove(
         `The backup directory is not shared: the backups that ${from} took stay there, and will no longer be listed.`,
       ]
     : [];
+  const logins = view.nodes.some(({ report }) => report?.machine !== undefined)
+    ? [
+        `If the machine came from ${from}, that node's logins stop following it. Revoke access there too, or remove the node.`,
+      ]
+    : [];
   const sync = manifest === undefined ? [] : [step("provision", to)];
   return ok({
     tasks: [taskOf(clusterId, module.id, 0, { steps: [...sync, ...steps] })],
-    move: { from, to, notes: [...notes, ...backups], ...(manifest && { manifest }) },
+    move: { from, to, notes: [...notes, ...backups, ...logins], ...(manifest && { manifest }) },
   });
 }
 
