@@ -30,6 +30,8 @@ import { WaitingLogins } from "./waiting-logins.ts";
 
 const POLL_MS = 2_000;
 const RETRY_MS = 60_000;
+/** A new agent has this long to reach the machine. */
+const START_MS_MAX = 30_000;
 /** Longer than a failover and the boot that follows it. */
 const UNKNOWN_MS_MAX = 5 * 60_000;
 const REPAIR_NOTE_MS = 14 * 86_400_000;
@@ -130,11 +132,14 @@ export class NodeLoginsTask implements NodeTask {
     }
     const mirror = this.#machine(moduleId);
     // The cut-over installs the gate itself. After the module's removal, nothing changes any more.
-    if (mirror === undefined || this.#isCuttingOver) return;
-    await this.#keepGate(mirror, this.#follower);
-    await this.#follow(mirror, this.#follower, isAwaited);
-    this.#report(moduleId, this.#describe(moduleId, this.#follower));
-    this.#logins.listen();
+    if (mirror !== undefined && !this.#isCuttingOver) {
+      await this.#keepGate(mirror, this.#follower);
+      await this.#follow(mirror, this.#follower, isAwaited);
+      this.#report(moduleId, this.#describe(moduleId, this.#follower));
+    }
+    // Until then, sessions wait: the machine's logins may have changed while this node was off.
+    if (this.#followed.digest !== "" || process.uptime() * 1000 > START_MS_MAX)
+      this.#logins.listen();
   }
 
   async #keepGate(mirror: HostedMirror, follower: LoginFollower): Promise<void> {

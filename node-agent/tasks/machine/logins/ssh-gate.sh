@@ -41,9 +41,10 @@ is_confined() {
   return 1
 }
 
+is_rolled_back() { [ -x "${marker%/*}" ] && [ ! -e "$marker" ]; }
+
 is_for_node() {
-  [ -z "${MIRRORFARM_NODE-}" ] || return 0
-  [ ! -x "${marker%/*}" ] || [ -e "$marker" ] || return 0
+  if [ -n "${MIRRORFARM_NODE-}" ] || is_rolled_back; then return; fi
   case $command in
     '') [ -n "${SSH_TTY-}" ] ;;
     *[!a-zA-Z0-9\ _.,:=/@+-]*) false ;;
@@ -59,9 +60,11 @@ case $forced in internal-sftp*) refuse "$advice" ;; esac
 This key may be confined to a command, so it does not open the node itself."
 
 # The agent first repeats the machine's latest changes, and ends this session if they revoke its login.
-agent=/run/mirrorfarm-logins
-[ ! -S $agent/socket ] || timeout 15 env -i $agent/node \
-  -e 'net.connect(process.argv[1]).resume()' $agent/socket < /dev/null > /dev/null 2>&1
+# After a boot, sshd may be ready before the agent.
+node=@NODE@
+[ ! -x "$node" ] || is_rolled_back || timeout 15 env -i "$node" -e '(function connect() {
+  net.connect("/run/mirrorfarm-logins.sock").on("error", () => setTimeout(connect, 200)).resume()
+})()' < /dev/null > /dev/null 2>&1
 
 unset SSH_USER_AUTH
 [ -z "$forced" ] || exec "$shell" -c "$forced"

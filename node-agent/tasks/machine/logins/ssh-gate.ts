@@ -10,6 +10,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { GATE_PATH, type Gate, gateConfiguration } from "#model/machine/ssh-gate.ts";
+import { shellWord } from "#model/shared/shell-word.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { isRunning, readUnits } from "../../../modules/processes/unit-facts.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
@@ -97,7 +98,11 @@ export async function installGate(gate: Gate): Promise<void> {
   if (!existsSync(SSHD) || !existsSync(SSHD_CONFIG)) return;
   const earlier = readOrEmpty(SETTINGS);
   const text = gateConfiguration((await readNodeFiles()).get("sshd") ?? "", gate);
-  await update(GATE_PATH, readFileSync(join(import.meta.dirname, "ssh-gate.sh"), "utf8"));
+  const script = readFileSync(join(import.meta.dirname, "ssh-gate.sh"), "utf8");
+  await update(
+    GATE_PATH,
+    script.replace("@NODE@", () => shellWord(process.execPath)),
+  );
   const changes = [await update(SETTINGS, text), await includeSettings()];
   if (!changes.includes(true) && existsSync(LOADED)) return;
   rmSync(LOADED, { force: true });

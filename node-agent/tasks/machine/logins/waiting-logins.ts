@@ -2,11 +2,11 @@
  * The gate of the node's sshd connects to this socket, and continues when the connection closes. A
  * session therefore starts only after the node has repeated the machine's latest revocations.
  */
-import { chmodSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { createServer, type Server, type Socket } from "node:net";
 
-/** ssh-gate.sh has the same paths. */
-const DIRECTORY = "/run/mirrorfarm-logins";
+/** ssh-gate.sh has the same path. */
+const SOCKET = "/run/mirrorfarm-logins.sock";
 const SESSIONS_MAX = 256;
 
 export class WaitingLogins {
@@ -25,17 +25,14 @@ export class WaitingLogins {
   /** Every user may connect, so nothing is read from a connection. */
   listen(): void {
     if (this.#server !== null) return;
-    rmSync(DIRECTORY, { recursive: true, force: true });
-    mkdirSync(DIRECTORY);
-    chmodSync(DIRECTORY, 0o755);
-    symlinkSync(process.execPath, `${DIRECTORY}/node`);
+    rmSync(SOCKET, { force: true });
     const server = createServer({ pauseOnConnect: true }, (socket) => {
       this.#waiting.push(socket.on("error", () => undefined));
       this.#onLogin();
     });
     server.maxConnections = SESSIONS_MAX;
     server.on("error", () => this.close()).unref();
-    this.#server = server.listen({ path: `${DIRECTORY}/socket`, writableAll: true });
+    this.#server = server.listen({ path: SOCKET, writableAll: true });
   }
 
   close(): void {

@@ -127,7 +127,12 @@ test("after a power cut, the empty node serves the updates and every record", as
 test("access that is revoked on the other node ends on the original one", async () => {
   await overSsh(VIP, "rm /etc/sudoers.d/bob");
   await site.boot("node1");
-  await eventually(() => bobOnNode("sudo -n true")).toBe(1);
+  const exitCodes: (number | null)[] = [];
+  await eventually(async () => {
+    exitCodes.push(await bobOnNode("sudo -n true"));
+    return exitCodes.at(-1);
+  }).toBe(1);
+  expect(exitCodes).not.toContain(0);
   // The first login after a change already meets it.
   await overSsh(VIP, "echo 'bob ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/bob");
   expect(await bobOnNode("sudo -n true")).toBe(0);
