@@ -73,3 +73,30 @@ test.each([
     await expectRecovery(world);
   },
 );
+
+test("a force that could not be saved is not reported as failed, because it applies later", async () => {
+  const world = await pairInSync();
+  world.b.sendCommand("stop");
+  await world.runFor(10_000);
+  world.a.powerCut();
+  world.controlPlane.faults.isDown = true;
+  world.b.sendCommand("start");
+  await world.runFor(30_000);
+  world.b.faults.stateError = "EROFS";
+  world.b.sendCommand("force-primary", { withoutWitness: true });
+  await world.runFor(10_000);
+  world.b.faults.stateError = null;
+  expect(await reaches(world, () => world.b.shop.acceptsCalls)).toBe(true);
+  world.controlPlane.faults.isDown = false;
+  // A checker throws once the witness records a force that was reported as failed.
+  await world.runFor(10_000);
+});
+
+test("a node that cannot save its state refuses a switchover, instead of waiting for a new epoch", async () => {
+  const world = await pairInSync();
+  world.a.faults.stateError = "EIO";
+  world.a.sendCommand("maintenance-on");
+  await world.runFor(100);
+  const refusal = world.a.shop.hosted?.module.control.command({ kind: "switchover" });
+  expect(refusal).toMatch(/^cannot save the quorum state/u);
+});

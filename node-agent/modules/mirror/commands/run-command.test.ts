@@ -61,12 +61,12 @@ test("start with dataFrom succeeds, and stop returns only after the unmount", as
   expect(rig.calls.at(-1)).toBe("e1 is closed");
 });
 
-test("a start fails if the desired state cannot be saved", async () => {
+test("a start that cannot be saved has an unknown outcome, because the write is retried", async () => {
   rig.store.write = () => {
     throw new Error("EIO: quorum.json");
   };
   const answer = await run("start", { dataFrom: "node1" });
-  expect(answer).toMatchObject({ outcome: "failed", text: expect.stringContaining("EIO") });
+  expect(answer).toMatchObject({ outcome: "unknown", text: expect.stringContaining("EIO") });
 });
 
 test("a command from an earlier epoch is refused", async () => {

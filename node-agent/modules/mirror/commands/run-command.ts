@@ -40,8 +40,13 @@ export async function runCommand(
 ): Promise<Outcome> {
   if (mirror === null) return refused(`${command.moduleId} does not run on this node`);
   if (!(await mirror.started)) return failed(`${command.moduleId} could not be opened`);
+  const { control } = mirror.module;
+  const { unsaved } = control;
   try {
-    return await dispatch(command, mirror);
+    const outcome = await dispatch(command, mirror);
+    // The write that has failed meanwhile may be this command's.
+    const isPending = control.unsaved !== null && control.unsaved !== unsaved;
+    return isPending && outcome.outcome === "failed" ? unknown(outcome.text) : outcome;
   } catch (error) {
     if (error instanceof DesiredStateNotSaved) return failed(error.message);
     throw error;

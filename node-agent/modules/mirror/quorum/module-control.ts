@@ -71,6 +71,10 @@ export class ModuleControl {
     return this.#startCount;
   }
 
+  get unsaved(): QuorumLoop["unsaved"] {
+    return this.#options.loop.unsaved;
+  }
+
   /** Why the latest switchover was refused or aborted. */
   get switchoverError(): Report | null {
     return this.#switchoverError;
@@ -78,6 +82,10 @@ export class ModuleControl {
 
   /** Returns the protocol's immediate refusal, if any. */
   command(command: Command): string | null {
+    const { unsaved } = this;
+    // The protocol would ignore it, and its caller would take the next epoch for its result.
+    if (unsaved !== null && (command.kind === "switchover" || command.kind === "forcePrimary"))
+      return `cannot save the quorum state: ${unsaved.cause}`;
     // The latest command wins: a stop must not end in a start that was requested earlier.
     if (command.kind === "start" || command.kind === "stop") {
       // The protocol has stopped already, so it would persist nothing.

@@ -64,6 +64,11 @@ export class QuorumLoop {
     return this.#durable;
   }
 
+  /** The state whose write has failed. It is retried, and applies once it is saved. */
+  get unsaved(): { readonly durable: DurableState; readonly cause: string } | null {
+    return this.#unsaved;
+  }
+
   /** `started` has been decided, so `durable` matches the file. */
   get hasBegun(): boolean {
     return "durable" in this.#state;
