@@ -26,6 +26,7 @@ const DEBIAN = {
   fuse3: { files: ["/usr/bin/fusermount3"], why: "mounts replicated directories" },
   iproute2: { files: ["/usr/sbin/ip", "/sbin/ip", "/usr/bin/ip"], why: "addresses, namespaces" },
   nftables: { files: ["/usr/sbin/nft"], why: "cuts links in the lab" },
+  conntrack: { files: ["/usr/sbin/conntrack"], why: "a machine's network" },
   "iputils-ping": { files: ["/usr/bin/ping", "/bin/ping"], why: "the splitbrain checker" },
   e2fsprogs: { files: ["/usr/sbin/mkfs.ext4", "/sbin/mkfs.ext4"], why: "disks of the lab" },
   attr: { files: ["/usr/bin/setfattr"], why: "sets extended attributes" },
@@ -87,7 +88,7 @@ const TOOLS = Object.keys(DEBIAN).filter(
 const STAGES = {
   check: ["shellcheck"],
   unit: [
-    ...["iproute2", "nftables", "e2fsprogs", "xfsprogs", "procps"],
+    ...["iproute2", "nftables", "conntrack", "e2fsprogs", "xfsprogs", "procps"],
     ...["python3", "openssl", "rsync", "rpm", "binutils", "systemd"],
   ],
   smoke: ["fuse3", "iproute2", "procps", "python3", ...BROWSER],

@@ -8,7 +8,7 @@ import { folderForTest } from "./setup/temporary-folder.ts";
 
 const BIN = join(import.meta.dirname, "../modules/machine/bin");
 const SCRIPT_MS_MAX = 60_000;
-const canIsolate = IS_PRIVILEGED && existsSync("/usr/sbin/nft");
+const canIsolate = IS_PRIVILEGED && ["/usr/sbin/nft", "/usr/sbin/conntrack"].every(existsSync);
 
 /** Runs in an empty folder, with an empty network and an empty /run. */
 function isolated(script: string, variables: Record<string, string> = {}): string {
@@ -73,6 +73,17 @@ describe.runIf(canIsolate)("a machine's network (needs root and nftables)", () =
       echo >/dev/udp/127.0.0.53/53; seen $run/network
       nsenter --net=/run/lan bash -c 'echo >/dev/udp/10.1.0.1/53'; seen $run/network`;
     expect(isolated(script, { ...NETWORK, UDP_PORTS: "53" })).toBe("packets 0\npackets 1");
+  });
+
+  test("a client's port whose connection ended with the machine reaches the next boot, at another link address", () => {
+    const script = `${CONNECT}; ip address add $VIP/32 dev lo
+      serve() { nsenter --net=$run/network perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(LocalPort => 80, Listen => 9); open F, ">ready"; sleep 9' &>/dev/null &
+        until rm ready 2>/dev/null; do sleep 0.05; done; }
+      ask() { nsenter --net=/run/$1 perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(PeerAddr => "$ENV{VIP}:80", LocalPort => 4000, Timeout => 2); print $s ? "connected " : $!; system @ARGV' "\${@:2}"; }
+      serve; ask lan ip link delete eth0; bash $SAFEUSERBIN/network.sh disconnect; kill $!
+      neighbour again 10.1.0; umount -n $run/router $run/network; echo /dev/loop1 >$run/device
+      bash $SAFEUSERBIN/network.sh connect; serve; ask again true; kill $!`;
+    expect(isolated(script, { ...NETWORK, VIP: "10.1.0.50" })).toBe("connected connected");
   });
 
   const HOOKS = `. $SAFEUSERBIN/application.sh; login_notice=$PWD/notice; ip address add 10.1.0.50/32 dev lo

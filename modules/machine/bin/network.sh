@@ -248,10 +248,10 @@ disconnect() {
   nft delete table ip "$table" 2> /dev/null || true
   ip link delete "$link" 2> /dev/null || true
   forget_flows
-  # A client repeats its SYN, which would keep its translation although the next boot may change the address.
+  # A client that repeats its SYN or reuses its port would keep the translation, although the next boot may change the address.
   if [ -s "$run/device" ]; then
     choose_link_addresses
-    conntrack --delete --proto tcp --state SYN_SENT --reply-src "$router_end" &> /dev/null || true
+    conntrack --delete --reply-src "$router_end" &> /dev/null || true
   fi
   if compgen -G "/proc/sys/net/ipv4/conf/$LINKS" > /dev/null || [ ! -e "$FORWARDING" ]; then return; fi
   # Another program has turned forwarding on for all interfaces meanwhile.
