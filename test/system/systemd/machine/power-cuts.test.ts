@@ -90,6 +90,10 @@ const peerOf = (node: string) => (node === "node1" ? "node2" : "node1");
 test.each(ROUNDS)("round %i: %s loses no flushed order, and needs no repair", async (_, fault) => {
   const before = await box.primary();
   await awaitOrder();
+  // An earlier round's partition has set its unflushed files aside.
+  if (fault === "a power cut of both nodes")
+    for (const node of ["node1", "node2"])
+      await site.tryCli(`replication aside purge box --node ${node} --yes --confirm box`);
   await sleep(randomInt(3_000));
   await FAULTS[fault]?.(before, peerOf(before));
   await awaitOrder();
