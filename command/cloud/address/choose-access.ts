@@ -51,7 +51,7 @@ export function chooseAccess(
   if (clients !== undefined && distinctLists(open.map(clientsOf)).length > 1) {
     throw refused(
       `the ports ${open.join(", ")} have different clients, so --clients is ambiguous`,
-      "name the ports for these clients with --ports",
+      "name all ports with --ports, which closes any other, and gives each these clients",
     );
   }
   return new Map(open.map((port) => [port, clients ?? clientsOf(port)]));

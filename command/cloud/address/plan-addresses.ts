@@ -126,7 +126,7 @@ function sharedClients(access: readonly Access[], { outdatedCode, placement }: A
   if (outdatedCode === null) return placement.nodes.map(({ address }) => `${address}/32`);
   throw refused(
     `the project's ${outdatedCode} is from an earlier release, and gives all ports the same ranges of clients`,
-    `delete ${outdatedCode}, which this command then writes again, or name all modules' clients with --clients`,
+    `delete ${outdatedCode}, which this command then writes again`,
   );
 }
 
@@ -134,9 +134,9 @@ export function planAddresses(
   facts: AddressFacts,
   module: AddressedModule,
   own: ClientsByPort,
-  { clients, awsIssuer }: Pick<AddressRequest, "clients" | "awsIssuer">,
+  { awsIssuer }: Pick<AddressRequest, "awsIssuer">,
 ): Addresses {
-  const { cluster, name, controlPlane, placement, applied, earlier, outdatedCode } = facts;
+  const { cluster, name, controlPlane, placement, applied, earlier } = facts;
   const rest = withoutModule(applied, module.name);
   const others = rest?.modules ?? [];
   requireSameNetwork(earlier, placement);
@@ -147,9 +147,7 @@ export function planAddresses(
     .filter((state) => routedAddressesOf(state).length > 0)
     .flatMap(({ nodes }) => nodes.filter((node) => node.checksDestination))
     .map((node) => node.interface);
-  const shared = outdatedCode !== null && clients && clientsOf(clients, placement);
-  const kept = (rest?.access ?? []).map((one) => ({ ...one, sources: shared || one.sources }));
-  const access = withAccess(kept, own);
+  const access = withAccess(rest?.access ?? [], own);
   return {
     cluster,
     name,
