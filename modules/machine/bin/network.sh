@@ -252,6 +252,8 @@ disconnect() {
   if [ -s "$run/device" ]; then
     choose_link_addresses
     conntrack --delete --reply-src "$router_end" &> /dev/null || true
+    # Another machine may get this device, and with it these addresses.
+    rm "$run/device"
   fi
   if compgen -G "/proc/sys/net/ipv4/conf/$LINKS" > /dev/null || [ ! -e "$FORWARDING" ]; then return; fi
   # Another program has turned forwarding on for all interfaces meanwhile.
