@@ -41,6 +41,8 @@ export type Pass = {
   readonly applied: readonly string[];
   readonly errors: readonly string[];
   readonly nodeOnly: readonly string[];
+  /** `sshd`, or `password USER`: a login that was accepted before this pass might now fail. */
+  readonly credentials: readonly string[];
 };
 
 async function readNode(): Promise<Logins> {
@@ -107,7 +109,10 @@ export class LoginFollower {
     await this.#save({ ...record, followed: done, sshSettings });
     const { facts } = changes.length > 0 ? await readNode() : node;
     const inForce = facts.filter(({ kind, name }) => kind !== "sshd" || !(name in sshSettings));
-    return { applied, errors, nodeOnly: nodeOnlyAccess(inForce, done) };
+    const credentials = changes.flatMap(({ kind, user }) =>
+      kind === "password" ? `${kind} ${user}` : kind === "sshd" ? kind : [],
+    );
+    return { applied, errors, nodeOnly: nodeOnlyAccess(inForce, done), credentials };
   }
 
   /** A full disk must not prevent a revocation. Each change is safe to repeat after a restart. */

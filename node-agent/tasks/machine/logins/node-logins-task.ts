@@ -39,7 +39,7 @@ const REPAIR_NOTE_MS = 14 * 86_400_000;
 const CHUNK_CHARS = 10_000;
 /** Exists while that unit runs. */
 const DROPBEAR = "/sys/fs/cgroup/system.slice/dropbear.service";
-const NO_PASS: Pass = { applied: [], errors: [], nodeOnly: [] };
+const NO_PASS: Pass = { applied: [], errors: [], nodeOnly: [], credentials: [] };
 
 /** The answer is null unless the peer serves, and has no text for the digest `known`. Since 0.7.0. */
 const Request = z.object({
@@ -135,6 +135,8 @@ export class NodeLoginsTask implements NodeTask {
     if (mirror !== undefined && !this.#isCuttingOver) {
       await this.#keepGate(mirror, this.#follower);
       await this.#follow(mirror, this.#follower, isAwaited);
+      // The pass may have changed sshd's settings.
+      await this.#keepGate(mirror, this.#follower);
       this.#report(moduleId, this.#describe(moduleId, this.#follower));
     }
     // Until then, sessions wait: the machine's logins may have changed while this node was off.
@@ -183,6 +185,7 @@ export class NodeLoginsTask implements NodeTask {
       retryMs: nowMs + RETRY_MS,
       knownMs: nowMs,
     };
+    this.#logins.onChanged(next.credentials);
     if (next.applied.length === 0) return;
     const text = `this node's logins follow the machine: ${listText(next.applied)}`;
     this.#host().log(moduleId, { kind: "decided", severity: "I", text });

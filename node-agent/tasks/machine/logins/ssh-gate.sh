@@ -62,9 +62,17 @@ This key may be confined to a command, so it does not open the node itself."
 # The agent first repeats the machine's latest changes, and ends this session if they revoke its login.
 # After a boot, sshd may be ready before the agent.
 node=@NODE@
-[ ! -x "$node" ] || is_rolled_back || timeout 15 env -i "$node" -e '(function connect() {
-  net.connect("/run/mirrorfarm-logins.sock").on("error", () => setTimeout(connect, 200)).resume()
-})()' < /dev/null > /dev/null 2>&1
+if [ -x "$node" ] && ! is_rolled_back; then
+  changed=$(timeout 15 env -i "$node" -e '(function connect() {
+    require("stream/consumers").json(net.connect("/run/mirrorfarm-logins.sock")).then((changes) => {
+      for (const [name, atMs] of changes) if (atMs > performance.timeOrigin - 1000) console.log(name);
+    }, () => setTimeout(connect, 200));
+  })()' < /dev/null 2> /dev/null)
+  has_changed() { printf '%s\n' "$changed" | grep -qxF "$1"; }
+  if has_changed sshd || { has_changed "password $USER" && grep -qsvE '^publickey ' "${SSH_USER_AUTH-}"; }; then
+    refuse "the machine's login rules have just changed. Log in again."
+  fi
+fi
 
 unset SSH_USER_AUTH
 [ -z "$forced" ] || exec "$shell" -c "$forced"

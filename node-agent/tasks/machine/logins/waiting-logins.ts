@@ -8,9 +8,12 @@ import { createServer, type Server, type Socket } from "node:net";
 /** ssh-gate.sh has the same path. */
 const SOCKET = "/run/mirrorfarm-logins.sock";
 const SESSIONS_MAX = 256;
+/** Longer than a session waits. */
+const CHANGE_MS = 20_000;
 
 export class WaitingLogins {
   readonly #onLogin: () => void;
+  #changes: (readonly [credential: string, atMs: number])[] = [];
   #server: Server | null = null;
   readonly #waiting: Socket[] = [];
 
@@ -40,13 +43,20 @@ export class WaitingLogins {
     this.#server = null;
   }
 
+  /** The gate refuses a session that was authenticated before such a change. */
+  onChanged(credentials: readonly string[]): void {
+    this.#changes.push(...credentials.map((one) => [one, Date.now()] as const));
+  }
+
   /** Runs `pass`, and then admits the sessions that were waiting when it began. */
   async admitAfter(pass: (isAwaited: boolean) => Promise<void>): Promise<void> {
     const sockets = this.#waiting.splice(0);
     try {
       await pass(sockets.length > 0);
     } finally {
-      for (const socket of sockets) socket.destroy();
+      this.#changes = this.#changes.filter(([, atMs]) => Date.now() < atMs + CHANGE_MS);
+      const reply = JSON.stringify(this.#changes);
+      for (const socket of sockets) socket.end(reply, () => socket.destroy());
     }
   }
 }

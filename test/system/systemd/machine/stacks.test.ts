@@ -138,6 +138,10 @@ test("access that is revoked on the other node ends on the original one", async 
   expect(await bobOnNode("sudo -n true")).toBe(0);
   await overSsh(VIP, "rm /etc/sudoers.d/bob");
   expect(await bobOnNode("sudo -n true")).toBe(1);
+  await overSsh(VIP, "echo 'DenyUsers bob' >/etc/ssh/sshd_config.d/deny.conf");
+  expect(await bobOnNode("true")).not.toBe(0);
+  await overSsh(VIP, "rm /etc/ssh/sshd_config.d/deny.conf");
+  await eventually(() => bobOnNode("true")).toBe(0);
   const session = bobOnNode("'touch open; sleep 600'");
   await eventually(() => bobOnNode("test -e open")).toBe(0);
   await overSsh(VIP, "userdel bob");
