@@ -23,7 +23,6 @@ const IO_FLUSHER = 0x180000;
 const ENTER = "SAFEMODULE=box bash /run/mirrorfarm-box.machine/bin/machine.sh enter";
 const DATA_PROCESS = "$(pgrep -f 'node-agent/storage/[p]rocess')";
 const IS_FENCED = "grep -qx 1 /sys/fs/cgroup/system.slice/machine-box.service/cgroup.freeze";
-const HAS_DIRTY_PAGES = `awk '/^Dirty:/ { exit $2 < ${DIRTY_MIB * 512} }' /proc/meminfo`;
 const LOOP_FILES = "cat /sys/block/loop*/loop/backing_file 2>/dev/null || true";
 const BLOCKED_TASKS = `ps -eLo stat=,tid=,comm= | while read -r state id name; do
   [[ $state != D* ]] || echo $id $name $(cut -d ' ' -f 2 /proc/$id/stack 2>/dev/null); done`;
@@ -92,13 +91,17 @@ for (const [version, release] of KERNELS)
       await onGuest(`until ${IS_FENCED}; do sleep 0.5; done`);
     }
 
-    /** Leaves a flushed file, dirty pages and a process that keeps flushing. Returns the file's content. */
+    /**
+     * Leaves a flushed file, an unflushed one, and a process that keeps flushing. Another keeps pages
+     * dirty, because the flusher soon cleans them. Returns the flushed file's content.
+     */
     async function startWrites(): Promise<string> {
       await onGuest("sysctl vm.dirty_writeback_centisecs=0");
       const flushed = await inside(`cd /srv; rm -f dirty
       tee flushed </proc/sys/kernel/random/uuid; sync flushed .
       setsid flock -n /run/writer sh -c 'while date >>log && sync log; do sleep 1; done' &>/dev/null &
-      until head -c ${DIRTY_MIB}M /dev/urandom >>dirty && ${HAS_DIRTY_PAGES}; do rm dirty; done`);
+      setsid flock -n /run/dirtier bash -c 'while printf %8192s $RANDOM 1<>churn; do sleep 0.1; done' &>/dev/null &
+      head -c ${DIRTY_MIB}M /dev/urandom >dirty`);
       return flushed;
     }
 
