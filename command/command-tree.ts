@@ -13,8 +13,8 @@ import { addAliases } from "./help/aliases.ts";
 import { addCompletionCommand } from "./help/completion-command.ts";
 import { layOutHelp } from "./help/layout.ts";
 import { addJobCommands } from "./job/job-commands.ts";
-import { addMachineCommands } from "./local/machine-commands.ts";
 import { addExecCommand } from "./local/module-exec.ts";
+import { addMachineCommands } from "./machine/machine-commands.ts";
 import { addActionCommands } from "./module/action-commands.ts";
 import { addAuthoringCommands } from "./module/authoring-commands.ts";
 import { addCheckerCommands } from "./module/checker-commands.ts";
@@ -25,7 +25,7 @@ import { addVersionCommands } from "./module/version-commands.ts";
 import { addCredentialCommands } from "./node/credential-commands.ts";
 import { addNodeCommands } from "./node/node-commands.ts";
 import { addProtectCommand } from "./protect/protect-command.ts";
-import { addRehearseCommand, addSyncCommand } from "./protect/standby-commands.ts";
+import { addRehearseCommand } from "./protect/rehearse-command.ts";
 import { addReplicationCommands } from "./replication/replication-commands.ts";
 import { CliError, EXIT } from "./shared/exit.ts";
 import { shareGlobalOptions } from "./shared/global-options.ts";
@@ -36,6 +36,7 @@ import { addDiagnosticCommands } from "./status/diagnostic-commands.ts";
 import { addDoctorCommand } from "./status/doctor-command.ts";
 import { addListCommand } from "./status/list-commands.ts";
 import { addStatusCommands } from "./status/status-commands.ts";
+import { addSyncCommand } from "./units/sync-command.ts";
 
 const DEFAULT_STATE = host.stateDirectory;
 

@@ -29,8 +29,8 @@ import { readCopies, writeCopy } from "../node-agent/storage/state/data-disk-cop
 import { withDirectory } from "../node-agent/storage/tree/with-directory.ts";
 import { RESTORE_FOLDER } from "../node-agent/storage/undo-port.ts";
 import { Restic } from "../node-agent/tasks/backup/restic.ts";
-import { Sightings } from "../node-agent/tasks/inspection/sightings.ts";
-import { LocalDisk } from "../node-agent/tasks/path-watch/local-disk.ts";
+import { Sightings } from "../node-agent/tasks/units/inspection/sightings.ts";
+import { LocalDisk } from "../node-agent/tasks/units/path-watch/local-disk.ts";
 import { folderForTest } from "./setup/temporary-folder.ts";
 
 const REFUSED = /belongs to uid 41001, but its target does not.*chown -h root \S+\/app\/link/;

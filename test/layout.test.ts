@@ -60,6 +60,8 @@ test.each([
   [/^command\/.*\//, /^(functions|demo|node-agent\/cli)\//],
   [/^command\/(?!local\/|safekit\/).*\//, /^node-agent\/(?!cluster\/)/],
   [/^command\/shared\//, /^command\/(?!shared\/)/],
+  [/\/machine\//, /\/units\//],
+  [/\/units\//, /\/machine\//],
   [/^(?!node-agent\/platform\/proc\/)/, /\/platform\/proc\/read\.ts$/],
 ])("%s does not import %s", (from, to) => {
   expect(between(from, to)).toEqual([]);

@@ -9,8 +9,12 @@ import {
   type AccountPorts,
   IdChangeError,
   setIds,
-} from "../../node-agent/tasks/protect/account-ids.ts";
-import { JOURNAL_FILE, runTool, TOOL_OPTIONS } from "../../node-agent/tasks/protect/id-tools.ts";
+} from "../../node-agent/tasks/units/accounts/account-ids.ts";
+import {
+  JOURNAL_FILE,
+  runTool,
+  TOOL_OPTIONS,
+} from "../../node-agent/tasks/units/accounts/id-tools.ts";
 import { confirmDanger } from "../shared/confirm.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";

@@ -7,10 +7,12 @@ import {
 } from "#model/contract/protect/protect.ts";
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { protectApi } from "#model/contract/routes/job.ts";
-import { planConsequences, syncModeOf } from "#model/jobs/protect-text.ts";
-import { withVirtualIp } from "#model/protect/machine/plan-machine.ts";
+import { planConsequences } from "#model/jobs/protect-text.ts";
+import { withVirtualIp } from "#model/machine/adoption/plan-machine.ts";
+import { syncModeOf } from "#model/protect/plan-lines.ts";
 import { type AddressOptions, parseAddressOptions } from "../cloud/address/options.ts";
 import { noteRemainingAddress } from "../cloud/address/remaining-address.ts";
+import { type MachineOptions, machineRequest } from "../machine/machine-request.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { waitForFirstReports } from "../shared/first-reports.ts";
 import { followJob } from "../shared/follow-job.ts";
@@ -19,28 +21,24 @@ import { plain } from "../shared/terminal.ts";
 import { blockerText, renderPlan, wrap } from "./render-plan.ts";
 import { writeVendorModule } from "./vendor-module.ts";
 
-type Options = AddressOptions & {
-  readonly cloudAddress?: boolean;
-  readonly machine?: boolean;
-  readonly size?: string;
-  readonly data?: string;
-  readonly keep?: readonly string[];
-  readonly vip?: string;
-  readonly name?: string;
-  readonly node?: string;
-  readonly nodes?: string;
-  readonly add?: readonly string[];
-  readonly exclude?: readonly string[];
-  readonly generic?: boolean;
-  readonly sync?: string;
-  readonly verbose?: boolean;
-  readonly dryRun?: boolean;
-  readonly yes?: boolean;
-  readonly wait: boolean;
-  readonly timeout?: number;
-  readonly output?: string;
-  readonly cancel?: string;
-};
+type Options = AddressOptions &
+  MachineOptions & {
+    readonly cloudAddress?: boolean;
+    readonly vip?: string;
+    readonly name?: string;
+    readonly nodes?: string;
+    readonly add?: readonly string[];
+    readonly exclude?: readonly string[];
+    readonly generic?: boolean;
+    readonly sync?: string;
+    readonly verbose?: boolean;
+    readonly dryRun?: boolean;
+    readonly yes?: boolean;
+    readonly wait: boolean;
+    readonly timeout?: number;
+    readonly output?: string;
+    readonly cancel?: string;
+  };
 
 /** With one of these, the rest of the plan is meaningless. The first one found is reported. */
 const DECISIVE_BLOCKERS = ["already-protected", "runs-on-both"];
@@ -137,32 +135,6 @@ function blockersOf({ blockers }: ProtectionPlan, { output }: Options): PlanFind
 
 const resultLine = ({ id, state, text }: ReceivedJob): string =>
   state === "running" ? `Follow the job with mirrorfarm job ${id} --wait` : plain(text);
-
-function parseSize(text: string): number {
-  const [, count, unit = ""] =
-    /^(\d{1,7}(?:\.\d+)?) ?([MGT])(?:I?B)?$/u.exec(text.toUpperCase()) ?? [];
-  if (count === undefined)
-    throw new CliError(EXIT.usage, plain(`invalid --size "${text}": use a size such as 40G`));
-  return Math.ceil(Number(count) * 1024 ** (2 + "MGT".indexOf(unit)));
-}
-
-function machineRequest(units: readonly string[], options: Options): PlanRequest["machine"] {
-  const { machine, node, size, data, keep } = options;
-  if (!machine) {
-    const stray = (["size", "data", "keep"] as const).find((name) => options[name] !== undefined);
-    if (stray !== undefined) throw new CliError(EXIT.usage, `--${stray} needs --machine`);
-    return undefined;
-  }
-  if (units.length > 0)
-    throw new CliError(EXIT.usage, "--machine takes no units, because all of them move");
-  if (node === undefined)
-    throw new CliError(EXIT.usage, "name the node whose system moves", "add --node NODE");
-  return {
-    sizeBytes: size === undefined ? undefined : parseSize(size),
-    data,
-    keep: keep && [...keep],
-  };
-}
 
 function planRequest(units: readonly string[], options: Options): PlanRequest {
   const machine = machineRequest(units, options);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { watchSettingsOf } from "../protect/watch-settings.ts";
 import { unwrap } from "../testing/unwrap.ts";
+import { watchSettingsOf } from "../units/paths/watch-settings.ts";
 import { type Parameter, parseValue } from "./parameters/declarations.ts";
 import { parseUserConfig } from "./parse-user-config.ts";
 import { settingOf } from "./variables.ts";

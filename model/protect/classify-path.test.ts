@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { absolutePathsIn, mentions, withoutComments } from "../units/plan/named-paths.ts";
 import { classifyPath } from "./classify-path.ts";
-import { absolutePathsIn, mentions, withoutComments } from "./named-paths.ts";
 
 test.each([
   ["/var/lib/app/data.db", "state"],

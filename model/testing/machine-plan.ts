@@ -5,7 +5,7 @@ import type {
   SystemUnit,
 } from "../contract/protect/machine.ts";
 import type { PlanRequest, ProtectionPlan } from "../contract/protect/protect.ts";
-import { planMachine } from "../protect/machine/plan-machine.ts";
+import { planMachine } from "../machine/adoption/plan-machine.ts";
 
 export const GIB = 2 ** 30;
 

@@ -14,7 +14,7 @@ import {
   imageOf,
   markerOf,
   partialOf,
-} from "../tasks/adoption/adoption.ts";
+} from "../tasks/machine/adoption/adoption.ts";
 
 /** A later start does not belong to the job, whose rollback has not reached this node. */
 const COPY_VALID_MS = 2 * 3_600_000;
@@ -88,16 +88,18 @@ async function run(): Promise<string> {
       .resume()
       .unref();
   if (action === "cut-over")
-    return await (await import("../tasks/adoption/cut-over.ts")).cutOver(adoption, record);
+    return await (await import("../tasks/machine/adoption/cut-over.ts")).cutOver(adoption, record);
   if (action === "check")
-    return await (await import("../tasks/adoption/require-room.ts")).checkRunningMachine(record);
+    return await (await import("../tasks/machine/adoption/require-room.ts")).checkRunningMachine(
+      record,
+    );
   if (action === "copy")
-    return await (await import("../tasks/adoption/copy-system.ts")).copyLive(
+    return await (await import("../tasks/machine/adoption/copy-system.ts")).copyLive(
       adoption,
       record,
       console.log,
     );
-  return await (await import("../tasks/adoption/roll-back.ts")).rollBack(
+  return await (await import("../tasks/machine/adoption/roll-back.ts")).rollBack(
     adoption,
     record,
     console.log,

@@ -51,7 +51,7 @@ async function run(action: string): Promise<string> {
   if (action === "retire" && process.argv[3] !== undefined) {
     const { retireAllCopies } = await import("../modules/retirement/retire-copy.ts");
     const notices = await retireAllCopies(process.argv[3]);
-    const { releaseAllJobs } = await import("../tasks/standby/module-jobs.ts");
+    const { releaseAllJobs } = await import("../tasks/units/standby/module-jobs.ts");
     await releaseAllJobs(process.argv[3]);
     return notices.join("\n");
   }

@@ -1,7 +1,7 @@
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { NodeCommands } from "#model/contract/agent/commands.ts";
-import { type Recording, recording } from "#model/protect/testing/recordings.ts";
+import { type Recording, recording } from "#model/units/plan/testing/recordings.ts";
 import { serverForFile } from "../../testing/server-for-file.ts";
 import { TestNode } from "../../testing/test-node.ts";
 import { report } from "../../testing/test-report.ts";

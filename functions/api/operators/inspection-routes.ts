@@ -2,8 +2,8 @@
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { ok } from "#model/shared/result.ts";
 import { computePlan } from "../../operations/inspection/compute-plan.ts";
-import { listServices } from "../../operations/inspection/list-services.ts";
-import { planPaths } from "../../operations/inspection/plan-paths.ts";
+import { listServices } from "../../operations/units/list-services.ts";
+import { planPaths } from "../../operations/units/plan-paths.ts";
 import { pageOf } from "../../state/paging.ts";
 import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
 import { type Route, route } from "../http/route.ts";

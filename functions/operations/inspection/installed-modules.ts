@@ -1,5 +1,5 @@
 import { replicatedPathsOf, unitsOf } from "#model/module/contents.ts";
-import type { InstalledModule } from "#model/protect/plan-protection.ts";
+import type { InstalledModule } from "#model/protect/installed-module.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import { storedConfig, type ValidateModule } from "../configuration/configure.ts";

@@ -12,7 +12,7 @@ import {
 } from "#model/contract/protect/standby.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
-import { scopeOf } from "#model/standby/manifest-scope.ts";
+import { scopeOf } from "#model/units/standby/manifest-scope.ts";
 import { storedConfig } from "../configuration/configure.ts";
 import { askNode, unansweredFailure } from "../diagnostics/ask-nodes.ts";
 import type { InspectionTarget } from "../inspection/installed-modules.ts";

@@ -1,6 +1,6 @@
 /** Exchanges digests of the login users' entries in /etc/shadow. */
 import * as z from "zod/mini";
-import { PASSWORDS_MAX, type PasswordDigests } from "#model/protect/compare-passwords.ts";
+import { PASSWORDS_MAX, type PasswordDigests } from "#model/units/standby/compare-passwords.ts";
 import type { PeerLink } from "./link.ts";
 
 const TOPIC = "password-digests";

@@ -5,7 +5,7 @@ import type { AccountChange, ProtectOrder } from "#model/contract/protect/protec
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import type { Account } from "../../platform/account.ts";
-import { AdoptionTask } from "../adoption/adoption-task.ts";
+import { AdoptionTask } from "../machine/adoption/adoption-task.ts";
 import { ProtectTask } from "./protect-task.ts";
 
 let folder: string;

@@ -12,10 +12,11 @@ import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
-import { IdChangeError } from "./account-ids.ts";
-import { type AlignPorts, alignAccounts, outdated } from "./align-accounts.ts";
-import { nodeAccounts } from "./node-accounts.ts";
-import { systemdUnits } from "./systemd-units.ts";
+import { systemdUnits } from "../system/systemd-units.ts";
+import { IdChangeError } from "../units/accounts/account-ids.ts";
+import { type AlignPorts, alignAccounts, outdated } from "../units/accounts/align-accounts.ts";
+import { nodeAccounts } from "../units/accounts/node-accounts.ts";
+import { ImageIsCurrent, type MachineOrders } from "./machine-orders.ts";
 
 /** A quick order is answered at once with its result. */
 const ANSWER_WAIT_MS = 500;
@@ -42,24 +43,6 @@ type Host = {
   readonly configuredModules: readonly ModuleId[];
   readonly isStopping: boolean;
 };
-
-/** The orders of a job that moves the whole system. Each resolves with the text of its result. */
-export type MachineOrders = Record<
-  "copy" | "confirm" | "conclude" | "discard",
-  (order: ProtectOrder) => Promise<string>
-> & {
-  /** Of the running order. */
-  progress: string;
-  equip(order: ProtectOrder, isSource: boolean): Promise<string>;
-  /** Rejects if the machine runs, and its changes could not be copied back. */
-  checkRollBack(jobId: string, moduleId: string): Promise<string>;
-  rollBack(jobId: string, moduleId: string): Promise<string>;
-  /** Ends the job's copy or check, which its rollback must not wait for. */
-  cancel(jobId: string): void;
-};
-
-/** A failed rollback, after which the machine may serve again. */
-export class ImageIsCurrent extends Error {}
 
 /** The standby as this node sees it. */
 type Pair = { readonly isPeerStarted: boolean; readonly isPeerCurrent: boolean };

@@ -1,6 +1,6 @@
 import { needByName } from "../../modules/processes/node-units.ts";
-import { listNodeProcesses } from "../inspection/process-list.ts";
-import { query } from "../inspection/tools.ts";
+import { listNodeProcesses } from "../system/process-list.ts";
+import { query } from "../system/tools.ts";
 
 const idsIn = (output: string): number[] =>
   [...output.matchAll(/,pid=(\d+),/gu)].map(([, id]) => Number(id));

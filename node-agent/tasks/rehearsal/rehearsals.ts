@@ -10,8 +10,8 @@ import type {
 } from "#model/contract/protect/standby.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { newProblem } from "#model/problems/problem.ts";
+import { isRehearsalDue } from "#model/protect/rehearsal-schedule.ts";
 import { areEqual } from "#model/shared/equal.ts";
-import { isRehearsalDue } from "#model/standby/rehearsal-schedule.ts";
 import type { HostedModule } from "../../modules/lifecycle/hosted-module.ts";
 import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { redact } from "../../platform/redaction.ts";
@@ -21,7 +21,7 @@ import { sentence } from "../../platform/reports/sentence.ts";
 import type { BackupRepository } from "../backup/backup-repository.ts";
 import type { NodeRuns, OnProgress, RunResult } from "../node-runs.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
-import type { NodeInventory } from "../standby/node-inventory.ts";
+import type { NodeInventory } from "../units/standby/node-inventory.ts";
 import type { CopyStatus, Verdict } from "./rehearsal-plan.ts";
 import { RehearsedBackup, type RestoredBackup } from "./rehearsed-backup.ts";
 import { runRehearsal, skipped } from "./run-rehearsal.ts";

@@ -14,7 +14,7 @@ import { openContainment } from "../../modules/processes/open-containment.ts";
 import { isPattern, readUnits, type UnitFacts } from "../../modules/processes/unit-facts.ts";
 import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
 import { journalctl, systemctl } from "../../platform/systemd/tools.ts";
-import { listSockets } from "../inspection/listeners.ts";
+import { listSockets } from "../system/listeners.ts";
 import type { RehearsalPlan, Verdict } from "./rehearsal-plan.ts";
 
 const POLL_MS = 100;

@@ -4,11 +4,11 @@ import * as z from "zod/mini";
 import type { RehearsalFacts } from "#model/contract/protect/standby.ts";
 import { replicatedPathsOf } from "#model/module/contents.ts";
 import { settingOf } from "#model/module/variables.ts";
-import { LOCAL_UNITS } from "#model/standby/inventory.ts";
-import type { RehearsalAges } from "#model/standby/rehearsal-schedule.ts";
+import type { RehearsalAges } from "#model/protect/rehearsal-schedule.ts";
+import { LOCAL_UNITS } from "#model/units/standby/inventory.ts";
 import type { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
-import type { NodeInventory } from "../standby/node-inventory.ts";
+import type { NodeInventory } from "../units/standby/node-inventory.ts";
 
 const PACKAGE_DATABASES = ["/var/lib/dpkg/status", "/var/lib/rpm/rpmdb.sqlite"];
 const CHECK_MS = 20_000;

@@ -3,9 +3,9 @@ import { existsSync, statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { LoginChange } from "#model/machine/logins.ts";
-import { localGroups, localUsers, type User } from "../../inspection/node-accounts.ts";
-import { query } from "../../inspection/tools.ts";
-import { AGING, feed } from "../../standby/install-accounts.ts";
+import { feed } from "../../system/feed.ts";
+import { AGING, localGroups, localUsers, type User } from "../../system/node-accounts.ts";
+import { query } from "../../system/tools.ts";
 import { asUser, writeFile } from "./write-file.ts";
 
 const VISUDO = "/usr/sbin/visudo";

@@ -16,7 +16,7 @@ import {
 import { isInside } from "#model/module/directory.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { readRecord, writeRecordAsync } from "../../../platform/atomic-file.ts";
-import { localUsers } from "../../inspection/node-accounts.ts";
+import { localUsers } from "../../system/node-accounts.ts";
 import { applyChange, findUser } from "./apply-logins.ts";
 import { readNodeFiles } from "./login-reports.ts";
 import { endSessions } from "./sessions.ts";

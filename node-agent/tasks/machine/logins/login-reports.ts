@@ -7,7 +7,7 @@ import { basename, join } from "node:path";
 import { parseLogins } from "#model/machine/logins.ts";
 import { machineCommand, machineDirectory } from "#model/machine/machine-status.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
-import { query } from "../../inspection/tools.ts";
+import { query } from "../../system/tools.ts";
 
 const SCRIPT = join(import.meta.dirname, "read-logins.sh");
 const REPORT_CHARS_MAX = 32 * 2 ** 20;

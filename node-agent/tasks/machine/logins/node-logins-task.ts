@@ -21,7 +21,7 @@ import { HostedMirror } from "../../../modules/mirror/hosted-mirror.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import { reportedProblems } from "../../../platform/reports/problem-list.ts";
 import type { NodeTask } from "../../node-task.ts";
-import { stampOfPaths } from "../../standby/stamps.ts";
+import { stampOfPaths } from "../../system/stamps.ts";
 import { LoginFollower, type Pass, type ReadAdoption } from "./login-follower.ts";
 import { type LoginText, MachineLogins } from "./login-reports.ts";
 import { endUngatedTransfers } from "./sessions.ts";

@@ -6,7 +6,7 @@ import {
   readProcess,
   signal,
 } from "../../../platform/proc/process-table.ts";
-import { listNodeProcesses, type NodeProcess } from "../../inspection/process-list.ts";
+import { listNodeProcesses, type NodeProcess } from "../../system/process-list.ts";
 
 /** The title of the sshd process that serves an authenticated connection. */
 const CONNECTION = /^sshd(?:-session)?: ([^\s@]+)(?:@(?:notty|pts\S+))?$/u;

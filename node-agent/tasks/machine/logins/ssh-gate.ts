@@ -15,7 +15,7 @@ import { retiredPath } from "#model/states/retirement.ts";
 import { isRunning, readUnits } from "../../../modules/processes/unit-facts.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
 import { systemctl } from "../../../platform/systemd/tools.ts";
-import { query } from "../../inspection/tools.ts";
+import { query } from "../../system/tools.ts";
 import { readNodeFiles } from "./login-reports.ts";
 import { endUngatedTransfers } from "./sessions.ts";
 import { writeFile } from "./write-file.ts";

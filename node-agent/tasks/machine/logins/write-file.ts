@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { User } from "../../inspection/node-accounts.ts";
-import { feed } from "../../standby/install-accounts.ts";
+import { feed } from "../../system/feed.ts";
+import type { User } from "../../system/node-accounts.ts";
 
 type Options = {
   readonly mode: string;

@@ -30,45 +30,44 @@ import {
 } from "../../engine/step-rule.ts";
 import { pollSync, SYNC_MS_MAX } from "../../steps/node-orders.ts";
 import { checkProtected } from "../../steps/rejoin-steps.ts";
-import { draftOf, installerOf, isOverdue, ownModule, pollOrder, settingsOf } from "./protection.ts";
+import { methodOf } from "./method-of.ts";
+import {
+  draftOf,
+  installerOf,
+  isOverdue,
+  ownModule,
+  pollOrder,
+  START_MS_MAX,
+  settingsOf,
+} from "./protection.ts";
 import { REHEARSAL_STEP } from "./rehearsal-step.ts";
 
 const MINUTE_MS = 60_000;
 /** Changing an id searches every local file system. */
 const ACCOUNTS_MS_MAX = 30 * MINUTE_MS;
-/** Longer than the templates' `start_timeout`, whose error is more precise. */
-const START_MS_MAX = 15 * MINUTE_MS;
-/** Longer than the `start_timeout` of a large machine, whose start includes the last copy. */
-const CUT_OVER_MS_MAX = 125 * MINUTE_MS;
 const CONCLUDE_MS_MAX = 2 * MINUTE_MS;
 const RESYNC_MS_MAX = 48 * 60 * MINUTE_MS;
 
 /** The primary starts alone first, so an application that fails leaves the standby's files intact. */
-export const protectSteps = (
-  { primary, standby, manifest, machine }: ProtectSettings,
-  rehearses: boolean,
-): JobStep[] => [
-  ...(machine
-    ? [step("equip", primary), step("equip", standby), step("copy", primary)]
-    : [
-        step("record", primary),
-        ...(manifest ? [step("obtain", standby)] : []),
-        step("accounts", standby),
-        ...(manifest ? [step("provision", standby)] : []),
-      ]),
-  step("create"),
-  step("handover", primary),
-  ...(machine ? [step("confirm", primary)] : []),
-  step("resume", standby),
-  step("protected"),
-  ...(machine ? [step("conclude", primary)] : []),
-  ...(rehearses ? [step("rehearse", standby)] : []),
-  undo("recall", primary),
-  undo("retire", standby),
-  undo("uninstall"),
-  undo("restore", primary),
-  undo("release", standby),
-];
+export function protectSteps(settings: ProtectSettings, rehearses: boolean): JobStep[] {
+  const { primary, standby } = settings;
+  const method = methodOf(settings);
+  return [
+    ...method.beforeCreate,
+    step("create"),
+    step("handover", primary),
+    ...method.afterHandover,
+    step("resume", standby),
+    step("protected"),
+    ...method.afterProtected,
+    ...(rehearses ? [step("rehearse", standby)] : []),
+    undo("recall", primary),
+    undo("retire", standby),
+    undo("uninstall"),
+    undo("restore", primary),
+    undo("release", standby),
+  ];
+}
 
 /** Ends the step if the job was cancelled, was stopped or has run out of time. */
 function interruption({ job, task }: StepPosition, nowMs: number): StepResult | null {
@@ -227,10 +226,7 @@ export const PROTECT_STEPS = {
   obtain: syncStep("download"),
   provision: syncStep("apply"),
   create: clusterStep(WORK_MS_MAX, checkCreate, install),
-  handover: moduleStep(
-    (job) => (job.protect?.machine ? CUT_OVER_MS_MAX : START_MS_MAX),
-    checkHandover,
-  ),
+  handover: moduleStep((job) => methodOf(settingsOf(job)).handoverMsMax, checkHandover),
   resume: moduleStep(START_MS_MAX, checkResume),
   protected: moduleStep(RESYNC_MS_MAX, checkResync),
   equip,

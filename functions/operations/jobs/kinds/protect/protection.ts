@@ -17,6 +17,24 @@ import { askOrder, type Overdue, pollAgain } from "../../steps/node-orders.ts";
 
 /** Leaves room for a job's id in `uploadedBy`. */
 const ACTOR_LENGTH_MAX = 68;
+/** Longer than the templates' `start_timeout`, whose error is more precise. */
+export const START_MS_MAX = 15 * 60_000;
+
+/** The parts of a protect job that differ between a machine and units. */
+export type ProtectMethod = {
+  readonly beforeCreate: readonly JobStep[];
+  readonly afterHandover: readonly JobStep[];
+  readonly afterProtected: readonly JobStep[];
+  readonly handoverMsMax: number;
+  /** Replaces the usual limit of the rollback's restore step, once the handover has begun. */
+  readonly restoreAfterHandover?: { readonly limitMs: number; readonly advice: string };
+  /** For a rollback that finds the newest data on the standby. */
+  readonly failedOverAdvice: string;
+  /** The result of a rollback that has nothing to undo on the standby. */
+  readonly unchangedText: string;
+  /** The rollback's order to the standby, and the advice if that node does not answer. */
+  releaseOrder(task: JobTask): readonly [ProtectOrder["action"], string];
+};
 
 export function settingsOf({ protect }: Job): ProtectSettings {
   assert(protect !== undefined, "a protect job has its settings");

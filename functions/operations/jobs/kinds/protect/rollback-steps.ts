@@ -4,9 +4,8 @@
  */
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { Job, JobStep } from "#model/contract/jobs/jobs.ts";
-import type { ProtectOrder, ProtectProgress } from "#model/contract/protect/protect-job.ts";
+import type { ProtectProgress } from "#model/contract/protect/protect-job.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { IMAGE } from "#model/protect/machine/divide-files.ts";
 import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
 import { removeModule } from "../../../configuration/configure.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";
@@ -31,6 +30,7 @@ import {
   type Verdict,
   wait,
 } from "../../engine/step-rule.ts";
+import { methodOf } from "./method-of.ts";
 import { checkCreate, checkHandover, checkResume, install } from "./protect-steps.ts";
 import {
   hasBegun,
@@ -44,8 +44,6 @@ import {
 
 /** Long enough for the original node to reboot. */
 const RESTORE_MS_MAX = 30 * 60_000;
-/** A machine's changed files are copied back. */
-const COPY_BACK_MS_MAX = 12 * 60 * 60_000;
 const RELEASE_MS_MAX = 3 * 60_000;
 
 type Witness = { readonly epoch: number; readonly primary: string | null } | null;
@@ -174,28 +172,25 @@ const uninstall: ClusterStep = {
 
 const restore: ClusterStep = {
   async evaluate(deps, position) {
-    const { job, task, step } = position;
+    const { job, task } = position;
     // A module that exists now belongs to a user, who installed it while the job was running.
     const isForeign = (await readView(deps, position.clusterId, position.moduleId)) !== null;
     const hasChanged = hasBegun(task, "create") || hasBegun(task, "copy");
     if (!hasChanged || (isForeign && !hasBegun(task, "handover")))
       return done("The application was not stopped.");
     if (await readHasFailedOver(deps, position)) {
-      const { machine } = settingsOf(job);
-      const advice = machine
-        ? `It is in ${machine.data}/${IMAGE} there`
-        : `Start the application there, and not on ${step.node}`;
-      return failed(`${newerDataText(job)}. ${advice}.`);
+      return failed(`${newerDataText(job)}. ${methodOf(settingsOf(job)).failedOverAdvice}.`);
     }
     return ACT;
   },
   // The limit applies only to an order that was sent: it may have passed in a control plane outage.
   act(deps, position) {
     const { job, task, step } = position;
-    const [limitMs, advice] =
-      settingsOf(job).machine && hasBegun(task, "handover")
-        ? [COPY_BACK_MS_MAX, `${step.node} continues the rollback when its agent runs.`]
-        : [RESTORE_MS_MAX, `Start the units on ${step.node}, which has the newest data.`];
+    const { restoreAfterHandover } = methodOf(settingsOf(job));
+    const { limitMs, advice } = (hasBegun(task, "handover") && restoreAfterHandover) || {
+      limitMs: RESTORE_MS_MAX,
+      advice: `Start the units on ${step.node}, which has the newest data.`,
+    };
     const isLate = isOverdue(position, limitMs, deps.cp.clock.nowMs());
     const giveUp = (text: string): StepResult => failed(`${text} ${advice}`);
     // Only the machine has the newest data, so it serves again.
@@ -207,22 +202,14 @@ const restore: ClusterStep = {
   },
 };
 
-function releaseOrder({ job, task }: StepPosition): readonly [ProtectOrder["action"], string] {
-  const { machine } = settingsOf(job);
-  if (machine) return ["discard", `Delete ${machine.data}/${IMAGE} there, which is an old copy`];
-  return hasBegun(task, "resume")
-    ? ["disable", "Disable the units there, because they would start on an old copy of the data"]
-    : ["restore", "Its units may be stopped"];
-}
-
 /** Once its resync may have begun, the standby has a copy that must not run beside the original. */
 const release: ClusterStep = {
   async evaluate(_deps, { job, task }) {
     if (hasBegun(task, "accounts") || hasBegun(task, "resume")) return ACT;
-    return done(settingsOf(job).machine ? "No data was copied." : "Nothing was changed.");
+    return done(methodOf(settingsOf(job)).unchangedText);
   },
   act(deps, position) {
-    const [action, advice] = releaseOrder(position);
+    const [action, advice] = methodOf(settingsOf(position.job)).releaseOrder(position.task);
     const noResult = done(`No result within ${RELEASE_MS_MAX / 60_000} min. ${advice}.`);
     return isOverdue(position, RELEASE_MS_MAX, deps.cp.clock.nowMs())
       ? pollOrder(deps, position, action, () => noResult)

@@ -1,0 +1,87 @@
+/** Computes the plan for moving a node's whole system into a machine. */
+import { agentSupports } from "#model/contract/agent/capabilities.ts";
+import { addressDriverOf } from "#model/contract/cluster/configuration.ts";
+import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type MachineQuestion, MachineSurvey } from "#model/contract/protect/machine.ts";
+import type { PlanRequest, ProtectionPlan } from "#model/contract/protect/protect.ts";
+import {
+  dataOf,
+  leftOutOf,
+  machineNameOf,
+  planMachine,
+} from "#model/machine/adoption/plan-machine.ts";
+import type { NodePair } from "#model/protect/findings.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
+import { routedAddressOf } from "#model/states/address-gap.ts";
+import { requireAnswer } from "../inspection/ask-node.ts";
+import { type InspectionTarget, installedModules } from "../inspection/installed-modules.ts";
+import { completePlan, pairOf, type TimeLeft } from "../inspection/planning.ts";
+
+/** Null if both nodes can do it. A node without a report is left to the caller. */
+export async function machineRefusal(
+  { cp, cluster }: Pick<InspectionTarget, "cp" | "cluster">,
+  { primary, standby }: NodePair,
+): Promise<ApiFailure | null> {
+  for (const nodeId of [primary, standby]) {
+    const report = (await cp.reports.read(cluster.settings.id, nodeId))?.value.report;
+    if (report === undefined || agentSupports(report, "machine")) continue;
+    const message = `${nodeId} cannot run a machine, which needs Linux and release 0.6.0`;
+    return failure("otherRelease", message, "upgrade Mirrorfarm on both nodes first");
+  }
+  return null;
+}
+
+export async function computeMachinePlan(
+  target: InspectionTarget,
+  request: PlanRequest,
+  leftMs: TimeLeft,
+): Promise<Result<ProtectionPlan, ApiFailure>> {
+  if (request.dataFrom === undefined)
+    return err(failure("badRequest", "name the node whose system moves", "add --node NODE"));
+  const pair = pairOf(target, request);
+  if (!pair.ok) return pair;
+  const [primary, standby] = pair.value;
+  const plan = await surveyAndPlan(target, request, { primary, standby }, leftMs);
+  if (plan.ok) await completePlan(target, plan.value, plan.value.values["vip"]);
+  return plan;
+}
+
+async function surveyAndPlan(
+  target: InspectionTarget,
+  given: PlanRequest,
+  nodes: NodePair,
+  leftMs: TimeLeft,
+): Promise<Result<ProtectionPlan, ApiFailure>> {
+  const refusal = await machineRefusal(target, nodes);
+  if (refusal !== null) return err(refusal);
+  const ask = (nodeId: string, question: Omit<MachineQuestion, "kind">, waitMs = leftMs(0)) =>
+    requireAnswer(target, nodeId, {
+      question: { kind: "machine", ...question },
+      answer: MachineSurvey,
+      waitMs,
+    });
+  let { name } = given;
+  if (name === undefined) {
+    const first = await ask(nodes.primary, { data: "/" }, leftMs(1));
+    if (!first.ok) return first;
+    name = machineNameOf(first.value.hostname);
+  }
+  const { settings } = target.cluster;
+  const request = { ...given, vip: given.vip ?? routedAddressOf(settings, name) };
+  const address = addressDriverOf(settings, name).driver === "arp" ? request.vip : undefined;
+  const vip = (probes: boolean) =>
+    address === undefined || address.includes(":") ? {} : { vip: { address, probes } };
+  const modules = await installedModules(target, [nodes.primary]);
+  const [data, leftOut] = [dataOf(request, name), leftOutOf(request, name, modules)];
+  const [primary, standby] = await Promise.all([
+    ask(nodes.primary, { data, leftOut, ...vip(true) }),
+    ask(nodes.standby, { data, ...vip(false) }),
+  ]);
+  if (!primary.ok) return primary;
+  if (!standby.ok) return standby;
+  const { source } = primary.value;
+  if (source === undefined)
+    return err(failure("conflict", `${nodes.primary} did not describe its system`));
+  const surveys = { primary: primary.value, standby: standby.value };
+  return ok(planMachine({ request, name, nodes, surveys, source, modules }));
+}

@@ -1,0 +1,104 @@
+/** Reads one module's manifest and content from the node that runs the application. */
+
+import { hash, randomUUID } from "node:crypto";
+import { text as textOf } from "node:stream/consumers";
+import * as z from "zod/mini";
+import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
+import { InventoryChanges } from "#model/units/standby/inventory.ts";
+import { Entry, Manifest } from "#model/units/standby/manifest.ts";
+import { PeerUnavailable } from "../../../cluster/peer/peer-calls.ts";
+import type { Peering } from "../../../cluster/peer/peering.ts";
+import {
+  Chunk,
+  type Content,
+  GONE_PATHS_MAX,
+  PeerJobs,
+  type PeerRequest,
+} from "./peer-requests.ts";
+
+const READ_MS_MAX = 2 * 60_000;
+/** The paths or names of one request must fit a frame. */
+const PATH_BYTES_MAX = 500;
+const UNFOLLOWED_MAX = 1_000;
+
+export class PeerReader {
+  readonly peering: Pick<Peering, "peerId" | "calls">;
+  readonly #moduleId: string;
+  #last: { readonly digest: string; readonly manifest: Manifest; unfollowed?: string[] } | null =
+    null;
+
+  constructor(peering: Pick<Peering, "peerId" | "calls">, moduleId: string) {
+    this.peering = peering;
+    this.#moduleId = moduleId;
+  }
+
+  async *stream(content: Content): AsyncGenerator<Buffer> {
+    let request: PeerRequest = { kind: "open", moduleId: this.#moduleId, content };
+    for (;;) {
+      const limitMs: number = request.kind === "open" ? WORK_MS_MAX : READ_MS_MAX;
+      const chunk: Chunk = Chunk.parse(
+        await this.peering.calls.call(randomUUID(), request, AbortSignal.timeout(limitMs)),
+      );
+      if (chunk === null) throw new PeerUnavailable("it does not run the application");
+      yield Buffer.from(chunk.data, "base64");
+      if (chunk.streamId === undefined) return;
+      request = { kind: "read", streamId: chunk.streamId };
+    }
+  }
+
+  /** Returns the same object while the manifest is unchanged. `isFresh`: the peer inspects the application again. */
+  async manifest(isFresh: boolean): Promise<Manifest> {
+    const text = await textOf(
+      this.stream({
+        what: "manifest",
+        known: this.#last?.digest ?? "",
+        isFresh,
+        hasInventory: true,
+        unfollowed: this.#last?.unfollowed,
+      }),
+    );
+    if (text !== "" || this.#last === null)
+      this.#last = { digest: hash("sha256", text), manifest: Manifest.parse(JSON.parse(text)) };
+    return this.#last.manifest;
+  }
+
+  /** The next request reports that this node has the manifest's login users, except `unfollowed`. */
+  acknowledge(manifest: Manifest, unfollowed: string[]): void {
+    if (this.#last?.manifest === manifest && unfollowed.length <= UNFOLLOWED_MAX)
+      this.#last.unfollowed = unfollowed;
+  }
+
+  inventory(cursor: string, isFresh: boolean): Promise<InventoryChanges> {
+    return this.#read({ what: "inventory", cursor, isFresh }, InventoryChanges);
+  }
+
+  entries(paths: readonly string[]): Promise<Entry[]> {
+    return this.#readEach("entries", paths, Entry);
+  }
+
+  gone(paths: readonly string[]): Promise<string[]> {
+    return this.#readEach("gone", paths, z.string());
+  }
+
+  jobs(): Promise<PeerJobs> {
+    return this.#read({ what: "jobs" }, PeerJobs);
+  }
+
+  async #read<T>(content: Content, schema: z.ZodMiniType<T>): Promise<T> {
+    return schema.parse(JSON.parse(await textOf(this.stream(content))));
+  }
+
+  async #readEach<T>(
+    what: "entries" | "gone",
+    all: readonly string[],
+    item: z.ZodMiniType<T>,
+  ): Promise<T[]> {
+    const results: T[] = [];
+    const short = all.filter((path) => Buffer.byteLength(path) <= PATH_BYTES_MAX);
+    for (let at = 0; at < short.length; at += GONE_PATHS_MAX)
+      results.push(
+        ...(await this.#read({ what, paths: short.slice(at, at + GONE_PATHS_MAX) }, z.array(item))),
+      );
+    return results;
+  }
+}
