@@ -2,16 +2,16 @@
 import type { ClusterRequest } from "#model/contract/cluster/configuration.ts";
 import { systemClock, systemTimers } from "../functions/state/system-ports.ts";
 import { AwsCloud } from "./cloud-emulator/aws/aws-cloud.ts";
-import * as aws from "./cloud-emulator/aws/two-machines.ts";
+import * as aws from "./cloud-emulator/aws/two-vms.ts";
 import { AzureCloud } from "./cloud-emulator/azure/azure-cloud.ts";
 import { startTokenService } from "./cloud-emulator/azure/token-service.ts";
-import * as azure from "./cloud-emulator/azure/two-machines.ts";
+import * as azure from "./cloud-emulator/azure/two-vms.ts";
 import type { CloudApi } from "./cloud-emulator/core/cloud-server.ts";
 import type { Fabric } from "./cloud-emulator/core/fabric.ts";
 import { GcpCloud } from "./cloud-emulator/gcp/gcp-cloud.ts";
 import { PROJECT } from "./cloud-emulator/gcp/links.ts";
 import { startTokenService as startGoogleTokens } from "./cloud-emulator/gcp/token-service.ts";
-import * as gcp from "./cloud-emulator/gcp/two-machines.ts";
+import * as gcp from "./cloud-emulator/gcp/two-vms.ts";
 
 export type CloudName = "aws" | "azure" | "gcp";
 
@@ -54,7 +54,7 @@ export const CLOUDS: Readonly<Record<CloudName, (fabric: Fabric) => Promise<Play
       api,
       environment: { AWS_ACCESS_KEY_ID: "PLAYGROUND", AWS_SECRET_ACCESS_KEY: "of-the-playground" },
       address: aws.ELASTIC_IP.address,
-      nodes: { [aws.MACHINES.node1]: "node1", [aws.MACHINES.node2]: "node2" },
+      nodes: { [aws.VMS.node1]: "node1", [aws.VMS.node2]: "node2" },
       settings(endpoint, module) {
         const modules = { [module]: { allocation: aws.ELASTIC_IP.allocation } };
         const connection = { region: aws.REGION, endpoint };
@@ -106,13 +106,13 @@ export const CLOUDS: Readonly<Record<CloudName, (fabric: Fabric) => Promise<Play
     });
     const machineOf = (node: "node1" | "node2") => ({
       zone: gcp.ZONES[node],
-      instance: gcp.MACHINES[node],
+      instance: gcp.VMS[node],
     });
     return {
       api,
       environment: tokens.environment,
       address: gcp.EXTERNAL_IP.address,
-      nodes: { [gcp.MACHINES.node1]: "node1", [gcp.MACHINES.node2]: "node2" },
+      nodes: { [gcp.VMS.node1]: "node1", [gcp.VMS.node2]: "node2" },
       settings(endpoint, module) {
         const nodes = { node1: machineOf("node1"), node2: machineOf("node2") };
         const modules = { [module]: { address: gcp.EXTERNAL_IP.name } };

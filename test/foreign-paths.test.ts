@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { readModule } from "../command/module/module-source.ts";
 import { saveContext } from "../command/shared/context.ts";
-import { thisMachine } from "../node-agent/modules/mirror/machine-ports.ts";
+import { linuxHostPorts } from "../node-agent/modules/mirror/host-ports.ts";
 import { recordText, writeRecord } from "../node-agent/platform/atomic-file.ts";
 import {
   readRegularFile,
@@ -86,7 +86,7 @@ function restoreAside(origin: string, request: { to?: string }): Promise<unknown
 const USES: [string, (path: string) => unknown, RegExp][] = [
   ["the mount", mount, REFUSED],
   ["the identity check", check, REFUSED],
-  ["a new replicated directory", (path) => thisMachine.inspectData([`${path}/new`]), /unknown/],
+  ["a new replicated directory", (path) => linuxHostPorts.inspectData([`${path}/new`]), /unknown/],
   [
     "a single file's directory",
     async (path) => (await openDirectory(`${path}/new`, {}))?.close(),

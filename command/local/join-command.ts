@@ -3,7 +3,7 @@ import { Sha256Hex } from "#model/contract/common.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { Result } from "#model/shared/result.ts";
 import { hasFailure } from "../../node-agent/cluster/checks/check.ts";
-import { checkMachine } from "../../node-agent/cluster/checks/machine-checks.ts";
+import { checkHost } from "../../node-agent/cluster/checks/host-checks.ts";
 import { findPlatform, parsePlatform } from "../../node-agent/cluster/cloud-events/find-cloud.ts";
 import { ConfigurationStore } from "../../node-agent/cluster/configuration/configuration-store.ts";
 import { checkStateFormat } from "../../node-agent/cluster/configuration/state-format.ts";
@@ -126,7 +126,7 @@ async function checkBeforeJoin(
   { terminal, stateDirectory }: Session,
   { url, start }: JoinOptions,
 ): Promise<void> {
-  const all = [...(await checkMachine(url)), ...(await selfTestChecks(stateDirectory))];
+  const all = [...(await checkHost(url)), ...(await selfTestChecks(stateDirectory))];
   const checks = all.filter(({ outcome }) => start || outcome !== "ok");
   if (checks.length > 0) terminal.err(formatChecks(checks));
   if (start && hasFailure(checks)) {

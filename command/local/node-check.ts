@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { type Check, failed, hasFailure } from "../../node-agent/cluster/checks/check.ts";
-import { checkMachine } from "../../node-agent/cluster/checks/machine-checks.ts";
+import { checkHost } from "../../node-agent/cluster/checks/host-checks.ts";
 import { loadIdentity } from "../../node-agent/cluster/identity/identity-store.ts";
 import { checkOf } from "../../node-agent/modules/self-test/results.ts";
 import { isSystemNode, runSelfTest } from "../../node-agent/tasks/self-test/self-test.ts";
@@ -31,7 +31,7 @@ export function addNodeCheckCommand(node: Command, session: Session): void {
       }
       adoptAgentProxy(session.stateDirectory);
       const checks = [
-        ...(await checkMachine(identity.value.controlPlaneUrl)),
+        ...(await checkHost(identity.value.controlPlaneUrl)),
         ...(await selfTestChecks(session.stateDirectory)),
         ...(await localAgent(session)
           .checkPorts()

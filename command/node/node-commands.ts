@@ -11,7 +11,7 @@ import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
 import { addListCommand } from "../status/list-commands.ts";
 import { joinLine } from "./join-line.ts";
-import { addKeyCommands, addMachineCommands } from "./machine-commands.ts";
+import { addKeyCommands, addVmCommands } from "./vm-commands.ts";
 
 function lifetimeOption(text: string): number {
   const ms = durationOption(text);
@@ -47,7 +47,7 @@ export function addNodeCommands(program: Command, session: Session): void {
   addJoinCommand(program, session);
   const node = program.command("node").description("manage cluster nodes");
   addListCommand(node, session, "nodes");
-  addMachineCommands(node, session);
+  addVmCommands(node, session);
   addNodeCheckCommand(node, session);
   addSetIdsCommand(node, session);
   addKeyCommands(node, session);

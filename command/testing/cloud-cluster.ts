@@ -4,7 +4,7 @@
  */
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
-import type { CloudMachine } from "#model/contract/agent/cloud-machine.ts";
+import type { CloudVm } from "#model/contract/agent/cloud-vm.ts";
 import type { ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { SHOP_PLAN } from "#model/testing/protection-plan.ts";
@@ -36,7 +36,7 @@ export async function startCloudCluster(cloud: Vm["cloud"], isInAws = false) {
     cluster: { id: "prod", nodes, addressDriver: "arp", timers: "default" },
   });
   const agents = await Promise.all(nodes.map(({ id }) => TestNode.enrolled(server, id)));
-  const reportMachine = (node: string, machine: CloudMachine | undefined) =>
+  const reportMachine = (node: string, machine: CloudVm | undefined) =>
     agents[EXISTING_NODES.indexOf(node)]?.report({ ...report("STOP"), modules: [], machine });
   for (const { id } of nodes) await reportMachine(id, existingMachine(cloud, id));
   const planChanges: Partial<ProtectionPlan> = {};

@@ -23,8 +23,8 @@ import { createBackupBucket } from "./backup-bucket.ts";
 import { ClusterBalancer } from "./cluster-balancer.ts";
 import { ClusterNode, type NodeOptions } from "./cluster-node.ts";
 import { warnAboutEgress } from "./egress.ts";
-import { chooseMachine, type MachineOptions } from "./machine.ts";
 import { type ControlPlaneFacts, joinAtFirstStart } from "./user-data.ts";
+import { chooseVm, type VmOptions } from "./vm.ts";
 
 export { readControlPlane } from "./control-plane-file.ts";
 
@@ -38,7 +38,7 @@ export interface ClusterModule {
   readonly template?: string;
 }
 
-export interface MirrorfarmClusterProps extends MachineOptions, NodeOptions {
+export interface MirrorfarmClusterProps extends VmOptions, NodeOptions {
   readonly vpc: IVpc;
   /** One per node: node1, node2, … A subnet may be repeated. */
   readonly subnets: readonly ISubnet[];
@@ -195,10 +195,7 @@ export class MirrorfarmCluster extends Construct {
   #createNode(name: string, subnet: ISubnet, props: MirrorfarmClusterProps): ClusterNode {
     const { cluster, address, controlPlane, diskGb = 20 } = props;
     const hasMirror = modulesOf(props).some(({ mode }) => mode === "mirror");
-    const { agent, instanceType, machineImage, ...imageDefaults } = chooseMachine(
-      props,
-      controlPlane,
-    );
+    const { agent, instanceType, machineImage, ...imageDefaults } = chooseVm(props, controlPlane);
     const disk = props.dataDisk ?? (hasMirror ? {} : false);
     return new ClusterNode(this, name, {
       ...imageDefaults,

@@ -22,7 +22,7 @@ import { migrateState } from "../cluster/configuration/state-format.ts";
 import { ControlPlaneClient, describeFailure } from "../cluster/control-plane/client.ts";
 import { SecondRegionFile } from "../cluster/control-plane/second-region-file.ts";
 import { rememberServersIn } from "../cluster/control-plane/verifying-agent.ts";
-import { readMachineId, recordShutdown } from "../cluster/enrolment/machine-record.ts";
+import { readMachineId, recordShutdown } from "../cluster/enrolment/host-record.ts";
 import { keepCertificateFresh } from "../cluster/enrolment/renewal.ts";
 import { loadIdentity, type NodeIdentity } from "../cluster/identity/identity-store.ts";
 import { signingKey, signText } from "../cluster/identity/node-signature.ts";
@@ -37,15 +37,15 @@ import { awaitStart, requestReload } from "../guard/preload.ts";
 import { FarmHeartbeats } from "../modules/farm/farm-heartbeats.ts";
 import { writeCommandDirectory } from "../modules/lifecycle/command-directory.ts";
 import type { ModulePorts } from "../modules/lifecycle/module-ports.ts";
+import { linuxHostPorts } from "../modules/mirror/host-ports.ts";
 import { HostedMirror } from "../modules/mirror/hosted-mirror.ts";
-import { thisMachine } from "../modules/mirror/machine-ports.ts";
 import type { MirrorPorts } from "../modules/mirror/open-mirror.ts";
 import type { Witness } from "../modules/mirror/quorum/witness.ts";
 import { startProbe } from "../modules/probe/probe-server.ts";
 import { stopAddedUnits } from "../modules/processes/added-units.ts";
 import { releaseUnitsOnRequest } from "../modules/processes/unit-holds.ts";
 import { retireCopy, retireDropped } from "../modules/retirement/retire-copy.ts";
-import { windowsMachine } from "../modules/windows/windows-machine.ts";
+import { windowsHostPorts } from "../modules/windows/windows-host-ports.ts";
 import { agentHost, bootMs } from "../platform/agent-host.ts";
 import type { NodeClock } from "../platform/clock.ts";
 import { host } from "../platform/host.ts";
@@ -91,13 +91,13 @@ import { runNodeVerb } from "./node-verbs.ts";
 import { protectAgent } from "./protect-agent.ts";
 import { reportPushFailure } from "./push-problem.ts";
 import { reportUnreachableRegion } from "./region-problem.ts";
-import { claimNodeIdentity } from "./shared-machine-watch.ts";
+import { claimNodeIdentity } from "./shared-host-watch.ts";
 import { watchStateDisk } from "./state-disk-watch.ts";
 
 const BOOT_ID = host.bootId();
 const SYSTEM = {
-  linux: { machine: thisMachine, hasMirrors: true },
-  windows: { machine: windowsMachine, hasMirrors: false },
+  linux: { machine: linuxHostPorts, hasMirrors: true },
+  windows: { machine: windowsHostPorts, hasMirrors: false },
 }[host.name];
 /** Only the packaged service changes the machine outside its state directory; a demo must not. */
 const IS_SYSTEMD_SERVICE = host.name === "linux" && systemReboot() !== undefined;
@@ -255,7 +255,7 @@ function watchedConfigurations(runtime: Runtime, agent: () => Agent): AgentParts
   };
 }
 
-function watchMachine({ client, guard, stopping }: Runtime, problems: ProblemList): void {
+function watchHost({ client, guard, stopping }: Runtime, problems: ProblemList): void {
   watchDependencies({
     problems,
     log,
@@ -399,7 +399,7 @@ function mirrorPorts(
     cluster,
     witness,
     heartbeats: peering.heartbeats,
-    machine: thisMachine,
+    machine: linuxHostPorts,
     replicationListen: { host, port: settings.replicationPort + (slot % REPLICATION_PORTS_MAX) },
     sign: (text) => signText(text, key),
     newId: () => randomUUID(),
@@ -537,7 +537,7 @@ async function main(): Promise<void> {
   });
   watchIdentity(agent);
   renewCertificate(runtime, agent.problems);
-  watchMachine(runtime, agent.problems);
+  watchHost(runtime, agent.problems);
   client.watchRegions(reportUnreachableRegion(agent.problems, log));
   client.watchPush(reportPushFailure(agent.problems, log));
   await run(

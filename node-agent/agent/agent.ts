@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import { AGENT_CAPABILITIES } from "#model/contract/agent/capabilities.ts";
-import { machineOf } from "#model/contract/agent/cloud-machine.ts";
+import { cloudVmOf } from "#model/contract/agent/cloud-vm.ts";
 import type { CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
 import { EVENTS_PER_REPORT_MAX, type NodeReport } from "#model/contract/agent/report.ts";
 import { newProblem } from "#model/problems/problem.ts";
@@ -258,7 +258,7 @@ export class Agent {
       ...(host.name === "linux" ? {} : { system: host.name }),
       hostName: hostname(),
       ...(cloud === "" ? {} : { cloud }),
-      ...(machineId === null ? {} : { machine: machineOf(cloud, machineId, location) }),
+      ...(machineId === null ? {} : { machine: cloudVmOf(cloud, machineId, location) }),
       warnings: [...(this.#announcements?.warnings ?? [])],
       problems: reportedProblems([...this.problems.all, ...this.#reachability.problems]),
       ...(clock === null

@@ -14,7 +14,7 @@ import { readOrEmpty } from "./files/read-or-empty.ts";
 import { replaceFile } from "./files/replace-file.ts";
 import { findSocket } from "./local-socket.ts";
 import type { Host } from "./ports/host.ts";
-import { bootId } from "./proc/machine.ts";
+import { bootId } from "./proc/host-state.ts";
 import { commandLineOf, killTree, listProcesses, readProcess } from "./proc/process-table.ts";
 
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

@@ -5,7 +5,7 @@
 import { close as closeInBackground } from "node:fs";
 import { memoryAt, numberedSystemCall, systemCall } from "./linux/library.ts";
 import { MAP_SHARED, mmapCall } from "./linux/shared-memory.ts";
-import { onlineCpus } from "./proc/machine.ts";
+import { onlineCpus } from "./proc/host-state.ts";
 
 /** `atMs` is CLOCK_MONOTONIC. */
 export type ProcessEvent = { readonly atMs: number; readonly processId: number } & (

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import * as z from "zod/mini";
 import { startAzure } from "../testing/start-azure.ts";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
-import { GROUP, INTERFACES, PUBLIC_IP, SUBNET, VIP, VNET } from "./two-machines.ts";
+import { GROUP, INTERFACES, PUBLIC_IP, SUBNET, VIP, VNET } from "./two-vms.ts";
 
 const azure = startForEachTest(startAzure);
 

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { startAzure } from "../testing/start-azure.ts";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
-import { BALANCED_IPS } from "./two-machines.ts";
+import { BALANCED_IPS } from "./two-vms.ts";
 
 let healthyMachines: readonly string[] = [];
 beforeEach(() => {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { startAzure } from "../testing/start-azure.ts";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
-import { INTERFACES, OVERLAY_IP, ROUTE_TABLES } from "./two-machines.ts";
+import { INTERFACES, OVERLAY_IP, ROUTE_TABLES } from "./two-vms.ts";
 
 const azure = startForEachTest(startAzure);
 

@@ -3,11 +3,11 @@ import * as z from "zod/mini";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
 import { startGcp } from "../testing/start-gcp.ts";
 import { linkTo } from "./links.ts";
-import { BALANCED, HA_POLICY_GROUPS, MACHINES, SERVICES } from "./two-machines.ts";
+import { BALANCED, HA_POLICY_GROUPS, SERVICES, VMS } from "./two-vms.ts";
 
 let healthyMachines: readonly string[];
 beforeEach(() => {
-  healthyMachines = [MACHINES.node1];
+  healthyMachines = [VMS.node1];
 });
 const gcp = startForEachTest(startGcp, {
   passesProbe: (machine) => healthyMachines.includes(machine),
@@ -16,11 +16,11 @@ const gcp = startForEachTest(startGcp, {
 describe("a balancer with health checks", () => {
   // "Health checks overview": a backend's state changes after a threshold of consecutive probes.
   test("moves traffic to the healthy backend after consecutive checks", () => {
-    healthyMachines = [MACHINES.node2];
+    healthyMachines = [VMS.node2];
     gcp.time.advance(2_000);
-    expect(gcp.fabric.reached(BALANCED.probed)).toEqual([MACHINES.node1]);
+    expect(gcp.fabric.reached(BALANCED.probed)).toEqual([VMS.node1]);
     gcp.time.advance(4_000);
-    expect(gcp.fabric.reached(BALANCED.probed)).toEqual([MACHINES.node2]);
+    expect(gcp.fabric.reached(BALANCED.probed)).toEqual([VMS.node2]);
   });
 
   // BackendServiceFailoverPolicy.dropTrafficIfUnhealthy: "If set to false, connections are distributed
@@ -35,7 +35,7 @@ describe("a balancer with health checks", () => {
       const failsOpen = { ...probed, dropsWhenUnhealthy: false };
       return { ...previous, backendServices: { ...backendServices, [SERVICES.probed]: failsOpen } };
     });
-    expect(gcp.fabric.reached(BALANCED.probed)).toEqual([MACHINES.node1, MACHINES.node2]);
+    expect(gcp.fabric.reached(BALANCED.probed)).toEqual([VMS.node1, VMS.node2]);
   });
 });
 
@@ -50,15 +50,15 @@ describe("the leader of an haPolicy", () => {
   // "The instance must already be attached to the NEG specified in the haPolicy.leader.backendGroup";
   // "haPolicy can be added only at backend service creation time."
   test("must be in a backend group of a service that was created with an haPolicy", async () => {
-    expect(await setLeader(HA_POLICY_GROUPS[0], MACHINES.node2)).toBe("invalid");
-    expect(await setLeader(HA_POLICY_GROUPS[1], MACHINES.node2, SERVICES.probed)).toBe("invalid");
+    expect(await setLeader(HA_POLICY_GROUPS[0], VMS.node2)).toBe("invalid");
+    expect(await setLeader(HA_POLICY_GROUPS[1], VMS.node2, SERVICES.probed)).toBe("invalid");
   });
 
   // "…otherwise the request will fail with error 412 conditionNotMet."
   test("cannot be changed with a stale fingerprint", async () => {
     const leader = {
       backendGroup: linkTo(HA_POLICY_GROUPS[1]),
-      networkEndpoint: { instance: MACHINES.node2 },
+      networkEndpoint: { instance: VMS.node2 },
     };
     const body = { fingerprint: "AAAAAAAAAAA=", haPolicy: { leader } };
     expect(await gcp.change("PATCH", SERVICES.led, body)).toBe("conditionNotMet");
@@ -71,6 +71,6 @@ test("a forwarding rule accepts only a target of the same type", async () => {
   const setTarget = (rule: string) =>
     gcp.change("POST", `regions/europe-west1/forwardingRules/${rule}/setTarget`, { target });
   expect(await setTarget("shop-ip")).toBe("done");
-  expect(gcp.fabric.reached(BALANCED.forwarded)).toEqual([MACHINES.node2]);
+  expect(gcp.fabric.reached(BALANCED.forwarded)).toEqual([VMS.node2]);
   expect(await setTarget("shop-probed")).toBe("invalid");
 });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
 import { startGcp } from "../testing/start-gcp.ts";
 import { linkTo } from "./links.ts";
-import { HA_POLICY_GROUPS, PATHS } from "./two-machines.ts";
+import { HA_POLICY_GROUPS, PATHS } from "./two-vms.ts";
 
 const gcp = startForEachTest(startGcp);
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import * as z from "zod/mini";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
 import { startGcp } from "../testing/start-gcp.ts";
-import { EXTERNAL_IP, MACHINES, PATHS, VIP } from "./two-machines.ts";
+import { EXTERNAL_IP, PATHS, VIP, VMS } from "./two-vms.ts";
 
 const gcp = startForEachTest(startGcp);
 
@@ -24,11 +24,11 @@ describe("an alias address", () => {
   // interfaces".
   test("can be added only after its removal from the other instance", async () => {
     expect(await setAliases("node2", [VIP])).toBe("IP_IN_USE_BY_ANOTHER_RESOURCE");
-    expect(gcp.fabric.reached(VIP)).toEqual([MACHINES.node1]);
+    expect(gcp.fabric.reached(VIP)).toEqual([VMS.node1]);
     expect(await setAliases("node1", [])).toBe("done");
     expect(gcp.fabric.reached(VIP)).toEqual([]);
     expect(await setAliases("node2", [VIP])).toBe("done");
-    expect(gcp.fabric.reached(VIP)).toEqual([MACHINES.node2]);
+    expect(gcp.fabric.reached(VIP)).toEqual([VMS.node2]);
   });
 
   // "This range must belong to the specified subnetwork".
@@ -64,7 +64,7 @@ describe("an external address", () => {
     expect(await remove("node1")).toBe("done");
     expect(await remove("node1")).toBe("notFound");
     expect(await add("node2")).toBe("done");
-    expect(gcp.fabric.reachedFrom("internet", address)).toEqual([MACHINES.node2]);
+    expect(gcp.fabric.reachedFrom("internet", address)).toEqual([VMS.node2]);
   });
 
   // Address.users: "The URLs of the resources that are using this address."

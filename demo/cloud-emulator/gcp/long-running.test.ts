@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { startForEachTest } from "../testing/start-for-each-test.ts";
 import { startGcp } from "../testing/start-gcp.ts";
-import { GCP_STATE, OVERLAY_IP, PATHS } from "./two-machines.ts";
+import { GCP_STATE, OVERLAY_IP, PATHS } from "./two-vms.ts";
 
 const gcp = startForEachTest(startGcp);
 

@@ -3,7 +3,7 @@ import { startForEachTest } from "../testing/start-for-each-test.ts";
 import { startGcp } from "../testing/start-gcp.ts";
 import { linkTo } from "./links.ts";
 import type { Instance } from "./state.ts";
-import { GCP_STATE, MACHINES, NETWORK, OVERLAY_IP, PATHS } from "./two-machines.ts";
+import { GCP_STATE, NETWORK, OVERLAY_IP, PATHS, VMS } from "./two-vms.ts";
 
 const gcp = startForEachTest(startGcp);
 
@@ -26,11 +26,11 @@ const updateInstance = (path: string, change: Partial<Instance>) =>
 // order: equal ones share the traffic.
 test("the lowest priority number wins, and equal priorities share traffic", async () => {
   expect(await insert("worse", 1001)).toBe("done");
-  expect(gcp.fabric.reached(OVERLAY_IP)).toEqual([MACHINES.node1]);
+  expect(gcp.fabric.reached(OVERLAY_IP)).toEqual([VMS.node1]);
   expect(await insert("equal", 1000)).toBe("done");
-  expect(gcp.fabric.reached(OVERLAY_IP)).toEqual([MACHINES.node1, MACHINES.node2]);
+  expect(gcp.fabric.reached(OVERLAY_IP)).toEqual([VMS.node1, VMS.node2]);
   expect(await insert("better", 999)).toBe("done");
-  expect(gcp.fabric.reached(OVERLAY_IP)).toEqual([MACHINES.node2]);
+  expect(gcp.fabric.reached(OVERLAY_IP)).toEqual([VMS.node2]);
 });
 
 // "Each route in your project must have a unique name."
@@ -52,7 +52,7 @@ test("a stopped next hop is skipped, but one without IP forwarding drops the pac
   updateInstance(PATHS.node1, { canIpForward: false });
   expect(gcp.fabric.reached(OVERLAY_IP)).toEqual([]);
   updateInstance(PATHS.node1, { isRunning: false });
-  expect(gcp.fabric.reached(OVERLAY_IP)).toEqual([MACHINES.node2]);
+  expect(gcp.fabric.reached(OVERLAY_IP)).toEqual([VMS.node2]);
 });
 
 // "Filter resources by using the API", with the operator `=`.

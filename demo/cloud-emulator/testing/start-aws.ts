@@ -3,7 +3,7 @@ import { EC2Client } from "@aws-sdk/client-ec2";
 import { ElasticLoadBalancingV2Client } from "@aws-sdk/client-elastic-load-balancing-v2";
 import { Route53Client } from "@aws-sdk/client-route-53";
 import { AwsCloud, type AwsCloudOptions } from "../aws/aws-cloud.ts";
-import { AWS_STATE, REGION } from "../aws/two-machines.ts";
+import { AWS_STATE, REGION } from "../aws/two-vms.ts";
 import { CloudServer } from "../core/cloud-server.ts";
 import { MemoryFabric } from "../core/fabric.ts";
 import { ManualTime } from "../core/time.ts";

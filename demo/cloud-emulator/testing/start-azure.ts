@@ -4,7 +4,7 @@ import { ManagedIdentityCredential } from "@azure/identity";
 import * as z from "zod/mini";
 import { AzureCloud, type AzureCloudOptions } from "../azure/azure-cloud.ts";
 import { startTokenService } from "../azure/token-service.ts";
-import { AZURE_STATE, SUBSCRIPTION } from "../azure/two-machines.ts";
+import { AZURE_STATE, SUBSCRIPTION } from "../azure/two-vms.ts";
 import { CloudServer } from "../core/cloud-server.ts";
 import { MemoryFabric } from "../core/fabric.ts";
 import { ManualTime } from "../core/time.ts";

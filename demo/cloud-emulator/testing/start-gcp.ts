@@ -9,7 +9,7 @@ import { ManualTime } from "../core/time.ts";
 import { GcpCloud, type GcpCloudOptions } from "../gcp/gcp-cloud.ts";
 import { PROJECT } from "../gcp/links.ts";
 import { TOKEN } from "../gcp/token-service.ts";
-import { GCP_STATE } from "../gcp/two-machines.ts";
+import { GCP_STATE } from "../gcp/two-vms.ts";
 
 const ResponseBody = z.looseObject({
   error: z.optional(

@@ -18,9 +18,9 @@ import * as z from "zod/mini";
 import { SERVER_CONTEXT_FILE, SYSTEM_SERVER_STATE } from "#model/contract/local-server.ts";
 import { adopt } from "./backup.ts";
 import { fileCertificate } from "./certificates.ts";
-import { nodeWarning } from "./machine.ts";
 import { type Flags, serveOptionsOf } from "./options.ts";
 import { findPackages } from "./packages.ts";
+import { nodeWarning } from "./shared-host.ts";
 
 const UNIT = "mirrorfarm-server.service";
 const SETTINGS = "/etc/mirrorfarm/server.conf";

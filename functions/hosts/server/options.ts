@@ -12,8 +12,8 @@ import { SYSTEM_SERVER_STATE, USER_SERVER_STATE } from "#model/contract/local-se
 import { parseJsonFile } from "#model/module-file/decode-text.ts";
 import { isRange } from "../../operations/alerts/address-guard.ts";
 import { endpointsOf } from "./endpoints.ts";
-import { readBootId } from "./machine.ts";
 import { CONSOLE_FOLDER, type FirstCluster, type ServeOptions } from "./serve.ts";
+import { readBootId } from "./shared-host.ts";
 
 export const HELP = `usage: mirrorfarm server [options]          run the control plane in the foreground
        mirrorfarm server install [options]  save the options and start the systemd service

@@ -43,9 +43,9 @@ import { fileCertificate, issuedCertificate } from "./certificates.ts";
 import { advertisedHost, type Endpoints, isWildcard } from "./endpoints.ts";
 import { startFleetWork } from "./fleet-work.ts";
 import { addressOf, hostPortText, listenHttp, listenHttps } from "./listeners.ts";
-import { machineRoutes } from "./machine.ts";
 import { hashPackages, packageRoutes } from "./packages.ts";
 import { ServerLoad } from "./server-load.ts";
+import { sharedHostRoutes } from "./shared-host.ts";
 import { openStateFolder } from "./state-folder.ts";
 
 const ADDRESS_CHECK_MS = 60_000;
@@ -234,7 +234,7 @@ async function openListeners(
   const tls = { issued, presented: issued, timers: cp.timers, logger: cp.logger };
   const health = healthRoutes(cp.records);
   const downloads = packageRoutes(options.packageFolder ?? "", deps.packages ?? []);
-  const agentRoutes = withRoutes(agentApp, machineRoutes(cp.bootId), health, downloads);
+  const agentRoutes = withRoutes(agentApp, sharedHostRoutes(cp.bootId), health, downloads);
   const agentListener = await listenHttps(agentRoutes, options.agents, {
     ...tls,
     connections: load.agents,

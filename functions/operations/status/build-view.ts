@@ -22,7 +22,7 @@ import { newerCopyText } from "#model/states/newer-copy.ts";
 import { problemsIn, problemsOf, withoutSymptoms } from "#model/states/problems.ts";
 import { reportedHealth } from "#model/states/reported-health.ts";
 import { withSafeAdvice } from "#model/states/safe-advice.ts";
-import { isSimulatedNode, sharedMachineProblem } from "#model/states/shared-machine.ts";
+import { isSimulatedNode, sharedHostProblem } from "#model/states/shared-host.ts";
 import { areChangingInTurn } from "#model/states/versions-in-turn.ts";
 import { disksOf } from "#model/usage/usage-text.ts";
 import type {
@@ -215,7 +215,7 @@ function moduleOnNode(source: ViewSource, entry: ModuleEntry, nodeId: string): M
   const arp = current && cloudArpProblem(source.cluster.settings, vip, nodeId, current);
   if (arp) problems.push(arp);
   if (mode === "mirror" && current !== null && hostsControlPlane(source, nodeId))
-    problems.push(sharedMachineProblem(nodeId));
+    problems.push(sharedHostProblem(nodeId));
   // The files stay on a node that has stopped reporting.
   problems.push(...lostWritesProblems(nodeId, report));
   return {

@@ -30,7 +30,7 @@ import { EventDraft } from "../status/events.ts";
 import { MachineFacts } from "../status/machine.ts";
 import { NodeProblems } from "../status/problems.ts";
 import { NodeUsage } from "../status/usage.ts";
-import { CloudMachine } from "./cloud-machine.ts";
+import { CloudVm } from "./cloud-vm.ts";
 
 /** The highest weight that Google Cloud's load balancer accepts. */
 export const FARM_WEIGHT_MAX = 1000;
@@ -318,7 +318,7 @@ export const NodeReport = z.object({
   /** Orders the reports of an instance that sends them to two Regions. */
   sequence: z.optional(Count),
   /** The cloud instance; absent outside a cloud, or until its metadata has been read. */
-  machine: z.optional(CloudMachine),
+  machine: z.optional(CloudVm),
   /** Known from the firmware, also while the cloud's metadata service does not answer. */
   cloud: z.optional(Word),
   /** The node's wall clock when it sent this. */

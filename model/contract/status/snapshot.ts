@@ -6,7 +6,7 @@
 
 import * as z from "zod/mini";
 import { HEALTHS } from "../../states/module-health.ts";
-import { CloudMachine } from "../agent/cloud-machine.ts";
+import { CloudVm } from "../agent/cloud-vm.ts";
 import { Operation } from "../agent/commands.ts";
 import { HeartbeatLink, MaintenanceFacts, ModuleReport } from "../agent/report.ts";
 import { ClusterSettings, ModuleEntry } from "../cluster/configuration.ts";
@@ -132,7 +132,7 @@ export const NodeView = z.object({
   /** Absent while `silent`, and for a 0.3.0 node. */
   usage: z.optional(NodeUsage),
   /** The cloud instance in its last report. */
-  machine: z.optional(CloudMachine),
+  machine: z.optional(CloudVm),
 });
 export type NodeView = z.infer<typeof NodeView>;
 

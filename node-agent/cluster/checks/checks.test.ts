@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkClock, checkFuse, checkKernel, withSystemPath } from "./machine-checks.ts";
+import { checkClock, checkFuse, checkKernel, withSystemPath } from "./host-checks.ts";
 import { blockedPorts, describePorts, type PeerProbeResults, type Probes } from "./port-results.ts";
 
 test("an old kernel, a wrong clock and a missing FUSE device are reported", () => {

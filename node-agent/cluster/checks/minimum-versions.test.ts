@@ -3,7 +3,7 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { MINIMUM_VERSIONS } from "#model/shared/minimum-versions.ts";
-import { checkKernel, checkVersion } from "./machine-checks.ts";
+import { checkKernel, checkVersion } from "./host-checks.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");

@@ -10,7 +10,7 @@ import { scanMountUsers } from "../processes/scan-mount-users.ts";
 import { Checks } from "./checks.ts";
 import type { OutageProbe } from "./planned-outages.ts";
 import { Service } from "./service.ts";
-import { machineParts } from "./service-parts.ts";
+import { hostParts } from "./service-parts.ts";
 import { TestModule, until } from "./testing/test-module.ts";
 
 vi.mock("../../platform/systemd/unit-control.ts", () => ({ openSystemd: () => null }));
@@ -38,7 +38,7 @@ function open(elements = "", outageProbe?: OutageProbe) {
   const parsed = parseUserConfig(`<safe><service mode="mirror">
     <heart><heartbeat name="default"/></heart><user/>${elements}</service></safe>`);
   if (!parsed.ok) throw new Error(JSON.stringify(parsed));
-  const parts = machineParts({
+  const parts = hostParts({
     moduleId: "shop",
     nodeId: "node1",
     config: parsed.value.config,

@@ -3,7 +3,7 @@ import type { ModuleConfig } from "#model/module/config.ts";
 import type { ModuleId } from "#model/shared/ids.ts";
 import { isServing, type ModuleState, rolesOf } from "#model/states/lifecycle.ts";
 import { readCgroups, systemServiceOf } from "../../platform/proc/cgroups.ts";
-import { uptimeTicks } from "../../platform/proc/machine.ts";
+import { uptimeTicks } from "../../platform/proc/host-state.ts";
 import { type ProcessIo, readProcessIo } from "../../platform/proc/process-io.ts";
 import { canHandleSignals, readStatus } from "../../platform/proc/process-status.ts";
 import {

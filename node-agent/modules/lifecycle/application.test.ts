@@ -10,7 +10,7 @@ import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import { HostedFarm } from "../farm/hosted-farm.ts";
 import { IsolatedNode } from "../mirror/testing/isolated-node.ts";
-import { machineParts } from "./service-parts.ts";
+import { hostParts } from "./service-parts.ts";
 import { TestModule, until } from "./testing/test-module.ts";
 
 const DAEMON = 'setsid sleep 4242 & until [ "$(cat /proc/$!/comm)" = sleep ]; do :; done';
@@ -47,7 +47,7 @@ async function open(elements = "<user/>", speed = 1): Promise<void> {
       machine: {
         ...node.ports.machine,
         openContainment: () => files.containment,
-        serviceParts: (options) => ({ ...machineParts(options), timers }),
+        serviceParts: (options) => ({ ...hostParts(options), timers }),
       },
     },
     config,

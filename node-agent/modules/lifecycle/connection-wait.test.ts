@@ -5,7 +5,7 @@ import type { ModuleState } from "#model/states/lifecycle.ts";
 import type { WaitRules } from "../vip/wait-rules.ts";
 import type { Outlook, WaitParts } from "./connection-wait.ts";
 import { Service } from "./service.ts";
-import { machineParts } from "./service-parts.ts";
+import { hostParts } from "./service-parts.ts";
 import { moduleConfig } from "./testing/test-config.ts";
 import { TestModule, until } from "./testing/test-module.ts";
 
@@ -55,7 +55,7 @@ function open(
     announceGap: () => undefined,
     nowMs: () => performance.now(),
   };
-  const parts = machineParts({
+  const parts = hostParts({
     moduleId: "shop",
     nodeId: "node1",
     config: moduleConfig({}),

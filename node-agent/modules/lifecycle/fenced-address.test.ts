@@ -3,7 +3,7 @@ import { ok } from "#model/shared/result.ts";
 import { VirtualAddress } from "../vip/virtual-address.ts";
 import { Service } from "./service.ts";
 import type { ServiceEvent } from "./service-events.ts";
-import { machineParts } from "./service-parts.ts";
+import { hostParts } from "./service-parts.ts";
 import { moduleConfig } from "./testing/test-config.ts";
 import { TestModule, until } from "./testing/test-module.ts";
 
@@ -20,7 +20,7 @@ test.for([
     const held = { address: addr, prefixLength: 32, interfaceName: "eth0" };
     const address = new VirtualAddress({ ...held, tcpReset: false, reroute: null });
     vi.spyOn(address, "hold").mockReturnValue(ok(held));
-    const parts = machineParts({
+    const parts = hostParts({
       moduleId: "shop",
       nodeId: "node1",
       config: moduleConfig({

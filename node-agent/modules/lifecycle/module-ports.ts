@@ -7,19 +7,19 @@ import type { NodeClock, NodeTimers } from "../../platform/clock.ts";
 import type { Containment } from "../processes/containment.ts";
 import type { ModuleDirectories } from "../scripts/script-environment.ts";
 import { automaticReboot } from "./automatic-reboot.ts";
-import type { MachineParts } from "./service-parts.ts";
+import type { HostParts } from "./service-parts.ts";
 import type { ServiceParts } from "./service-ports.ts";
 
 /** The operating system's side of a module: Linux, Windows or the simulator. */
-export interface ModuleMachine {
+export interface HostPorts {
   openContainment(nodeId: NodeId, moduleId: ModuleId): Containment;
   makeFolder(path: string): void;
-  serviceParts(options: MachineParts): ServiceParts;
+  serviceParts(options: HostParts): ServiceParts;
 }
 
 export type ModulePorts = {
   readonly nodeId: NodeId;
-  readonly machine: ModuleMachine;
+  readonly machine: HostPorts;
   readonly clock: NodeClock;
   readonly timers: NodeTimers;
   readonly bootId: string;
@@ -56,7 +56,7 @@ export const directoriesOf = (
 
 /**
  * Opens a module's containment and the parts of its service. `folder` is the module's folder in the
- * state directory. `MachineParts` describes the other parameters.
+ * state directory. `HostParts` describes the other parameters.
  */
 export function openParts(
   ports: ModulePorts,

@@ -25,7 +25,7 @@ import { systemOutageProbe } from "./outage-probe.ts";
 import type { ServiceParts } from "./service-ports.ts";
 import { waitParts } from "./wait-parts.ts";
 
-export type MachineParts = {
+export type HostParts = {
   readonly moduleId: ModuleId;
   readonly nodeId: NodeId;
   readonly config: ModuleConfig;
@@ -46,7 +46,7 @@ export type MachineParts = {
 };
 
 /** Builds a module's script runner, fence, virtual IPs and checkers on Linux. */
-export function machineParts(options: MachineParts): ServiceParts {
+export function hostParts(options: HostParts): ServiceParts {
   const { moduleId, config, containment, directories, mountPoints, nowUnixMs } = options;
   const vars = config.user?.vars ?? [];
   const systemd = openSystemd();

@@ -8,7 +8,7 @@ import { readProcess, signal } from "../../platform/proc/process-table.ts";
 import { systemTimers } from "../../platform/timers.ts";
 import { Service } from "./service.ts";
 import type { ServiceEvent } from "./service-events.ts";
-import { machineParts } from "./service-parts.ts";
+import { hostParts } from "./service-parts.ts";
 import { moduleConfig, procConfig } from "./testing/test-config.ts";
 import { TestModule, USER, until } from "./testing/test-module.ts";
 
@@ -41,7 +41,7 @@ function open(
 ): Service {
   service = new Service({
     parts: {
-      ...machineParts({
+      ...hostParts({
         moduleId: "shop",
         nodeId: "node1",
         config: moduleConfig({ errd: { pollMs: 20, procs: [{ ...PROC, action }] }, ...overrides }),

@@ -2,13 +2,13 @@ import { isServing } from "#model/states/lifecycle.ts";
 import type { FenceTargets } from "../../platform/fence-order.ts";
 import type { Containment } from "../processes/containment.ts";
 import { mountTargets } from "./data/mount-targets.ts";
-import type { MirrorMachine } from "./machine-ports.ts";
+import type { MirrorHostPorts } from "./host-ports.ts";
 import type { OpenMirror } from "./open-mirror.ts";
 
 /** What the guard must fence if the agent dies or hangs; null unless the module is serving. */
 export function guardTargets(
   { module, containment, trees }: OpenMirror,
-  machine: MirrorMachine,
+  machine: MirrorHostPorts,
 ): Omit<FenceTargets, "moduleId"> | null {
   const { service, data } = module;
   if (!data.isServing && !isServing(service.view.state)) return null;

@@ -24,7 +24,7 @@ import type { HostedModule, ModuleNeeds, Observed } from "../lifecycle/hosted-mo
 import { directoriesOf } from "../lifecycle/module-ports.ts";
 import { runVerb } from "../lifecycle/run-verb.ts";
 import type { VerbRequest, VerbResult } from "../lifecycle/safekit-verbs.ts";
-import type { MachineParts } from "../lifecycle/service-parts.ts";
+import type { HostParts } from "../lifecycle/service-parts.ts";
 import type { SwitchableMirror } from "../lifecycle/switchable-mirror.ts";
 import { repairFiles } from "./commands/repair-command.ts";
 import { hasCurrentCopy, runCommand } from "./commands/run-command.ts";
@@ -159,7 +159,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
   }
 
   /** What a rehearsal needs to run the module's scripts and checkers. */
-  get rehearsed(): Pick<MachineParts, "moduleId" | "nodeId" | "directories"> &
+  get rehearsed(): Pick<HostParts, "moduleId" | "nodeId" | "directories"> &
     Pick<HostedOptions, "config"> & { readonly isAddressRouted: boolean } {
     const { ports, installed, config, folder } = this.#options;
     return {

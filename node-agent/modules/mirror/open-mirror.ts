@@ -35,14 +35,14 @@ import type { Containment } from "../processes/containment.ts";
 import { CopyComparisons } from "./data/copy-comparisons.ts";
 import { DataPlane } from "./data/data-plane.ts";
 import type { CopyState, SingleFiles } from "./data/single-files.ts";
-import type { MirrorMachine } from "./machine-ports.ts";
+import type { MirrorHostPorts } from "./host-ports.ts";
 import { LifeCycleWord } from "./quorum/life-cycle-word.ts";
 import { MirrorModule } from "./quorum/mirror-module.ts";
 import type { Witness } from "./quorum/witness.ts";
 
 export type MirrorPorts = ModulePorts & {
   readonly cluster: ClusterSettings;
-  readonly machine: MirrorMachine;
+  readonly machine: MirrorHostPorts;
   readonly heartbeats: Heartbeats;
   readonly witness: Witness;
   readonly replicationListen: { readonly host: string; readonly port: number };

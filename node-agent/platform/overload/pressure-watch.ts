@@ -1,6 +1,6 @@
 import { newProblem, type Problem } from "#model/problems/problem.ts";
-import { readOomKills, stalledUs } from "../proc/machine.ts";
-import { readMemory } from "../proc/machine-load.ts";
+import { readMemory } from "../proc/host-load.ts";
+import { readOomKills, stalledUs } from "../proc/host-state.ts";
 import type { ProblemList } from "../reports/problem-list.ts";
 
 const INTERVAL_MS = 2_000;

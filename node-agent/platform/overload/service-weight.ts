@@ -1,5 +1,5 @@
 import { writeFileSync } from "node:fs";
-import { readCounter } from "../proc/machine.ts";
+import { readCounter } from "../proc/host-state.ts";
 
 const DEFAULT_WEIGHT = 100;
 const WEIGHT_MAX = 2000;

@@ -4,8 +4,8 @@ import { resolve } from "node:path";
 import type { FoundScript, Host } from "../ports/host.ts";
 import { batchWrapper, invocationOf, scriptCandidates, systemVariables } from "./command-line.ts";
 import { makePrivateDirectory, replaceFile } from "./files.ts";
+import { bootId, readFirmware } from "./host-state.ts";
 import { STATE_DIRECTORY, SYSTEM_ROOT } from "./installation.ts";
-import { bootId, readFirmware } from "./machine.ts";
 import { windowsProcesses } from "./processes.ts";
 
 /** Only administrators can create a pipe here, or write to one with the default permissions. */

@@ -115,8 +115,8 @@ test.each([
     "agent/agent.ts",
     "agent/node-verbs.ts",
     "cluster/peer/peer-transport.ts",
-    "modules/mirror/machine-ports.ts",
-    "modules/windows/windows-machine.ts",
+    "modules/mirror/host-ports.ts",
+    "modules/windows/windows-host-ports.ts",
     "storage/process/survivor.ts",
   ];
   const script = `

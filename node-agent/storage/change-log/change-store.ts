@@ -24,7 +24,7 @@ import { syncDirectory, writeFileDurably } from "../../platform/atomic-file.ts";
 import { kernelUnixMs } from "../../platform/linux/clock.ts";
 import { ERRNO } from "../../platform/linux/errno.ts";
 import { fsync } from "../../platform/linux/file.ts";
-import { bootId } from "../../platform/proc/machine.ts";
+import { bootId } from "../../platform/proc/host-state.ts";
 import type { BlockingCalls } from "../fuse/ports.ts";
 import { Headroom } from "../headroom.ts";
 import { syncPointOfRoots, writeRootXattr } from "../root-xattrs.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import * as z from "zod/mini";
 import type { SyncPointId } from "#model/replication/change-record.ts";
 import { readRecord, writeRecord } from "../../platform/atomic-file.ts";
-import { bootId } from "../../platform/proc/machine.ts";
+import { bootId } from "../../platform/proc/host-state.ts";
 import { readRecordNow } from "../change-log/change-store.ts";
 import { ranAlone } from "../change-log/recovery.ts";
 import { readMountRecord } from "../offline-changes/mount-record.ts";

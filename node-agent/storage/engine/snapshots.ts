@@ -14,7 +14,7 @@ import { RESERVE_TEXT, spareBytes } from "../../platform/linux/disk-space.ts";
 import * as file from "../../platform/linux/file.ts";
 import { cString } from "../../platform/linux/library.ts";
 import { openBeneath } from "../../platform/linux/open-beneath.ts";
-import { bootId } from "../../platform/proc/machine.ts";
+import { bootId } from "../../platform/proc/host-state.ts";
 import type { MountedSnapshot, OpenOptions } from "../engine-port.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { mountSnapshot, snapshotRoot, unmountSnapshots } from "../snapshot/snapshot-mounts.ts";

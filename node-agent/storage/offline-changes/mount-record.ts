@@ -12,7 +12,7 @@ import {
 } from "#model/replication/mount-period.ts";
 import { writeFileDurably } from "../../platform/atomic-file.ts";
 import { bootMs, kernelUnixMs } from "../../platform/linux/clock.ts";
-import { bootId } from "../../platform/proc/machine.ts";
+import { bootId } from "../../platform/proc/host-state.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { readProcess } from "../../platform/proc/process-table.ts";
 import type { OwnMount } from "../fuse/unmount.ts";

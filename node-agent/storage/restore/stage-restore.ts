@@ -7,7 +7,7 @@ import { pathNotes } from "#model/backup/match-paths.ts";
 import { decideSpace, NO_SPACE, type SpaceMode, shortfallOf } from "#model/backup/restore-space.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
-import { bootId } from "../../platform/proc/machine.ts";
+import { bootId } from "../../platform/proc/host-state.ts";
 import { ASIDE_FOLDER } from "../exclusions.ts";
 import { requireSameKinds } from "./check-restored.ts";
 import type { Bases, TreeSource } from "./delta-source.ts";

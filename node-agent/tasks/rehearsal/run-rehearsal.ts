@@ -8,7 +8,7 @@ import { serialize } from "node:v8";
 import { isMachine } from "#model/machine/machine-status.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
-import { readMemory } from "../../platform/proc/machine-load.ts";
+import { readMemory } from "../../platform/proc/host-load.ts";
 import { systemctl, systemdRun } from "../../platform/systemd/tools.ts";
 import type { MountedSnapshot } from "../../storage/engine-port.ts";
 import { type CopyLimits, limitsOf, MEMORY_RESERVE_BYTES, unitProperties } from "./copy-limits.ts";

@@ -9,7 +9,7 @@ import { durationText } from "#model/shared/quantity-text.ts";
 import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
 import { isAwaitingRestart, retryMsOf } from "../../modules/checkers/unit-watch.ts";
 import { Service } from "../../modules/lifecycle/service.ts";
-import { machineParts } from "../../modules/lifecycle/service-parts.ts";
+import { hostParts } from "../../modules/lifecycle/service-parts.ts";
 import { openContainment } from "../../modules/processes/open-containment.ts";
 import { isPattern, readUnits, type UnitFacts } from "../../modules/processes/unit-facts.ts";
 import { readCgroupFiles } from "../../platform/proc/cgroups.ts";
@@ -31,7 +31,7 @@ const checksApplication = ({ kind, when }: CheckConfig): boolean =>
 export function openService(plan: RehearsalPlan): Service {
   const { moduleId, nodeId, directories, isAddressRouted } = plan;
   mkdirSync(directories.userVar, { recursive: true });
-  const parts = machineParts({
+  const parts = hostParts({
     moduleId,
     nodeId,
     directories,

@@ -5,7 +5,7 @@ import { release, version } from "node:os";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
-import { PROGRAM_FOLDERS, withSystemPath } from "../../cluster/checks/machine-checks.ts";
+import { PROGRAM_FOLDERS, withSystemPath } from "../../cluster/checks/host-checks.ts";
 import { resultOfError, SelfTestResult, STEPS } from "../../modules/self-test/results.ts";
 import { ProgramTimeout, runProgram } from "../../platform/exec-file.ts";
 import { host } from "../../platform/host.ts";

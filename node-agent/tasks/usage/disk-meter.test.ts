@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { DiskUsages } from "#model/contract/status/usage.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { busyPercent, parseCpuTimes } from "../../platform/proc/machine-load.ts";
+import { busyPercent, parseCpuTimes } from "../../platform/proc/host-load.ts";
 import { parseMounts } from "../../platform/proc/mounts.ts";
 import { DiskMeter, type Target } from "./disk-meter.ts";
 import { freeSpaceFinding } from "./free-space-finding.ts";

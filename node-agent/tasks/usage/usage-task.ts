@@ -8,7 +8,7 @@ import {
   type CpuTimes,
   readCpuTimes,
   readMemory,
-} from "../../platform/proc/machine-load.ts";
+} from "../../platform/proc/host-load.ts";
 import type { NodeTask } from "../node-task.ts";
 import { DiskMeter, type Target } from "./disk-meter.ts";
 import { measureDisk } from "./measure-disk.ts";

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { ModuleSource } from "#model/contract/cluster/drafts.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { SHOP_PLAN } from "#model/testing/protection-plan.ts";
-import { INTERFACES, REGION, VIP } from "../../../demo/cloud-emulator/aws/two-machines.ts";
+import { INTERFACES, REGION, VIP } from "../../../demo/cloud-emulator/aws/two-vms.ts";
 import { startAws } from "../../../demo/cloud-emulator/testing/start-aws.ts";
 import { TestNode } from "../../../functions/testing/test-node.ts";
 import { report } from "../../../functions/testing/test-report.ts";

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { AddressPreflight } from "#model/contract/cluster/address-drivers.ts";
-import { INTERFACES, REGION, VIP } from "../../../demo/cloud-emulator/aws/two-machines.ts";
+import { INTERFACES, REGION, VIP } from "../../../demo/cloud-emulator/aws/two-vms.ts";
 import { startAws } from "../../../demo/cloud-emulator/testing/start-aws.ts";
 import { serverForFile } from "../../../functions/testing/server-for-file.ts";
 

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { RoleDefinition } from "../../../demo/cloud-emulator/azure/roles.ts";
 import { startTokenService } from "../../../demo/cloud-emulator/azure/token-service.ts";
-import { INTERFACES, VIP } from "../../../demo/cloud-emulator/azure/two-machines.ts";
+import { INTERFACES, VIP } from "../../../demo/cloud-emulator/azure/two-vms.ts";
 import type { Fault } from "../../../demo/cloud-emulator/core/faults.ts";
 import { ipConfigDriver } from "../../../functions/addresses/drivers/azure/ip-config/driver.ts";
 import {

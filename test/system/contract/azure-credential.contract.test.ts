@@ -5,7 +5,7 @@
 import type { ClientAssertionCredentialOptions } from "@azure/identity";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ROLE } from "../../../demo/cloud-emulator/aws/sts/web-identity.ts";
-import { REGION } from "../../../demo/cloud-emulator/aws/two-machines.ts";
+import { REGION } from "../../../demo/cloud-emulator/aws/two-vms.ts";
 import {
   audienceOf,
   startTokenService,

@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { AZURE_OPERATIONS } from "../../../demo/cloud-emulator/azure/azure-cloud.ts";
-import { AZURE_STATE, INTERFACES } from "../../../demo/cloud-emulator/azure/two-machines.ts";
+import { AZURE_STATE, INTERFACES } from "../../../demo/cloud-emulator/azure/two-vms.ts";
 import { AZURE_CALLS, actionName } from "../../../functions/addresses/drivers/azure/azure-calls.ts";
 
 /** A network interface that references every kind of resource. */

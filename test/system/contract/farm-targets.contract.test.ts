@@ -6,12 +6,7 @@ import "@aws-sdk/client-elastic-load-balancing-v2";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import { AwsCloud } from "../../../demo/cloud-emulator/aws/aws-cloud.ts";
-import {
-  AWS_STATE,
-  MACHINES,
-  REGION,
-  TARGET_GROUP,
-} from "../../../demo/cloud-emulator/aws/two-machines.ts";
+import { AWS_STATE, REGION, TARGET_GROUP, VMS } from "../../../demo/cloud-emulator/aws/two-vms.ts";
 import { CloudServer } from "../../../demo/cloud-emulator/core/cloud-server.ts";
 import { MemoryFabric } from "../../../demo/cloud-emulator/core/fabric.ts";
 import { SteppedTime } from "../../../demo/cloud-emulator/core/time.ts";
@@ -58,7 +53,7 @@ beforeEach(async () => {
   const addressSettings = {
     region: REGION,
     endpoint: server.endpoint,
-    nodes: Object.fromEntries(NODES.map((node) => [node, { target: MACHINES[node] }])),
+    nodes: Object.fromEntries(NODES.map((node) => [node, { target: VMS[node] }])),
     modules: { web: { targetGroups: [TARGET_GROUP], switchBy: "register" } },
   };
   const request = { nodes, addressDriver: "aws-target-group", addressSettings };
@@ -93,7 +88,7 @@ async function sendReport(node: Node, weight: number, state: ModuleReport["state
 const reached = () =>
   fabric
     .reached(TARGET_GROUP)
-    .map((machine) => NODES.find((node) => MACHINES[node] === machine) ?? machine)
+    .map((machine) => NODES.find((node) => VMS[node] === machine) ?? machine)
     .toSorted();
 async function until(condition: () => boolean): Promise<void> {
   const endMs = time.nowMs() + WAIT_MS_MAX;

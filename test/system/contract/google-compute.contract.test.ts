@@ -5,7 +5,7 @@ import {
   startTokenService,
   type TokenService,
 } from "../../../demo/cloud-emulator/gcp/token-service.ts";
-import { MACHINES, ZONES } from "../../../demo/cloud-emulator/gcp/two-machines.ts";
+import { VMS, ZONES } from "../../../demo/cloud-emulator/gcp/two-vms.ts";
 import { startGcp } from "../../../demo/cloud-emulator/testing/start-gcp.ts";
 import type { Compute } from "../../../functions/addresses/drivers/gcp/compute.ts";
 import { ComputeRefusal } from "../../../functions/addresses/drivers/gcp/compute.ts";
@@ -48,9 +48,9 @@ describe("the SDK", () => {
     expect(refused).toMatchObject({ status: 404, reason: "notFound" });
     for (const kind of ["throttled", "serverError", "forbidden", "expired"] as const) {
       gcp.server.faults.plan({ kind });
-      await expect(send(MACHINES.node1), kind).rejects.toBeInstanceOf(ComputeRefusal);
+      await expect(send(VMS.node1), kind).rejects.toBeInstanceOf(ComputeRefusal);
     }
-    expect(await send(MACHINES.node1)).toMatchObject({ name: MACHINES.node1 });
+    expect(await send(VMS.node1)).toMatchObject({ name: VMS.node1 });
     expect(gcp.server.calls, "the SDK does not retry").toHaveLength(6);
   });
 });

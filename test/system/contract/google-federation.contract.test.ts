@@ -9,7 +9,7 @@ import {
   startTokenService,
   type TokenService,
 } from "../../../demo/cloud-emulator/gcp/token-service.ts";
-import { MACHINES, ZONES } from "../../../demo/cloud-emulator/gcp/two-machines.ts";
+import { VMS, ZONES } from "../../../demo/cloud-emulator/gcp/two-vms.ts";
 import { identityOf, startGateway } from "../../../demo/cloud-emulator/testing/gcp/gateway.ts";
 import { startGcp } from "../../../demo/cloud-emulator/testing/start-gcp.ts";
 import type { ComputeSettings } from "../../../functions/addresses/drivers/gcp/compute.ts";
@@ -52,13 +52,13 @@ function getInstance(
   signal = new AbortController().signal,
 ) {
   const target = { project: PROJECT, endpoint: gateway.url, identity };
-  const at = { zone: ZONES.node1, instance: MACHINES.node1 };
+  const at = { zone: ZONES.node1, instance: VMS.node1 };
   const compute = sdkCompute(target, new GoogleCredentials(target));
   return compute.send({ operation: "compute.instances.get", at }, signal);
 }
 
 test("a cluster without an identity uses the control plane's credential file", async () => {
-  expect(await getInstance()).toMatchObject({ name: MACHINES.node1 });
+  expect(await getInstance()).toMatchObject({ name: VMS.node1 });
   expect(tokens.exchanges).toHaveLength(1);
 });
 

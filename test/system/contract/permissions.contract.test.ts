@@ -17,7 +17,7 @@ import {
   PUBLIC_IP,
   ROUTE_TABLES,
   VIP,
-} from "../../../demo/cloud-emulator/azure/two-machines.ts";
+} from "../../../demo/cloud-emulator/azure/two-vms.ts";
 import { nameOf, PROJECT } from "../../../demo/cloud-emulator/gcp/links.ts";
 import { TEST_PERMISSIONS } from "../../../demo/cloud-emulator/gcp/permissions.ts";
 import { startTokenService } from "../../../demo/cloud-emulator/gcp/token-service.ts";
@@ -26,10 +26,10 @@ import {
   OVERLAY_IP as GCP_OVERLAY_IP,
   VIP as GCP_VIP,
   INSTANCES,
-  MACHINES,
   SERVICES,
+  VMS,
   ZONES,
-} from "../../../demo/cloud-emulator/gcp/two-machines.ts";
+} from "../../../demo/cloud-emulator/gcp/two-vms.ts";
 import { startGcp } from "../../../demo/cloud-emulator/testing/start-gcp.ts";
 import { findCloudDriver } from "../../../functions/addresses/drivers/cloud-drivers.ts";
 import type { GcpRole } from "../../../functions/addresses/drivers/gcp/role.ts";
@@ -94,7 +94,7 @@ describe("Azure", () => {
 
 describe("Google Cloud", () => {
   const machines = Object.fromEntries(
-    NODES.map((node) => [node, { zone: ZONES[node], instance: MACHINES[node] }]),
+    NODES.map((node) => [node, { zone: ZONES[node], instance: VMS[node] }]),
   );
   const settingsFor = (module: object) => ({
     project: PROJECT,

@@ -1,7 +1,7 @@
 import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import { AzureCloud } from "../../../demo/cloud-emulator/azure/azure-cloud.ts";
 import type { RoleDefinition } from "../../../demo/cloud-emulator/azure/roles.ts";
-import { AZURE_STATE } from "../../../demo/cloud-emulator/azure/two-machines.ts";
+import { AZURE_STATE } from "../../../demo/cloud-emulator/azure/two-vms.ts";
 import { CloudServer } from "../../../demo/cloud-emulator/core/cloud-server.ts";
 import { MemoryFabric } from "../../../demo/cloud-emulator/core/fabric.ts";
 import { ManualTime } from "../../../demo/cloud-emulator/core/time.ts";

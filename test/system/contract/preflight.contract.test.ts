@@ -7,23 +7,17 @@ import "@azure/identity";
 import { afterEach, describe, expect, test } from "vitest";
 import {
   INTERFACES as AWS_INTERFACES,
-  MACHINES as AWS_MACHINES,
+  VMS as AWS_MACHINES,
   AWS_STATE,
   VIP as AWS_VIP,
   MOVING_INTERFACE,
   REGION,
-} from "../../../demo/cloud-emulator/aws/two-machines.ts";
+} from "../../../demo/cloud-emulator/aws/two-vms.ts";
 import { startTokenService as startAzureTokens } from "../../../demo/cloud-emulator/azure/token-service.ts";
-import { INTERFACES, POOLS } from "../../../demo/cloud-emulator/azure/two-machines.ts";
+import { INTERFACES, POOLS } from "../../../demo/cloud-emulator/azure/two-vms.ts";
 import { PROJECT } from "../../../demo/cloud-emulator/gcp/links.ts";
 import { startTokenService } from "../../../demo/cloud-emulator/gcp/token-service.ts";
-import {
-  GCP_STATE,
-  MACHINES,
-  PATHS,
-  VIP,
-  ZONES,
-} from "../../../demo/cloud-emulator/gcp/two-machines.ts";
+import { GCP_STATE, PATHS, VIP, VMS, ZONES } from "../../../demo/cloud-emulator/gcp/two-vms.ts";
 import { startAws } from "../../../demo/cloud-emulator/testing/start-aws.ts";
 import { startGcp } from "../../../demo/cloud-emulator/testing/start-gcp.ts";
 import { NODES, preflightFindings, startAzure } from "./preflight-findings.ts";
@@ -94,7 +88,7 @@ describe("AWS", () => {
 });
 
 test("Google Cloud: an interface with 150 alias ranges fails the check", async () => {
-  const nodes = perNode((node) => ({ zone: ZONES[node], instance: MACHINES[node] }));
+  const nodes = perNode((node) => ({ zone: ZONES[node], instance: VMS[node] }));
   const settings = { project: PROJECT, nodes, modules: { shop: { address: VIP } } };
   const aliasesOf = (count: number) => {
     const { instances } = GCP_STATE;

@@ -17,7 +17,7 @@ import type { NodeIdentity } from "../../../node-agent/cluster/identity/identity
 import type { PeerLink } from "../../../node-agent/cluster/peer/link.ts";
 import { LinkListener } from "../../../node-agent/cluster/peer/link-listener.ts";
 import { startLink } from "../../../node-agent/cluster/peer/tls-link.ts";
-import { thisMachine } from "../../../node-agent/modules/mirror/machine-ports.ts";
+import { linuxHostPorts } from "../../../node-agent/modules/mirror/host-ports.ts";
 import { folderForFile } from "../../setup/temporary-folder.ts";
 
 interface Machine {
@@ -105,7 +105,7 @@ test("a replaced machine is rejected everywhere, and its successor starts as out
   const fresh = await start("new", "node2", "127.0.0.13", token);
   await waitForLink(fresh, peer);
   unwrap(await fresh.client.report(report("WAIT")));
-  const store = thisMachine.openStore(
+  const store = linuxHostPorts.openStore(
     join(fresh.folder, "modules/shop/quorum.json"),
     "shop",
     "node2",

@@ -6,7 +6,7 @@ import {
 import { expect, test } from "vitest";
 import { refusalOf, startAws } from "../../testing/start-aws.ts";
 import { startForEachTest } from "../../testing/start-for-each-test.ts";
-import { INTERFACES, MACHINES, MOVING_INTERFACE } from "../two-machines.ts";
+import { INTERFACES, MOVING_INTERFACE, VMS } from "../two-vms.ts";
 
 const aws = startForEachTest(startAws);
 
@@ -18,7 +18,7 @@ async function readInterface(id: string = MOVING_INTERFACE.id) {
 const attach = (DeviceIndex: number) =>
   new AttachNetworkInterfaceCommand({
     NetworkInterfaceId: MOVING_INTERFACE.id,
-    InstanceId: MACHINES.node2,
+    InstanceId: VMS.node2,
     DeviceIndex,
   });
 const detach = (AttachmentId = "") => new DetachNetworkInterfaceCommand({ AttachmentId });
@@ -36,9 +36,9 @@ test("an interface passes through detaching, available and attaching when it mov
   aws.time.advance(10_000);
   expect((await readInterface())?.Attachment).toMatchObject({
     Status: "attached",
-    InstanceId: MACHINES.node2,
+    InstanceId: VMS.node2,
   });
-  expect(aws.fabric.reached(MOVING_INTERFACE.address)).toEqual([MACHINES.node2]);
+  expect(aws.fabric.reached(MOVING_INTERFACE.address)).toEqual([VMS.node2]);
 });
 
 // User guide: "You can't detach a primary network interface from an instance."

@@ -2,7 +2,7 @@ import { AssociateAddressCommand, DescribeAddressesCommand } from "@aws-sdk/clie
 import { expect, test } from "vitest";
 import { refusalOf, startAws } from "../../testing/start-aws.ts";
 import { startForEachTest } from "../../testing/start-for-each-test.ts";
-import { ELASTIC_IP, INTERFACES, MACHINES } from "../two-machines.ts";
+import { ELASTIC_IP, INTERFACES, VMS } from "../two-vms.ts";
 
 const aws = startForEachTest(startAws);
 
@@ -26,7 +26,7 @@ test("an Elastic IP moves in one call, but only with AllowReassociation", async 
   expect(await owner()).toBe(INTERFACES.node1);
   await aws.ec2.send(associate("node2", true));
   expect(await owner()).toBe(INTERFACES.node2);
-  expect(aws.fabric.reached(ELASTIC_IP.address)).toEqual([MACHINES.node2]);
+  expect(aws.fabric.reached(ELASTIC_IP.address)).toEqual([VMS.node2]);
 });
 
 // "This is an idempotent operation."

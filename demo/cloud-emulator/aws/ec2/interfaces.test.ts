@@ -6,7 +6,7 @@ import {
 import { describe, expect, test } from "vitest";
 import { refusalOf, startAws } from "../../testing/start-aws.ts";
 import { startForEachTest } from "../../testing/start-for-each-test.ts";
-import { AWS_STATE, INTERFACES, MACHINES, VIP } from "../two-machines.ts";
+import { AWS_STATE, INTERFACES, VIP, VMS } from "../two-vms.ts";
 
 const aws = startForEachTest(startAws);
 
@@ -55,9 +55,9 @@ describe("a secondary private address", () => {
 test("routing changes after a delay", async () => {
   await aws.restart({ routingLagMs: 1_000 });
   await aws.ec2.send(assign("node2", VIP));
-  expect(aws.fabric.reached(VIP)).toEqual([MACHINES.node1]);
+  expect(aws.fabric.reached(VIP)).toEqual([VMS.node1]);
   aws.time.advance(1_000);
-  expect(aws.fabric.reached(VIP)).toEqual([MACHINES.node2]);
+  expect(aws.fabric.reached(VIP)).toEqual([VMS.node2]);
 });
 
 // "Eventual consistency in the Amazon EC2 API": a read after a write may not show it yet.
@@ -92,7 +92,7 @@ test("a policy allows only the actions and resources that it names", async () =>
 test("a stopped instance receives no packets", () => {
   aws.cloud.change((previous) => ({
     ...previous,
-    ec2: { ...previous.ec2, instances: { ...AWS_STATE.ec2.instances, [MACHINES.node1]: STOPPED } },
+    ec2: { ...previous.ec2, instances: { ...AWS_STATE.ec2.instances, [VMS.node1]: STOPPED } },
   }));
   aws.time.advance(0);
   expect(aws.fabric.reached(VIP)).toEqual([]);

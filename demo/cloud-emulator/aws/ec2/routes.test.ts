@@ -6,7 +6,7 @@ import {
 import { expect, test } from "vitest";
 import { refusalOf, startAws } from "../../testing/start-aws.ts";
 import { startForEachTest } from "../../testing/start-for-each-test.ts";
-import { INTERFACES, MACHINES, OVERLAY_IP, ROUTE_TABLES } from "../two-machines.ts";
+import { INTERFACES, OVERLAY_IP, ROUTE_TABLES, VMS } from "../two-vms.ts";
 
 const aws = startForEachTest(startAws);
 
@@ -29,7 +29,7 @@ test("ReplaceRoute needs an existing route, and CreateRoute rejects one", async 
   const duplicate = new CreateRouteCommand(route(OVERLAY_IP, "node1"));
   expect(await refusalOf(aws.ec2.send(duplicate))).toMatch(/^RouteAlreadyExists/);
   await aws.ec2.send(new CreateRouteCommand(route("10.99.0.9", "node1")));
-  expect(aws.fabric.reachedFrom(TABLE, "10.99.0.9")).toEqual([MACHINES.node1]);
+  expect(aws.fabric.reachedFrom(TABLE, "10.99.0.9")).toEqual([VMS.node1]);
 });
 
 // API_Route: "The blackhole state indicates that the route's target isn't available".
@@ -37,7 +37,7 @@ test("a route to a stopped instance is a blackhole", async () => {
   expect((await routes())[0]?.State).toBe("active");
   aws.cloud.change((previous) => {
     const off = { isRunning: false, addressesMax: 4 };
-    const instances = { ...previous.ec2.instances, [MACHINES.node1]: off };
+    const instances = { ...previous.ec2.instances, [VMS.node1]: off };
     return { ...previous, ec2: { ...previous.ec2, instances } };
   });
   expect((await routes())[0]?.State).toBe("blackhole");

@@ -6,9 +6,9 @@ import {
 import { beforeEach, expect, test } from "vitest";
 import { refusalOf, startAws } from "../../testing/start-aws.ts";
 import { startForEachTest } from "../../testing/start-for-each-test.ts";
-import { MACHINES, TARGET_GROUP } from "../two-machines.ts";
+import { TARGET_GROUP, VMS } from "../two-vms.ts";
 
-const { node1, node2 } = MACHINES;
+const { node1, node2 } = VMS;
 let healthyMachines: readonly string[] = [];
 beforeEach(() => {
   healthyMachines = [node1];

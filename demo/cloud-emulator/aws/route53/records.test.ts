@@ -6,7 +6,7 @@ import {
 import { expect, test } from "vitest";
 import { refusalOf, startAws } from "../../testing/start-aws.ts";
 import { startForEachTest } from "../../testing/start-for-each-test.ts";
-import { MACHINES, NAME, ZONE } from "../two-machines.ts";
+import { NAME, VMS, ZONE } from "../two-vms.ts";
 
 const aws = startForEachTest(startAws);
 
@@ -28,11 +28,11 @@ const upsert = (Name: string, Value: string) =>
 test("a change is pending until it reaches the name servers", async () => {
   const { ChangeInfo } = await aws.dns.send(upsert(NAME, "10.0.1.12"));
   expect(ChangeInfo?.Status).toBe("PENDING");
-  expect(aws.fabric.reached(`${NAME}.`)).toEqual([MACHINES.node1]);
+  expect(aws.fabric.reached(`${NAME}.`)).toEqual([VMS.node1]);
   aws.time.advance(6_000);
   const { ChangeInfo: polled } = await aws.dns.send(new GetChangeCommand({ Id: ChangeInfo?.Id }));
   expect(polled?.Status).toBe("INSYNC");
-  expect(aws.fabric.reached(`${NAME}.`)).toEqual([MACHINES.node2]);
+  expect(aws.fabric.reached(`${NAME}.`)).toEqual([VMS.node2]);
 });
 
 // API_ListResourceRecordSets: results begin "at a position specified by the name and type

@@ -1,5 +1,5 @@
 /** Two VMs in each cloud that Mirrorfarm has not created, as the APIs describe them. It has no side effects. */
-import type { CloudMachine } from "#model/contract/agent/cloud-machine.ts";
+import type { CloudVm } from "#model/contract/agent/cloud-vm.ts";
 import { ACCOUNT, addressOf, type Json, PROJECT, REGION, SUBSCRIPTION, type Vm } from "./layout.ts";
 
 export const EXISTING_NODES = ["node1", "node2"];
@@ -16,7 +16,7 @@ const googleZone = (node: string): string => `europe-west1-${"abc"[numberOf(node
 export const existingMachine = (
   cloud: Vm["cloud"],
   node: string,
-): CloudMachine & { location: string } => ({
+): CloudVm & { location: string } => ({
   cloud,
   ...{
     aws: { id: `i-0a1b2c3d4e5f6000${numberOf(node)}`, location: REGION },

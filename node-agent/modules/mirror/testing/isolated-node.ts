@@ -6,7 +6,7 @@ import type { WitnessRecord } from "#model/quorum/record.ts";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import { MEMORY_BYTES } from "../../../platform/module-memory.ts";
 import { systemTimers } from "../../../platform/timers.ts";
-import { thisMachine } from "../machine-ports.ts";
+import { linuxHostPorts } from "../host-ports.ts";
 import type { MirrorPorts } from "../open-mirror.ts";
 import { FakeEngine } from "./fake-engine.ts";
 import { UnreachablePeering } from "./unreachable-peering.ts";
@@ -42,7 +42,7 @@ export class IsolatedNode {
       },
       clock: { bootMs: nowMs, unixMs: nowMs },
       timers: systemTimers,
-      machine: thisMachine,
+      machine: linuxHostPorts,
       heartbeats: this.peer.peering.heartbeats,
       witness: {
         ask: async (request) => {

@@ -16,7 +16,7 @@ import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
 import { systemTimers } from "../../../platform/timers.ts";
 import type { TakenOverEngine } from "../../../storage/process/survivor-port.ts";
 import { Service } from "../../lifecycle/service.ts";
-import { machineParts } from "../../lifecycle/service-parts.ts";
+import { hostParts } from "../../lifecycle/service-parts.ts";
 import { moduleConfig } from "../../lifecycle/testing/test-config.ts";
 import { TestModule, until } from "../../lifecycle/testing/test-module.ts";
 import { DataPlane } from "../data/data-plane.ts";
@@ -207,7 +207,7 @@ export class ModuleRig {
         new Service({
           ...hooks,
           save: (record) => this.lifeCycle.write(record),
-          parts: machineParts({
+          parts: hostParts({
             moduleId: "shop",
             nodeId: "node1",
             config,

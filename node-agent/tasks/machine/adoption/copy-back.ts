@@ -2,7 +2,7 @@
 import { fstatSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { REPLACED_FOLDER } from "#model/machine/adoption/divide-files.ts";
-import { bootId } from "../../../platform/proc/machine.ts";
+import { bootId } from "../../../platform/proc/host-state.ts";
 import { parentOf } from "../../../storage/tree/entries.ts";
 import { removeEntry } from "../../../storage/tree/remove.ts";
 import { bytesOf, OPEN_ENTRY } from "../../../storage/tree/tree.ts";

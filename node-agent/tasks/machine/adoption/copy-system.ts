@@ -7,7 +7,7 @@ import { gainsFromPass } from "#model/machine/adoption/divide-files.ts";
 import type { Division } from "#model/machine/adoption/divide-units.ts";
 import { bytesText, durationText } from "#model/shared/quantity-text.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
-import { bootId } from "../../../platform/proc/machine.ts";
+import { bootId } from "../../../platform/proc/host-state.ts";
 import { removeEntry } from "../../../storage/tree/remove.ts";
 import { bytesOf } from "../../../storage/tree/tree.ts";
 import { adaptMounts, UNITS } from "./adapt-mounts.ts";

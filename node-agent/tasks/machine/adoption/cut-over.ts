@@ -7,7 +7,7 @@ import { retiredPath } from "#model/states/retirement.ts";
 import { isRunning, readUnits } from "../../../modules/processes/unit-facts.ts";
 import { RetiredUnits } from "../../../modules/retirement/retired-units.ts";
 import { syncDirectory } from "../../../platform/atomic-file.ts";
-import { bootId } from "../../../platform/proc/machine.ts";
+import { bootId } from "../../../platform/proc/host-state.ts";
 import { signal } from "../../../platform/proc/process-table.ts";
 import { systemctl } from "../../../platform/systemd/tools.ts";
 import { runningContainers } from "../../system/docker-engine.ts";

@@ -1,5 +1,5 @@
 /** Ends sessions on the node that a later change of its logins would not reach. */
-import { uptimeTicks } from "../../../platform/proc/machine.ts";
+import { uptimeTicks } from "../../../platform/proc/host-state.ts";
 import {
   commandLineOf,
   killTree,

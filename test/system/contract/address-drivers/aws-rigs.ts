@@ -5,7 +5,6 @@ import {
   AWS_STATE,
   ELASTIC_IP,
   INTERFACES,
-  MACHINES,
   MOVING_INTERFACE,
   NAME,
   OVERLAY_IP,
@@ -13,8 +12,9 @@ import {
   ROUTE_TABLES,
   TARGET_GROUP,
   VIP,
+  VMS,
   ZONE,
-} from "../../../../demo/cloud-emulator/aws/two-machines.ts";
+} from "../../../../demo/cloud-emulator/aws/two-vms.ts";
 import { CloudServer } from "../../../../demo/cloud-emulator/core/cloud-server.ts";
 import { MemoryFabric } from "../../../../demo/cloud-emulator/core/fabric.ts";
 import type { CloudTime } from "../../../../demo/cloud-emulator/core/time.ts";
@@ -75,7 +75,7 @@ function awsRig(options: AwsRigOptions): Rig {
         routingLagMs: 500,
         // The emulator enforces the driver's documented policy.
         policy: PolicyDocument.parse(permissions),
-        passesProbe: (target) => primary !== null && target === MACHINES[primary],
+        passesProbe: (target) => primary !== null && target === VMS[primary],
       });
       const server = await CloudServer.start(cloud, time);
       const connection = { region: REGION, endpoint: server.endpoint };
@@ -104,8 +104,7 @@ function awsRig(options: AwsRigOptions): Rig {
   };
 }
 
-const nodeOf = (machine: string): string =>
-  NODES.find((node) => MACHINES[node] === machine) ?? machine;
+const nodeOf = (machine: string): string => NODES.find((node) => VMS[node] === machine) ?? machine;
 function mapValues<T>(
   record: Readonly<Record<string, T>>,
   change: (value: T) => T,
@@ -116,7 +115,7 @@ const orDropped = (to: readonly string[]) => (to.length === 0 ? ["dropped"] : to
 
 const nodes = Object.fromEntries(NODES.map((node) => [node, { interface: INTERFACES[node] }]));
 
-const targets = Object.fromEntries(NODES.map((node) => [node, { target: MACHINES[node] }]));
+const targets = Object.fromEntries(NODES.map((node) => [node, { target: VMS[node] }]));
 const { "elasticloadbalancing:DeregisterTargets": _, ...PROBE_MODE_CALLS } = TARGET_GROUP_CALLS;
 const withoutTargets = ({ targetGroups, ...rest }: AwsState): AwsState => ({
   ...rest,
@@ -190,7 +189,7 @@ export const AWS_RIGS: readonly Rig[] = [
       ...rest,
       targetGroups: mapValues(
         targetGroups,
-        ({ targets: { [MACHINES.node2]: _, ...remainingTargets }, ...group }) => ({
+        ({ targets: { [VMS.node2]: _, ...remainingTargets }, ...group }) => ({
           ...group,
           targets: remainingTargets,
         }),
@@ -201,7 +200,7 @@ export const AWS_RIGS: readonly Rig[] = [
     kind: "aws-eni",
     calls: ENI_CALLS,
     settings: {
-      nodes: Object.fromEntries(NODES.map((node) => [node, { instance: MACHINES[node] }])),
+      nodes: Object.fromEntries(NODES.map((node) => [node, { instance: VMS[node] }])),
       modules: { [MODULE]: { interface: MOVING_INTERFACE.id } },
     },
     address: MOVING_INTERFACE.address,

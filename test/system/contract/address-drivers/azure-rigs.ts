@@ -17,7 +17,7 @@ import {
   PUBLIC_IP,
   ROUTE_TABLES,
   VIP,
-} from "../../../../demo/cloud-emulator/azure/two-machines.ts";
+} from "../../../../demo/cloud-emulator/azure/two-vms.ts";
 import { CloudServer } from "../../../../demo/cloud-emulator/core/cloud-server.ts";
 import { MemoryFabric } from "../../../../demo/cloud-emulator/core/fabric.ts";
 import type { CloudTime } from "../../../../demo/cloud-emulator/core/time.ts";

@@ -14,12 +14,12 @@ import {
   EXTERNAL_IP,
   GCP_STATE,
   INSTANCES,
-  MACHINES,
   OVERLAY_IP,
   SERVICES,
   VIP,
+  VMS,
   ZONES,
-} from "../../../../demo/cloud-emulator/gcp/two-machines.ts";
+} from "../../../../demo/cloud-emulator/gcp/two-vms.ts";
 import { findCloudDriver } from "../../../../functions/addresses/drivers/cloud-drivers.ts";
 import { ACCESS_CONFIG_CALLS } from "../../../../functions/addresses/drivers/gcp/access-config/settings.ts";
 import { ALIAS_IP_CALLS } from "../../../../functions/addresses/drivers/gcp/alias-ip/settings.ts";
@@ -90,7 +90,7 @@ function gcpRig({
         routingLagMs: 500,
         // The emulator enforces the driver's documented role.
         permissions: role?.includedPermissions ?? [],
-        passesProbe: (machine) => primary !== null && machine === MACHINES[primary],
+        passesProbe: (machine) => primary !== null && machine === VMS[primary],
       });
       const server = await CloudServer.start(cloud, time);
       return {
@@ -113,11 +113,10 @@ function gcpRig({
   };
 }
 
-const nodeOf = (machine: string): string =>
-  NODES.find((node) => MACHINES[node] === machine) ?? machine;
+const nodeOf = (machine: string): string => NODES.find((node) => VMS[node] === machine) ?? machine;
 
 const machines = Object.fromEntries(
-  NODES.map((node) => [node, { zone: ZONES[node], instance: MACHINES[node] }]),
+  NODES.map((node) => [node, { zone: ZONES[node], instance: VMS[node] }]),
 );
 const settingsFor = (module: object) => ({ nodes: machines, modules: { [MODULE]: module } });
 
@@ -200,10 +199,7 @@ export const GCP_RIGS: readonly Rig[] = [
     address: BALANCED.forwarded,
     settings: {
       nodes: Object.fromEntries(
-        NODES.map((node) => [
-          node,
-          { zone: ZONES[node], targetInstance: `${MACHINES[node]}-target` },
-        ]),
+        NODES.map((node) => [node, { zone: ZONES[node], targetInstance: `${VMS[node]}-target` }]),
       ),
       modules: { [MODULE]: { forwardingRule: "shop-ip" } },
     },

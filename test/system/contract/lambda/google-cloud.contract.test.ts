@@ -3,12 +3,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { TIMER_PROFILES } from "#model/quorum/timers.ts";
 import { PROJECT } from "../../../../demo/cloud-emulator/gcp/links.ts";
-import {
-  GCP_STATE,
-  MACHINES,
-  VIP,
-  ZONES,
-} from "../../../../demo/cloud-emulator/gcp/two-machines.ts";
+import { GCP_STATE, VIP, VMS, ZONES } from "../../../../demo/cloud-emulator/gcp/two-vms.ts";
 import { EmulatedTables } from "../../../../demo/cloud-emulator/testing/aws/dynamodb/emulated-tables.ts";
 import { Container } from "../../../../demo/cloud-emulator/testing/aws/lambda/container.ts";
 import { EmulatedQueue } from "../../../../demo/cloud-emulator/testing/aws/sqs/emulated-queue.ts";
@@ -35,7 +30,7 @@ async function addCustomer({ cp, arbiter }: Deps, clusterId: string, client: str
     endpoint: gateway.url,
     identity: identityOf(clusterId),
     client,
-    nodes: Object.fromEntries(NODES.map((id) => [id, { zone: ZONES[id], instance: MACHINES[id] }])),
+    nodes: Object.fromEntries(NODES.map((id) => [id, { zone: ZONES[id], instance: VMS[id] }])),
     modules: { shop: { address: VIP } },
   };
   const nodes = NODES.map((id) => ({ id, addresses: {} }));
@@ -87,10 +82,10 @@ test("one container moves two clusters' addresses through the SDK, whatever `cli
   for (const { clusterId, gcp, gateway } of [first, second]) {
     // A sweep returns after seconds, so a busy machine may need several.
     const body = JSON.stringify({ clusterId, isSweep: true, isPreflight: false });
-    for (let sweep = 0; sweep < 6 && gcp.fabric.reached(VIP)[0] !== MACHINES.node2; sweep += 1) {
+    for (let sweep = 0; sweep < 6 && gcp.fabric.reached(VIP)[0] !== VMS.node2; sweep += 1) {
       await mover.invoke({ Records: [{ messageId: clusterId, body }] });
     }
-    expect(gcp.fabric.reached(VIP), mover.log).toEqual([MACHINES.node2]);
+    expect(gcp.fabric.reached(VIP), mover.log).toEqual([VMS.node2]);
     expect([...gateway.callers]).toEqual([identityOf(clusterId).serviceAccount]);
     expect([...gateway.libraries]).toEqual([expect.stringContaining("gapic/")]);
     expect(gcp.server.violations).toEqual([]);

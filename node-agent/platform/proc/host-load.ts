@@ -1,6 +1,6 @@
 import { cpus, freemem, totalmem } from "node:os";
 import type { NodeUsage } from "#model/contract/status/usage.ts";
-import { readCounter } from "./machine.ts";
+import { readCounter } from "./host-state.ts";
 import { readProc } from "./read.ts";
 
 /** Cumulative over all CPUs, in any one unit. */

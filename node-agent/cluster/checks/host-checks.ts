@@ -8,7 +8,7 @@ import { release } from "node:os";
 import { CLOCK_SKEW_MS_MAX } from "#model/contract/access/signature.ts";
 import { enrolmentApi } from "#model/contract/routes/enrolment.ts";
 import { MINIMUM_VERSIONS } from "#model/shared/minimum-versions.ts";
-import { MACHINE_HEADER, sharedMachineProblem } from "#model/states/shared-machine.ts";
+import { HOST_HEADER, sharedHostProblem } from "#model/states/shared-host.ts";
 import { runProgramSync } from "../../platform/exec-file.ts";
 import { host } from "../../platform/host.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
@@ -36,7 +36,7 @@ export function withSystemPath(environment: NodeJS.ProcessEnv = process.env): No
   return { ...environment, PATH: [...others, ...PROGRAM_FOLDERS].join(":") };
 }
 
-export async function checkMachine(controlPlaneUrl: string): Promise<Check[]> {
+export async function checkHost(controlPlaneUrl: string): Promise<Check[]> {
   const checkSystem = { linux: checkLinux, windows: checkWindows }[host.name];
   return [...checkSystem(), ...(await checkControlPlane(controlPlaneUrl))];
 }
@@ -139,8 +139,8 @@ async function checkControlPlane(url: string): Promise<Check[]> {
 /** Only a warning, because a farm needs no third vote. */
 function checkSeparateMachine(headers: IncomingHttpHeaders): Check[] {
   const digest = createHash("sha256").update(host.bootId()).digest("hex");
-  if (headers[MACHINE_HEADER] !== digest) return [];
-  const { text, remedy = "" } = sharedMachineProblem("this node");
+  if (headers[HOST_HEADER] !== digest) return [];
+  const { text, remedy = "" } = sharedHostProblem("this node");
   return [warning(text, remedy)];
 }
 

@@ -10,7 +10,7 @@ export const ELASTIC_IP = {
   allocation: "eipalloc-0a1b2c3d4e5f60001",
   address: "203.0.113.5",
 } as const;
-export const MACHINES = {
+export const VMS = {
   node1: "i-0a1b2c3d4e5f60001",
   node2: "i-0a1b2c3d4e5f60002",
 } as const;
@@ -27,9 +27,9 @@ export const TARGET_GROUP =
 export const ZONE = "Z0A1B2C3D4E5F6";
 export const NAME = "shop.example.com";
 
-const attachment = (node: keyof typeof MACHINES) => ({
+const attachment = (node: keyof typeof VMS) => ({
   id: `eni-attach-of-${node}`,
-  instanceId: MACHINES[node],
+  instanceId: VMS[node],
   deviceIndex: 0,
   status: "attached" as const,
   untilMs: 0,
@@ -50,8 +50,8 @@ export const AWS_STATE: AwsState = {
       "subnet-2": { vpcId: "vpc-1", cidr: "10.0.2.0/24", zone: "eu-west-1b" },
     },
     instances: {
-      [MACHINES.node1]: { isRunning: true, addressesMax: 4 },
-      [MACHINES.node2]: { isRunning: true, addressesMax: 4 },
+      [VMS.node1]: { isRunning: true, addressesMax: 4 },
+      [VMS.node2]: { isRunning: true, addressesMax: 4 },
     },
     interfaces: {
       [INTERFACES.node1]: {
@@ -99,8 +99,8 @@ export const AWS_STATE: AwsState = {
       registrationMs: 10_000,
       deregistrationMs: 20_000,
       targets: {
-        [MACHINES.node1]: { state: "healthy", streak: 0, fromMs: 0 },
-        [MACHINES.node2]: { state: "unhealthy", streak: 0, fromMs: 0 },
+        [VMS.node1]: { state: "healthy", streak: 0, fromMs: 0 },
+        [VMS.node2]: { state: "unhealthy", streak: 0, fromMs: 0 },
       },
     },
   },

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { freshDurableState } from "#model/quorum/durable-state.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
-import { thisMachine } from "../../modules/mirror/machine-ports.ts";
+import { linuxHostPorts } from "../../modules/mirror/host-ports.ts";
 import { fullWantedMarker } from "../../storage/change-log/incomplete-marker.ts";
-import { openMachineRecord, readMachineId, writeMachineRecord } from "./machine-record.ts";
+import { openHostRecord, readMachineId, writeHostRecord } from "./host-record.ts";
 import { markCopiesOutdated } from "./replace-node.ts";
 
 /** `mustAsk`: the agent must request a takeover of the node's identity from the control plane. */
@@ -15,21 +15,21 @@ beforeEach(() => {
 });
 
 test("a disk that was last used by another machine requires a takeover", () => {
-  expect(openMachineRecord(folder, "m1")).toEqual({ generation: 1, mustAsk: false });
-  expect(openMachineRecord(folder, "m1")).toEqual({ generation: 1, mustAsk: false });
-  expect(openMachineRecord(folder, "m2")).toEqual({ generation: 1, mustAsk: true });
+  expect(openHostRecord(folder, "m1")).toEqual({ generation: 1, mustAsk: false });
+  expect(openHostRecord(folder, "m1")).toEqual({ generation: 1, mustAsk: false });
+  expect(openHostRecord(folder, "m2")).toEqual({ generation: 1, mustAsk: true });
   // Reading the record does not change it, so the original machine needs no takeover.
-  expect(openMachineRecord(folder, "m1").mustAsk).toBe(false);
-  writeMachineRecord(folder, "m2", { generation: 2, mustAsk: false });
-  expect(openMachineRecord(folder, "m2")).toEqual({ generation: 2, mustAsk: false });
+  expect(openHostRecord(folder, "m1").mustAsk).toBe(false);
+  writeHostRecord(folder, "m2", { generation: 2, mustAsk: false });
+  expect(openHostRecord(folder, "m2")).toEqual({ generation: 2, mustAsk: false });
 });
 
 test("a missing machine ID requires no takeover, but a pending takeover stays pending", () => {
-  openMachineRecord(folder, "m1");
-  expect(openMachineRecord(folder, null).mustAsk).toBe(false);
-  writeMachineRecord(folder, null, { generation: 1, mustAsk: true });
-  expect(openMachineRecord(folder, null).mustAsk).toBe(true);
-  expect(openMachineRecord(folder, "m1").mustAsk).toBe(true);
+  openHostRecord(folder, "m1");
+  expect(openHostRecord(folder, null).mustAsk).toBe(false);
+  writeHostRecord(folder, null, { generation: 1, mustAsk: true });
+  expect(openHostRecord(folder, null).mustAsk).toBe(true);
+  expect(openHostRecord(folder, "m1").mustAsk).toBe(true);
 });
 
 test("the machine ID is the first valid UUID among the sources", () => {
@@ -44,7 +44,7 @@ test("the machine ID is the first valid UUID among the sources", () => {
 test("data on a cloned disk is marked outdated, and its module stays started", () => {
   const module = join(folder, "modules", "shop");
   mkdirSync(module, { recursive: true });
-  const store = thisMachine.openStore(join(module, "quorum.json"), "shop", "a");
+  const store = linuxHostPorts.openStore(join(module, "quorum.json"), "shop", "a");
   const durable = { ...freshDurableState("shop", "a", "boot1", false), epoch: 7, primary: "a" };
   store.write({ ...durable, inSync: ["a"], isStartWanted: true, isStoppedCleanly: false });
   markCopiesOutdated(folder, "a");

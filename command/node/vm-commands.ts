@@ -77,7 +77,7 @@ const revocationWarning = (name: string): readonly string[] => [
   "Data stored only on this machine is lost to the cluster, unless its replacement gets the data disk.",
 ];
 
-export function addMachineCommands(node: Command, session: Session): void {
+export function addVmCommands(node: Command, session: Session): void {
   const show = ({ machines, replaces }: NodeMachines): void => {
     const lines = machines.map((rule) => `${rule.cloud} ${ruleText(rule)}`);
     if (replaces === true)

@@ -5,9 +5,9 @@
 import { newProblem, type Problem } from "../problems/problem.ts";
 
 /** The SHA-256 of a self-hosted server's boot id, in the response that `join` checks first. */
-export const MACHINE_HEADER = "mirrorfarm-machine";
+export const HOST_HEADER = "mirrorfarm-machine";
 
-export const sharedMachineProblem = (machine: string): Problem =>
+export const sharedHostProblem = (machine: string): Problem =>
   newProblem(
     "controlPlaneOnNode",
     `the control plane runs on ${machine}, so losing that machine stops a mirror even if it is only the secondary`,

@@ -42,8 +42,8 @@ import { RoundFiles } from "../../storage/verify/repair-round.ts";
 import { UpgradeCheck } from "../../storage/verify/upgrade-check.ts";
 import { pingChecker } from "../checkers/address-checkers.ts";
 import type { CheckResult } from "../checkers/checker.ts";
-import type { ModuleMachine } from "../lifecycle/module-ports.ts";
-import { machineParts } from "../lifecycle/service-parts.ts";
+import type { HostPorts } from "../lifecycle/module-ports.ts";
+import { hostParts } from "../lifecycle/service-parts.ts";
 import { FlusherUnit, type FlusherUnitOptions } from "../machine/flusher-unit.ts";
 import { openContainment } from "../processes/open-containment.ts";
 import { DataGate } from "./data/data-gate.ts";
@@ -53,7 +53,7 @@ import { type LocalPreflightOptions, localPreflight } from "./status/local-prefl
 import { syncTrees } from "./sync-trees.ts";
 
 /** A mirror module's access to its machine. `folder` is the module's state folder. */
-export interface MirrorMachine extends ModuleMachine {
+export interface MirrorHostPorts extends HostPorts {
   openStore(path: string, moduleId: ModuleId, nodeId: NodeId): Pick<QuorumStore, keyof QuorumStore>;
   /** The agent cannot open another file, and so cannot save its state. */
   isOutOfDescriptors(): boolean;
@@ -111,7 +111,7 @@ export interface MirrorMachine extends ModuleMachine {
 /** `lost+found` is the file system's own. */
 const IGNORED = new Set(["lost+found", ASIDE_FOLDER]);
 
-export const thisMachine: MirrorMachine = {
+export const linuxHostPorts: MirrorHostPorts = {
   openContainment: (nodeId, moduleId) => openContainment(readCgroupFiles(), nodeId, moduleId),
   openStore: (path, moduleId, nodeId) => new QuorumStore(path, moduleId, nodeId),
   isOutOfDescriptors,
@@ -171,6 +171,6 @@ export const thisMachine: MirrorMachine = {
   ping: (addr) =>
     pingChecker({ addr, intervalMs: 0, timeoutMs: 1_000 }).check(new AbortController().signal),
   hourOf: (atMs) => new Date(atMs).getHours(),
-  serviceParts: machineParts,
+  serviceParts: hostParts,
   preflight: localPreflight,
 };

@@ -10,8 +10,8 @@ import type { ServiceProbe } from "../checkers/proc-checker.ts";
 import { snapshotProcesses } from "../checkers/process-watch.ts";
 import { ApplicationFile } from "../lifecycle/application-file.ts";
 import { Checks } from "../lifecycle/checks.ts";
-import type { ModuleMachine } from "../lifecycle/module-ports.ts";
-import type { MachineParts } from "../lifecycle/service-parts.ts";
+import type { HostPorts } from "../lifecycle/module-ports.ts";
+import type { HostParts } from "../lifecycle/service-parts.ts";
 import type { ServiceParts } from "../lifecycle/service-ports.ts";
 import { scriptEnvironment } from "../scripts/script-environment.ts";
 import { ModuleScripts } from "../scripts/script-runner.ts";
@@ -33,7 +33,7 @@ const services: ServiceProbe = {
 const declaredServices = ({ errd }: ModuleConfig): string[] =>
   (errd?.procs ?? []).filter(({ isService }) => isService).map(({ name }) => name);
 
-function serviceParts(options: MachineParts): ServiceParts {
+function serviceParts(options: HostParts): ServiceParts {
   const { moduleId, nodeId, config, directories, nowUnixMs } = options;
   const application = new WindowsApplication({
     moduleId,
@@ -95,7 +95,7 @@ function serviceParts(options: MachineParts): ServiceParts {
   };
 }
 
-export const windowsMachine: ModuleMachine = {
+export const windowsHostPorts: HostPorts = {
   openContainment: (nodeId, moduleId) => new JobContainment(nodeId, moduleId),
   makeFolder: (path) => void mkdirSync(path, { recursive: true }),
   serviceParts,

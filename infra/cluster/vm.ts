@@ -12,7 +12,7 @@ import type { ControlPlaneFacts } from "./user-data.ts";
 
 const DISTRIBUTIONS = ["ubuntu-24.04", "debian-12", "debian-13"] as const;
 
-export interface MachineOptions {
+export interface VmOptions {
   /** @default that of `instanceType`, or x64 */
   readonly architecture?: Architecture;
   /** @default t3.small, or t4g.small for arm64 */
@@ -23,7 +23,7 @@ export interface MachineOptions {
   readonly machineImage?: IMachineImage;
 }
 
-export interface Machine {
+export interface Vm {
   readonly instanceType: InstanceType;
   readonly machineImage: IMachineImage;
   readonly agent: ControlPlaneFacts["agent"];
@@ -37,7 +37,7 @@ const DEFAULTS = {
   arm64: { type: "t4g.small", cpu: "arm64" },
 } as const;
 
-export function chooseMachine(options: MachineOptions, controlPlane: ControlPlaneFacts): Machine {
+export function chooseVm(options: VmOptions, controlPlane: ControlPlaneFacts): Vm {
   const implied = architectureOf(options.instanceType);
   const architecture = options.architecture ?? implied ?? "x64";
   if (!ARCHITECTURES.includes(architecture)) {
@@ -63,9 +63,9 @@ curl -fsS -m 120 --retry 2 -o ssm.deb https://s3.${Aws.REGION}.${Aws.URL_SUFFIX}
 apt-get -o DPkg::Lock::Timeout=300 install -y ./ssm.deb || echo 'mirrorfarm: cannot install the SSM agent'`;
 
 function chooseImage(
-  { machineImage, distribution }: MachineOptions,
+  { machineImage, distribution }: VmOptions,
   cpu: string,
-): Omit<Machine, "instanceType" | "agent"> {
+): Omit<Vm, "instanceType" | "agent"> {
   if (machineImage !== undefined) {
     if (distribution === undefined) return { machineImage };
     throw new Error("both distribution and machineImage are set: remove one of them");
@@ -93,10 +93,7 @@ function architectureOf(type: InstanceType | undefined): Architecture | null {
   return type.architecture === InstanceArchitecture.ARM_64 ? "arm64" : "x64";
 }
 
-function agentFor(
-  architecture: Architecture,
-  { agent, agents }: ControlPlaneFacts,
-): Machine["agent"] {
+function agentFor(architecture: Architecture, { agent, agents }: ControlPlaneFacts): Vm["agent"] {
   // Release 0.1.0 outputs one package, with the architecture in its file name.
   const named = /-linux-(x64|arm64)-/.exec(agent.url)?.[1] ?? architecture;
   const found = (agents ?? { [named]: agent })[architecture];

@@ -5,11 +5,11 @@ const REGION = "regions/europe-west1";
 export const NETWORK = "global/networks/shop-net";
 const SUBNETWORK = `${REGION}/subnetworks/shop`;
 
-export const MACHINES = { node1: "vm-1", node2: "vm-2" } as const;
+export const VMS = { node1: "vm-1", node2: "vm-2" } as const;
 export const ZONES = { node1: "europe-west1-b", node2: "europe-west1-c" } as const;
 export const PATHS = {
-  node1: `zones/${ZONES.node1}/instances/${MACHINES.node1}`,
-  node2: `zones/${ZONES.node2}/instances/${MACHINES.node2}`,
+  node1: `zones/${ZONES.node1}/instances/${VMS.node1}`,
+  node2: `zones/${ZONES.node2}/instances/${VMS.node2}`,
 } as const;
 
 /** An alias address. */

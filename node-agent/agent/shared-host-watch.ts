@@ -2,16 +2,16 @@ import type { AgentRun } from "#model/quorum/incumbent.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import type { ControlPlaneClient } from "../cluster/control-plane/client.ts";
 import {
-  openMachineRecord,
+  openHostRecord,
   readShutdown,
   recordShutdown,
-  writeMachineRecord,
-} from "../cluster/enrolment/machine-record.ts";
+  writeHostRecord,
+} from "../cluster/enrolment/host-record.ts";
 import { markCopiesOutdated, takeOverNode } from "../cluster/enrolment/replace-node.ts";
 import type { NodeIdentity } from "../cluster/identity/identity-store.ts";
 import { openLocalApi } from "./local-api.ts";
 
-export type MachineOptions = {
+export type HostOptions = {
   readonly stateDirectory: string;
   readonly identity: NodeIdentity;
   readonly client: ControlPlaneClient;
@@ -34,11 +34,11 @@ type RunningAgent = { readonly hears: readonly NodeId[]; stop(): Promise<void> }
  * the next agent waits here.
  */
 export async function claimNodeIdentity(
-  options: MachineOptions,
+  options: HostOptions,
 ): Promise<(agent: RunningAgent) => void> {
   const { stateDirectory, client, log } = options;
   const { machineId } = options.run;
-  const record = openMachineRecord(stateDirectory, machineId);
+  const record = openHostRecord(stateDirectory, machineId);
   const run = { ...options.run, generation: record.generation };
   const generation = record.mustAsk ? await awaitAdmission(options, run) : record.generation;
   recordShutdown(stateDirectory, null);
@@ -49,7 +49,7 @@ export async function claimNodeIdentity(
       isLeaving = true;
       log(`C agent ${reason}: this machine is leaving the cluster`);
       try {
-        writeMachineRecord(stateDirectory, machineId, { generation, mustAsk: true });
+        writeHostRecord(stateDirectory, machineId, { generation, mustAsk: true });
       } finally {
         // A lone primary would keep serving if an unwritable state disk prevented this.
         await agent.stop();
@@ -65,8 +65,8 @@ export async function claimNodeIdentity(
 
 /** Waits for admission, showing the reason in the local status. Cloned data then needs a full resync. */
 async function awaitAdmission(
-  options: MachineOptions,
-  agentRun: MachineOptions["run"] & Pick<AgentRun, "generation">,
+  options: HostOptions,
+  agentRun: HostOptions["run"] & Pick<AgentRun, "generation">,
 ) {
   const { stateDirectory, identity, client, version, nowUnixMs, log } = options;
   const { clusterId, nodeId } = identity;
@@ -109,7 +109,7 @@ async function awaitAdmission(
   if (admission === null) process.exit(0);
   const { generation, keepsData = false } = admission;
   if (!keepsData) markCopiesOutdated(stateDirectory, nodeId);
-  writeMachineRecord(stateDirectory, agentRun.machineId, { generation, mustAsk: false });
+  writeHostRecord(stateDirectory, agentRun.machineId, { generation, mustAsk: false });
   log(
     `S agent this machine is now ${nodeId}; ${keepsData ? "it keeps its data" : "its data needs a full resync"}`,
   );

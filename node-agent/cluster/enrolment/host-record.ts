@@ -11,7 +11,7 @@ import { host } from "../../platform/host.ts";
  * reveals a cloned or moved disk. The agent must then take over the node's identity
  * (replace-node.ts) before it does anything else.
  */
-export type MachineRecord = {
+export type HostRecord = {
   /** See `AgentRun` in model/quorum/incumbent.ts. */
   readonly generation: number;
   /** The agent must request a takeover from the control plane. The name is stored on disk. */
@@ -28,25 +28,25 @@ const MachineFile = z.strictObject({
 const pathOf = (stateDirectory: string): string => join(stateDirectory, "machine.json");
 
 /** Reads the record. The first start on this disk creates it. */
-export function openMachineRecord(stateDirectory: string, machineId: string | null): MachineRecord {
+export function openHostRecord(stateDirectory: string, machineId: string | null): HostRecord {
   const found = readRecord(pathOf(stateDirectory));
   const parsed = found.kind === "read" ? MachineFile.safeParse(found.value) : null;
   if (parsed === null || !parsed.success) {
-    return writeMachineRecord(stateDirectory, machineId, { generation: 1, mustAsk: false });
+    return writeHostRecord(stateDirectory, machineId, { generation: 1, mustAsk: false });
   }
   const { generation, mustAsk, machineId: last } = parsed.data;
   const isOtherMachine = last !== null && machineId !== null && last !== machineId;
   const record = { generation, mustAsk: mustAsk || isOtherMachine };
   if (isOtherMachine || machineId === null || last === machineId) return record;
-  return writeMachineRecord(stateDirectory, machineId, record);
+  return writeHostRecord(stateDirectory, machineId, record);
 }
 
 /** Durable when it returns. */
-export function writeMachineRecord(
+export function writeHostRecord(
   stateDirectory: string,
   machineId: string | null,
-  record: MachineRecord,
-): MachineRecord {
+  record: HostRecord,
+): HostRecord {
   writeRecord(pathOf(stateDirectory), { format: 1, machineId, ...record });
   return record;
 }
