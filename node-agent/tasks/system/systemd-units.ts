@@ -7,7 +7,7 @@ import {
 } from "../../modules/processes/unit-facts.ts";
 import { reloadUnits } from "../../modules/retirement/application-units.ts";
 import { RetiredUnits } from "../../modules/retirement/retired-units.ts";
-import { systemctl } from "../../platform/systemd/tools.ts";
+import { systemctl, systemdRun } from "../../platform/systemd/tools.ts";
 
 /** Each method rejects with a message for the operator. */
 export type Units = {
@@ -34,6 +34,22 @@ const triggersFirst = (units: readonly string[]): string[] => [
   ...units.filter(isTrigger),
   ...units.filter((unit) => !isTrigger(unit)),
 ];
+
+/**
+ * Starts or stops the units in one transaction, as a boot or a shutdown does. systemctl makes one for
+ * each, and so would stop a database before the unit that is ordered after it. Reports no error.
+ */
+async function inOrder(dependency: "Wants" | "Conflicts", units: readonly string[]): Promise<void> {
+  if (units.length < 2) return;
+  const list = units.join(" ").replaceAll("\\", "\\\\");
+  const settings = [
+    "Type=oneshot",
+    "DefaultDependencies=no",
+    `${dependency}=${list}`,
+    `After=${list}`,
+  ];
+  await systemdRun.run(["--collect", ...settings.map((one) => `--property=${one}`), "true"]);
+}
 
 /** The running units and their dependents, which systemd stops with them but does not start again. */
 export async function withDependents(units: readonly string[]): Promise<UnitFacts[]> {
@@ -63,6 +79,7 @@ export const systemdUnits: Units = {
   },
   async start(units) {
     await runJob("reset-failed", units);
+    await inOrder("Wants", units);
     const errors: string[] = [];
     for (const unit of triggersFirst(units)) {
       const error = await runJob("start", [unit]);
@@ -77,7 +94,9 @@ export const systemdUnits: Units = {
   },
   async stop(units) {
     const loaded = (await readUnits(units)).filter(({ ActiveState }) => ActiveState !== "inactive");
-    const error = await runJob("stop", triggersFirst(loaded.map(({ Id }) => Id)));
+    const names = triggersFirst(loaded.map(({ Id }) => Id));
+    await inOrder("Conflicts", names);
+    const error = await runJob("stop", names);
     if (error !== null) throw new Error(error);
   },
   async reinstate(moduleId) {
