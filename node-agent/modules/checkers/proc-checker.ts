@@ -61,6 +61,15 @@ export function startProcChecker(
 ): RunningWatch {
   const find = processFinder(proc, ports);
   const cache = new UnitCache<Promise<readonly UnitFacts[]>>();
+  const activity = new UnitCache<Promise<boolean | null>>();
+  const { systemd } = ports;
+  const cachedSystemd: Pick<Systemd, "isActive"> | null = systemd && {
+    async isActive(unit, limits) {
+      const isActive = await activity.read(unit, () => systemd.isActive(unit, limits));
+      if (isActive !== true) activity.clear();
+      return isActive;
+    },
+  };
   const unitWatch = new UnitWatch(
     {
       read: (units) => cache.read(units.join(), () => readUnits(units)),
@@ -114,7 +123,7 @@ export function startProcChecker(
     if (claimed.length > 0) service = await unitWatch.check(claimed);
     const results =
       service === undefined
-        ? await checkProcesses([proc], () => found, ports.systemd)
+        ? await checkProcesses([proc], () => found, cachedSystemd)
         : [[`proc.${proc.name}`, service] as const];
     for (const [resource, result] of results) {
       successes = result.status === "up" ? successes + 1 : 0;
@@ -126,6 +135,7 @@ export function startProcChecker(
     let hasExited = false;
     const onExit = (): void => {
       cache.clear();
+      activity.clear();
       if (!hasExited && !isStopped) checkAfter(AFTER_EXIT_MS);
       hasExited = true;
     };

@@ -57,7 +57,7 @@ export function snapshotProcesses(only: readonly number[] | null): readonly Watc
 export async function checkProcesses(
   procs: readonly ProcConfig[],
   processes: () => readonly WatchedProcess[],
-  systemd: Systemd | null,
+  systemd: Pick<Systemd, "isActive"> | null,
 ): Promise<readonly (readonly [string, CheckResult])[]> {
   const table = procs.some((proc) => !proc.isService) ? processes() : [];
   return await Promise.all(
@@ -70,7 +70,10 @@ export async function checkProcesses(
   );
 }
 
-async function checkService(name: string, systemd: Systemd | null): Promise<CheckResult> {
+async function checkService(
+  name: string,
+  systemd: Pick<Systemd, "isActive"> | null,
+): Promise<CheckResult> {
   if (systemd === null) return unknown("systemd is not running");
   // systemd answers in order, so a repeated call would not detect a failure sooner.
   const isActive = await systemd.isActive(unitName(name), { timeout: PROGRAM_MS_MAX });
