@@ -460,9 +460,9 @@ const CASES: readonly Case[] = [
     (line): Case => [`address ${line} --directory $FOLDER/none`, 3, "has no cloud address of shop"],
   ),
   [
-    "protect --machine --node node1 --size 1.5G --data /data/m --keep vpn --dry-run",
+    "protect --machine --node node1 --size 1.5G --data /data/m --keep vpn --vip6 fd00::5 --dry-run",
     0,
-    '"units":[],"machine":{"sizeBytes":1610612736,"data":"/data/m","keep":["vpn"]}',
+    '"units":[],"machine":{"sizeBytes":1610612736,"data":"/data/m","keep":["vpn"],"vip6":"fd00::5"}',
   ],
   ["protect --machine", 2, "add --node NODE"],
   ["protect shop --machine --node node1", 2, "--machine takes no units"],

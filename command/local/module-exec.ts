@@ -2,8 +2,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
+import { replaceProcess } from "../../node-agent/platform/exec-file.ts";
 import type { Session } from "../shared/session.ts";
-import { replaceProcess, requireServing } from "./serving-node.ts";
+import { requireServing } from "./serving-node.ts";
 
 const ENTER = join(import.meta.dirname, "module-exec.sh");
 

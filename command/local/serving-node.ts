@@ -24,11 +24,3 @@ export async function requireServing(
   const remedy = `run the command on ${isStandby ? module.peer : "the node that serves"}`;
   throw new CliError(EXIT.conflict, text, remedy);
 }
-
-/**
- * The command gets the caller's input, signals and exit status. Node ignores SIGPIPE and SIGXFSZ,
- * which the command would inherit.
- */
-export function replaceProcess(command: readonly string[]): void {
-  process.execve?.("/usr/bin/env", ["env", "--default-signal=PIPE,XFSZ", "--", ...command]);
-}

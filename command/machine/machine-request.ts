@@ -1,5 +1,6 @@
 /** The options of `protect --machine`. */
 import type { PlanRequest } from "#model/contract/protect/protect.ts";
+import { parseDiskSize } from "#model/machine/disk-size.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { plain } from "../shared/terminal.ts";
 
@@ -8,24 +9,25 @@ export type MachineOptions = {
   readonly size?: string;
   readonly data?: string;
   readonly keep?: readonly string[];
+  readonly vip6?: string;
   readonly node?: string;
 };
 
 function parseSize(text: string): number {
-  const [, count, unit = ""] =
-    /^(\d{1,7}(?:\.\d+)?) ?([MGT])(?:I?B)?$/u.exec(text.toUpperCase()) ?? [];
-  if (count === undefined)
-    throw new CliError(EXIT.usage, plain(`invalid --size "${text}": use a size such as 40G`));
-  return Math.ceil(Number(count) * 1024 ** (2 + "MGT".indexOf(unit)));
+  const bytes = parseDiskSize(text);
+  if (!bytes.ok) throw new CliError(EXIT.usage, plain(bytes.error.replace("size", "--size")));
+  return bytes.value;
 }
 
 export function machineRequest(
   units: readonly string[],
   options: MachineOptions,
 ): PlanRequest["machine"] {
-  const { machine, node, size, data, keep } = options;
+  const { machine, node, size, data, keep, vip6 } = options;
   if (!machine) {
-    const stray = (["size", "data", "keep"] as const).find((name) => options[name] !== undefined);
+    const stray = (["size", "data", "keep", "vip6"] as const).find(
+      (name) => options[name] !== undefined,
+    );
     if (stray !== undefined) throw new CliError(EXIT.usage, `--${stray} needs --machine`);
     return undefined;
   }
@@ -36,6 +38,7 @@ export function machineRequest(
   return {
     sizeBytes: size === undefined ? undefined : parseSize(size),
     data,
+    vip6,
     keep: keep && [...keep],
   };
 }

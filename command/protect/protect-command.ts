@@ -16,6 +16,7 @@ export function addProtectCommand(program: Command, session: Session): void {
       ).conflicts(["add", "generic", "output", "cancel"]),
     )
     .option("--size <size>", "size of the machine's disk, such as 40G (default: with room to grow)")
+    .option("--vip6 <address>", "the machine's IPv6 address, beside --vip")
     .option("--data <path>", "directory of the machine's disk (default: /srv/machines/NAME)")
     .option(
       "--keep <unit>",

@@ -88,9 +88,11 @@ export async function protect(
     if (session.json) terminal.out(JSON.stringify({ plan, job, endpoint }));
   };
   const blockers = blockersOf(plan, options);
+  const { routedAddress } = wanted;
+  const shown = plan.machine && routedAddress ? withVirtualIp(plan, routedAddress) : plan;
   // The operator must see the plan that the prompt refers to, also with --json.
   if (!blockers.some(({ code }) => DECISIVE_BLOCKERS.includes(code)))
-    (session.json ? terminal.err : terminal.out)(renderPlan(plan, options.verbose === true));
+    (session.json ? terminal.err : terminal.out)(renderPlan(shown, options.verbose === true));
   if (blockers.length > 0) {
     print(null);
     throw new CliError(EXIT.refused, blockers.map(blockerText).join("\n"));
@@ -107,7 +109,7 @@ export async function protect(
     return print(null);
   }
   if (!options.yes) plan = await confirm(session, plan, address !== null);
-  if (wanted.routedAddress !== undefined) plan = withVirtualIp(plan, wanted.routedAddress);
+  if (routedAddress !== undefined) plan = withVirtualIp(plan, routedAddress);
   plan = address?.probing(plan) ?? plan;
   const runJob = async (endpoint?: Endpoint): Promise<void> => {
     const started = await api.call(protectApi.start, { body: { plan, timeoutMs } });

@@ -32,7 +32,23 @@ function readTemplates(commit: string): Templates {
       : path !== "bin/startcheck" || /startcheck/u.test(files.get("units.sh") ?? "");
   return new (class extends Templates {
     override files(template: ModuleTemplate): ModuleFiles {
-      return super.files(template).filter(({ path }) => isUsed(path));
+      const { name } = template;
+      // A machine has had scripts of its own, as every other template has.
+      const scripts = [...files]
+        .filter(([path]) => path.startsWith("machine/bin/"))
+        .map(([path, text]) => ({
+          path: path.replace("machine/", ""),
+          mode: 0o755 as const,
+          bytes: Buffer.from(text),
+        }));
+      if (name !== "machine" || scripts.length === 0)
+        return super.files(template).filter(({ path }) => isUsed(path));
+      const common = super.files({ ...template, name: "redis" });
+      return [
+        ...super.files(template).filter(({ path }) => path.startsWith("conf/")),
+        ...common.filter(({ path }) => /^bin\/(?:units\.sh|\w+)$/u.test(path)),
+        ...scripts,
+      ];
     }
   })((path) => files.get(path));
 }

@@ -282,7 +282,7 @@ export class OldFleet extends TestAgents {
       patch: node.run,
       modules,
       problems,
-      capabilities: node.release === "0.4.0" ? undefined : ["patch", "upgrade"],
+      capabilities: node.release === "0.4.0" ? undefined : ["patch", "upgrade", "machineRuntime"],
       ...(node.hasOldGuard && { oldProcesses: ["guard", "data"] }),
     });
   }

@@ -1,18 +1,17 @@
-import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { MACHINE_STOPPED } from "../machine/machine-status.ts";
 import { parseUserConfig } from "../module/parse-user-config.ts";
 import { mayHandOverHelp } from "./hand-over.ts";
 
-const CHECKER = readFileSync(
-  new URL("../../modules/machine/bin/checker.sh", import.meta.url),
-  "utf8",
-);
-const failure = (word: string): string =>
-  new RegExp(`fail "(.*${word}.*)"`).exec(CHECKER)?.[1] ?? "";
-
 test.each([
-  ["a machine that was powered off", "MACHINE_IMAGE", "on", failure("journalctl"), false],
-  ["a machine with a disk error", "MACHINE_IMAGE", "on", failure("read-only"), true],
+  [
+    "a machine that was powered off",
+    "MACHINE_IMAGE",
+    "on",
+    `${MACHINE_STOPPED}: see the journal`,
+    false,
+  ],
+  ["a machine with a disk error", "MACHINE_IMAGE", "on", "read-only", true],
   ["a service", "OTHER", "on", "not active", true],
   ["a service without failover", "OTHER", "off", "not active", false],
 ])("%s is handed over only if that may help", (_name, variable, failover, detail, expected) => {

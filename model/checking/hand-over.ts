@@ -1,8 +1,5 @@
-import { isMachine } from "../machine/machine-status.ts";
+import { isMachine, MACHINE_STOPPED } from "../machine/machine-status.ts";
 import type { ModuleConfig } from "../module/config.ts";
-
-/** What modules/machine/bin/checker.sh prints after a `poweroff`. */
-const MACHINE_STOPPED = "the machine has stopped";
 
 /** Whether the other node might end a series of restarts, given the details of the failed checks. */
 export function mayHandOverHelp(config: ModuleConfig, failures: readonly string[]): boolean {

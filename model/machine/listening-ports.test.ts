@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseListeners } from "./listening-ports.ts";
+import { formerPorts, parseListeners } from "./listening-ports.ts";
 
 const line = (local: string, state = "0A"): string =>
   `  12: ${local} 00000000:0000 ${state} 00000000:00000000 00:00000000 00000000 0 0 1\n`;
@@ -15,9 +15,24 @@ test("only listeners that clients can reach count, and a connection ends the lis
   ]
     .map((local) => line(local))
     .join("");
-  expect(parseListeners(listeners)).toEqual({ ports: [80, 22, 443], isComplete: false });
-  expect(parseListeners(listeners + line("0B004D0A:9C40", "01"))).toEqual({
-    ports: [80, 22, 443],
+  const found = [
+    { port: 80, address: null },
+    { port: 22, address: "10.77.0.11" },
+    { port: 443, address: null },
+  ];
+  expect(parseListeners(listeners, "tcp")).toEqual({ listeners: found, isComplete: false });
+  expect(parseListeners(listeners + line("0B004D0A:9C40", "01"), "tcp")).toEqual({
+    listeners: found,
     isComplete: true,
   });
+});
+
+test("the virtual IP leads to the former address only at ports that it would not reach otherwise", () => {
+  const listeners = [
+    { port: 80, address: "10.0.0.11" },
+    { port: 53, address: "10.0.0.11" },
+    { port: 53, address: "10.0.0.50" },
+    { port: 25, address: null },
+  ];
+  expect(formerPorts([22, 25], listeners, "10.0.0.11", "10.0.0.50")).toEqual([22, 80]);
 });

@@ -1,4 +1,4 @@
-/** The state inside a machine, from the file that its checker writes (modules/machine/bin/checker.sh). */
+/** The state inside a machine, from the file that its checker writes. */
 import { type MachineFacts, UNITS_REPORTED_MAX } from "../contract/status/machine.ts";
 import type { ModuleConfig } from "../module/config.ts";
 import { settingOf } from "../module/variables.ts";
@@ -13,16 +13,27 @@ const GIB = 2 ** 30;
 export const isMachine = (config: Pick<ModuleConfig, "user">): boolean =>
   settingOf(config, "MACHINE_IMAGE") !== null;
 
-/** Holds the running machine's status and scripts. */
+/** False for the template of release 0.6.0, whose own scripts run its machine. */
+export const hasMachineRuntime = (config: Pick<ModuleConfig, "user">): boolean =>
+  isMachine(config) && settingOf(config, "MACHINE_LINK") !== null;
+
+/** The `exec` of a machine's two checkers, which run in the agent. */
+export const MACHINE_CHECKER = "built-in";
+
+/** The failure of the checker `machine` after a `poweroff`. */
+export const MACHINE_STOPPED = "the machine has stopped";
+
+/** Holds the running machine's status and namespaces. */
 export const machineDirectory = (moduleId: string): string => `/run/mirrorfarm-${moduleId}.machine`;
 
-/** The prefix of a command that runs one of the actions of `machine.sh`. */
-export const machineCommand = (moduleId: string): string[] => [
-  "env",
-  `SAFEMODULE=${moduleId}`,
-  "bash",
-  `${machineDirectory(moduleId)}/bin/machine.sh`,
-];
+export const machineStatusText = (
+  disk: readonly number[],
+  failedUnits: readonly string[],
+): string =>
+  `disk ${disk.join(" ")}\n${failedUnits
+    .slice(0, UNITS_REPORTED_MAX)
+    .map((unit) => `failed ${unit}\n`)
+    .join("")}`;
 
 /** Null unless the text has the disk's figures. */
 export function parseMachineStatus(text: string): Inside | null {
@@ -40,8 +51,8 @@ export function parseMachineStatus(text: string): Inside | null {
 const spaceText = ({ freeBytes, sizeBytes }: Inside): string =>
   `${bytesText(freeBytes)} of ${bytesText(sizeBytes)} free`;
 
-export const insideText = (inside: Inside): string =>
-  `${spaceText(inside)}; failed units: ${inside.failedUnits.join(", ") || "none"}`;
+export const insideText = (inside: Inside, networkMode: MachineFacts["networkMode"]): string =>
+  `${spaceText(inside)}; failed units: ${inside.failedUnits.join(", ") || "none"}${networkMode ? `; ${networkMode} mode` : ""}`;
 
 export function machineProblems(moduleId: string, nodeId: string, inside: Inside): Problem[] {
   const { failedUnits, freeBytes, sizeBytes } = inside;

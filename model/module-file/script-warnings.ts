@@ -1,4 +1,5 @@
 /** Finds scripts that will not run although the module is valid. */
+import { hasMachineRuntime, MACHINE_CHECKER } from "../machine/machine-status.ts";
 import type { ModuleConfig } from "../module/config.ts";
 import { type Problem, ProblemCollector, quote } from "../module/problem.ts";
 import { isWindowsPath, windowsScriptName } from "../module/systems.ts";
@@ -30,6 +31,7 @@ export function scriptWarnings(
   }
   for (const check of config.checks) {
     if (check.kind !== "custom" && check.kind !== "command") continue;
+    if (check.exec === MACHINE_CHECKER && hasMachineRuntime(config)) continue;
     if (check.exec.startsWith("/") || isWindowsPath(check.exec)) continue;
     if (names.some((name) => [name, windowsScriptName(name)].includes(check.exec))) continue;
     const script = quote(`bin/${check.exec}`);

@@ -27,10 +27,9 @@ const SCRIPTS = {
 /** The `mirror` template applies the hooks of these to the units of a stack. */
 const PARTS = ["postgresql", "mariadb", "redis", "nginx", "apache"];
 /** A template has those of these scripts that it needs. */
-const OWN_SCRIPTS = [
-  ...["application", "checker"],
-  ...["common", "image", "init", "login-notice", "machine", "network"],
-];
+const OWN_SCRIPTS = ["application", "checker"];
+/** The agent's program that runs a machine. It takes the same actions as units.sh. */
+const MACHINE_RUNTIME = "mirrorfarm-runtime";
 const WINDOWS_SCRIPTS = ["bin/confcheck.cmd", "bin/start_both.cmd", "bin/stop_both.cmd"];
 
 const file = (path: string, text: string): ModuleFile => ({
@@ -71,6 +70,11 @@ export class Templates {
     const templateFile = (path: string): ModuleFile[] => copy(path, `${name}/${path}`);
     const windowsScripts = WINDOWS_SCRIPTS.flatMap(templateFile);
     if (windowsScripts.length > 0) return [xml, ...windowsScripts];
+    const scripts = (program: string): ModuleFile[] =>
+      Object.entries(SCRIPTS[mode]).map(([script, action]) =>
+        file(`bin/${script}`, `#!/bin/sh\nexec ${program} ${action} "$@"\n`),
+      );
+    if (name === "machine") return [xml, ...scripts(MACHINE_RUNTIME)];
     return [
       xml,
       ...OWN_SCRIPTS.flatMap((script) => templateFile(`bin/${script}.sh`)),
@@ -78,9 +82,7 @@ export class Templates {
         copy(`${PARTS_FOLDER}/${part}.sh`, `${part}/bin/application.sh`),
       ),
       ...copy("bin/units.sh", "units.sh"),
-      ...Object.entries(SCRIPTS[mode]).map(([script, action]) =>
-        file(`bin/${script}`, `#!/bin/sh\nexec sh "$SAFEUSERBIN/units.sh" ${action} "$@"\n`),
-      ),
+      ...scripts('sh "$SAFEUSERBIN/units.sh"'),
     ];
   }
 }

@@ -36,3 +36,18 @@ test("a network that the cluster lacks is reported with a suggestion", () => {
     'the cluster has no network "nett", did you mean "net"?',
   ]);
 });
+
+test("machines conflict if they are given the same MAC address", () => {
+  const machine = (id: string, mac: string) => {
+    const vars = `<var name="MACHINE_IMAGE" value="/srv/${id}/root.img"/><var name="MAC" value="${mac}"/>`;
+    const parsed = parseUserConfig(
+      `<safe><service mode="light"><user>${vars}</user></service></safe>`,
+    );
+    if (!parsed.ok) throw new Error(parsed.error[0]?.message);
+    return { id, config: parsed.value.config };
+  };
+  expect(conflictsWith(machine("a", ""), [machine("b", "")])).toEqual([]);
+  expect(
+    conflictsWith(machine("a", "02:00:00:00:00:0A"), [machine("b", "02:00:00:00:00:0a")]),
+  ).toEqual(["machine b already has the MAC address 02:00:00:00:00:0a: choose another"]);
+});

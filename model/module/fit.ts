@@ -1,5 +1,6 @@
 /** Checks a module's configuration against its cluster and against the cluster's other modules. */
 import type { ClusterSettings } from "../contract/cluster/configuration.ts";
+import { isMachine } from "../machine/machine-status.ts";
 import { areEqual } from "../shared/equal.ts";
 import type { ModuleId } from "../shared/ids.ts";
 import { parseIpv4, parseIpv6 } from "./address.ts";
@@ -49,14 +50,26 @@ export function unknownClusterReferences(
   return problems;
 }
 
+const macOf = ({ config }: NamedModule): string | undefined =>
+  isMachine(config)
+    ? config.user?.vars.find(({ name }) => name === "MAC")?.value.toLowerCase()
+    : "";
+
 /**
- * Finds replicated directories and virtual IPs that overlap with those of other modules. An earlier
+ * Finds replicated directories and addresses that overlap with those of other modules. An earlier
  * version of the same module is not a conflict.
  */
 export const conflictsWith = (
   module: NamedModule,
   others: readonly NamedModule[],
-): readonly string[] => claimConflicts(claimsOf(module), others.map(claimsOf));
+): readonly string[] => [
+  ...claimConflicts(claimsOf(module), others.map(claimsOf)),
+  ...others
+    .filter((other) => other.id !== module.id && macOf(other) && macOf(other) === macOf(module))
+    .map(
+      (other) => `machine ${other.id} already has the MAC address ${macOf(other)}: choose another`,
+    ),
+];
 
 export type Claims = {
   readonly id: ModuleId;

@@ -136,7 +136,7 @@ export const PLAN_FINDINGS = {
   // protect --machine
   "unit-unknown": blocker("correct --keep"),
   "already-protected: machine": blocker("see mirrorfarm status, and read {markers}"),
-  "vip-unusable: IPv6": blocker("choose an IPv4 address"),
+  "vip-unusable: IPv6": blocker("correct the addresses"),
   "no-ipv4": blocker("give the node an IPv4 address"),
   "size-too-small": blocker("use --size {size}M or more, or leave paths out with --exclude"),
   "system-excluded": blocker("exclude only the paths below it that the machine does not need"),
@@ -172,5 +172,12 @@ export const PLAN_FINDINGS = {
     "add network and bind mounts to /etc/fstab, and copy other files to a local disk",
   ),
   "address-lost": warning("if the nodes reach each other through a VPN, add --keep with its unit"),
-  "ipv6-clients": warning("give them an IPv4 address"),
+  "ipv6-clients": warning("point them at the machine's IPv6 address, which --vip6 sets"),
+  "ipv6-bound": blocker(
+    "let the server listen on all addresses, and add --vip6 with a free IPv6 address",
+  ),
+  "needs-broadcasts": blocker(
+    "allow MAC spoofing for both nodes on the hypervisor, or add --keep with the server's unit",
+  ),
+  "discovery-lost": warning("give the clients the virtual IP or its name"),
 };

@@ -61,7 +61,8 @@ export function machinePlan(change: MachineChange = {}): ProtectionPlan {
     devices: [],
     confined: [],
     daemons: [],
-    ipv6Ports: [],
+    ipv6Addresses: [],
+    multicastGroups: [],
     ...change.source,
   };
   return planMachine({
@@ -74,5 +75,6 @@ export function machinePlan(change: MachineChange = {}): ProtectionPlan {
     },
     source,
     modules: [],
+    delivery: "arp",
   });
 }

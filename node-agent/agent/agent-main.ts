@@ -45,6 +45,7 @@ import { startProbe } from "../modules/probe/probe-server.ts";
 import { stopAddedUnits } from "../modules/processes/added-units.ts";
 import { releaseUnitsOnRequest } from "../modules/processes/unit-holds.ts";
 import { retireCopy, retireDropped } from "../modules/retirement/retire-copy.ts";
+import { checkAddedAddresses } from "../modules/vip/check-new-address.ts";
 import { windowsHostPorts } from "../modules/windows/windows-host-ports.ts";
 import { agentHost, bootMs } from "../platform/agent-host.ts";
 import type { NodeClock } from "../platform/clock.ts";
@@ -525,7 +526,7 @@ async function main(): Promise<void> {
     reload: reloadOf(runtime),
     announced: openAnnouncedEvents(settings.value.platform),
     modulePorts: modulePorts(runtime),
-    ...(IS_SYSTEMD_SERVICE && { retireCopy, retireDropped, stopAddedUnits }),
+    ...(IS_SYSTEMD_SERVICE && { retireCopy, retireDropped, stopAddedUnits, checkAddedAddresses }),
     portCheck,
     farmHeartbeats: farmHeartbeats(runtime),
     resolveNodes: (configuration) =>

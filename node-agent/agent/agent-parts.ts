@@ -14,6 +14,7 @@ import type { ModulePorts } from "../modules/lifecycle/module-ports.ts";
 import type { MirrorPorts } from "../modules/mirror/open-mirror.ts";
 import type { stopAddedUnits } from "../modules/processes/added-units.ts";
 import type { retireCopy, retireDropped } from "../modules/retirement/retire-copy.ts";
+import type { checkAddedAddresses } from "../modules/vip/check-new-address.ts";
 import type { ModuleLog } from "../platform/module-log.ts";
 import type { ModuleEvent } from "../platform/reports/module-event.ts";
 import type { ProblemList } from "../platform/reports/problem-list.ts";
@@ -64,6 +65,7 @@ export type AgentParts = {
   readonly reload?: (() => void) | undefined;
   /** Absent without systemd. */
   readonly retireCopy?: typeof retireCopy | undefined;
+  readonly checkAddedAddresses?: typeof checkAddedAddresses | undefined;
   readonly stopAddedUnits?: typeof stopAddedUnits | undefined;
   readonly retireDropped?: typeof retireDropped | undefined;
   nowUnixMs(): number;

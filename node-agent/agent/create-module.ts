@@ -2,8 +2,10 @@ import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import {
   addressDriverOf,
   isUsableAsSource,
+  machineDeliveryOf,
   type NodeConfiguration,
 } from "#model/contract/cluster/configuration.ts";
+import { hasMachineRuntime } from "#model/machine/machine-status.ts";
 import { nodeAddressConflict } from "#model/module/fit.ts";
 import type { PortScope } from "#model/module/port-scope.ts";
 import { TIE_BREAKER_AFTER_MS } from "#model/quorum/timers.ts";
@@ -48,8 +50,12 @@ export function createModule(
   // The driver can change without a new version of the module.
   const isAddressRouted = (): boolean =>
     addressDriverOf((host.configuration() ?? configuration).cluster, entry.id).driver !== "arp";
-  const isAddressUsableAsSource = (): boolean =>
-    isUsableAsSource((host.configuration() ?? configuration).cluster, entry.id);
+  const isAddressUsableAsSource = (): boolean => {
+    const { cluster } = host.configuration() ?? configuration;
+    return hasMachineRuntime(config)
+      ? machineDeliveryOf(cluster, entry.id) !== "inboundOnly"
+      : isUsableAsSource(cluster, entry.id);
+  };
   const portScope = (): PortScope => host.portScope(installed, configuration);
   const nodeAddresses = (): string[] =>
     (host.configuration() ?? configuration).cluster.nodes.flatMap(({ addresses }) =>
@@ -88,6 +94,10 @@ export function createModule(
       },
       portScope,
       nodeAddresses,
+      peerAddresses: () => {
+        const { nodes } = (host.configuration() ?? configuration).cluster;
+        return Object.values(nodes.find(({ id }) => id === peering.peerId)?.addresses ?? {});
+      },
     },
     peering,
     installed,

@@ -58,6 +58,7 @@ export class HostedModules {
       store: parts.modules,
       client: parts.client,
       stopAddedUnits: parts.stopAddedUnits,
+      checkAddedAddresses: parts.checkAddedAddresses,
       retireDropped: parts.retireDropped,
       hosted: this.#modules,
       scripts,
@@ -244,8 +245,10 @@ export class HostedModules {
       runningJob: () =>
         this.#context.parts.tasks?.map((task) => task.runningJob?.()).find(Boolean) ??
         this.#jobNotice.kindAt(performance.now()),
-      inputStamp: async () =>
-        this.#context.parts.tasks?.find((task) => task.inputStamp)?.inputStamp?.(hosted) ?? null,
+      inputStamp: async () => {
+        const stamps = (this.#context.parts.tasks ?? []).map((task) => task.inputStamp?.(hosted));
+        return (await Promise.all(stamps)).find(Boolean) ?? null;
+      },
       emit: (event) => this.#context.emit(moduleId, event),
       onChanged: () => this.#context.reportSoon(),
       log: this.#context.parts.log,

@@ -1,10 +1,15 @@
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
-import type { ModuleEntry, NodeConfiguration } from "#model/contract/cluster/configuration.ts";
+import {
+  addressDriverOf,
+  type ModuleEntry,
+  type NodeConfiguration,
+} from "#model/contract/cluster/configuration.ts";
 import { whyNotOn } from "#model/module/systems.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { isServing } from "#model/states/lifecycle.ts";
 import type { InstalledModule, ModuleStore } from "../cluster/configuration/module-store.ts";
 import { switchTime } from "../cluster/configuration/switch-time.ts";
 import { type ControlPlaneClient, describeFailure } from "../cluster/control-plane/client.ts";
@@ -13,6 +18,7 @@ import type { ConfigurationScripts } from "../modules/lifecycle/configuration-sc
 import type { HostedModule } from "../modules/lifecycle/hosted-module.ts";
 import type { stopAddedUnits } from "../modules/processes/added-units.ts";
 import type { retireDropped } from "../modules/retirement/retire-copy.ts";
+import type { checkAddedAddresses } from "../modules/vip/check-new-address.ts";
 import { host } from "../platform/host.ts";
 import type { ModuleEvent } from "../platform/reports/module-event.ts";
 import { failed, type Outcome } from "../platform/reports/outcome.ts";
@@ -28,6 +34,7 @@ export type SwitcherOptions = {
   readonly problems: ProblemList;
   readonly signal: AbortSignal;
   readonly stopAddedUnits?: typeof stopAddedUnits | undefined;
+  readonly checkAddedAddresses?: typeof checkAddedAddresses | undefined;
   readonly retireDropped?: typeof retireDropped | undefined;
   configuration(): NodeConfiguration | null;
   /** Adds the module to `hosted`. False: retry later. */
@@ -211,11 +218,25 @@ export class VersionSwitcher {
     if (!loaded.ok) return loaded;
     const rejection =
       whyNotOn(host.name, loaded.value) ??
+      (await this.#checkAddresses(cluster, entry.id, loaded.value.config)) ??
       (await this.#options.scripts.check(entry.id, loaded.value));
     if (rejection !== null) return err(rejection);
     this.#staged.set(entry.id, { sha256: entry.sha256, archive: archive.value });
     problems.clear(INSTALL_FAILED, entry.id);
     return archive;
+  }
+
+  async #checkAddresses(
+    cluster: NodeConfiguration["cluster"],
+    moduleId: ModuleId,
+    next: InstalledModule["config"],
+  ): Promise<string | null> {
+    const { hosted, checkAddedAddresses } = this.#options;
+    const module = hosted.get(moduleId);
+    if (module === undefined || addressDriverOf(cluster, moduleId).driver !== "arp") return null;
+    // The other node may serve the next version already, unless this one serves.
+    const probes = isServing(module.observed.service.view.state);
+    return (await checkAddedAddresses?.(module.installed.config, next, probes)) ?? null;
   }
 
   #defer({ id, version, rollout }: ModuleEntry, module: HostedModule): void {

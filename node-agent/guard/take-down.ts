@@ -4,10 +4,8 @@ import { killCgroup, killEachProcess } from "../modules/processes/kill-cgroup.ts
 import { setUnitsFrozen, unitCgroups } from "../modules/processes/unit-cgroups.ts";
 import { permitPath } from "../modules/processes/unit-list.ts";
 import { expandUnits } from "../modules/processes/unit-scopes.ts";
-import { addressBytes } from "../modules/vip/interfaces.ts";
-import { interfaceIndex, removeAddress } from "../modules/vip/netlink.ts";
+import { removeHeld } from "../modules/vip/held-address.ts";
 import type { FenceTargets } from "../platform/fence-order.ts";
-import { errnoName } from "../platform/linux/errno.ts";
 import { readMounts } from "../platform/proc/mounts.ts";
 import { hasEnvironmentEntry, processIds } from "../platform/proc/process-table.ts";
 import { findOwnMount } from "../storage/fuse/mount-table.ts";
@@ -20,7 +18,7 @@ import { type OwnMount, unmountOwn } from "../storage/fuse/unmount.ts";
  */
 export function hold(targets: FenceTargets): readonly string[] {
   return [
-    ...targets.addresses.map(removeVirtualIp),
+    ...targets.addresses.map(removeHeld),
     requestFreeze(targets.cgroupPath),
     signalMarked(targets.processMark, "SIGSTOP"),
     ...setUnitsFrozen(expandUnits(targets.units ?? []), true),
@@ -33,7 +31,7 @@ export function hold(targets: FenceTargets): readonly string[] {
  */
 export function takeDown(targets: FenceTargets, moduleId?: string): readonly string[] {
   return [
-    ...targets.addresses.map(removeVirtualIp),
+    ...targets.addresses.map(removeHeld),
     targets.cgroupPath === null ? null : killCgroup(targets.cgroupPath),
     signalMarked(targets.processMark, "SIGKILL"),
     moduleId === undefined || !targets.units?.length ? null : revokePermit(moduleId),
@@ -64,15 +62,6 @@ function revokePermit(moduleId: string): string | null {
   } catch (cause) {
     return String(cause);
   }
-}
-
-function removeVirtualIp(held: FenceTargets["addresses"][number]): string | null {
-  const bytes = addressBytes(held.address);
-  const index = interfaceIndex(held.interfaceName);
-  // An interface that is gone has taken its addresses with it.
-  if (bytes === null || index === 0) return null;
-  const result = removeAddress(index, bytes, held.prefixLength);
-  return result < 0 ? `${held.address} on ${held.interfaceName}: ${errnoName(result)}` : null;
 }
 
 function requestFreeze(path: string | null): string | null {

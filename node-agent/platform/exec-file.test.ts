@@ -19,3 +19,15 @@ test("a program that exceeds the timeout or the output limit is killed", async (
 test("a program that reads its input gets end of file", async () => {
   expect(await programOutput("cat", [], { timeout })).toBe("");
 });
+
+test.runIf(process.platform === "linux")(
+  "a program that replaces the process waits for a slow writer and a slow reader",
+  async () => {
+    const script = `import { replaceProcess } from "${import.meta.dirname}/exec-file.ts";
+      void [process.stdin, process.stdout];
+      replaceProcess(["cat"]);`;
+    const pipeline = '(sleep 1; head -c 1M /dev/zero) | "$0" -e "$1" | (sleep 2; wc -c)';
+    const args = ["-c", pipeline, process.execPath, script];
+    expect(await programOutput("sh", args, { timeout })).toBe("1048576\n");
+  },
+);

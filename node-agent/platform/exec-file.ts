@@ -88,3 +88,23 @@ export function runProgramSync(
 ): SpawnSyncReturns<string> {
   return spawnSync(program, args, { maxBuffer: OUTPUT_BYTES_MAX, ...options, encoding: "utf8" });
 }
+
+/** Returns the program's stdout, and rejects with the program's own error text. */
+export async function toolOutput(
+  [program = "", ...args]: readonly string[],
+  options: ExecFileOptions = {},
+): Promise<string> {
+  const { error, stdout, stderr } = await runProgram(program, args, options);
+  if (error === null) return stdout;
+  throw new Error(stderr.trim().replaceAll("\n", " ") || error.message.trim(), { cause: error });
+}
+
+/**
+ * The command gets the caller's input, signals and exit status, and may begin with variables as for
+ * env(1). Node ignores SIGPIPE and SIGXFSZ, and makes pipes non-blocking, which the command would inherit.
+ */
+export function replaceProcess(command: readonly string[]): void {
+  for (const stream of [process.stdin, process.stdout, process.stderr])
+    Reflect.get(stream, "_handle")?.setBlocking?.(true);
+  process.execve?.("/usr/bin/env", ["env", "--default-signal=PIPE,XFSZ", "--", ...command]);
+}

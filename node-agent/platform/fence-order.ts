@@ -1,3 +1,4 @@
+import type { KernelLease } from "#model/machine/network/kernel-lease.ts";
 import {
   type FormOf,
   integer,
@@ -32,16 +33,25 @@ const LIST_MAX = 64;
 
 const absolutePath = text((path) => path.startsWith("/") && path.length <= 4096);
 
+const requiredAddress = record({
+  address: text((address) => address.length <= 64),
+  prefixLength: integer(0, 128),
+  interfaceName: text((name) => name.length <= 15),
+});
+
+/** The address is a machine's, behind the gate of the router whose namespace has this path. */
+const machineAddress = record({ router: absolutePath });
+
+function heldAddress(
+  value: unknown,
+): (FormOf<typeof requiredAddress> & Partial<FormOf<typeof machineAddress>>) | undefined {
+  const required = requiredAddress(value);
+  return required === undefined ? undefined : { ...required, ...machineAddress(value) };
+}
+
 const requiredTargets = record({
   /** Virtual addresses that are assigned to an interface of this machine. */
-  addresses: listOf(
-    record({
-      address: text((address) => address.length <= 64),
-      prefixLength: integer(0, 128),
-      interfaceName: text((name) => name.length <= 15),
-    }),
-    LIST_MAX,
-  ),
+  addresses: listOf(heldAddress, LIST_MAX),
   /** The module's cgroup v2 directory; null if the agent may not create one. */
   cgroupPath: orNull(absolutePath),
   /** Without a cgroup: a `NAME=value` in the environment of each of the module's processes. */
@@ -117,7 +127,10 @@ const guardReport = record({
 
 /** What the guard fences if a module's lease expires and the agent has not done so. */
 export type FenceTargets = FormOf<typeof requiredTargets> &
-  Partial<FormOf<typeof mountTargets> & FormOf<typeof unitTargets>>;
+  Partial<FormOf<typeof mountTargets> & FormOf<typeof unitTargets>> & {
+    /** Renewed by the heartbeat thread with each report. The guard ignores it. */
+    readonly kernelLease?: KernelLease | undefined;
+  };
 /** One module in a report. Each report replaces the module's previous entry. */
 export type GuardedModule = FormOf<typeof requiredModule> &
   Partial<FormOf<typeof moduleLimits> & FormOf<typeof giveUpLimit>>;

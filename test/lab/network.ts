@@ -45,6 +45,10 @@ export class LabNetwork {
     return `${this.#id}-switch`;
   }
 
+  get switchPath(): string {
+    return `/run/netns/${this.#switch}`;
+  }
+
   namespace(host: string): string {
     return `${this.#id}-${host}`;
   }
@@ -113,6 +117,19 @@ export class LabNetwork {
     await this.#drop(to, from, `numgen random mod 100 < ${Math.round(percent)}`);
   }
 
+  /** Drops the frames of any MAC address but a host's own, as clouds and many hypervisors do. */
+  async refuseOtherMacs(): Promise<void> {
+    const rules = await Promise.all(
+      [...this.#hosts.keys()].map(async (host) => {
+        const [, mac] = /ether (\S+)/.exec(await this.inHost(host, "ip link show eth0")) ?? [];
+        return `iifname "${this.#port(host)}" ether saddr != ${mac} drop;`;
+      }),
+    );
+    await this.inSwitch(
+      `nft 'table bridge macs { chain in { type filter hook prerouting priority 0; ${rules.join(" ")} }; }'`,
+    );
+  }
+
   async heal(): Promise<void> {
     await this.inSwitch("nft flush chain bridge lab forward");
   }
@@ -141,6 +158,6 @@ export class LabNetwork {
 
   /** Runs a script in the bridge's namespace. */
   async inSwitch(script: string): Promise<string> {
-    return await must("nsenter", [`--net=/run/netns/${this.#switch}`, "sh", "-c", script]);
+    return await must("nsenter", [`--net=${this.switchPath}`, "sh", "-c", script]);
   }
 }

@@ -9,6 +9,7 @@ import { addressDriverOf } from "#model/contract/cluster/configuration.ts";
 import { MODULES_MAX, REMOVED_MAX } from "#model/contract/common.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { parseWindow } from "#model/jobs/maintenance-window.ts";
+import { hasMachineRuntime } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import {
   addressesOf,
@@ -39,7 +40,7 @@ import { divergenceRefusal, readProblems } from "../status/reported-problems.ts"
 import { cloudAddressConflict } from "./cloud-address-conflict.ts";
 import { cloudArpRefusal } from "./cloud-arp-refusal.ts";
 import { startedModules } from "./node-configuration.ts";
-import { releaseRefusal } from "./release-refusal.ts";
+import { machineRefusal, releaseRefusal } from "./release-refusal.ts";
 import { repeatedVersion } from "./repeated-upload.ts";
 import { completeSecrets } from "./secret-parameters.ts";
 import { type SystemRefusals, systemRefusal } from "./system-refusal.ts";
@@ -287,7 +288,11 @@ export async function checkModule(
     (await conflictOf(cp, validate, cluster, { id: moduleId, ...validated.value })) ??
     (await systemRefusal(cp, settings.id, nodes, validated.value.refusals)) ??
     (await cloudArpRefusal(cp, settings, { moduleId, address, nodes })) ??
-    (await releaseRefusal(cp, settings.id, nodes));
+    (await releaseRefusal(cp, settings.id, nodes)) ??
+    // An upgrade tries the new template while the nodes still have the old release.
+    (hasMachineRuntime(validated.value.config) && !upload.dryRun
+      ? await machineRefusal(cp, settings.id, nodes)
+      : null);
   return refusal === null ? ok({ ...validated.value, bytes: bytes.value }) : err(refusal);
 }
 

@@ -24,3 +24,14 @@ test.each([
     expect(await installDraft(target, draft, "test")).toMatchObject(result);
   },
 );
+
+test("a machine is refused while a node's agent cannot run it", async () => {
+  const site = await TestProtect.open();
+  const old = { ...report("STOP"), modules: [], agentVersion: "0.6.0", capabilities: ["machine"] };
+  await processReport(site.cp, "prod", "node2", { ...old, sentAtMs: site.cp.clock.nowMs() + 1 });
+  const target = { ...site.deps, cluster: await site.cluster(), moduleId: "box" };
+  const draft = { base: { template: "machine" }, values: {}, discover: false };
+  expect(await installDraft(target, draft, "test")).toMatchObject({
+    error: { message: expect.stringContaining("cannot run a machine") },
+  });
+});

@@ -1,6 +1,5 @@
 /** Computes the plan for moving a node's whole system into a machine. */
-import { agentSupports } from "#model/contract/agent/capabilities.ts";
-import { addressDriverOf } from "#model/contract/cluster/configuration.ts";
+import { machineDeliveryOf } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { type MachineQuestion, MachineSurvey } from "#model/contract/protect/machine.ts";
 import type { PlanRequest, ProtectionPlan } from "#model/contract/protect/protect.ts";
@@ -13,23 +12,10 @@ import {
 import type { NodePair } from "#model/protect/findings.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { routedAddressOf } from "#model/states/address-gap.ts";
+import { machineRefusal } from "../configuration/release-refusal.ts";
 import { requireAnswer } from "../inspection/ask-node.ts";
 import { type InspectionTarget, installedModules } from "../inspection/installed-modules.ts";
 import { completePlan, pairOf, type TimeLeft } from "../inspection/planning.ts";
-
-/** Null if both nodes can do it. A node without a report is left to the caller. */
-export async function machineRefusal(
-  { cp, cluster }: Pick<InspectionTarget, "cp" | "cluster">,
-  { primary, standby }: NodePair,
-): Promise<ApiFailure | null> {
-  for (const nodeId of [primary, standby]) {
-    const report = (await cp.reports.read(cluster.settings.id, nodeId))?.value.report;
-    if (report === undefined || agentSupports(report, "machine")) continue;
-    const message = `${nodeId} cannot run a machine, which needs Linux and release 0.6.0`;
-    return failure("otherRelease", message, "upgrade Mirrorfarm on both nodes first");
-  }
-  return null;
-}
 
 export async function computeMachinePlan(
   target: InspectionTarget,
@@ -52,7 +38,7 @@ async function surveyAndPlan(
   nodes: NodePair,
   leftMs: TimeLeft,
 ): Promise<Result<ProtectionPlan, ApiFailure>> {
-  const refusal = await machineRefusal(target, nodes);
+  const refusal = await machineRefusal(target.cp, target.cluster.settings.id, Object.values(nodes));
   if (refusal !== null) return err(refusal);
   const ask = (nodeId: string, question: Omit<MachineQuestion, "kind">, waitMs = leftMs(0)) =>
     requireAnswer(target, nodeId, {
@@ -68,9 +54,13 @@ async function surveyAndPlan(
   }
   const { settings } = target.cluster;
   const request = { ...given, vip: given.vip ?? routedAddressOf(settings, name) };
-  const address = addressDriverOf(settings, name).driver === "arp" ? request.vip : undefined;
-  const vip = (probes: boolean) =>
-    address === undefined || address.includes(":") ? {} : { vip: { address, probes } };
+  const delivery = machineDeliveryOf(settings, name);
+  const address = delivery === "arp" ? request.vip : undefined;
+  const vip = (probes: boolean): Pick<MachineQuestion, "vip"> => {
+    const peer = settings.nodes.find(({ id }) => id === (probes ? nodes.standby : nodes.primary));
+    const [peers, address6] = [Object.values(peer?.addresses ?? {}), request.machine?.vip6];
+    return address === undefined ? {} : { vip: { address, probes, peers, address6 } };
+  };
   const modules = await installedModules(target, [nodes.primary]);
   const [data, leftOut] = [dataOf(request, name), leftOutOf(request, name, modules)];
   const [primary, standby] = await Promise.all([
@@ -83,5 +73,5 @@ async function surveyAndPlan(
   if (source === undefined)
     return err(failure("conflict", `${nodes.primary} did not describe its system`));
   const surveys = { primary: primary.value, standby: standby.value };
-  return ok(planMachine({ request, name, nodes, surveys, source, modules }));
+  return ok(planMachine({ request, name, nodes, surveys, source, modules, delivery }));
 }

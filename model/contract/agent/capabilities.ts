@@ -45,8 +45,8 @@ export type AgentCapability =
   | "manifest"
   /** Continues an inspection for a query with the same `resumeKey`. */
   | "resume"
-  /** Moves its system into a machine, or is the standby of one. */
-  | "machine";
+  /** Moves its system into a machine, or is the standby of one. Since 0.7.0, the agent runs it. */
+  | "machineRuntime";
 
 /** Every agent of this release has these. The others come with its tasks. A control plane of 0.5.0 checks them. */
 export const AGENT_CAPABILITIES: readonly AgentCapability[] = [

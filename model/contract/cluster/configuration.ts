@@ -149,6 +149,18 @@ const SOURCE_DRIVERS = ["arp", "aws-secondary-ip", "aws-eni", "azure-ip-config",
 export const isUsableAsSource = (cluster: ClusterSettings, moduleId: string): boolean =>
   SOURCE_DRIVERS.includes(addressDriverOf(cluster, moduleId).driver);
 
+const ROUTE_DRIVERS = ["aws-route", "azure-user-defined-route", "gcp-route"];
+
+/** How a machine's virtual IP reaches it. With `cloud`, private peers can also be reached from it. */
+export function machineDeliveryOf(
+  cluster: ClusterSettings,
+  moduleId: string,
+): "arp" | "cloud" | "inboundOnly" {
+  const { driver } = addressDriverOf(cluster, moduleId);
+  if (driver === "arp") return "arp";
+  return [...SOURCE_DRIVERS, ...ROUTE_DRIVERS].includes(driver) ? "cloud" : "inboundOnly";
+}
+
 export const Move = z.object({ from: NodeName, to: NodeName });
 export type Move = z.infer<typeof Move>;
 

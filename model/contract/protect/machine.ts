@@ -16,7 +16,15 @@ export const MachineQuestion = z.object({
   data: AbsolutePath,
   /** Present for the node whose system moves: the paths that stay with it. */
   leftOut: z.optional(Paths),
-  vip: z.optional(z.object({ address: Word, probes: z.boolean() })),
+  /** Present with the driver `arp`. `peers` are the other node's addresses. */
+  vip: z.optional(
+    z.object({
+      address: Word,
+      probes: z.boolean(),
+      peers: z.optional(listOf(Word, 16)),
+      address6: z.optional(Word),
+    }),
+  ),
 });
 export type MachineQuestion = z.infer<typeof MachineQuestion>;
 
@@ -74,7 +82,9 @@ export const SourceSurvey = z.extend(RunningSystem, {
   confined: UnitDetails,
   /** Processes that have left their login session's terminal. */
   daemons: UnitDetails,
-  ipv6Ports: listOf(Port, MACHINE_ITEMS_MAX),
+  /** The node's global IPv6 addresses on that interface, and the multicast groups that its programs have joined there. */
+  ipv6Addresses: Texts,
+  multicastGroups: Texts,
   docker: z.optional(z.object({ unrestarted: Texts, hasLiveRestore: z.boolean() })),
 });
 export type SourceSurvey = z.infer<typeof SourceSurvey>;
@@ -93,6 +103,8 @@ export const MachineSurvey = z.object({
   missingPackages: listOf(Word, 8),
   canInstall: z.boolean(),
   vipError: z.optional(Sentence),
+  /** The network of the virtual IP carries the frames of a MAC address that is not the node's. */
+  admitsMac: z.optional(z.boolean()),
   source: z.optional(SourceSurvey),
 });
 export type MachineSurvey = z.infer<typeof MachineSurvey>;
@@ -119,5 +131,7 @@ export const PlannedMachine = z.extend(MachineSettings, {
   staying: Units,
   /** They run, but no boot would start them. The machine enables them. */
   enabled: Units,
+  /** Since 0.7.0. How clients reach the machine: see `NodeNetwork`. */
+  delivery: z.optional(z.enum(["direct", "arp", "cloud", "inboundOnly"])),
 });
 export type PlannedMachine = z.infer<typeof PlannedMachine>;

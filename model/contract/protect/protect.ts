@@ -37,6 +37,8 @@ const PlanFields = z.object({
       sizeBytes: z.optional(Count),
       data: z.optional(AbsolutePath),
       keep: z.optional(listOf(UnitName, 64)),
+      /** Since 0.7.0. The IPv6 address beside `vip`. */
+      vip6: z.optional(Address),
     }),
   ),
   vip: z.optional(Address),

@@ -8,6 +8,8 @@ export const MachineFacts = z.object({
   image: z.string(),
   /** Also during its boot. */
   isRunning: z.boolean(),
+  /** Since 0.7.0. How the node connects the machine. */
+  networkMode: z.optional(z.enum(["direct", "routed"])),
   /** Only from the serving node, and only while the observation is recent. */
   inside: z.optional(
     z.object({ sizeBytes: Count, freeBytes: Count, failedUnits: z.array(z.string()) }),

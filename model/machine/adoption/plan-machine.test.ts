@@ -186,9 +186,46 @@ test.each<[string, "blockers" | "warnings", MachineChange]>([
   ["confinement", "warnings", { source: { confined: nginx } }],
   ["mount-lost", "warnings", { source: { lostMounts: ["/mnt/share"] } }],
   ["address-lost", "warnings", { source: { otherAddresses: ["10.8.0.1/24 on wg0"] } }],
-  ["ipv6-clients", "warnings", { source: { ipv6Ports: [80] } }],
+  ["ipv6-clients", "warnings", { source: { ipv6Addresses: ["fd00::11"] } }],
+  [
+    "ipv6-bound",
+    "blockers",
+    {
+      source: {
+        ipv6Addresses: ["fd00::11"],
+        listeners: [listener("nginx.service", 80, "fd00::11")],
+      },
+    },
+  ],
+  [
+    "needs-broadcasts",
+    "blockers",
+    { source: { listeners: [{ ...listener("db.service", 67), protocol: "udp" }] } },
+  ],
+  ["needs-broadcasts", "blockers", { source: { multicastGroups: ["224.0.0.1", "239.1.2.3"] } }],
+  [
+    "discovery-lost",
+    "warnings",
+    { source: { listeners: [{ ...listener("db.service", 137), protocol: "udp" }] } },
+  ],
 ])("%s is among the %s, with a remedy that fits a line", (code, kind, change) => {
   const findings = machinePlan(change)[kind];
   expect(findings.map((one) => one.code)).toEqual([code]);
   expect(`  -> ${findings[0]?.remedy}`.length).toBeLessThanOrEqual(100);
+});
+
+test("a server that binds each IPv6 address that it finds does not block the plan", () => {
+  const listeners = ["fd00::11", "::1"].map((address) => listener("db.service", 53, address));
+  expect(machinePlan({ source: { ipv6Addresses: ["fd00::11"], listeners } })).toMatchObject({
+    blockers: [],
+    warnings: [{ code: "ipv6-clients" }],
+  });
+});
+
+test("a DHCP server moves only if the network of both nodes admits the machine's MAC address", () => {
+  const source = { listeners: [{ ...listener("db.service", 67), protocol: "udp" } as const] };
+  const planWith = (admitsMac: boolean) =>
+    machinePlan({ source, primary: { admitsMac: true }, standby: { admitsMac } });
+  expect(planWith(true)).toMatchObject({ blockers: [], machine: { delivery: "direct" } });
+  expect(planWith(false).blockers).toMatchObject([{ code: "needs-broadcasts" }]);
 });

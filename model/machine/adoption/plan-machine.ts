@@ -6,27 +6,14 @@ import type {
 } from "../../contract/protect/machine.ts";
 import type { PlannedPort, PlanRequest, ProtectionPlan } from "../../contract/protect/protect.ts";
 import { isEphemeral } from "../../protect/ephemeral-port.ts";
-import {
-  byImpact,
-  type Finding,
-  finding,
-  listText,
-  type NodePair,
-} from "../../protect/findings.ts";
-import type { InstalledModule } from "../../protect/installed-module.ts";
+import { byImpact, type Finding, finding } from "../../protect/findings.ts";
 import { bytesText } from "../../shared/quantity-text.ts";
+import { checkNetwork, deliveryOf } from "./check-network.ts";
 import { IMAGE, PARTIAL_IMAGE } from "./divide-files.ts";
 import { type Division, divideUnits, isOutsideUnits, isSsh } from "./divide-units.ts";
+import { about, present } from "./findings.ts";
 import { isLoopback, leftBehind } from "./left-behind.ts";
-
-export type MachineInput = {
-  readonly request: PlanRequest;
-  readonly name: string;
-  readonly nodes: NodePair;
-  readonly surveys: { readonly primary: MachineSurvey; readonly standby: MachineSurvey };
-  readonly source: SourceSurvey;
-  readonly modules: readonly InstalledModule[];
-};
+import type { MachineInput } from "./machine-input.ts";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
@@ -109,7 +96,8 @@ export function withVirtualIp(plan: ProtectionPlan, vip: string): ProtectionPlan
   if (plan.machine === undefined) return { ...plan, values: { ...plan.values, vip } };
   const { ssh_port: sshPort, ...values } = plan.values;
   const ports = plan.ports.filter(({ port }) => `${port}` !== sshPort);
-  return { ...plan, ports, values: { ...values, vip, ports: openPorts(ports, "tcp") } };
+  const machine = { ...plan.machine, delivery: "cloud" as const };
+  return { ...plan, machine, ports, values: { ...values, vip, ports: openPorts(ports, "tcp") } };
 }
 
 export function planMachine(input: MachineInput): ProtectionPlan {
@@ -132,12 +120,14 @@ export function planMachine(input: MachineInput): ProtectionPlan {
     request.machine?.sizeBytes,
   );
   const data = dataOf(request, name);
+  const delivery = deliveryOf(input);
   const findings = [
     ...keep
       .filter((unit) => !kept.includes(unit))
       .map((unit) => finding("unit-unknown", `${nodes.primary} has no unit ${unit}`)),
     ...checkRequest(input, size),
     ...ROLES.flatMap((role) => checkNode(nodes[role], surveys[role], data, size.sizeBytes)),
+    ...checkNetwork(input, division, delivery),
     ...checkNeeds(source, division, kept),
     ...checkResolvers(source, division, nodes.primary),
     ...checkProcesses(source, division, kept),
@@ -148,6 +138,7 @@ export function planMachine(input: MachineInput): ProtectionPlan {
     name,
     data,
     vip: request.vip ?? "",
+    vip6: request.machine?.vip6 ?? "",
     ports: openPorts(ports, "tcp"),
     udp_ports: openPorts(ports, "udp"),
     ssh_port: request.vip === undefined ? `${sshPort}` : "",
@@ -193,6 +184,7 @@ export function planMachine(input: MachineInput): ProtectionPlan {
       },
       staying: namesOf(division.staying),
       enabled: namesOf(division.toEnable),
+      delivery,
     },
     ...byImpact(findings),
     template: "machine",
@@ -200,15 +192,8 @@ export function planMachine(input: MachineInput): ProtectionPlan {
   };
 }
 
-const present = (...findings: readonly (Finding | false)[]): Finding[] =>
-  findings.filter((one) => one !== false);
-
-/** Nothing for an empty list. */
-const about = (items: readonly string[], describe: (list: string) => Finding): Finding | false =>
-  items.length > 0 && describe(listText([...new Set(items)]));
-
 function checkRequest(
-  { request, name, nodes, surveys, source, modules }: MachineInput,
+  { request, name, nodes, surveys, modules }: MachineInput,
   { sizeBytes, neededBytes }: ReturnType<typeof chooseSize>,
 ): Finding[] {
   const system = ["/etc", "/usr", "/var", "/var/lib", "/"];
@@ -221,9 +206,6 @@ function checkRequest(
       ),
     ),
     modules.some(({ id }) => id === name) && finding("name-taken", `a module named ${name} exists`),
-    request.vip?.includes(":") === true && finding("vip-unusable: IPv6", "a machine has no IPv6"),
-    source.network === null &&
-      finding("no-ipv4", `${nodes.primary} has no IPv4 address for the machine to keep`),
     sizeBytes < neededBytes &&
       finding("size-too-small", `the files do not fit into a disk of ${bytesText(sizeBytes)}`, {
         size: neededBytes / MIB,
@@ -426,12 +408,6 @@ function checkContainer(
     ),
     about(source.lostMounts, (list) =>
       finding("mount-lost", `neither copied nor mounted in the machine: ${list}`),
-    ),
-    about(source.otherAddresses, (list) =>
-      finding("address-lost", `the machine has one interface, and lacks ${list}`),
-    ),
-    about(source.ipv6Ports.map(String), (list) =>
-      finding("ipv6-clients", `clients use IPv6 on port ${list}, and a machine has only IPv4`),
     ),
   );
 }

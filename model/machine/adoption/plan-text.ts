@@ -18,6 +18,33 @@ export const machineText = (plan: ProtectionPlan, machine: PlannedMachine): Plan
   ],
 });
 
+function networkLines(
+  { primary, values }: ProtectionPlan,
+  { delivery = "inboundOnly" }: PlannedMachine,
+): [string, string][] {
+  const { vip, vip6, address = "", interface: name } = values;
+  const former = address.replace(/\/.*/u, "");
+  const fromNode = "the serving node's address";
+  const seen = {
+    direct: `${vip}`,
+    arp: `${vip}`,
+    cloud: `${vip} in private networks; the internet and the metadata service see ${fromNode}, as the cloud translates it`,
+    inboundOnly: `${fromNode}, or the public address into which the cloud translates it`,
+  };
+  const link =
+    delivery === "direct"
+      ? "a host on the nodes' network, with broadcasts"
+      : "routed by the serving node";
+  return [
+    ["addresses", `${[vip, vip6, former].filter(Boolean).join(", ")} on ${name}; ${link}`],
+    ["peers see", seen[delivery]],
+    [
+      "old address",
+      `${former} leads into the machine while ${primary} is up, except for the node's own ports`,
+    ],
+  ];
+}
+
 function machineSections(plan: ProtectionPlan, machine: PlannedMachine): Sections {
   const { primary, standby, values } = plan;
   const { disks, freeBytes, install } = machine;
@@ -41,9 +68,12 @@ function machineSections(plan: ProtectionPlan, machine: PlannedMachine): Section
       ...listLine("loopback ports", ports("loopback")),
       line(
         "identity",
-        `host name ${plan.hostname.value}, ${values["address"]} on ${values["interface"]}`,
+        `host name ${plan.hostname.value}, and a new MAC address that then never changes`,
       ),
     ],
+    "The machine's network": networkLines(plan, machine).map(([subject, detail]) =>
+      line(subject, detail),
+    ),
     [`Stays with ${primary}`]: [
       ...listLine(
         "units",

@@ -81,6 +81,10 @@ export const SETTINGS = {
     ABSOLUTE_PATH,
     "The disk of a [machine](machines.md), which is a file in a replicated directory.",
   ),
+  MACHINE_LINK: optional(
+    oneOf("auto", "routed", "masquerade"),
+    "The agent runs the machine, and [connects it](machines.md#network) in this way.",
+  ),
   PATH_WATCH: defaulted(
     oneOf("alert", "warn", "off"),
     "warn",

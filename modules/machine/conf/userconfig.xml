@@ -1,6 +1,7 @@
 <!DOCTYPE safe>
 <safe>
-  <parameter name="vip" type="address" default="" description="virtual IP, all of whose traffic reaches the machine; not needed behind a load balancer"/>
+  <parameter name="vip" type="address" default="" description="virtual IP, which is the machine's own address; not needed behind a load balancer"/>
+  <parameter name="vip6" type="address" default="" description="the machine's IPv6 address, beside an IPv4 address in vip"/>
   <parameter name="source" type="text" default="" description="for a new machine: root tarball or directory on the first primary"/>
   <parameter name="size" type="name" default="10G" description="size of a new machine's disk"/>
   <parameter name="name" type="name" default="%module%" description="names the machine's unit on the nodes, and is a new machine's host name"/>
@@ -8,8 +9,10 @@
   <parameter name="ports" type="port" list="yes" default="" description="TCP ports that clients connect to; without a virtual IP, only these reach the machine"/>
   <parameter name="udp_ports" type="port" list="yes" default="" description="without a virtual IP: UDP ports that reach the machine"/>
   <parameter name="ssh_port" type="port" default="2222" description="without a virtual IP: the node's port that leads to the machine's port 22"/>
-  <parameter name="address" type="text" default="" description="the machine's own IPv4 address, such as 10.0.0.11/24; empty: the virtual IP"/>
+  <parameter name="address" type="text" default="" description="IPv4 address of the node that the machine came from, such as 10.0.0.11/24, which it keeps as a second one"/>
   <parameter name="interface" type="name" default="eth0" description="name of the machine's network interface"/>
+  <parameter name="mac" type="text" default="" description="the machine's MAC address; empty: derived from the module's name and virtual IP"/>
+  <parameter name="link" type="name" choices="auto,routed,masquerade" default="auto" description="auto: join the node's network with the machine's own MAC address, if it is admitted; masquerade: connect from the serving node's address"/>
   <parameter name="start_timeout" type="duration" default="10m" description="time allowed for a boot, and for building a new machine"/>
   <parameter name="shutdown_timeout" type="duration" default="5m" description="time allowed for a shutdown"/>
   <parameter name="sync" type="name" choices="write,fsync,disk" default="disk" description="replication mode; disk keeps all that one VM keeps through a power cut"/>
@@ -20,6 +23,7 @@
     <vip if="vip">
       <interface_list><interface><real_interface>
         <virtual_addr addr="%vip%" where="one_side_alias"/>
+        <virtual_addr if="vip6" addr="%vip6%" where="one_side_alias"/>
       </real_interface></interface></interface_list>
     </vip>
     <rfs sync="%sync%">
@@ -32,6 +36,9 @@
       <var name="SIZE" value="%size%"/>
       <var name="NAME" value="%name%"/>
       <var name="VIP" value="%vip%"/>
+      <var name="VIP6" value="%vip6%"/>
+      <var name="MAC" value="%mac%"/>
+      <var name="MACHINE_LINK" value="%link%"/>
       <var name="ADDRESS" value="%address%"/>
       <var name="INTERFACE" value="%interface%"/>
       <var name="SERVICE_PORTS" value="%ports%"/>
@@ -45,8 +52,8 @@
       <proc name="machine-%name%" service="yes" class="prim" action="noaction"/>
     </errd>
     <check>
-      <command ident="machine" when="prim" exec="checker.sh" arg="machine" interval="3s" timeout="30s" failures="2"/>
-      <command ident="services" when="prim" exec="checker.sh" arg="services" action="noaction" timeout="30s" failures="2"/>
+      <command ident="machine" when="prim" exec="built-in" arg="machine" interval="3s" timeout="30s" failures="2"/>
+      <command ident="services" when="prim" exec="built-in" arg="services" action="noaction" timeout="30s" failures="2"/>
     </check>
   </service>
 </safe>

@@ -8,6 +8,7 @@ import { becomeIoFlusher } from "../../platform/linux/io-flusher.ts";
 import { DatagramCipher } from "./datagram-cipher.ts";
 import { HeartbeatCore } from "./heartbeat-core.ts";
 import { Destination, NetworkSocket } from "./network-socket.ts";
+import { renewKernelLease } from "./renew-kernel-lease.ts";
 import type {
   FromThread,
   NetworkEnds,
@@ -116,7 +117,15 @@ class Peer {
       cipher: this.cipher,
     });
     this.#beatTimer = setInterval(() => this.#beat(), options.heartbeatMs);
-    this.#guardTimer = setInterval(() => guard.report(this.#core.guardReport()), GUARD_FEED_MS);
+    this.#guardTimer = setInterval(() => this.#reportLeases(), GUARD_FEED_MS);
+  }
+
+  #reportLeases(): void {
+    const report = this.#core.guardReport();
+    guard.report(report);
+    for (const { targets, leaseUntilBootMs } of report.modules)
+      if (targets?.kernelLease !== undefined)
+        renewKernelLease(targets.kernelLease, (leaseUntilBootMs ?? 0) - bootMs());
   }
 
   receive(network: string, datagram: Buffer, from: string): void {

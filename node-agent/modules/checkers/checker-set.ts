@@ -26,6 +26,8 @@ export type CheckerSetOptions = ProcessPorts & {
   readonly isStarting?: (() => boolean) | undefined;
   /** A failed probe from the other node can cause a switchover. */
   readonly isProbeArmed?: () => boolean;
+  /** Returns the runtime's own checker for a check, if it has one. */
+  readonly ownChecker?: (check: CheckConfig) => PolledChecker | undefined;
   readonly commands?: CommandContext;
   /** Replace the checkers that run Linux programs. */
   readonly diskChecker?: typeof diskChecker;
@@ -131,6 +133,8 @@ export class CheckerSet {
       );
     const startGraceMs = check.when === "pre" ? 0 : START_GRACE_MS;
     const { isProbeArmed = () => false } = this.#options;
+    const own = this.#options.ownChecker?.(check);
+    if (own !== undefined) return poll(own, check.kind === "command" ? startGraceMs : 0);
     switch (check.kind) {
       case "tcp":
         return poll(

@@ -13,11 +13,11 @@ test.runIf(IS_PRIVILEGED)(
     ).toEqual({
       container: ["accepting, idle: 10.9.0.2", "accepting, busy: 10.9.0.2"],
       probes: [
-        "node: 10.9.0.2; machine: ",
-        "node: ; machine: ",
-        ...Array(3).fill("node: ; machine: 10.9.0.2"),
+        "stopped: 10.9.0.2",
+        "stopped: ",
+        ...Array(3).fill("stopped: 10.9.0.2"),
         // Forwarding is off, so routing drops the attempt before any firewall does.
-        "node: ; machine: ",
+        "stopped: ",
       ],
       idlePool: "accepting, idle: 10.9.0.2",
       otherPool: "accepting, idle: ",

@@ -11,7 +11,6 @@ import { ALL_ADDRESSES, type PortScope } from "#model/module/port-scope.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { runTool } from "../vip/network-tool.ts";
 import { nftMatch } from "../vip/port-filters.ts";
-import type { MachineNetwork } from "./machine-sockets.ts";
 import { canonicalAddress, readServiceSockets } from "./service-sockets.ts";
 
 export interface ClientCounter {
@@ -35,9 +34,6 @@ const FARM_ARRIVAL_PRIORITY = -140;
 /** Keeps the table's listing below the output limit of `runTool`. */
 const SET_SIZE = 2_048;
 const ATTEMPTS_MAX = 256;
-/** At both points, a packet of a machine's link has the prober's own address. */
-const BEFORE_SOURCE_NAT = 80;
-const AFTER_REPLY_NAT = -95;
 
 function rulesOf(ports: readonly number[], scope: PortScope, isFarm: boolean): string {
   const service = `{ ${[...new Set(ports)].join(", ")} }`;
@@ -78,11 +74,7 @@ function rulesOf(ports: readonly number[], scope: PortScope, isFarm: boolean): s
 }
 
 /** Each set gains an attempt at one point of its path, and loses it at a later one. */
-function probeRulesOf(
-  ports: readonly number[],
-  probers: readonly string[],
-  link: string | undefined,
-): string {
+function probeRulesOf(ports: readonly number[], probers: readonly string[]): string {
   const service = `{ ${[...new Set(ports)].join(", ")} }`;
   return FAMILIES.map(({ version, ip }) => {
     const prober = nftMatch({ kind: "only", addresses: probers }, version, "saddr");
@@ -98,7 +90,7 @@ function probeRulesOf(
   }`;
     const passed = `${attempt} delete @at_node${version} ${sender}`;
     const unrouted = `@unrouted${version} ${sender}`;
-    const atNode = [
+    return [
       set("at_node"),
       set("unrouted"),
       chain(
@@ -117,23 +109,6 @@ function probeRulesOf(
       chain("probe_routed_forward", "forward", ARRIVAL_PRIORITY, `${attempt} delete ${unrouted}`),
       chain("probe_input", "input", PRIORITY, passed),
       chain("probe_forward", "forward", PRIORITY, passed),
-    ];
-    if (link === undefined || version === 6) return atNode.join("");
-    return [
-      ...atNode,
-      set("in_machine"),
-      chain(
-        "probe_enters",
-        "postrouting",
-        BEFORE_SOURCE_NAT,
-        `oifname "${link}" ${attempt} ct original proto-dst ${service} update @in_machine4 ${sender}`,
-      ),
-      chain(
-        "probe_accepted",
-        "prerouting",
-        AFTER_REPLY_NAT,
-        `iifname "${link}" tcp flags & (syn | ack) == syn | ack delete @in_machine4 { ip daddr . tcp dport }`,
-      ),
     ].join("");
   }).join("");
 }
@@ -157,15 +132,16 @@ function trafficIn(listing: string): ClientTraffic {
     newClients: countOf("opened"),
     exchanges: countOf("replied"),
     unanswered: addressesIn("unanswered"),
-    stopped: { atNode, inMachine: addressesIn("in_machine") },
+    stopped: { atNode, inMachine: [] },
   };
 }
 
+/** `namespace` is the path of the network namespace that has the service, unless that is the node's. */
 export function nftClientCounter(
   moduleId: string,
   ports: readonly number[],
   isFarm = false,
-  machine?: MachineNetwork,
+  namespace?: string,
 ): ClientCounter {
   const table = `table inet mirrorfarm_clients-${moduleId}`;
   // Deleting a missing table is an error.
@@ -174,16 +150,15 @@ export function nftClientCounter(
   return {
     async start(scope, probers = []) {
       countedScope = scope;
-      const rules = rulesOf(ports, scope, isFarm) + probeRulesOf(ports, probers, machine?.link);
+      const rules = rulesOf(ports, scope, isFarm) + probeRulesOf(ports, probers);
       const script = `${deletion}\n${table} {${rules}\n}`;
-      const loaded = await runTool("nft", [script]);
+      const loaded = await runTool("nft", [script], namespace);
       return loaded.ok ? null : loaded.error.message;
     },
     async read(isOpenLocally) {
       const [listing, sockets] = await Promise.all([
-        runTool("nft", [`list ${table}`]),
-        machine?.readSockets(ports, countedScope) ??
-          readServiceSockets(ports, countedScope, isOpenLocally),
+        runTool("nft", [`list ${table}`], namespace),
+        readServiceSockets(ports, countedScope, isOpenLocally, namespace),
       ]);
       if (!listing.ok) return err(listing.error.message);
       if (!listing.value.includes("counter packets"))
@@ -191,7 +166,7 @@ export function nftClientCounter(
       return sockets.ok ? ok({ ...trafficIn(listing.value), ...sockets.value }) : sockets;
     },
     async stop() {
-      await runTool("nft", [deletion]);
+      await runTool("nft", [deletion], namespace);
     },
   };
 }

@@ -29,7 +29,7 @@ import type { HostedModule } from "../lifecycle/hosted-module.ts";
 import { nftClientCounter } from "./client-counter.ts";
 import { ClientWatch } from "./client-watch.ts";
 import { FirewallDigest } from "./firewall-digest.ts";
-import { machineNetworkOf } from "./machine-sockets.ts";
+import { machineClientCounter } from "./machine-sockets.ts";
 import type { ProbeState } from "./node-probe.ts";
 import { ServiceWatch, type ServiceWatchOptions } from "./service-watch.ts";
 import { StartCheck } from "./start-check.ts";
@@ -83,12 +83,9 @@ export class HealthWatch {
     if (ports.ok) {
       this.#clients = new ClientWatch({
         ...common,
-        counter: nftClientCounter(
-          moduleId,
-          ports.value,
-          config.mode === "farm",
-          machineNetworkOf(moduleId, config),
-        ),
+        counter:
+          machineClientCounter(moduleId, config, ports.value) ??
+          nftClientCounter(moduleId, ports.value, config.mode === "farm"),
         nodeAddresses: () => this.#addressesOf(options.module().nodes),
         ownAddresses: () => [
           ...this.#addressesOf([options.nodeId]),

@@ -1,46 +1,54 @@
-/** Finds a machine's listeners and clients, which the node's own sockets do not show. */
-import { createHash } from "node:crypto";
-import type { ServiceSockets } from "#model/health/client-evidence.ts";
-import { isMachine, machineDirectory } from "#model/machine/machine-status.ts";
+/** Counts a machine's clients in its own network namespace, which they may reach without the node's. */
+import { isMachine } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
-import { ALL_ADDRESSES, type PortScope } from "#model/module/port-scope.ts";
+import { ALL_ADDRESSES } from "#model/module/port-scope.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
-import { err, ok, type Result } from "#model/shared/result.ts";
-import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
-import { forwardedConnections, readListeners } from "./service-sockets.ts";
+import { err, ok } from "#model/shared/result.ts";
+import { processLink } from "../../platform/proc/links.ts";
+import { findRunningMachine } from "../machine/running-machine.ts";
+import { type ClientCounter, nftClientCounter } from "./client-counter.ts";
+import { recentClientsIn } from "./service-sockets.ts";
 
-export type MachineNetwork = {
-  /** The node's interface to the machine. */
-  readonly link: string;
-  readSockets(ports: readonly number[], scope: PortScope): Promise<Result<ServiceSockets, string>>;
-};
+const SSH = 22;
+const NOT_RUNNING = "the machine is not running";
 
-/** Undefined for any other module. The names are those of modules/machine/bin/network.sh. */
-export function machineNetworkOf(
+/** Undefined for any other module. */
+export function machineClientCounter(
   moduleId: string,
   config: ModuleConfig,
-): MachineNetwork | undefined {
+  declared: readonly number[],
+): ClientCounter | undefined {
   if (!isMachine(config)) return undefined;
   const sshPort = Number(config.user?.vars.find(({ name }) => name === "SSH_PORT")?.value);
-  const portInside = (port: number): number =>
-    port === sshPort && virtualAddressesOf(config).length === 0 ? 22 : port;
+  const ports = declared.map((port) =>
+    port === sshPort && virtualAddressesOf(config).length === 0 ? SSH : port,
+  );
+  let probers: readonly string[] = [];
+  const inside = (): { namespace: string; counter: ClientCounter } | null => {
+    const machine = findRunningMachine(moduleId);
+    const namespace = machine && processLink(machine.initId, "ns/net");
+    return namespace === null
+      ? null
+      : { namespace, counter: nftClientCounter(moduleId, ports, false, namespace) };
+  };
   return {
-    link: `mfm-${createHash("sha256").update(`${moduleId}\n`).digest("hex").slice(0, 10)}`,
-    async readSockets(ports, scope) {
-      const cgroup = readOrEmpty(`${machineDirectory(moduleId)}/cgroup`).trim();
-      const [init = ""] = readOrEmpty(`${cgroup}/payload/init.scope/cgroup.procs`).split("\n");
-      if (init === "") return err("the machine is not running");
-      const enter = ["nsenter", `--net=/proc/${init}/ns/net`];
-      const [inside, forwarded] = await Promise.all([
-        readListeners(ports.map(portInside), ALL_ADDRESSES, enter),
-        forwardedConnections(ports, scope, true),
-      ]);
-      if (!inside.ok) return inside;
-      return ok({
-        listener: inside.value.listener,
-        connected: forwarded.flatMap(({ client, isOpen }) => (isOpen ? [client] : [])),
-        recentClients: forwarded.map(({ client }) => client),
-      });
+    async start(_scope, addresses = []) {
+      probers = addresses;
+      const counter = inside()?.counter;
+      return counter === undefined ? NOT_RUNNING : await counter.start(ALL_ADDRESSES, addresses);
     },
+    async read() {
+      const { namespace, counter } = inside() ?? {};
+      if (namespace === undefined || counter === undefined) return err(NOT_RUNNING);
+      const [read, recentClients] = await Promise.all([
+        counter.read(false),
+        recentClientsIn(namespace, ports),
+      ]);
+      if (!read.ok) return read;
+      // Inside, one address stands for both nodes.
+      const inMachine = read.value.stopped?.atNode.length ? probers : [];
+      return ok({ ...read.value, boundTo: [], recentClients, stopped: { atNode: [], inMachine } });
+    },
+    stop: async () => await inside()?.counter.stop(),
   };
 }

@@ -34,23 +34,54 @@ const isBusy = (details: string): boolean =>
   Number(/data_segs_in:(\d+)/.exec(details)?.[1] ?? 0) >= BUSY_SEGMENTS_MIN &&
   Number(/lastrcv:(\d+)/.exec(details)?.[1] ?? 0) <= BUSY_IDLE_MS_MAX;
 
+const enterOf = (namespace: string | undefined): string[] =>
+  namespace === undefined ? [] : ["nsenter", `--net=${namespace}`];
+
 /** `isOpenLocally` is the only evidence of a listener behind NAT, such as a container's. */
 export async function readServiceSockets(
   ports: readonly number[],
   scope: PortScope,
   isOpenLocally: boolean,
+  namespace?: string,
 ): Promise<Result<ServiceSockets, string>> {
-  const own = await readListeners(ports, scope, [], isOpenLocally);
+  const own = await readListeners(ports, scope, enterOf(namespace), isOpenLocally);
   if (!own.ok || !isOpenLocally || own.value.connected.length > 0) return own;
-  const forwarded = await forwardedConnections(ports, scope, false);
-  return ok({
-    ...own.value,
-    connected: forwarded.flatMap(({ client, isOpen }) => (isOpen ? [client] : [])),
-  });
+  return ok({ ...own.value, connected: await forwardedClients(ports, scope) });
+}
+
+/** The clients of the last minute: a closed connection stays in TIME-WAIT, or in conntrack for longer. */
+export async function recentClientsIn(
+  namespace: string,
+  ports: readonly number[],
+): Promise<string[]> {
+  const [program = "", ...enter] = enterOf(namespace);
+  const pattern = `tcp .* dport=(${ports.join("|")}) .*ASSURED`;
+  const [sockets, tracked] = await Promise.all([
+    runProgram(
+      program,
+      [
+        ...enter,
+        "ss",
+        "-Htn",
+        "state",
+        "connected",
+        "exclude",
+        "syn-recv",
+        socketFilter(ports, ALL_ADDRESSES),
+      ],
+      LIMITS,
+    ),
+    runProgram(program, [...enter, "grep", "-E", pattern, CONNTRACK_TABLE], LIMITS),
+  ]);
+  const clients = [...sockets.stdout.matchAll(SOCKET)].map(([, , , , , , to = ""]) => to);
+  return [
+    ...clients,
+    ...[...tracked.stdout.matchAll(TRACKED)].map(([, , client = ""]) => client),
+  ].map(canonicalAddress);
 }
 
 /** `enter` is a command that runs its arguments in another network namespace. */
-export async function readListeners(
+async function readListeners(
   ports: readonly number[],
   scope: PortScope,
   enter: readonly string[],
@@ -109,26 +140,20 @@ export async function readListeners(
 }
 
 /** A container's sockets are in another namespace, but the node tracks the connections for NAT. */
-export async function forwardedConnections(
-  ports: readonly number[],
-  scope: PortScope,
-  includesClosed: boolean,
-): Promise<{ readonly client: string; readonly isOpen: boolean }[]> {
-  const pattern = `${includesClosed ? "tcp" : "ESTABLISHED"} .* dport=(${ports.join("|")}) .*src=`;
+async function forwardedClients(ports: readonly number[], scope: PortScope): Promise<string[]> {
+  const pattern = `ESTABLISHED .* dport=(${ports.join("|")}) .*src=`;
   let listing = await runProgram("grep", ["-E", pattern, CONNTRACK_TABLE], LIMITS);
   // The kernel was built without CONFIG_NF_CONNTRACK_PROCFS.
   if (listing.error?.code === 2)
     listing = await runProgram(
       "conntrack",
-      ["-L", "-p", "tcp", ...(includesClosed ? [] : ["--state", "ESTABLISHED"]), "--dst-nat"],
+      ["-L", "-p", "tcp", "--state", "ESTABLISHED", "--dst-nat"],
       LIMITS,
     );
   return [...listing.stdout.matchAll(TRACKED)].flatMap(
-    ([, state, client = "", to = "", port, server]) => {
+    ([, , client = "", to = "", port, server]) => {
       const isOwn = ports.includes(Number(port)) && isInScope(scope, canonicalAddress(to));
-      return isOwn && server !== to && client !== to
-        ? [{ client: canonicalAddress(client), isOpen: state === "ESTABLISHED" }]
-        : [];
+      return isOwn && server !== to && client !== to ? [canonicalAddress(client)] : [];
     },
   );
 }

@@ -8,7 +8,11 @@ const NAMES = ["safekit", "mirrorfarm"] as const;
 const HELPERS = ["xpathGet", "boundcmd", "gencron"];
 /** Programs, relative to the `safekit` command. */
 const SYSTEM_COMMANDS = {
-  linux: { "mirrorfarm-units": "../units-main.ts", "mirrorfarm-machine": "../machine-main.ts" },
+  linux: {
+    "mirrorfarm-units": "../units-main.ts",
+    "mirrorfarm-machine": "../machine-main.ts",
+    "mirrorfarm-runtime": "../../modules/machine/runtime/runtime-main.ts",
+  },
   windows: { "mirrorfarm-services": "../windows/services-main.ts" },
 };
 

@@ -16,7 +16,7 @@ import {
 import { areEqual } from "#model/shared/equal.ts";
 import { isServing, type ModuleState } from "#model/states/lifecycle.ts";
 import type { NodeTimers, Timer } from "../../platform/clock.ts";
-import type { MachineListeners } from "../vip/machine-listeners.ts";
+import type { MachineListeners } from "../machine/machine-listeners.ts";
 import type { HeldAddress } from "../vip/virtual-address.ts";
 import type { WaitScope } from "../vip/wait-rules.ts";
 import type { WaitTable } from "../vip/wait-table.ts";
@@ -112,7 +112,10 @@ export class ConnectionWait {
   onReleased(addresses: readonly HeldAddress[]): void {
     if (this.#parts.isAddressRouted()) return;
     const isWanted = (): boolean =>
-      this.#change !== null && this.#change.stage !== "peer up" && this.#change.hasServed;
+      !isServing(this.#service.view().target) &&
+      this.#change !== null &&
+      this.#change.stage !== "peer up" &&
+      this.#change.hasServed;
     for (const address of addresses) this.#parts.announceGap(address, isWanted);
   }
 

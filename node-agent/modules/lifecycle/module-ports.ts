@@ -38,6 +38,7 @@ export type ModulePorts = {
   readonly isAddressUsableAsSource?: () => boolean;
   readonly portScope?: () => PortScope;
   readonly nodeAddresses?: () => readonly string[];
+  readonly peerAddresses?: () => readonly string[];
   readonly reboot?: (() => Promise<unknown>) | undefined;
 };
 
@@ -64,6 +65,7 @@ export function openParts(
   folder: string,
   mountPoints: readonly string[],
   areAddressesMovedByArp: boolean,
+  hasLease?: () => boolean,
 ): { readonly containment: Containment; readonly parts: ServiceParts } {
   const { machine, nodeId } = ports;
   const containment = machine.openContainment(nodeId, moduleId);
@@ -76,10 +78,12 @@ export function openParts(
     nodeId,
     mountPoints,
     areAddressesMovedByArp,
+    hasLease,
     isAddressRouted: ports.isAddressRouted,
     isAddressUsableAsSource: ports.isAddressUsableAsSource,
     portScope: ports.portScope,
     nodeAddresses: ports.nodeAddresses,
+    peerAddresses: ports.peerAddresses,
     sparedProcessIds: ports.sparedProcessIds,
     nowUnixMs: ports.clock.unixMs,
     directories: directoriesOf(ports, installed, userVar),

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { hasMachineRuntime, isMachine } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { PortScope } from "#model/module/port-scope.ts";
 import { settingOf } from "#model/module/variables.ts";
@@ -8,16 +9,18 @@ import { systemTimers } from "../../platform/timers.ts";
 import { CheckerSet } from "../checkers/checker-set.ts";
 import { snapshotProcesses } from "../checkers/process-watch.ts";
 import { openIdentity } from "../identity/open-identity.ts";
+import { MachineRuntime, removeLeftNetwork } from "../machine/runtime/machine-runtime.ts";
 import type { Containment } from "../processes/containment.ts";
 import { ModuleFence, unitsOf } from "../processes/fence.ts";
 import { ModuleUnits } from "../processes/module-units.ts";
 import { scanMountUsers } from "../processes/scan-mount-users.ts";
 import { serviceProcessIds, unitProcessIds } from "../processes/unit-processes.ts";
+import { type Runtime, unitsRuntime } from "../runtime/runtime.ts";
 import { type ModuleDirectories, scriptEnvironment } from "../scripts/script-environment.ts";
 import { ModuleScripts } from "../scripts/script-runner.ts";
 import { AddressKeeper } from "../vip/address-keeper.ts";
 import { ServiceGate } from "../vip/service-gate.ts";
-import { VirtualAddress, virtualAddressPlans } from "../vip/virtual-address.ts";
+import { virtualAddressPlans } from "../vip/virtual-address.ts";
 import { ApplicationFile } from "./application-file.ts";
 import { LinuxApplicationProcesses } from "./application-processes.ts";
 import { Checks } from "./checks.ts";
@@ -35,22 +38,44 @@ export type HostParts = {
   readonly mountPoints: readonly string[];
   /** See `ServiceParts`. */
   readonly areAddressesMovedByArp: boolean;
+  /** Present for a mirror. */
+  readonly hasLease?: (() => boolean) | undefined;
   readonly isAddressRouted?: (() => boolean) | undefined;
   readonly isAddressUsableAsSource?: (() => boolean) | undefined;
   readonly portScope?: (() => PortScope) | undefined;
   /** The addresses of the cluster's nodes. */
   readonly nodeAddresses?: (() => readonly string[]) | undefined;
+  /** The addresses of a mirror's other node. */
+  readonly peerAddresses?: (() => readonly string[]) | undefined;
   /** The agent's own processes, which the fence never stops. */
   sparedProcessIds(): readonly number[];
   nowUnixMs(): UnixMs;
 };
+
+function runtimeOf(options: HostParts, variables: Readonly<Record<string, string>>): Runtime {
+  const { moduleId, config, directories, isAddressRouted = () => false } = options;
+  if (!isMachine(config)) return unitsRuntime(options);
+  const remove = (): Promise<void> => removeLeftNetwork(moduleId);
+  if (!hasMachineRuntime(config)) return { ...unitsRuntime(options), prepare: remove, remove };
+  return new MachineRuntime(moduleId, variables, {
+    folder: join(directories.userVar, ".."),
+    isOnNetwork: options.nodeAddresses !== undefined,
+    hasLease: options.hasLease ?? (() => true),
+    isAddressRouted,
+    isAddressUsableAsSource: options.isAddressUsableAsSource ?? (() => false),
+    nodeAddresses: options.nodeAddresses ?? (() => []),
+    peerAddresses: options.peerAddresses ?? (() => []),
+  });
+}
 
 /** Builds a module's script runner, fence, virtual IPs and checkers on Linux. */
 export function hostParts(options: HostParts): ServiceParts {
   const { moduleId, config, containment, directories, mountPoints, nowUnixMs } = options;
   const vars = config.user?.vars ?? [];
   const systemd = openSystemd();
-  const environment = scriptEnvironment(moduleId, options.nodeId, directories, vars);
+  const variables = scriptEnvironment(moduleId, options.nodeId, directories, vars);
+  const runtime = runtimeOf(options, variables);
+  const environment = { ...variables, ...runtime.environment };
   const store = new ApplicationFile(join(directories.userVar, "..", "application.json"));
   const scripts = new ModuleScripts({
     user: config.user,
@@ -84,7 +109,7 @@ export function hostParts(options: HostParts): ServiceParts {
     newWaitParts:
       config.mode === "farm" || options.nodeAddresses === undefined
         ? undefined
-        : (onProblem) => waitParts(options, onProblem),
+        : (onProblem) => waitParts(options, runtime, onProblem),
     newKeeper: (isMissing, restore) => new AddressKeeper(systemTimers, isMissing, restore),
     ...openIdentity({
       moduleId,
@@ -96,6 +121,7 @@ export function hostParts(options: HostParts): ServiceParts {
       allowsOutgoing: () => options.isAddressUsableAsSource?.() ?? false,
     }),
     config,
+    runtime,
     store,
     units,
     timers: systemTimers,
@@ -122,9 +148,7 @@ export function hostParts(options: HostParts): ServiceParts {
       sparedProcessIds: options.sparedProcessIds,
     }),
     areAddressesMovedByArp: options.areAddressesMovedByArp,
-    addresses: virtualAddressPlans(config).map(
-      (plan) => new VirtualAddress(plan, options.isAddressRouted),
-    ),
+    addresses: virtualAddressPlans(config).map((plan) => runtime.newAddress(plan)),
     newChecks: (reactions) =>
       new Checks({
         config,
@@ -146,6 +170,7 @@ export function hostParts(options: HostParts): ServiceParts {
           new CheckerSet({
             isStarting: reactions.isStarting,
             isAddressRouted: options.isAddressRouted,
+            ownChecker: (check) => runtime.checker?.(check),
             isProbeArmed: () =>
               settingOf(config, "PROBE_SWITCHOVER") && store.record.probeAnswered !== undefined,
             config,

@@ -3,6 +3,7 @@ import type { RejoinStep } from "#model/quorum/node/role-summary.ts";
 import type { NodeTimers } from "../../platform/clock.ts";
 import type { IdentityParts } from "../identity/open-identity.ts";
 import type { ModuleFence } from "../processes/fence.ts";
+import type { Runtime } from "../runtime/runtime.ts";
 import type { AddressKeeper } from "../vip/address-keeper.ts";
 import type { ServiceGate } from "../vip/service-gate.ts";
 import type { VirtualAddress } from "../vip/virtual-address.ts";
@@ -38,6 +39,7 @@ type CheckReactions = Pick<
 /** A service's platform dependencies. service-parts.ts builds those for Linux. */
 export type ServiceParts = IdentityParts & {
   readonly config: ModuleConfig;
+  readonly runtime?: Runtime;
   readonly timers: NodeTimers;
   readonly store: ApplicationStore;
   readonly processes: ApplicationProcesses;

@@ -1,3 +1,4 @@
+import type { KernelLease } from "#model/machine/network/kernel-lease.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import {
   isServing,
@@ -155,6 +156,10 @@ export class Service {
     return this.#parts.units?.() ?? [];
   }
 
+  get kernelLease(): KernelLease | undefined {
+    return this.#parts.runtime?.kernelLease;
+  }
+
   /** `<service boot>`, or the operator's setting if that is `ignore`. */
   get boot(): ModuleConfig["service"]["boot"] {
     const { boot } = this.config.service;
@@ -279,6 +284,7 @@ export class Service {
     this.addresses.close();
     this.connections?.close();
     this.#identity?.close();
+    this.#parts.runtime?.close?.();
     this.#parts.scripts.close();
   }
 
@@ -287,6 +293,7 @@ export class Service {
     this.store.update({ suspensions: undefined, boot: undefined });
     await this.addresses.removePortRules();
     await this.connections?.remove();
+    await this.#parts.runtime?.remove?.();
     await this.#identity?.enter("STOP");
   }
 
@@ -313,6 +320,8 @@ export class Service {
     this.application.onTransition(from, to);
     const connectionsWait = this.connections?.beforeTransition(from, to, isPartial);
     await this.#parts.processes.prepare(from, to);
+    const prepared = this.#parts.runtime?.prepare?.(from, to);
+    if (prepared !== undefined) await prepared;
     if (connectionsWait !== undefined) await connectionsWait;
     // The stop scripts of a primary still need its identity.
     const identity = isServing(from) && !isServing(to) ? undefined : this.#identity?.enter(to);
@@ -354,6 +363,9 @@ export class Service {
 
   #onChange(view: LifeCycleView): void {
     void this.connections?.poll();
+    void this.#parts.runtime?.follow?.(view.state, (text) =>
+      this.#options.onEvent({ kind: "problem", text }),
+    );
     this.#options.onEvent({ kind: "changed", view });
     if (!view.runsScripts && view.state === view.target) {
       this.checks.settledIn(view.state, this.#areChecksPaused && isServing(view.state));

@@ -5,8 +5,9 @@ import { isMachine } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { ALL_ADDRESSES, type PortScope } from "#model/module/port-scope.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
+import { MachineListeners } from "../machine/machine-listeners.ts";
+import type { Runtime } from "../runtime/runtime.ts";
 import { announceGap } from "../vip/announce-gap.ts";
-import { MachineListeners } from "../vip/machine-listeners.ts";
 import { WaitTable } from "../vip/wait-table.ts";
 import type { WaitParts } from "./connection-wait.ts";
 
@@ -22,7 +23,38 @@ type WaitOptions = {
   readonly nodeAddresses?: (() => readonly string[]) | undefined;
 };
 
-export function waitParts(options: WaitOptions, onProblem: (text: string) => void): WaitParts {
+/** The node's table, and that of the application's router if it has one. */
+function waitTables(
+  moduleId: string,
+  runtime: Runtime,
+  nowMs: () => number,
+  onProblem: (text: string) => void,
+): WaitParts["table"] {
+  const onNode = new WaitTable(moduleId, nowMs, onProblem);
+  if (runtime.router === undefined) return onNode;
+  const inRouter = new WaitTable(moduleId, nowMs, onProblem, runtime.router);
+  return {
+    async set(rules) {
+      const own = runtime.inRouter?.(rules);
+      await Promise.all([onNode.set(rules), own && inRouter.set(own)]);
+    },
+    end() {
+      for (const table of [onNode, inRouter]) table.end();
+    },
+    async remove() {
+      await Promise.all([onNode.remove(), inRouter.remove()]);
+    },
+    get exists() {
+      return onNode.exists;
+    },
+  };
+}
+
+export function waitParts(
+  options: WaitOptions,
+  runtime: Runtime,
+  onProblem: (text: string) => void,
+): WaitParts {
   const { moduleId, config } = options;
   const nowMs = (): number => performance.now();
   const variable = (name: string): string =>
@@ -40,7 +72,7 @@ export function waitParts(options: WaitOptions, onProblem: (text: string) => voi
   const memory = memories.get(moduleId) ?? { ports: [] };
   memories.set(moduleId, memory);
   return {
-    table: new WaitTable(moduleId, nowMs, onProblem),
+    table: waitTables(moduleId, runtime, nowMs, onProblem),
     machine: isMachine(config) ? new MachineListeners(moduleId, nowMs) : null,
     memory,
     scope() {

@@ -25,3 +25,7 @@ export function findRunningMachine(moduleId: string): RunningMachine | null {
   if (initId === undefined) return null;
   return { initId, cgroup, device: read("device").replace("/dev/", "") };
 }
+
+/** The errors of its file system; NaN if that is no longer mounted. */
+export const errorsOf = ({ device }: RunningMachine): number =>
+  Number.parseInt(readOrEmpty(`/sys/fs/ext4/${device}/errors_count`), 10);

@@ -17,6 +17,7 @@ export function guardTargets(
     cgroupPath: containment.cgroupPath,
     processMark: processMark(containment),
     units: service.units,
+    kernelLease: service.kernelLease,
     ...mountTargets(machine.readMounts?.() ?? [], trees),
   };
 }

@@ -109,7 +109,15 @@ export function openMirror(
   paths.findFiles([]);
   const trees = paths.directories;
   const isMovedByNode = quorum.value.addressMovedBy === "nodes";
-  const { containment, parts } = openParts(ports, installed, folder, trees, isMovedByNode);
+  const hasLease = (): boolean => cell.isLive(ports.clock.bootMs());
+  const { containment, parts } = openParts(
+    ports,
+    installed,
+    folder,
+    trees,
+    isMovedByNode,
+    hasLease,
+  );
   const rebuilt = settingOf(config, "REBUILT_DIRECTORIES").flatMap((path) => [
     path,
     storeOf(folder, path),

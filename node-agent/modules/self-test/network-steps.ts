@@ -1,8 +1,9 @@
 /** The self-test of addresses and nftables rules. Call `enterScratchNetwork` first. */
 import { errnoName } from "../../platform/linux/errno.ts";
 import { systemCall } from "../../platform/linux/library.ts";
+import { interfaceIndex } from "../../platform/linux/packet-socket.ts";
 import { leaseText, rulesText, sharedHardwareAddress, sharesText } from "../farm/packet-rules.ts";
-import { addAddress, interfaceIndex, removeAddress } from "../vip/netlink.ts";
+import { addAddress, removeAddress } from "../vip/netlink.ts";
 import { NEW_CONNECTIONS, rejectionText } from "../vip/service-gate.ts";
 import { runOrThrow } from "./run-or-throw.ts";
 

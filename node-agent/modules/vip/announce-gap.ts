@@ -6,9 +6,9 @@
 import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { GAP_MS_MAX } from "#model/checking/connection-wait.ts";
+import { interfaceIndex } from "../../platform/linux/packet-socket.ts";
 import { announce, findOtherHolder } from "./announcement.ts";
 import { addressBytes, hardwareAddress } from "./interfaces.ts";
-import { interfaceIndex } from "./netlink.ts";
 import type { HeldAddress } from "./virtual-address.ts";
 
 /** Before each probe, which takes 500 ms. Most switchovers end before the first announcement. */

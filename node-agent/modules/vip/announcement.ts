@@ -5,17 +5,12 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { close } from "../../platform/linux/file.ts";
-import { systemCall } from "../../platform/linux/library.ts";
-import { bindCall, receive, socketCall } from "../../platform/linux/socket.ts";
+import { linkAddress, MSG_DONTWAIT, openSender, send } from "../../platform/linux/packet-socket.ts";
+import { bindCall, receive } from "../../platform/linux/socket.ts";
 import { addressProbe, announcements, holderIn } from "./frames.ts";
 
-const AF_PACKET = 17;
-const SOCK_RAW = 3;
-const SOCK_CLOEXEC = 0o2000000;
 const ETH_P_ARP = 0x0806;
 const ETH_P_IPV6 = 0x86dd;
-const MSG_DONTWAIT = 0x40;
-const LINK_ADDRESS_BYTES = 20;
 const SOURCE_AT = 6;
 const FRAME_BYTES_MAX = 128;
 
@@ -25,10 +20,6 @@ const POLL_MS = 20;
 /** Frames read per poll. */
 const FRAMES_MAX = 500;
 
-const sendTo = systemCall<
-  [fd: number, data: Uint8Array, size: number, flags: number, to: Uint8Array, toSize: number]
->("long sendto(int, const void *, ulong, int, const void *, uint)");
-
 /** Announces that `address` is at `mac`, in frames from `source`. Returns 0 or -errno. */
 export function announce(
   index: number,
@@ -36,8 +27,7 @@ export function announce(
   address: Uint8Array,
   source: Uint8Array = mac,
 ): number {
-  // Protocol 0: this socket receives nothing (packet(7)).
-  const fd = socketCall(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+  const fd = openSender();
   if (fd < 0) return fd;
   try {
     for (const frame of announcements(mac, address)) {
@@ -53,15 +43,16 @@ export function announce(
 
 /**
  * The MAC address of another host on this link that has the address. Null if none answers in time,
- * or if the probe cannot be sent.
+ * or if the probe cannot be sent. With `isReplyOnly`, only a frame to `mac` counts.
  */
 export async function findOtherHolder(
   index: number,
   mac: Uint8Array,
   address: Uint8Array,
+  isReplyOnly = false,
 ): Promise<Uint8Array | null> {
   const protocol = protocolOf(address);
-  const fd = socketCall(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+  const fd = openSender();
   if (fd < 0) return null;
   try {
     const link = linkAddress(index, protocol);
@@ -69,7 +60,7 @@ export async function findOtherHolder(
     if (send(fd, index, protocol, addressProbe(mac, address)) < 0) return null;
     for (let waitedMs = 0; waitedMs < REPLY_MS_MAX; waitedMs += POLL_MS) {
       await sleep(POLL_MS);
-      const other = readHolder(fd, mac, address);
+      const other = readHolder(fd, mac, address, isReplyOnly);
       if (other !== null) return other;
     }
     return null;
@@ -78,11 +69,17 @@ export async function findOtherHolder(
   }
 }
 
-function readHolder(fd: number, mac: Uint8Array, address: Uint8Array): Uint8Array | null {
+function readHolder(
+  fd: number,
+  mac: Uint8Array,
+  address: Uint8Array,
+  isReplyOnly: boolean,
+): Uint8Array | null {
   const frame = new Uint8Array(FRAME_BYTES_MAX);
   for (let read = 0; read < FRAMES_MAX; read += 1) {
     const length = receive(fd, frame, frame.length, MSG_DONTWAIT);
     if (length <= 0) return null;
+    if (isReplyOnly && mac.some((byte, at) => byte !== frame[at])) continue;
     const holder = holderIn(frame.subarray(0, length), address);
     // The socket also receives this machine's own frames.
     if (holder?.some((byte, at) => byte !== mac[at]) === true) return holder;
@@ -91,20 +88,3 @@ function readHolder(fd: number, mac: Uint8Array, address: Uint8Array): Uint8Arra
 }
 
 const protocolOf = ({ length }: Uint8Array): number => (length === 4 ? ETH_P_ARP : ETH_P_IPV6);
-
-function send(fd: number, index: number, protocol: number, frame: Uint8Array): number {
-  const to = linkAddress(index, protocol);
-  return sendTo(fd, frame, frame.length, 0, to, to.length);
-}
-
-/** struct sockaddr_ll (packet(7)). */
-function linkAddress(index: number, protocol: number): Uint8Array {
-  const bytes = new Uint8Array(LINK_ADDRESS_BYTES);
-  const view = new DataView(bytes.buffer);
-  view.setUint16(0, AF_PACKET, true);
-  view.setUint16(2, protocol);
-  view.setInt32(4, index, true);
-  view.setUint8(11, 6);
-  bytes.fill(0xff, 12, 18);
-  return bytes;
-}

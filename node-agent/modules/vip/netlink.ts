@@ -4,7 +4,7 @@
  */
 import { ERRNO } from "../../platform/linux/errno.ts";
 import { close } from "../../platform/linux/file.ts";
-import { cString, systemCall } from "../../platform/linux/library.ts";
+import { cString } from "../../platform/linux/library.ts";
 import {
   bindCall,
   receive,
@@ -30,6 +30,8 @@ const NFNL_MSG_BATCH_END = 17;
 const NFT_MSG_DELTABLE = 2;
 const NFTA_TABLE_NAME = 1;
 const NFPROTO_INET = 1;
+const RTM_NEWLINK = 16;
+const RTM_GETLINK = 18;
 const RTM_NEWADDR = 20;
 const RTM_DELADDR = 21;
 const NLM_F_REQUEST = 1;
@@ -41,26 +43,74 @@ const IFA_ADDRESS = 1;
 const IFA_LOCAL = 2;
 /** No duplicate address detection: an IPv6 address would stay unusable for a second or more. */
 const IFA_F_NODAD = 2;
+const IFA_CACHEINFO = 6;
+/** That attribute, with a preferred lifetime of 0 and an endless valid one. */
+const NEVER_PREFERRED = Uint32Array.of((IFA_CACHEINFO << 16) | 20, 0, 0xffff_ffff, 0, 0);
+const IFLA_GROUP = 27;
+const IFF_UP = 1;
 const HEADER_BYTES = 16;
+const LINK_BYTES = 16;
 const MESSAGE_BYTES = 8;
 const MSG_DONTWAIT = 0x40;
 
-const nameToIndex = systemCall<[name: Uint8Array]>("uint if_nametoindex(const void *)");
-
-/** if_nametoindex(3): 0 when there is no such interface in this network namespace. */
-export const interfaceIndex = (name: string): number => nameToIndex(cString(name));
-
-/** Returns 0, also if the address is already present, or -errno. */
-export function addAddress(index: number, address: Uint8Array, prefixLength: number): number {
+/**
+ * Returns 0, also if the address is already present, or -errno. The kernel selects a deprecated IPv6
+ * address as a source only if it has no other.
+ */
+export function addAddress(
+  index: number,
+  address: Uint8Array,
+  prefixLength: number,
+  isDeprecated = false,
+): number {
   const flags = NLM_F_CREATE | NLM_F_REPLACE;
-  return request(RTM_NEWADDR, flags, index, address, prefixLength);
+  const message = Buffer.concat([
+    addressMessage(RTM_NEWADDR, flags, index, address, prefixLength),
+    ...(isDeprecated ? [new Uint8Array(NEVER_PREFERRED.buffer)] : []),
+  ]);
+  message.writeUInt32LE(message.length);
+  return exchange(NETLINK_ROUTE, message);
 }
 
 /** Returns 0, also if the address is already absent, or -errno. */
 export function removeAddress(index: number, address: Uint8Array, prefixLength: number): number {
-  const result = request(RTM_DELADDR, 0, index, address, prefixLength);
+  const result = exchange(
+    NETLINK_ROUTE,
+    addressMessage(RTM_DELADDR, 0, index, address, prefixLength),
+  );
   const isGone = result === -ERRNO.EADDRNOTAVAIL || result === -ERRNO.ENODEV;
   return isGone ? 0 : result;
+}
+
+/** Returns 0 or -errno. */
+export const setLinkUp = (index: number): number =>
+  exchange(NETLINK_ROUTE, linkMessage(RTM_NEWLINK, index, IFF_UP));
+
+/** Returns 0 or -errno. */
+export const setLinkGroup = (index: number, group: number): number =>
+  exchange(NETLINK_ROUTE, linkMessage(RTM_NEWLINK, index, 0, [(IFLA_GROUP << 16) | 8, group]));
+
+/** Returns the interface's group, or -errno. */
+export const linkGroup = (index: number): number =>
+  exchange(NETLINK_ROUTE, linkMessage(RTM_GETLINK, index, 0), (reply) => {
+    for (let at = HEADER_BYTES + LINK_BYTES; at + 8 <= reply.length; ) {
+      if (reply.readUInt16LE(at + 2) === IFLA_GROUP) return reply.readUInt32LE(at + 4);
+      at += Math.max(4, Math.ceil(reply.readUInt16LE(at) / 4) * 4);
+    }
+    return -ERRNO.EPROTO;
+  });
+
+/** struct nlmsghdr, struct ifinfomsg and the attributes, as words. It sets `flags`, and clears none. */
+function linkMessage(
+  type: number,
+  index: number,
+  flags: number,
+  attributes: readonly number[] = [],
+): Uint8Array {
+  const header = [0, ((NLM_F_REQUEST | NLM_F_ACK) << 16) | type, 1, 0];
+  const words = Uint32Array.of(...header, 0, index, flags, flags, ...attributes);
+  words[0] = words.byteLength;
+  return new Uint8Array(words.buffer);
 }
 
 /** A non-blocking socket that receives the notifications of a multicast group, or -errno. */
@@ -75,16 +125,6 @@ export function subscribe(protocol: number, group: number): number {
   if (bound === 0) return fd;
   close(fd);
   return bound;
-}
-
-function request(
-  type: number,
-  flags: number,
-  index: number,
-  address: Uint8Array,
-  prefixLength: number,
-): number {
-  return exchange(NETLINK_ROUTE, addressMessage(type, flags, index, address, prefixLength));
 }
 
 /** Deletes an nftables table of the family inet; 0 or -errno. */
@@ -112,16 +152,20 @@ function nftMessage(type: number, flags: number, attributes: Uint8Array = Buffer
   return message;
 }
 
-function exchange(protocol: number, message: Uint8Array): number {
+function exchange(
+  protocol: number,
+  message: Uint8Array,
+  read: (reply: Buffer) => number = errorIn,
+): number {
   const fd = socketCall(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol);
   if (fd < 0) return fd;
   try {
     const sent = sendCall(fd, message, message.length, 0);
     if (sent < 0) return sent;
     // The kernel has queued its answer when send(2) returns, so there is nothing to wait for.
-    const reply = new Uint8Array(512);
+    const reply = Buffer.alloc(512);
     const length = receive(fd, reply, reply.length, MSG_DONTWAIT);
-    return length < 0 ? length : errorIn(reply);
+    return length < 0 ? length : read(reply.subarray(0, length));
   } finally {
     close(fd);
   }
@@ -157,7 +201,7 @@ function addressMessage(
 
 /** NLMSG_ERROR carries -errno, and 0 as the acknowledgement (netlink(7)). */
 function errorIn(reply: Uint8Array): number {
-  const view = new DataView(reply.buffer);
+  const view = new DataView(reply.buffer, reply.byteOffset);
   return view.getUint16(4, true) === NLMSG_ERROR
     ? view.getInt32(HEADER_BYTES, true)
     : -ERRNO.EPROTO;

@@ -28,15 +28,15 @@ export type TableChanges = {
   readonly hasOverflowed: boolean;
 };
 
-/** Reports changes to the tables of one name. Without CAP_NET_ADMIN it reports none. */
+/** Reports changes to the tables of one name, or to all without one. Without CAP_NET_ADMIN it reports none. */
 export class NftNotifications {
   readonly #fd = subscribe(NETLINK_NETFILTER, NFNLGRP_NFTABLES);
   readonly #name: string;
   #isTransactionCounted = false;
   #cancel: (() => void) | null = null;
 
-  constructor(tableName: string) {
-    this.#name = `${tableName}\0`;
+  constructor(tableName?: string) {
+    this.#name = tableName === undefined ? "" : `${tableName}\0`;
   }
 
   get isSubscribed(): boolean {

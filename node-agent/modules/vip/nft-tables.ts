@@ -29,6 +29,7 @@ type Written = {
 export class NftTables {
   readonly #name: string;
   readonly #tables: readonly string[];
+  readonly #namespace: string | undefined;
   readonly #onChanged: () => void;
   #notifications: NftNotifications | null = null;
   #timer: NodeJS.Timeout | undefined;
@@ -36,8 +37,17 @@ export class NftTables {
   #written: Written | null = null;
   #repairs = 0;
 
-  /** `onChanged` is called at most once per `replace`, and should call it again. */
-  constructor(name: string, families: readonly string[], onChanged: () => void) {
+  /**
+   * `onChanged` is called at most once per `replace`, and should call it again. The tables of a
+   * `namespace` of the agent's own are not watched.
+   */
+  constructor(
+    name: string,
+    families: readonly string[],
+    onChanged: () => void,
+    namespace?: string,
+  ) {
+    this.#namespace = namespace;
     this.#name = name;
     this.#tables = families.map((family) => `${family} ${name}`);
     this.#onChanged = onChanged;
@@ -49,7 +59,7 @@ export class NftTables {
     return this.#inTurn(async () => {
       this.#written = null;
       this.#notifications?.take();
-      const problem = await nft(`${this.#deletion()}\n${script}`);
+      const problem = await this.#nft(`${this.#deletion()}\n${script}`);
       if (problem !== null || this.#notifications === null) return problem;
       // This replacement counts as one transaction; any further one is another program's.
       const isChanged = this.#notifications.take().transactions > 1;
@@ -62,13 +72,13 @@ export class NftTables {
 
   /** Runs a script that changes only set elements. Returns null or the error. */
   updateSets(script: string): Promise<string | null> {
-    return this.#inTurn(() => nft(script));
+    return this.#inTurn(() => this.#nft(script));
   }
 
   async remove(): Promise<void> {
     this.stopWatching();
     // Fails only where nftables is unusable, and then there is nothing to remove.
-    await this.#inTurn(() => nft(this.#deletion()));
+    await this.#inTurn(() => this.#nft(this.#deletion()));
   }
 
   stopWatching(): void {
@@ -85,13 +95,19 @@ export class NftTables {
   }
 
   #inTurn(change: () => Promise<string | null>): Promise<string | null> {
-    const done = Promise.resolve(lastChange.get(this.#name)).then(change, change);
-    lastChange.set(this.#name, done);
+    const key = this.#name + (this.#namespace ?? "");
+    const done = Promise.resolve(lastChange.get(key)).then(change, change);
+    lastChange.set(key, done);
     return done;
   }
 
+  async #nft(script: string): Promise<string | null> {
+    const result = await runTool("nft", [script], this.#namespace);
+    return result.ok ? null : result.error.message;
+  }
+
   #watch(): void {
-    if (this.#notifications !== null) return;
+    if (this.#notifications !== null || this.#namespace !== undefined) return;
     this.#notifications = new NftNotifications(this.#name);
     this.#timer = setInterval(() => {
       this.#repairs = 0;
@@ -139,11 +155,6 @@ export class NftTables {
     written.isChanged ||= listing !== written.listing;
     this.#poll();
   }
-}
-
-async function nft(script: string): Promise<string | null> {
-  const result = await runTool("nft", [script]);
-  return result.ok ? null : result.error.message;
 }
 
 /** Without set elements. Empty if the table does not exist; null if nft fails. */

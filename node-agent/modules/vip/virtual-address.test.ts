@@ -34,6 +34,10 @@ describe.runIf(IS_PRIVILEGED)("a virtual address in a network namespace (needs r
     expect(observed["frames"]).toEqual(expected);
   });
 
+  test("is announced only while the node has its lease", () => {
+    expect(observed["byLease"]).toEqual([4, 0]);
+  });
+
   test("is removed by release, and releasing it again succeeds", () => {
     expect(observed["released"]).toEqual({ ok: true });
     expect(observed["releasedAgain"]).toEqual({ ok: true });

@@ -5,16 +5,21 @@
  */
 
 import { networkInterfaces } from "node:os";
+import { LINK_PREFIX, TO_LAN } from "#model/machine/network/network-plan.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { errnoName } from "../../platform/linux/errno.ts";
+import { inNetwork } from "../../platform/linux/network-namespace.ts";
+import { interfaceIndex } from "../../platform/linux/packet-socket.ts";
 import { announce, findOtherHolder } from "./announcement.ts";
 import { chooseInterface } from "./choose-interface.ts";
 import { macText } from "./frames.ts";
+import { removeHeld } from "./held-address.ts";
 import { addressBytes, hardwareAddress, prefixLength } from "./interfaces.ts";
-import { addAddress, interfaceIndex, removeAddress } from "./netlink.ts";
+import { mayBeOpen, setGate } from "./machine-gate.ts";
+import { addAddress } from "./netlink.ts";
 
 export type VirtualAddressPlan = {
   readonly address: string;
@@ -34,6 +39,15 @@ export type HeldAddress = {
   readonly address: string;
   readonly prefixLength: number;
   readonly interfaceName: string;
+  /** The address is a machine's, behind the gate of the router at this path (machine-gate.ts). */
+  readonly router?: string;
+};
+
+/** A machine that is on the network of the node's interface `lan`, with its own MAC address. */
+export type DirectLink = {
+  readonly router: string;
+  readonly lan: string;
+  readonly mac: Uint8Array;
 };
 
 export function virtualAddressPlans(config: ModuleConfig): readonly VirtualAddressPlan[] {
@@ -61,16 +75,41 @@ const REPEAT_MS = 30_000;
 const FIRST_CHECK_MS = 5_000;
 const RESET_MS_MAX = 500;
 
+/** `index` is that of the router's interface if `router` is present. */
+type Sender = {
+  readonly index: number;
+  readonly interfaceName: string;
+  readonly mac: Uint8Array;
+  readonly router?: string;
+};
+
+/** A machine on the node's network does not hear what its own node sends there. */
+function announceToMachines(address: Uint8Array): void {
+  const view = networkInterfaces();
+  for (const name of Object.keys(view).filter((one) => one.startsWith(LINK_PREFIX))) {
+    const mac = hardwareAddress(name, view);
+    if (mac !== null) announce(interfaceIndex(name), mac, address);
+  }
+}
+
+export type AddressPorts = {
+  readonly isAddressRouted?: (() => boolean) | undefined;
+  /** Absent for a farm. Timers that are due after a pause of the node run before its fence does. */
+  readonly hasLease?: (() => boolean) | undefined;
+  /** Present for a machine's address. It returns undefined while the machine has no network. */
+  readonly directLink?: () => DirectLink | null | undefined;
+};
+
 export class VirtualAddress {
   readonly plan: VirtualAddressPlan;
-  readonly #isRouted: () => boolean;
+  readonly #ports: AddressPorts;
   readonly #timers = new Set<NodeJS.Timeout>();
   #alarm: ((text: string) => void) | null = null;
   #resolved: (() => void) | undefined;
   #otherHolder = "";
 
-  constructor(plan: VirtualAddressPlan, isRouted: () => boolean = () => false) {
-    this.#isRouted = isRouted;
+  constructor(plan: VirtualAddressPlan, ports: AddressPorts = {}) {
+    this.#ports = ports;
     this.plan = plan;
   }
 
@@ -88,14 +127,37 @@ export class VirtualAddress {
     const { address, prefixLength: length } = this.plan;
     const bytes = addressBytes(address);
     if (bytes === null) return err(`${address} is not an IP address`);
+    const { directLink } = this.#ports;
+    const direct = directLink === undefined ? null : directLink();
+    // The node's own servers would answer at the address.
+    if (direct === undefined) return err(`${address}: the machine's network is missing`);
+    if (direct !== null) return this.#holdForMachine(direct, bytes);
     const interfaceName = this.#interfaceName();
     if (interfaceName === null) return err(`no interface is in the subnet of ${address}`);
     const index = interfaceIndex(interfaceName);
     if (index === 0) return err(`interface ${interfaceName} not found`);
-    const added = addAddress(index, bytes, length);
+    // The replies to the node's own connections from a machine's address would reach the machine.
+    const isDeprecated = directLink !== undefined && bytes.length > 4;
+    const added = addAddress(index, bytes, length, isDeprecated);
     if (added < 0) return err(`${address} on ${interfaceName}: ${errnoName(added)}`);
-    if (this.plan.isShared !== true) this.#announceRepeatedly(index, interfaceName, bytes);
+    const mac = hardwareAddress(interfaceName, networkInterfaces());
+    if (this.plan.isShared !== true && mac !== null)
+      this.#announceRepeatedly({ index, interfaceName, mac }, bytes);
     return ok({ address, prefixLength: length, interfaceName });
+  }
+
+  #holdForMachine(direct: DirectLink, bytes: Uint8Array): Result<HeldAddress, string> {
+    const { router, lan, mac } = direct;
+    const error = setGate(router, true);
+    if (error !== null) return err(`${this.plan.address} on ${lan}: ${error}`);
+    const index = inNetwork(router, () => interfaceIndex(TO_LAN));
+    this.#announceRepeatedly({ index, interfaceName: lan, mac, router }, bytes);
+    return ok(this.#inMachine(direct));
+  }
+
+  #inMachine({ router, lan }: DirectLink): HeldAddress {
+    const { address, prefixLength } = this.plan;
+    return { address, prefixLength, interfaceName: lan, router };
   }
 
   /**
@@ -108,7 +170,8 @@ export class VirtualAddress {
     const held = this.observe();
     if (held.length > 0 && this.plan.tcpReset && !isUrgent)
       await resetConnections(this.plan.address);
-    return this.#remove(held);
+    const problems = held.flatMap((one) => removeHeld(one) ?? []);
+    return problems.length === 0 ? ok(undefined) : err(problems.join("; "));
   }
 
   /** Does not remove the address. */
@@ -120,7 +183,8 @@ export class VirtualAddress {
   /** The interfaces that have the address now. */
   observe(): readonly HeldAddress[] {
     const { address } = this.plan;
-    return Object.entries(networkInterfaces()).flatMap(([interfaceName, entries]) =>
+    const direct = this.#ports.directLink?.() ?? null;
+    const onNode = Object.entries(networkInterfaces()).flatMap(([interfaceName, entries]) =>
       (entries ?? [])
         .filter((entry) => entry.address === address)
         .map((entry) => ({
@@ -129,57 +193,60 @@ export class VirtualAddress {
           interfaceName,
         })),
     );
-  }
-
-  #remove(held: readonly HeldAddress[]): Result<void, string> {
-    const bytes = addressBytes(this.plan.address);
-    if (bytes === null) return ok(undefined);
-    const problems = held.flatMap(({ interfaceName, prefixLength: length, address }) => {
-      const removed = removeAddress(interfaceIndex(interfaceName), bytes, length);
-      return removed < 0 ? [`${address} on ${interfaceName}: ${errnoName(removed)}`] : [];
-    });
-    return problems.length === 0 ? ok(undefined) : err(problems.join("; "));
+    return direct !== null && mayBeOpen(direct.router)
+      ? [this.#inMachine(direct), ...onNode]
+      : onNode;
   }
 
   #interfaceName(): string | null {
     const { interfaceName, address } = this.plan;
-    return interfaceName ?? chooseInterface(address, this.#isRouted());
+    return interfaceName ?? chooseInterface(address, this.#ports.isAddressRouted?.() ?? false);
   }
 
-  #announceRepeatedly(index: number, interfaceName: string, address: Uint8Array): void {
-    const mac = hardwareAddress(interfaceName, networkInterfaces());
-    if (mac === null) return;
+  #announceRepeatedly(sender: Sender, address: Uint8Array): void {
+    const maySend = (): boolean => this.#ports.hasLease?.() !== false;
+    const send = (): void => {
+      if (!maySend()) return;
+      inNetwork(sender.router, () => announce(sender.index, sender.mac, address));
+      if (sender.router === undefined) announceToMachines(address);
+    };
     this.stopAnnouncing();
-    announce(index, mac, address);
+    send();
     // The guard or another program may have removed the address, which must then not be announced.
     const ifPresent = (run: () => unknown) => () => {
-      if (this.observe().length > 0) run();
+      try {
+        if (this.observe().length > 0) run();
+      } catch {
+        // The router cannot be entered. The next announcement tries again.
+      }
     };
-    const again = ifPresent(() => announce(index, mac, address));
+    const again = ifPresent(send);
     for (const delayMs of [...BURST_MS, ...rerouteDelays(this.plan.reroute)]) {
       this.#timers.add(setTimeout(again, delayMs).unref());
     }
     this.#timers.add(setInterval(again, REPEAT_MS).unref());
-    const check = ifPresent(() => void this.#checkDuplicate(index, mac, address, interfaceName));
+    const check = ifPresent(() => {
+      if (this.#alarm === null || !maySend()) return;
+      const probe = inNetwork(sender.router, () =>
+        findOtherHolder(sender.index, sender.mac, address),
+      );
+      void probe.then((found) => this.#onProbed(found, sender.interfaceName));
+    });
     this.#timers.add(setTimeout(check, FIRST_CHECK_MS).unref());
     this.#timers.add(setInterval(check, REPEAT_MS).unref());
   }
 
-  async #checkDuplicate(
-    index: number,
-    mac: Uint8Array,
-    address: Uint8Array,
-    interfaceName: string,
-  ): Promise<void> {
-    if (this.#alarm === null) return;
-    const found = await findOtherHolder(index, mac, address);
+  #onProbed(found: Uint8Array | null, interfaceName: string): void {
     const other = found === null ? "" : macText(found);
     // This node may have released the address during the probe.
     if (other === this.#otherHolder || this.observe().length === 0) return;
     this.#otherHolder = other;
-    if (other === "") return this.#resolved?.();
+    if (other === "") {
+      this.#resolved?.();
+      return;
+    }
     const location = `${this.plan.address} on ${interfaceName}`;
-    this.#alarm(
+    this.#alarm?.(
       `another machine also answers for ${location} and may receive client traffic. ` +
         `Remove the IP from the machine with MAC address ${other}`,
     );

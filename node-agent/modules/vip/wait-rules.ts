@@ -47,7 +47,23 @@ export type WaitScope = {
   readonly nodeAddresses: readonly string[];
 };
 
-export type WaitRules = WaitScope & { readonly mode: WaitMode; readonly expected: ExpectedPorts };
+export type WaitRules = WaitScope & {
+  readonly mode: WaitMode;
+  readonly expected: ExpectedPorts;
+  readonly router?: RouterPlace;
+};
+
+/**
+ * A machine's router, as a network namespace. It passes most packets without its IP stack, so the
+ * rules are at the ingress of its interfaces, and cover only `virtualAddresses`.
+ */
+export type RouterPlace = {
+  readonly path: string;
+  /** Changes when the namespace is replaced. */
+  readonly id: number;
+  readonly fromMachine: string;
+  readonly fromClients: readonly string[];
+};
 
 export const waitTableOf = (moduleId: string): string => `mirrorfarm_wait-${moduleId}`;
 
@@ -85,14 +101,20 @@ function icmpRules({ virtualAddresses, ports }: WaitScope): string[] {
   });
 }
 
+const ingressOf = (device: string): string => `ingress device "${device}"`;
+
 function pauseChain(rules: WaitRules): string {
   if (rules.mode !== "pauseAll" && rules.mode !== "pausePorts") return "";
   const [atAddresses, atPorts] = serviceMatches(rules, "daddr");
   const paused = rules.mode === "pauseAll" ? [...atAddresses, ...atPorts] : atPorts;
-  return `chain arrivals {
-    type filter hook prerouting priority ${ARRIVAL_PRIORITY}; policy accept;
+  const hooks = rules.router?.fromClients.map(ingressOf) ?? ["prerouting"];
+  const arrivals = hooks.map(
+    (hook, index) => `chain arrivals${index || ""} {
+    type filter hook ${hook} priority ${ARRIVAL_PRIORITY}; policy accept;
     ${NEW_CONNECTIONS} meta l4proto @waiting goto pause
-  }
+  }`,
+  );
+  return `${arrivals.join("\n  ")}
   chain pause {
     ${LOCAL_INTERFACES.map((name) => `iifname "${name}" accept`).join("\n    ")}
     ${paused.map((to) => `${to} drop`).join("\n    ")}
@@ -101,7 +123,12 @@ function pauseChain(rules: WaitRules): string {
 
 /** Empty if no connection would wait. */
 export function waitRulesText(table: string, rules: WaitRules, nowMs: number): string {
-  const { mode, ports, expected } = rules;
+  const { mode, ports, expected, router } = rules;
+  const outward = router === undefined ? 'oif != "lo" ' : "";
+  const replyHook =
+    router === undefined
+      ? `postrouting priority ${REPLY_PRIORITY}`
+      : `${ingressOf(router.fromMachine)} priority ${ARRIVAL_PRIORITY}`;
   if (mode === "refuse" && expected.listening.length + expected.closed.length === 0) return "";
   const protocols = mode === "refuse" ? [] : [TCP, ...ICMP];
   const closed = expected.closed.map(([port, untilMs]) => `${port} ${timeout(untilMs - nowMs)}`);
@@ -112,14 +139,14 @@ export function waitRulesText(table: string, rules: WaitRules, nowMs: number): s
       : [`tcp sport { ${ports.join(", ")} } fib saddr type local goto change`]),
   ];
   const nodes = matches(only(rules.nodeAddresses.filter((one) => isIP(one) !== 0)), "daddr");
-  return `table inet ${table} {
+  return `table ${router === undefined ? "inet" : "netdev"} ${table} {
   set waiting { type inet_proto; flags timeout; ${elements(protocols.map((one) => `${one} ${timeout(WAIT_LEASE_MS)}`))} }
   set listening { type inet_service; flags dynamic; size 65535; ${elements(expected.listening)} }
   set closed { type inet_service; flags dynamic, timeout; size 65535; ${timeout(CLOSED_PORT_MS)}; ${elements(closed)} }
   set reachable { type inet_proto; flags dynamic; size 8; ${elements(ICMP)} }
   set unreachable { type inet_proto; flags dynamic, timeout; size 8; ${timeout(CLOSED_PORT_MS)}; }
   chain change {
-    oif != "lo" ${REFUSAL} meta l4proto @waiting drop
+    ${outward}${REFUSAL} meta l4proto @waiting drop
   }
   chain closed_port {
     ${nodes.map((to) => `${to} accept`).join("\n    ")}
@@ -129,7 +156,7 @@ export function waitRulesText(table: string, rules: WaitRules, nowMs: number): s
   chain service {
     tcp flags & (syn | ack) == syn | ack tcp sport @closed add @listening { tcp sport } delete @closed { tcp sport }
     jump change
-    oif != "lo" ${REFUSAL} goto closed_port
+    ${outward}${REFUSAL} goto closed_port
   }
   chain handshakes {
     ${handshakes.join("\n    ")}
@@ -147,9 +174,9 @@ export function waitRulesText(table: string, rules: WaitRules, nowMs: number): s
     ${icmpRules(rules).join("\n    ")}
   }
   chain replies {
-    type filter hook postrouting priority ${REPLY_PRIORITY}; policy accept;
+    type filter hook ${replyHook}; policy accept;
     tcp flags & (syn | rst) != 0 goto handshakes
-    oif != "lo" meta l4proto { ${ICMP.join(", ")} } goto errors
+    ${outward}meta l4proto { ${ICMP.join(", ")} } goto errors
   }
   ${pauseChain(rules)}
 }`;

@@ -20,14 +20,26 @@ export class WaitTable {
   #writing: Promise<void> | null = null;
   #error: string | null = null;
 
-  constructor(moduleId: string, nowMs: () => number, onProblem: (text: string) => void) {
+  /** `router` is the namespace of a machine's router, for rules that name it too. */
+  constructor(
+    moduleId: string,
+    nowMs: () => number,
+    onProblem: (text: string) => void,
+    router?: string,
+  ) {
     this.#name = waitTableOf(moduleId);
     this.#nowMs = nowMs;
     this.#onProblem = onProblem;
-    this.#tables = new NftTables(this.#name, ["inet"], () => {
+    const rewrite = (): void => {
       this.#rewriteAtMs = 0;
       if (this.#wanted !== null) void this.set(this.#wanted);
-    });
+    };
+    this.#tables = new NftTables(
+      this.#name,
+      [router === undefined ? "inet" : "netdev"],
+      rewrite,
+      router,
+    );
   }
 
   /** Call it regularly. Resolves when the rules are loaded, or nft has failed. */
@@ -75,7 +87,7 @@ export class WaitTable {
       const error = await this.#tables.replace(waitRulesText(this.#name, rules, this.#nowMs()));
       this.#written = rules;
       // A missing or hanging nft must not prolong a pause on the node that serves.
-      if (error !== null && this.#wanted?.mode === "refuse") {
+      if (error !== null && this.#wanted?.mode === "refuse" && rules.router === undefined) {
         this.#tables.stopWatching();
         deleteInetTable(this.#name);
       }

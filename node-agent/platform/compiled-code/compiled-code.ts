@@ -21,6 +21,15 @@ const ONE_ARENA = { MALLOC_ARENA_MAX: "1" };
 
 export const hasCompiledCode = (): boolean => process.env[VARIABLE] !== undefined;
 
+/** For a process that starts without the agent's environment. V8 rejects code for other options. */
+export const compiledCodeVariables = (): Record<string, string> =>
+  Object.fromEntries(
+    [VARIABLE, "NODE_OPTIONS"].flatMap((name) => {
+      const value = process.env[name];
+      return value === undefined || !hasCompiledCode() ? [] : [[name, value]];
+    }),
+  );
+
 /** Null if the state directory cannot be created. The agent reports that error later. */
 function codeFolder(stateDirectory: string): string | null {
   try {

@@ -6,7 +6,7 @@ export const pathThrough = (fd: number, processId: number | "self" = "self"): st
 
 export const processLink = (
   processId: number | "self",
-  name: "cwd" | "exe" | "root" | "ns/mnt",
+  name: "cwd" | "exe" | "root" | "ns/mnt" | "ns/net",
 ): string => `/proc/${processId}/${name}`;
 
 /** Makes a path through one of this process's descriptors valid in its children. */

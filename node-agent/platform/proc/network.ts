@@ -42,6 +42,16 @@ export function listeningPort(processId: number): number | null {
   return null;
 }
 
+/** Whether the ARP table of the process's network namespace has the address. */
+export const hasNeighbour = (processId: number, address: string): boolean =>
+  readProc(`${processId}/net/arp`).includes(`\n${address} `);
+
+/** Only fib_trie has the IPv4 tables other than `main`. The IPv6 routes lose their counters. */
+export const routeTables = (hasVersion6: boolean): string =>
+  readProc("net/route") +
+  readProc("net/fib_trie") +
+  (hasVersion6 ? readProc("net/ipv6_route").replace(/(?: \w{8}){3}(?= +\S+$)/gm, "") : "");
+
 /** Default routes in /proc/net, by destination and mask; IPv6 prints its metric in hexadecimal. */
 const IPV4_DEFAULT = /^(?<name>\S+)\t0{8}(?:\t\w+){4}\t(?<metric>\d+)\t0{8}\t/gm;
 const IPV6_DEFAULT = /^0{32} 00(?: \w+){3} (?<metric>\w+)(?: \w+){3} +(?<name>\S+)$/gm;

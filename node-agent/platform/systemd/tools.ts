@@ -51,13 +51,24 @@ export const journalctl = new SystemdTool("journalctl");
 export const systemdRun = new SystemdTool("systemd-run");
 export const systemdAnalyze = new SystemdTool("systemd-analyze");
 
-/** The state of the system that the command `enter` leads into; empty if it does not answer in time. */
-export async function systemStateIn([program = "", ...enter]: readonly string[]): Promise<string> {
-  const options = { ...DEFAULTS, ...URGENT, killSignal: "SIGKILL" } as const;
-  const { stdout } = await runProgram(
-    program,
-    [...enter, "systemctl", "is-system-running"],
-    options,
-  );
-  return stdout.trim();
+/** Runs systemctl in the system that the command `enter` leads into. Empty if it does not answer in time. */
+export async function systemctlIn(
+  [program = "", ...enter]: readonly string[],
+  args: readonly string[],
+  limits: ToolLimits = URGENT,
+): Promise<string> {
+  const options = { ...DEFAULTS, ...limits, killSignal: "SIGKILL" } as const;
+  return (await runProgram(program, [...enter, "systemctl", ...args], options)).stdout.trim();
+}
+
+export const systemStateIn = (enter: readonly string[], limits?: ToolLimits): Promise<string> =>
+  systemctlIn(enter, ["is-system-running"], limits);
+
+/** The unit's own last lines in that system, without those of systemd. */
+export async function journalIn(
+  [program = "", ...enter]: readonly string[],
+  unit: string,
+): Promise<string> {
+  const args = ["--boot", "--quiet", "--lines=3", "--output=cat", `_SYSTEMD_UNIT=${unit}`];
+  return (await runProgram(program, [...enter, "journalctl", ...args], DEFAULTS)).stdout;
 }

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
@@ -9,7 +9,7 @@ test("changes are counted only from the first signal until the connection ends",
   const path = join(folderForTest("mf-bus-"), "private");
   const server = createServer().listen(path);
   onTestFinished(() => void server.close());
-  const changes = new UnitChanges(path);
+  const changes = new UnitChanges(async () => connect(path).on("error", () => undefined));
   const accepted = once(server, "connection");
   expect(changes.count).toBeNull();
   const [socket] = await accepted;

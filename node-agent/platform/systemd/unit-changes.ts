@@ -5,7 +5,7 @@
 import { connect, type Socket } from "node:net";
 import { systemctl } from "./tools.ts";
 
-const SOCKET = "/run/systemd/private";
+export const PRIVATE_SOCKET = "/run/systemd/private";
 /** "30" is root's uid in hexadecimal ASCII. */
 const GREETING = "\0AUTH EXTERNAL 30\r\n";
 const RETRY_MS = 60_000;
@@ -14,40 +14,61 @@ const AGE_MS_MAX = 3_600_000;
 const ABSENT_UNIT = "mirrorfarm-absent.service";
 
 export class UnitChanges {
-  readonly #path: string;
+  readonly #open: () => Promise<Socket>;
+  readonly #systemctl: (args: readonly string[]) => Promise<unknown>;
   #socket: Socket | null = null;
   #retryAtMs = 0;
   #count = 0;
   #hasSignals = false;
+  #isClosed = false;
 
-  constructor(path = SOCKET) {
-    this.#path = path;
+  /** Both functions reach the same systemd, which is the node's by default. */
+  constructor(
+    open = async (): Promise<Socket> => connect(PRIVATE_SOCKET).on("error", () => undefined),
+    run = (args: readonly string[]): Promise<unknown> => systemctl.run(args),
+  ) {
+    this.#open = open;
+    this.#systemctl = run;
   }
 
   /** Grows with each change. Null until a signal has proved that the connection delivers them. */
   get count(): number | null {
-    if (this.#socket === null && performance.now() >= this.#retryAtMs) this.#connect();
+    if (performance.now() >= this.#retryAtMs) {
+      this.#retryAtMs = Number.POSITIVE_INFINITY;
+      this.#open().then(
+        (socket) => this.#listen(socket),
+        () => this.#onLost(),
+      );
+    }
     return this.#hasSignals ? this.#count : null;
   }
 
-  #connect(): void {
-    const socket = connect(this.#path).unref();
-    this.#socket = socket;
+  close(): void {
+    this.#isClosed = true;
+    this.#socket?.destroy();
+  }
+
+  #onLost(): void {
+    this.#hasSignals = false;
+    if (!this.#isClosed) this.#retryAtMs = performance.now() + RETRY_MS;
+  }
+
+  #listen(socket: Socket): void {
+    this.#socket = socket.unref();
     socket.on("error", () => undefined);
-    socket.once("close", () => {
-      this.#socket = null;
-      this.#hasSignals = false;
-      this.#retryAtMs = performance.now() + RETRY_MS;
-    });
+    socket.once("close", () => this.#onLost());
     socket.once("data", (reply: Buffer) => {
       if (!/^OK \w+\r\n$/.test(reply.toString("latin1"))) return void socket.destroy();
       socket.on("data", () => {
         this.#count += 1;
         this.#hasSignals = true;
       });
-      socket.write("BEGIN\r\n", () => void systemctl.run(["show", "-PId", ABSENT_UNIT]));
+      const announce = async (): Promise<unknown> =>
+        await this.#systemctl(["show", "-PId", ABSENT_UNIT]);
+      socket.write("BEGIN\r\n", () => void announce().catch(() => undefined));
     });
-    socket.write(GREETING);
+    if (this.#isClosed) socket.destroy();
+    else socket.write(GREETING);
   }
 }
 

@@ -33,6 +33,7 @@ const command = [
     SCRATCH_OPTIONS,
     basename(image),
   ],
+  ...[process.execPath, join(import.meta.dirname, "../image/image-main.ts")],
   ...[process.execPath, join(import.meta.dirname, "image-copy-main.ts"), argument],
 ];
 const child = spawn("setpriv", command, { stdio: ["ignore", "inherit", "inherit", device] });

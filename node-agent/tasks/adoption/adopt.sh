@@ -1,10 +1,9 @@
 #!/bin/bash
-# The steps of `protect --machine` that need other programs. All but `log` and `edit-fstab` run in the folder
+# The steps of `protect --machine` that need other programs. They run in the folder
 # of the adoption's records, below `isolate`. A list has NUL-terminated items. A stamp is "TYPE INODE CTIME /PATH".
 set -euo pipefail
 export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
 
-template=${0%/*}/../../../modules/machine/bin
 views=/run/mirrorfarm-adoption
 node=$views/node
 image=$views/image
@@ -43,16 +42,7 @@ view() {
   done
 }
 
-open_image() {
-  mkdir -p $image
-  bash "$template/image.sh" await-release "$1"
-  bash "$template/image.sh" mount "$1" $image > /dev/null
-  restrict rw $image
-}
-
 close_image() {
-  umount $image
-  bash "$template/image.sh" await-release "$1"
   tune2fs -C $MOUNTS "$1" > /dev/null
   sync "$1"
 }
@@ -60,7 +50,6 @@ close_image() {
 # Prints "clean" if the machine has run at most once, and has then unmounted its disk.
 print_state() {
   local header
-  bash "$template/image.sh" await-release "$1"
   header=$(dumpe2fs -h "$1" 2> /dev/null)
   if [[ $header != *needs_recovery* && $header =~ Mount\ count:\ +($MOUNTS|$((MOUNTS + 1)))$'\n' ]]; then echo clean; fi
 }
@@ -88,48 +77,19 @@ keep() {
   sync --file-system "$top"
 }
 
-# share MODULE PROCESS. Mounts the disk of a machine, or exits with 75 if that does not run.
-# In the machine's cgroup, a fence ends the process too.
-share() {
-  local SAFEMODULE=$1 device
-  # shellcheck source=modules/machine/bin/common.sh
-  . "$template/common.sh"
-  find_machine || exit 75
-  mkdir -p "$cgroup/payload/mirrorfarm" $image
-  for process in "$2" $$; do echo "$process" > "$cgroup/payload/mirrorfarm/cgroup.procs"; done
-  read -r device < "$run/device"
-  mount -t ext4 "$device" $image
-  restrict ro $image
-}
-
 # A directory that is not in the list keeps the node's owner and mode.
 copy_back() {
   "${RSYNC[@]}" --from0 --files-from=returned --no-implied-dirs --ignore-times $image/ $node/
 }
 
-# log MODULE UNIT. Prints the unit's own last lines, without those of systemd.
-log() {
-  SAFEMODULE=$1 exec bash "$template/machine.sh" enter journalctl --boot --quiet --lines=3 --output=cat "_SYSTEMD_UNIT=$2"
-}
-
-# edit_fstab MODULE SED-OPTION... Changes the fstab of a running machine.
-edit_fstab() {
-  # shellcheck disable=SC2016
-  SAFEMODULE=$1 exec bash "$template/machine.sh" enter sh -ec \
-    'sed --in-place --follow-symlinks "$@" /etc/fstab; sync /etc/fstab /etc; systemctl daemon-reload' sh "${@:2}"
-}
-
 case ${1-} in
-  isolate | view | scan | copy | keep | share | log) "$@" ;;
-  create) bash "$template/image.sh" create "$2" "$3" ;;
-  open) open_image "$2" ;;
+  isolate | view | scan | copy | keep | restrict) "$@" ;;
   close) close_image "$2" ;;
   state) print_state "$2" ;;
   # Prints the stamps that only the first list has, and after a tab those that only the second has.
   compare) comm --zero-terminated -3 "$2" "$3" > "$4" ;;
   # The image's free blocks make room for the copies. The caller measures the result.
   trim) fstrim $image 2> /dev/null || true ;;
-  edit-fstab) edit_fstab "${@:2}" ;;
   copy-back) copy_back ;;
   *) fail "usage: adopt.sh STEP" ;;
 esac

@@ -16,7 +16,7 @@ import { BackupRig, plainSource } from "./testing/backup-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
 const TEMPLATE = `${import.meta.dirname}/../../../modules/machine`;
-const IMAGE_SH = `bash ${TEMPLATE}/bin/image.sh`;
+const IMAGE_SH = `${process.execPath} ${import.meta.dirname}/../../storage/image/image-main.ts`;
 const SYSTEM = `mkdir -p etc/app usr/lib srv/site/sub; cd srv/site
   echo page >ä; ln ä sub/linked; ln -s /etc/passwd link; mkfifo fifo; truncate -s 50M holes; echo end >>holes
   chown 33:34 ä sub; chmod 4750 ä; setfattr -n user.note -v kept ä; touch -d @1234567890.5 ä sub; cd ../..

@@ -1,18 +1,24 @@
 /** Adds the state inside a machine to its module's report. The agent never touches the machine's disk. */
 import { existsSync, statSync } from "node:fs";
+import type { MachineFacts } from "#model/contract/status/machine.ts";
 import {
+  hasMachineRuntime,
   machineDirectory,
   machineProblems,
   parseMachineStatus,
 } from "#model/machine/machine-status.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { isServing } from "#model/states/lifecycle.ts";
+import { readPlan } from "../../modules/machine/network/namespaces.ts";
 import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { reportedProblems } from "../../platform/reports/problem-list.ts";
 import type { NodeTask } from "../node-task.ts";
+import { packageStamp } from "../system/package-database.ts";
+import { stampOfPaths } from "../system/stamps.ts";
 
 /** The checker writes the file every 10 s. */
 const AGE_MS_MAX = 60_000;
+const UNIT_FOLDERS = ["/usr/local/lib/systemd/system", "/etc/systemd/system"];
 
 function recentStatus(moduleId: string): string {
   const path = `${machineDirectory(moduleId)}/status`;
@@ -21,10 +27,20 @@ function recentStatus(moduleId: string): string {
 }
 
 export const machineStatusTask = (nodeId: string): NodeTask => ({
+  /** A start needs the machine's unit and packages. */
+  async inputStamp({ installed: { config } }) {
+    if (!hasMachineRuntime(config)) return null;
+    return `${stampOfPaths(UNIT_FOLDERS)} ${await packageStamp()}`;
+  },
   moduleReport({ moduleId, state, problems = [] }, { installed }) {
     const image = settingOf(installed.config, "MACHINE_IMAGE");
     if (image === null) return {};
-    const machine = { image, isRunning: existsSync(`${machineDirectory(moduleId)}/cgroup`) };
+    const plan = readPlan(moduleId);
+    const machine: MachineFacts = {
+      image,
+      isRunning: existsSync(`${machineDirectory(moduleId)}/cgroup`),
+      ...(plan !== null && { networkMode: plan.lan === null ? "routed" : "direct" }),
+    };
     const inside = isServing(state) ? parseMachineStatus(recentStatus(moduleId)) : null;
     if (inside === null) return { machine };
     const found = machineProblems(moduleId, nodeId, inside);

@@ -9,10 +9,11 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { deserialize } from "node:v8";
-import { isMachine, machineCommand } from "#model/machine/machine-status.ts";
+import { isMachine } from "#model/machine/machine-status.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
+import { runtimeCommand } from "../../modules/machine/machine-paths.ts";
 import { readOrEmpty } from "../../platform/files/read-or-empty.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
 import { ownCgroupDirectory, readCgroupFiles } from "../../platform/proc/cgroups.ts";
@@ -79,7 +80,7 @@ async function rehearse(): Promise<CopyStatus> {
   // A machine that did not start is examined from outside.
   const entersMachine = isMachine(plan.config) && verdict.state === "done";
   const enter = entersMachine
-    ? [...enterCopy, ...machineCommand(plan.moduleId), "enter"]
+    ? [...enterCopy, ...runtimeCommand(plan.moduleId, "enter")]
     : enterCopy;
   const isOutOfMemory = /^oom_kill [1-9]/mu.test(readOrEmpty(join(unit, "memory.events")));
   if (verdict.state === "done")

@@ -15,8 +15,9 @@ import { ROOT } from "../../../packaging/sources.ts";
 import { must } from "../../lab/command.ts";
 import { buildDist, buildProgramIn, debianPackage } from "../../setup/shared-builds.ts";
 import { psql } from "../../site/databases.ts";
-import { Site } from "../../site/site.ts";
+import { Site, type SiteOptions } from "../../site/site.ts";
 import { SqlClient } from "../../site/sql-client.ts";
+import { eventually } from "../../site/use-site.ts";
 import { awsCli } from "../outside/tools.ts";
 import { firstBoot } from "./first-boot.ts";
 import { Workstation } from "./workstation.ts";
@@ -34,8 +35,8 @@ export class Cloud {
   /** Each node's latest boot or stop. The next action on that node waits for it. */
   readonly #pendingActions = new Map<string, Promise<void>>();
 
-  constructor(nodes = 2, disk = "/data", hasSystemdClient = false) {
-    this.site = new Site({ nodes, disks: [disk], hasSystemdClient });
+  constructor(nodes = 2, disk = "/data", options: SiteOptions = {}) {
+    this.site = new Site({ nodes, disks: [disk], ...options });
   }
 
   /** Only the npm package can deploy to AWS. */
@@ -109,9 +110,24 @@ export class Cloud {
       "control",
       "cd /proc/sys/net/ipv4; echo 1 > ip_forward; echo 0 | tee conf/*/send_redirects",
     );
-    await site.on("client", `ip route add 10.99.0.0/16 via ${HOST}`);
+    await site.on("client", `ip route replace 10.99.0.0/16 via ${HOST}`);
     // The agent puts a routed address on the interface of the default route, which every VM has.
-    await site.onNodes(`ip route add default via ${HOST}`);
+    await site.onNodes(`ip route replace default via ${HOST}`);
+  }
+
+  /** Joins the two VMs of an existing account, each with its metadata service. */
+  async joinExistingVms(platform: Vm["cloud"], metadataUrls: readonly string[]): Promise<void> {
+    const { site, workstation } = this;
+    for (const [index, { name }] of site.nodes.entries()) {
+      const option = `--platform ${platform}=${metadataUrls[index]}`;
+      await site.on(name, `sed -i 's|--platform none|${option}|' /etc/mirrorfarm/agent.conf`);
+      await site.installPackage(name);
+    }
+    const nodes = site.nodes.map(({ name }) => `${name}=${site.lab.network.address(name)}`);
+    await site.join(await workstation.type(`mirrorfarm cluster create prod ${nodes.join(" ")}`));
+    await eventually(() => workstation.type("mirrorfarm status --json")).not.toMatch(
+      /"lastReportAtMs": ?null/,
+    );
   }
 
   /** Waits for the first boots that have begun. */

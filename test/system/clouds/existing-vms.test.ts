@@ -2,7 +2,7 @@
 // @module-tag part
 import { describe, expect, test } from "vitest";
 import { longUnless } from "#model/testing/length.ts";
-import { BALANCER, HOST } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
+import { BALANCER } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { offerToPrimary } from "../../site/apt-repository.ts";
 import { postgresVersion, psql } from "../../site/databases.ts";
 import { Guide as SiteGuide } from "../../site/guide.ts";
@@ -13,7 +13,6 @@ import { Guide } from "./guide.ts";
 import { useCloud } from "./use-cloud.ts";
 
 const NODE1 = "10.77.0.11";
-const NODE2 = "10.77.0.12";
 const ROUTED = "10.99.0.50";
 const TEST_MS_MAX = 1_500_000;
 
@@ -58,28 +57,6 @@ for (const [name, endpoint] of [
       );
     }
 
-    async function joinNodes(metadataUrls: readonly string[]): Promise<void> {
-      for (const [index, { name: node }] of site.nodes.entries()) {
-        const platform = `--platform ${name}=${metadataUrls[index]}`;
-        await site.on(node, `sed -i 's|--platform none|${platform}|' /etc/mirrorfarm/agent.conf`);
-        await site.installPackage(node);
-      }
-      await site.join(await type(`mirrorfarm cluster create prod node1=${NODE1} node2=${NODE2}`));
-      await eventually(() => type("mirrorfarm status --json")).not.toMatch(
-        /"lastReportAtMs": ?null/,
-      );
-    }
-
-    /** The control machine acts as the VPC's router. The agent needs a default route, which every VM has. */
-    async function addRoutes(): Promise<void> {
-      await site.on(
-        "control",
-        "cd /proc/sys/net/ipv4; echo 1 > ip_forward; echo 0 | tee conf/*/send_redirects",
-      );
-      await site.on("client", `ip route replace 10.99.0.0/16 via ${HOST}`);
-      await site.onNodes(`ip route replace default via ${HOST}`);
-    }
-
     test(
       "protect, a power cut and the undo lose no commit, and leave the account as it was",
       async () => {
@@ -89,8 +66,8 @@ for (const [name, endpoint] of [
         await installApplication();
         await account.openPorts(guide);
         const before = await account.state();
-        await joinNodes(metadataUrls);
-        if (endpoint === ROUTED) await addRoutes();
+        await cloud.joinExistingVms(name, metadataUrls);
+        if (endpoint === ROUTED) await cloud.enableRouting();
         const machines = await site.onNodes("cat /etc/machine-id");
 
         pointClientAt(NODE1);
@@ -116,7 +93,7 @@ for (const [name, endpoint] of [
           await waitForBalancer("node2");
         });
         await site.boot("node1");
-        if (endpoint === ROUTED) await addRoutes();
+        if (endpoint === ROUTED) await cloud.enableRouting();
         await type("mirrorfarm module wait db --health Protected");
 
         await sql.underLoad(async () => {

@@ -50,7 +50,7 @@ async function expectCleanAccount(workstation: Workstation, output: string): Pro
 
 /** The site's client is the relay. */
 function useAws() {
-  const cloud = useCloud("npm", 2, undefined, true);
+  const cloud = useCloud("npm", 2, undefined, { hasSystemdClient: true });
   beforeAll(() => cloud.enableRouting());
   return cloud;
 }

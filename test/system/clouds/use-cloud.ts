@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach } from "vitest";
+import type { SiteOptions } from "../../site/site.ts";
 import { Cloud } from "./cloud.ts";
 
 const SETUP_MS_MAX = 900_000;
@@ -8,9 +9,9 @@ export function useCloud(
   cli: "npm" | "deb",
   nodes = 2,
   disk?: string,
-  hasSystemdClient = false,
+  options: SiteOptions = {},
 ): Cloud {
-  const cloud = new Cloud(nodes, disk, hasSystemdClient);
+  const cloud = new Cloud(nodes, disk, options);
   beforeAll(() => cloud.up(cli), SETUP_MS_MAX);
   beforeEach(({ onTestFailed }) => onTestFailed(() => console.log(cloud.logs())));
   afterAll(() => cloud.down(), SETUP_MS_MAX);

@@ -2,14 +2,13 @@
 // @module-tag extra
 import { beforeAll, expect, test } from "vitest";
 import { followRemedy } from "../../site/remedy.ts";
+import { programsInMinute } from "../../site/started-programs.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
 const site = useSite();
 const SERVER = `import socket
 listener = socket.create_server(("", 8080))
 while True: listener.accept()[0].close()`;
-/** Counts processes and threads. The `sleep` is one of them. */
-const STARTED = `read -r a </proc/sys/kernel/ns_last_pid; sleep 60; read -r b </proc/sys/kernel/ns_last_pid; echo $((b - a - 1))`;
 
 beforeAll(async () => {
   await site.on(
@@ -32,8 +31,8 @@ beforeAll(async () => {
 test("an idle node starts at most two programs a minute", async () => {
   // Each watch first reads what the start has changed.
   await site.on("node1", "sleep 70");
-  const counts = await Promise.all(["node1", "node2"].map((node) => site.on(node, STARTED)));
-  expect(Math.max(...counts.map(Number))).toBeLessThanOrEqual(2);
+  const counts = await Promise.all(["node1", "node2"].map((node) => programsInMinute(site, node)));
+  expect(Math.max(...counts)).toBeLessThanOrEqual(2);
 });
 
 test("the standby's start check notices a masked unit, and its end", async () => {

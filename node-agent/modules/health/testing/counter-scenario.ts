@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { promisify } from "node:util";
 import { ALL_ADDRESSES } from "#model/module/port-scope.ts";
-import { ok } from "#model/shared/result.ts";
 import { nftClientCounter } from "../client-counter.ts";
 
 const shell = promisify(exec);
@@ -85,22 +84,23 @@ async function inContainer(): Promise<string[]> {
   return results;
 }
 
-/** Where a connection attempt of the other node ends, with `rule` on the node or in the machine `box`. */
+/** Whether a firewall stops a connection attempt of the other node, with `rule` on the node or in the machine `box`. */
 async function probed(place: string, rule: string): Promise<string> {
-  const readSockets = async () => ok({ listener: "accepting", connected: [] } as const);
-  const watch = nftClientCounter("box", [82], false, { link: "host", readSockets });
+  const isInside = place !== "";
+  const watch = isInside
+    ? nftClientCounter("box", [9001], false, "/run/netns/box")
+    : nftClientCounter("box", [82]);
   const error = await watch.start(ALL_ADDRESSES, ["10.9.0.2", "fd00::2"]);
   if (error !== null) return error;
-  const hook = place === "" ? "forward" : "input";
-  await shell(`nft 'table ip box { chain one { type nat hook prerouting priority -120; tcp dport 82 dnat to 10.8.0.2:9001; }
-      chain two { type nat hook postrouting priority 90; oifname "host" masquerade; }; }'
+  const hook = isInside ? "input" : "forward";
+  await shell(`nft 'table ip box { chain one { type nat hook prerouting priority -120; tcp dport 82 dnat to 10.8.0.2:9001; }; }'
     ${place} nft 'table inet typo { chain one { type filter hook ${hook} priority 0; tcp dport 9001 ${rule}; }; }'
     ip netns exec client perl -MIO::Socket::INET -e 'IO::Socket::INET->new(PeerAddr => "10.9.0.50:82", Timeout => 0.3)'
     ${place} nft delete table inet typo; nft delete table ip box`);
   const result = await watch.read(true);
   await watch.stop();
   if (!result.ok) return result.error;
-  return `node: ${result.value.stopped?.atNode}; machine: ${result.value.stopped?.inMachine}`;
+  return `stopped: ${result.value.stopped?.atNode}`;
 }
 
 async function probes(): Promise<string[]> {

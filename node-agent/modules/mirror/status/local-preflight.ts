@@ -7,8 +7,8 @@ import { join } from "node:path";
 import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
+import { interfaceIndex } from "../../../platform/linux/packet-socket.ts";
 import { chooseInterface } from "../../vip/choose-interface.ts";
-import { interfaceIndex } from "../../vip/netlink.ts";
 
 export type LocalPreflightOptions = {
   readonly config: MirrorConfig;

@@ -4,11 +4,11 @@ import { writeFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { close } from "../../../platform/linux/file.ts";
+import { interfaceIndex } from "../../../platform/linux/packet-socket.ts";
 import { bindCall, receive, socketCall } from "../../../platform/linux/socket.ts";
 import { findOtherHolder } from "../announcement.ts";
 import { macText } from "../frames.ts";
 import { addressBytes, hardwareAddress } from "../interfaces.ts";
-import { interfaceIndex } from "../netlink.ts";
 import { VirtualAddress, type VirtualAddressPlan } from "../virtual-address.ts";
 
 const ip = (...args: string[]): string => execFileSync("ip", args, { encoding: "utf8" });
@@ -62,6 +62,17 @@ const plan: VirtualAddressPlan = {
   reroute: null,
 };
 
+/** Counts the frames of up to two announcements. */
+async function framesAfterHold(hasLease: boolean): Promise<number> {
+  const vip = new VirtualAddress(plan, { hasLease: () => hasLease });
+  const listener = listenOn("far", 0x0806);
+  vip.hold();
+  const { length } = await framesOn(listener, 4);
+  close(listener);
+  await vip.release(true);
+  return length;
+}
+
 async function run(): Promise<Record<string, unknown>> {
   ip("link", "set", "lo", "up");
   ip("link", "add", "near", "type", "veth", "peer", "name", "far");
@@ -97,6 +108,7 @@ async function run(): Promise<Record<string, unknown>> {
   await version6.release(true);
   close(listener);
   close(listener6);
+  const byLease = [await framesAfterHold(true), await framesAfterHold(false)];
   // Both ends are in one namespace, so each must answer ARP only for its own addresses.
   writeFileSync("/proc/sys/net/ipv4/conf/all/arp_ignore", "1");
   const others = await holders("10.9.0.60", "32");
@@ -121,6 +133,7 @@ async function run(): Promise<Record<string, unknown>> {
     left,
     mac,
     frames6,
+    byLease,
     others,
     others6,
     farMac: macOf("far"),

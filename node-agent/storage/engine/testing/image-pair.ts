@@ -7,7 +7,7 @@ import type { TestNode } from "./pair.ts";
 
 export const MIB = 2 ** 20;
 export const IMAGE = { image: "root.img", options: { syncMode: "disk" } } as const;
-const SCRIPT = join(import.meta.dirname, "../../../../modules/machine/bin/image.sh");
+const SCRIPT = join(import.meta.dirname, "../../image/image-main.ts");
 
 export class ImagePair extends DiskPair {
   readonly disks: readonly [LoopDisk, LoopDisk];
@@ -31,18 +31,24 @@ export class ImagePair extends DiskPair {
 
   /** Creates the image on `a`, as the template does. */
   async format(sizeMib: number): Promise<void> {
-    await shell(this.a.folder, `mkdir -p tree0; bash ${SCRIPT} create tree0/root.img ${sizeMib}M`);
+    await shell(
+      this.a.folder,
+      `mkdir -p tree0; ${process.execPath} ${SCRIPT} create tree0/root.img ${sizeMib}M`,
+    );
   }
 
   /** Mounts the image as the template does, and returns the loop device. */
   mount(node = this.a): Promise<string> {
-    return shell(this.folder, `mkdir -p root; bash ${SCRIPT} mount ${node.tree()}/root.img root`);
+    return shell(
+      this.folder,
+      `mkdir -p root; ${process.execPath} ${SCRIPT} mount ${node.tree()}/root.img root`,
+    );
   }
 
   awaitRelease(secondsMax: number): Promise<string> {
     return shell(
       "/",
-      `timeout ${secondsMax} bash ${SCRIPT} await-release ${this.a.tree()}/root.img`,
+      `timeout ${secondsMax} ${process.execPath} ${SCRIPT} await-release ${this.a.tree()}/root.img`,
     );
   }
 

@@ -15,10 +15,14 @@ import { foreignEntries } from "#model/machine/adoption/plan-machine.ts";
 import { machineDirectory } from "#model/machine/machine-status.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { retiredPath } from "#model/states/retirement.ts";
+import { insideCommand } from "../../../modules/machine/enter-machine.ts";
+import { missingPackages } from "../../../modules/machine/machine-packages.ts";
+import { findRunningMachine } from "../../../modules/machine/running-machine.ts";
+import { journalIn } from "../../../platform/systemd/tools.ts";
 import type { Handlers, NodeTask } from "../../node-task.ts";
 import { ImageIsCurrent, type MachineOrders } from "../../protect/machine-orders.ts";
 import { downloadPackages, installPackages } from "../../system/install-packages.ts";
-import { linesOf, query } from "../../system/tools.ts";
+import { linesOf } from "../../system/tools.ts";
 import {
   ADOPT,
   Adoption,
@@ -30,13 +34,7 @@ import {
 } from "./adoption.ts";
 import { readMachine } from "./confirm-machine.ts";
 import { RestrictionRepairs } from "./repair-restrictions.ts";
-import {
-  findFiles,
-  machineMarkers,
-  missingPackages,
-  surveyData,
-  surveyMachine,
-} from "./survey-machine.ts";
+import { findFiles, machineMarkers, surveyData, surveyMachine } from "./survey-machine.ts";
 
 const MAIN = join(import.meta.dirname, "../../../cli/machine-main.ts");
 const LOG_CHARS_MAX = 400;
@@ -55,7 +53,8 @@ function settingsOf({ machine }: ProtectOrder): MachineSettings {
 /** The rollback does not copy the machine's journal back. */
 async function explain(moduleId: string, units: readonly string[]): Promise<string> {
   const [first = ""] = units;
-  const log = linesOf(await query("bash", [ADOPT, "log", moduleId, first]).catch(() => ""));
+  const machine = findRunningMachine(moduleId);
+  const log = machine === null ? [] : linesOf(await journalIn(insideCommand(machine, []), first));
   const options = units.map((unit) => `--keep ${unit}`).join(" ");
   const remedy = `To leave ${units.length > 1 ? "them" : "it"} on the node, unprotected, add ${options}.`;
   if (log.length === 0) return remedy;
@@ -63,7 +62,7 @@ async function explain(moduleId: string, units: readonly string[]): Promise<stri
 }
 
 export class AdoptionTask implements NodeTask, MachineOrders {
-  readonly capabilities = process.platform === "linux" ? (["machine"] as const) : [];
+  readonly capabilities = process.platform === "linux" ? (["machineRuntime"] as const) : [];
   readonly questions: Handlers<Question> = {
     machine: (question) => surveyMachine(question, this.#adoption.stateDirectory),
   };

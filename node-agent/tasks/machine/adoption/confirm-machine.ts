@@ -9,8 +9,8 @@ import {
 } from "#model/machine/adoption/compare-machine.ts";
 import type { Division } from "#model/machine/adoption/divide-units.ts";
 import { leftBehind } from "#model/machine/adoption/left-behind.ts";
-import { machineCommand } from "#model/machine/machine-status.ts";
 import { listText } from "#model/protect/findings.ts";
+import { rootCommand } from "../../../modules/machine/enter-machine.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
 import { parseUnitSettings } from "../../../platform/systemd/unit-properties.ts";
 import { parseSockets } from "../../system/listeners.ts";
@@ -56,9 +56,9 @@ export async function readMachine(
   running: readonly string[],
   { active = [], startable = [], containers = [] }: Partial<Workload> = {},
 ): Promise<MachineState> {
-  const [program = "", ...args] = machineCommand(moduleId);
+  const [program = "", ...args] = rootCommand(moduleId, ["sh", "-c", readOrEmpty(SCRIPT), "sh"]);
   const inspect = (...words: readonly string[]): Promise<string> =>
-    query(program, [...args, "enter", "sh", "-c", readOrEmpty(SCRIPT), "sh", ...words]);
+    query(program, [...args, ...words]);
   const output = await inspect("state", "default.target", ...new Set([...running, ...startable]));
   const [listing = "", ...blocks] = `\n${output}`.split("\n\n");
   const portsOf = (wanted: string): number[] =>

@@ -1,8 +1,10 @@
 /** Copies a machine's changes back to the node's own files. Safe to repeat. */
+
 import { fstatSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { REPLACED_FOLDER } from "#model/machine/adoption/divide-files.ts";
 import { bootId } from "../../../platform/proc/host-state.ts";
+import { awaitRelease } from "../../../storage/image/loop-devices.ts";
 import { parentOf } from "../../../storage/tree/entries.ts";
 import { removeEntry } from "../../../storage/tree/remove.ts";
 import { bytesOf, OPEN_ENTRY } from "../../../storage/tree/tree.ts";
@@ -11,7 +13,16 @@ import { type AdoptionRecord, imageOf } from "./adoption.ts";
 import { loadFlags, readFlags, saveFlags, setFlags, unlock } from "./file-flags.ts";
 import { byDisk, type Changes, findChanges, topOf } from "./machine-changes.ts";
 import { requireDisks, requireRoom } from "./require-room.ts";
-import { adopt, flushView, IMAGE_VIEW, NODE_VIEW, withTree, writeList } from "./views.ts";
+import {
+  adopt,
+  closeImage,
+  flushView,
+  IMAGE_VIEW,
+  NODE_VIEW,
+  openImage,
+  withTree,
+  writeList,
+} from "./views.ts";
 
 /** The flags that the node's files had before any attempt lifted them. */
 const LIFTED = "lifted.flags";
@@ -85,14 +96,15 @@ export async function applyChanges(record: AdoptionRecord, changes: Changes): Pr
 
 export async function copyBack(record: AdoptionRecord): Promise<string> {
   requireDisks(record);
+  await awaitRelease(imageOf(record));
   const isClean =
     (await adopt("state", imageOf(record))).trim() === "clean" && record.bootId === bootId();
   await adopt("view", "rw", ...record.disks);
-  await adopt("open", imageOf(record));
+  await openImage(imageOf(record));
   await adopt("trim");
   const changes = await findChanges(record, isClean);
   requireRoom(record, changes, 0);
   const result = await applyChanges(record, changes);
-  await adopt("close", imageOf(record));
+  await closeImage(imageOf(record));
   return result;
 }

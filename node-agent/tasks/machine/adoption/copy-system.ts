@@ -1,4 +1,5 @@
 /** Fills the image with the node's files, in passes, and adapts it to its container. */
+
 import { existsSync, mkdirSync, rmSync, statfsSync, symlinkSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { dirname } from "node:path";
@@ -8,6 +9,7 @@ import type { Division } from "#model/machine/adoption/divide-units.ts";
 import { bytesText, durationText } from "#model/shared/quantity-text.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
 import { bootId } from "../../../platform/proc/host-state.ts";
+import { createImage } from "../../../storage/image/image-file.ts";
 import { removeEntry } from "../../../storage/tree/remove.ts";
 import { bytesOf } from "../../../storage/tree/tree.ts";
 import { adaptMounts, UNITS } from "./adapt-mounts.ts";
@@ -15,11 +17,13 @@ import { type Adoption, type AdoptionRecord, partialOf } from "./adoption.ts";
 import { type Flags, loadFlags, readFlags, saveFlags, setFlags } from "./file-flags.ts";
 import {
   adopt,
+  closeImage,
   commitList,
   flushView,
   IMAGE_VIEW,
   leftOutOf,
   NODE_VIEW,
+  openImage,
   readStamps,
   StepError,
   withTree,
@@ -41,7 +45,7 @@ const ATTEMPTS_MAX = 3;
 
 export async function openViews(record: AdoptionRecord): Promise<void> {
   await adopt("view", "ro", ...record.disks);
-  await adopt("open", partialOf(record));
+  await openImage(partialOf(record));
   writeFileSync("rules", `${leftOutOf(record).rsyncRules.join("\n")}\n`);
 }
 
@@ -129,7 +133,7 @@ export async function copyLive(
     rmSync(partial, { force: true });
     mkdirSync(dirname(record.data), { recursive: true, mode: 0o755 });
     mkdirSync(record.data, { recursive: true, mode: 0o700 });
-    await adopt("create", partial, `${record.sizeBytes / 2 ** 20}M`);
+    await createImage(partial, record.sizeBytes);
   }
   await openViews(record);
   const durationsMs: number[] = [];
@@ -147,7 +151,7 @@ export async function copyLive(
     clearInterval(progress);
   }
   const result = `Copied ${usedText()} in ${durationsMs.length} passes. The last took ${durationText(durationsMs.at(-1) ?? 0)}.`;
-  await adopt("close", partial);
+  await closeImage(partial);
   adoption.save({ ...record, phase: "copied", atMs: Date.now(), result });
   return result;
 }

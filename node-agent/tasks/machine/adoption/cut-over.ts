@@ -1,4 +1,5 @@
 /** Stops the node's services and completes the image. It runs in the module's `prestart`. */
+
 import { existsSync, renameSync, statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Division, divideUnits } from "#model/machine/adoption/divide-units.ts";
@@ -26,7 +27,7 @@ import { adaptImage, COPIED, copyPass, openViews } from "./copy-system.ts";
 import { BASELINE } from "./machine-changes.ts";
 import { startOriginals } from "./roll-back.ts";
 import { listProcesses, readRunningSystem } from "./running-system.ts";
-import { adopt, commitList, IMAGE_VIEW, leftOutOf, run } from "./views.ts";
+import { adopt, closeImage, commitList, IMAGE_VIEW, leftOutOf, run } from "./views.ts";
 
 const POLL_MS = 100;
 const RESERVE_BYTES = 16 * 2 ** 20;
@@ -111,7 +112,7 @@ async function completeImage(adoption: Adoption, first: AdoptionRecord): Promise
   await copyPass(record, false);
   const adapted = await adaptImage(record, division, system.files);
   await adopt("scan", IMAGE_VIEW, "scanned", ...leftOutOf(record).globs);
-  await adopt("close", partialOf(record));
+  await closeImage(partialOf(record));
   await commitList("scanned", BASELINE);
   adoption.save({ ...record, phase: "switched", atMs, adapted, bootId: bootId() });
 }

@@ -1,9 +1,9 @@
 /** Restores the mount options of a running machine that release 0.6.0 has adopted. */
 import { existsSync } from "node:fs";
 import { repairsOf } from "#model/machine/adoption/restrictions.ts";
-import { machineCommand, machineDirectory } from "#model/machine/machine-status.ts";
+import { machineDirectory } from "#model/machine/machine-status.ts";
+import { rootCommand } from "../../../modules/machine/enter-machine.ts";
 import { linesOf, query } from "../../system/tools.ts";
-import { ADOPT } from "./adoption.ts";
 
 const ATTEMPTS_MAX = 3;
 const RETRY_MS = 10 * 60_000;
@@ -21,9 +21,12 @@ export const PROGRAMS = String.raw`exec 2>/dev/null
     [ ! -f "$path" ] || [ ! -x "$path" ] || readlink -f "$path"
   done`;
 
+const EDIT_FSTAB =
+  'sed --in-place --follow-symlinks "$@" /etc/fstab; sync /etc/fstab /etc; systemctl daemon-reload';
+
 async function repair(moduleId: string): Promise<void> {
-  const [program = "", ...prefix] = machineCommand(moduleId);
-  const inside = (...command: string[]) => query(program, [...prefix, "enter", ...command]);
+  const [program = "", ...prefix] = rootCommand(moduleId, ["env"]);
+  const inside = (...command: string[]) => query(program, [...prefix, ...command]);
   const fstab = await inside("sh", "-c", "[ ! -e /etc/fstab ] || cat /etc/fstab");
   if (repairsOf(fstab, []).length === 0) return;
   const repairs = repairsOf(fstab, linesOf(await inside("sh", "-c", PROGRAMS)));
@@ -31,7 +34,7 @@ async function repair(moduleId: string): Promise<void> {
   for (const { path, options } of repairs)
     await inside("mount", "-o", `remount,${options}`, path, path);
   const edits = repairs.flatMap((one) => one.edits).map((edit) => `--expression=${edit}`);
-  await query("bash", [ADOPT, "edit-fstab", moduleId, ...edits]);
+  await inside("sh", "-ec", EDIT_FSTAB, "sh", ...edits);
 }
 
 /** Checks each machine once in the life of the agent. */

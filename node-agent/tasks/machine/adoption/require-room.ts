@@ -1,15 +1,16 @@
 /** Checks that a machine's changes can be copied back, before a rollback changes anything. */
+
 import { accessSync, constants, fstatSync, statfsSync } from "node:fs";
 import { bytesText } from "#model/shared/quantity-text.ts";
+import { findRunningMachine } from "../../../modules/machine/running-machine.ts";
 import { readMounts } from "../../../platform/proc/mounts.ts";
 import { bytesOf, OPEN_ENTRY } from "../../../storage/tree/tree.ts";
 import { type AdoptionRecord, diskOfData } from "./adoption.ts";
 import { byDisk, type Changes, findChanges } from "./machine-changes.ts";
-import { adopt, IMAGE_VIEW, NODE_VIEW, StepError, withTree } from "./views.ts";
+import { adopt, IMAGE_VIEW, NODE_VIEW, shareImage, withTree } from "./views.ts";
 
 /** For the records, and for the services' start. */
 const SPARE_BYTES = 8 * 2 ** 20;
-const NOT_RUNNING = 75;
 const SECTOR_BYTES = 512;
 
 /** The files would otherwise land below the mount point of a missing disk. */
@@ -55,12 +56,9 @@ export function requireRoom(record: AdoptionRecord, changes: Changes, trimBytes:
 }
 
 export async function checkRunningMachine(record: AdoptionRecord): Promise<string> {
-  try {
-    await adopt("share", record.moduleId, `${process.pid}`);
-  } catch (error) {
-    if (error instanceof StepError && error.exitCode === NOT_RUNNING) return "No machine serves.";
-    throw error;
-  }
+  const machine = findRunningMachine(record.moduleId);
+  if (machine === null) return "No machine serves.";
+  await shareImage(machine);
   requireDisks(record);
   await adopt("view", "rw", ...record.disks);
   const { bfree, bsize } = statfsSync(IMAGE_VIEW);

@@ -11,7 +11,11 @@ import {
 } from "#model/contract/protect/machine.ts";
 import { divideMounts, LeftOut, originsOf } from "#model/machine/adoption/divide-files.ts";
 import { retiredPath } from "#model/states/retirement.ts";
+import { missingPackages } from "../../../modules/machine/machine-packages.ts";
+import { CONTAINER_INTERFACE } from "../../../modules/machine/network/observe-node.ts";
+import { probeLink } from "../../../modules/machine/network/probe-link.ts";
 import { checkNewAddress } from "../../../modules/vip/check-new-address.ts";
+import { chooseInterface } from "../../../modules/vip/choose-interface.ts";
 import { scanDescriptors } from "../../../platform/proc/descriptors.ts";
 import { readMounts } from "../../../platform/proc/mounts.ts";
 import { defaultRouteInterfaces } from "../../../platform/proc/network.ts";
@@ -23,7 +27,6 @@ import { linesOf, query } from "../../system/tools.ts";
 import { markerOf } from "./adoption.ts";
 import { listProcesses, readDeclaredMounts, readRunningSystem } from "./running-system.ts";
 
-const PROGRAM_FOLDERS = ["/usr/bin", "/usr/sbin", "/bin", "/sbin"];
 /** Never copied, but one may be a link or a bind mount to a data disk. */
 const KEY_FOLDERS = ["/etc/mirrorfarm", "/var/lib/mirrorfarm-*"];
 /** A machine has these too. */
@@ -31,19 +34,6 @@ const COMMON_DEVICE =
   /^\/dev\/(?:null|zero|full|u?random|tty|console|ptmx|fuse|kvm|net\/tun|(?:pts|shm|mqueue|hugepages)(?:\/.*)?)$/u;
 const CONFINED = /\(enforce\)|^\w+:\w+:(?!unconfined|initrc_t|init_t|kernel_t|spc_t)\w+_t\b/u;
 const LOGIN_HELPER = /^(?:sshd.*|systemd|\(sd-pam\)|(?:ssh|gpg)-agent|login|dbus-.*)$/u;
-const CONTAINER_INTERFACE = /^(?:docker|br-|veth|podman|cni|mfm-)/u;
-
-export function missingPackages(isSource: boolean): string[] {
-  const packages = {
-    "systemd-nspawn": "systemd-container",
-    resize2fs: "e2fsprogs",
-    conntrack: packageDatabase()?.installer === "dnf" ? "conntrack-tools" : "conntrack",
-    ...(isSource && { rsync: "rsync" }),
-  };
-  return Object.entries(packages)
-    .filter(([program]) => !PROGRAM_FOLDERS.some((folder) => existsSync(`${folder}/${program}`)))
-    .map(([, name]) => name);
-}
 
 export const machineMarkers = (): string[] => globSync(retiredPath(markerOf("*")));
 
@@ -132,11 +122,22 @@ async function surveyProcesses(): Promise<Pick<SourceSurvey, "devices" | "confin
   };
 }
 
-/** The local ports of connections from other hosts over IPv6. */
-async function ipv6Ports(): Promise<number[]> {
-  const sockets = await query("ss", ["-Htn6", "state", "established"]);
-  const remote = sockets.matchAll(/\]\S*:(\d+)\s+\[(?!::ffff:|::1\])/gu);
-  return [...new Set([...remote].map(([, port]) => Number(port)))];
+const MULTICAST_GROUP = /^\s*inet\s+(\S+)/gmu;
+
+async function surveyInterface(
+  name: string | undefined,
+): Promise<Pick<SourceSurvey, "ipv6Addresses" | "multicastGroups">> {
+  if (name === undefined) return { ipv6Addresses: [], multicastGroups: [] };
+  const groups = (await query("ip", ["-4", "maddress", "show", "dev", name])).matchAll(
+    MULTICAST_GROUP,
+  );
+  const addresses = (networkInterfaces()[name] ?? []).filter(
+    ({ family, scopeid }) => family === "IPv6" && !scopeid,
+  );
+  return {
+    ipv6Addresses: addresses.map(({ address }) => address).slice(0, MACHINE_ITEMS_MAX),
+    multicastGroups: [...groups].map(([, group = ""]) => group).slice(0, MACHINE_ITEMS_MAX),
+  };
 }
 
 async function surveySource(
@@ -145,22 +146,18 @@ async function surveySource(
 ): Promise<SourceSurvey> {
   const { units, listeners } = await readRunningSystem();
   const { leftOut, disks, lost } = await findFiles(given, stateDirectory);
-  const served = listeners
-    .filter(({ unit }) => !/^(?:mirrorfarm|ssh)/u.test(unit))
-    .map(({ port }) => port);
+  const network = surveyNetwork();
   const hasDocker = units.some(({ unit, isRunning }) => unit === "docker.service" && isRunning);
   return {
     units,
     listeners,
-    ...surveyNetwork(),
+    ...network,
     disks,
     lostMounts: lost.slice(0, MACHINE_ITEMS_MAX),
     usedBytes: await measure(leftOut, disks, "--block-size=1"),
     files: await measure(leftOut, disks, "--inodes"),
     ...(await surveyProcesses()),
-    ipv6Ports: (await ipv6Ports())
-      .filter((port) => served.includes(port))
-      .slice(0, MACHINE_ITEMS_MAX),
+    ...(await surveyInterface(network.network?.interface)),
     ...(hasDocker && { docker: await inspectRestarts() }),
   };
 }
@@ -169,7 +166,11 @@ export async function surveyMachine(
   { data, leftOut, vip }: MachineQuestion,
   stateDirectory: string,
 ): Promise<MachineSurvey> {
-  const vipError = vip && (await checkNewAddress(vip.address, vip.probes));
+  const vipError =
+    vip &&
+    ((await checkNewAddress(vip.address, vip.probes)) ??
+      (vip.address6 && (await checkNewAddress(vip.address6, vip.probes))));
+  const lan = vip === undefined ? null : chooseInterface(vip.address, false);
   return {
     hostname: hostname(),
     hasCgroup2: existsSync("/sys/fs/cgroup/cgroup.controllers"),
@@ -178,6 +179,7 @@ export async function surveyMachine(
     missingPackages: missingPackages(leftOut !== undefined),
     canInstall: packageDatabase() !== undefined,
     ...(vipError ? { vipError } : {}),
+    ...(lan !== null && { admitsMac: (await probeLink(lan, vip?.peers ?? [])) === "admitted" }),
     ...(leftOut && { source: await surveySource(leftOut, stateDirectory) }),
   };
 }

@@ -1,8 +1,12 @@
 /** The node's files and the image, as a process below `adopt.sh isolate` sees them. */
-import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { LeftOut } from "#model/machine/adoption/divide-files.ts";
+import { guestCgroup } from "../../../modules/machine/enter-machine.ts";
+import type { RunningMachine } from "../../../modules/machine/running-machine.ts";
 import { syncDirectory } from "../../../platform/atomic-file.ts";
 import { runProgram } from "../../../platform/exec-file.ts";
+import { mountImage } from "../../../storage/image/image-file.ts";
+import { awaitRelease } from "../../../storage/image/loop-devices.ts";
 import { type Tree, treeAt } from "../../../storage/tree/tree.ts";
 import { withDirectory } from "../../../storage/tree/with-directory.ts";
 import { ADOPT, type AdoptionRecord } from "./adoption.ts";
@@ -35,6 +39,27 @@ export async function run(program: string, args: readonly string[]): Promise<str
 }
 
 export const adopt = (...args: readonly string[]): Promise<string> => run("bash", [ADOPT, ...args]);
+
+export async function openImage(image: string): Promise<void> {
+  mkdirSync(IMAGE_VIEW, { recursive: true });
+  await awaitRelease(image);
+  await mountImage(image, IMAGE_VIEW);
+  await adopt("restrict", "rw", IMAGE_VIEW);
+}
+
+export async function closeImage(image: string): Promise<void> {
+  await run("umount", [IMAGE_VIEW]);
+  await awaitRelease(image);
+  await adopt("close", image);
+}
+
+/** Mounts the disk of a running machine. In its cgroup, a fence ends this process too. */
+export async function shareImage(machine: RunningMachine): Promise<void> {
+  mkdirSync(IMAGE_VIEW, { recursive: true });
+  writeFileSync(guestCgroup(machine), "0");
+  await run("mount", ["-t", "ext4", `/dev/${machine.device}`, IMAGE_VIEW]);
+  await adopt("restrict", "ro", IMAGE_VIEW);
+}
 
 export const flushView = (view: string, disks: readonly string[] = ["/"]): Promise<string> =>
   run("sync", ["--file-system", ...disks.map((disk) => view + disk)]);

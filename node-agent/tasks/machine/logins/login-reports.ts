@@ -3,10 +3,10 @@ import { spawn } from "node:child_process";
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { Socket } from "node:net";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { parseLogins } from "#model/machine/logins.ts";
-import { machineCommand, machineDirectory } from "#model/machine/machine-status.ts";
-import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
+import { rootCommand } from "../../../modules/machine/enter-machine.ts";
+import { errorsOf, findRunningMachine } from "../../../modules/machine/running-machine.ts";
 import { query } from "../../system/tools.ts";
 
 const SCRIPT = join(import.meta.dirname, "read-logins.sh");
@@ -83,15 +83,15 @@ export class MachineLogins {
 
   /** After an I/O error, an existing file can seem to be missing. */
   get #isSound(): boolean {
-    const device = readOrEmpty(`${machineDirectory(this.#moduleId)}/device`).trim();
-    return readOrEmpty(`/sys/fs/ext4/${basename(device)}/errors_count`).trim() === "0";
+    const machine = findRunningMachine(this.#moduleId);
+    return machine !== null && errorsOf(machine) === 0;
   }
 
   #start(onFirstResult?: () => void): void {
-    const [program = "", ...args] = machineCommand(this.#moduleId);
-    const command = ["enter", "bash", "-c", RUN_INPUT, "mirrorfarm-logins", "watch"];
+    const command = ["bash", "-c", RUN_INPUT, "mirrorfarm-logins", "watch"];
+    const [program = "", ...args] = rootCommand(this.#moduleId, command);
     // Node closes a child's standard input when that child exits.
-    const child = spawn(program, [...args, ...command], {
+    const child = spawn(program, args, {
       cwd: "/",
       stdio: ["ignore", "ignore", "ignore", "pipe"],
     });

@@ -1,10 +1,12 @@
 /** The template `machine`, administered as one VM. */
 import { beforeAll, expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
+import { serveRepository } from "../../../site/apt-repository.ts";
 import { Guide } from "../../../site/guide.ts";
 import { connectionError, connectionsDuring } from "../../../site/new-connections.ts";
 import { replaceAgent } from "../../../site/package-upgrade.ts";
 import { LOOP_DEVICES } from "../../../site/site.ts";
+import { programsInMinute } from "../../../site/started-programs.ts";
 import { eventually, useSite } from "../../../site/use-site.ts";
 import { debianRoot } from "../../platforms/debian-root.ts";
 import { APT_SOURCE, prepareNodes, TestMachine } from "./test-machine.ts";
@@ -72,6 +74,13 @@ test("no connection is refused during a switchover, a restart or a reboot", EXTR
   await eventually(() => connectionError(site, box.address, 8099)).toBe("Connection refused");
 });
 
+test("an idle node with a machine starts at most two programs a minute", EXTRA, async () => {
+  // The first minute ends the checks that follow a boot.
+  await site.on("node1", "sleep 65");
+  const counts = await Promise.all(["node1", "node2"].map((node) => programsInMinute(site, node)));
+  expect(Math.max(...counts)).toBeLessThanOrEqual(2);
+});
+
 test("an open shell does not keep the machine from shutting down", EXTRA, async () => {
   const node = await box.primary();
   await site.on(node, "systemd-run -q mirrorfarm shell box -- sleep infinity");
@@ -83,6 +92,24 @@ test("an open shell does not keep the machine from shutting down", EXTRA, async 
 test("path add is refused, because the machine would not see the node's path", EXTRA, async () => {
   const { code, stderr } = await site.tryCli("module path add box /srv/more");
   expect([code, stderr]).toEqual([2, expect.stringContaining("already replicated")]);
+});
+
+test("an unusable address is refused before the machine stops", EXTRA, async () => {
+  const bootId = () => box.run("cat /proc/sys/kernel/random/boot_id");
+  const before = await bootId();
+  await site.onNodes("ip address add fd00::$(hostname | tr -dc 0-9)/64 dev eth0 nodad");
+  const mac = await site.on("node1", "ip -o link show eth0 | grep -oP 'ether \\K\\S+'");
+  for (const [setting, error] of [
+    ["vip=10.88.0.5", "no interface is in the subnet of 10.88.0.5"],
+    [`vip=${CLIENT}`, "is in use by the machine with MAC address"],
+    [`vip=${box.address} vip6=fd00::2`, "fd00::2 is this node's own address"],
+    [`vip6= mac=${mac}`, "is this node's own MAC address"],
+  ]) {
+    const { code, stderr } = await site.tryCli(`module set box ${setting} --restart`);
+    expect([code, stderr.replace(/\s+/g, " ")]).toEqual([1, expect.stringContaining(`${error}`)]);
+  }
+  await site.cli("module set box mac=");
+  expect([await bootId(), await box.order("")]).toEqual([before, CLIENT]);
 });
 
 test("a service that fails at a boot makes the module Down, and moves nothing", EXTRA, async () => {
@@ -258,6 +285,33 @@ test(
   },
 );
 
+test("a machine follows an address that moves to its own node", EXTRA, async () => {
+  await site.cli(
+    "module create other --template machine --set link=routed && mirrorfarm module restart other",
+  );
+  const ask = `timeout 3 bash -c 'exec 3<>/dev/tcp/${other.address}/8080; echo >&3; head -n 1 <&3'`;
+  for (let count = 0; count < 2; count += 1) {
+    await site.cli("module switch other");
+    await other.primary();
+    expect(await box.run(ask)).toBe(box.address);
+  }
+});
+
+test("a running firewalld neither cuts a routed machine off nor gets a rule", EXTRA, async () => {
+  const node = await other.primary();
+  await serveRepository(site, ["firewalld", "netbase"]);
+  await site.on(
+    node,
+    `apt-get -q update; apt-get install -yqq --no-install-recommends firewalld netbase
+    firewall-offline-cmd --add-service=mirrorfarm; systemctl restart firewalld; firewall-cmd --state`,
+  );
+  await eventually(() => other.order("")).toBe(CLIENT);
+  await site.on(node, "firewall-cmd --reload");
+  expect([await other.order(""), await box.order("")]).toEqual([CLIENT, CLIENT]);
+  expect(await site.on(node, "nft list chain inet firewalld filter_FORWARD")).not.toContain("mfm-");
+  await site.on(node, "systemctl disable -q --now firewalld");
+});
+
 test("without a virtual IP, the ports lead inside on the serving node", EXTRA, async () => {
   await site.cli(
     "module create other --template machine --set vip= && mirrorfarm module restart other",
@@ -268,6 +322,21 @@ test("without a virtual IP, the ports lead inside on the serving node", EXTRA, a
   expect(await box.order("still-box")).toBe(CLIENT);
   expect(await box.run("tail -n 1 /srv/orders")).toBe("still-box");
 });
+
+test(
+  "a machine changes to the routed mode once the network drops its MAC address",
+  EXTRA,
+  async () => {
+    expect(await site.cli("status box")).toContain("direct mode");
+    await site.lab.network.refuseOtherMacs();
+    expect(await box.order("")).toBe("");
+    await eventually(() => box.order("")).toBe(CLIENT);
+    await site.cli("module switch box");
+    await eventually(() => box.order("")).toBe(CLIENT);
+    await box.primary();
+    expect(await site.cli("status box")).toContain("routed mode");
+  },
+);
 
 test("after an uninstall, the printed command boots the machine", EXTRA, async () => {
   const node = await other.primary();

@@ -90,6 +90,8 @@ test(`an upgrade from ${LAST_VERSION} loses no upload and no commit`, async () =
     await site.cli("upgrade --all");
   });
   expect(await box.primary()).toBe("node2");
+  expect(site.journal("node2").match(/this node is primary of epoch/g)).toHaveLength(1);
+  expect(await site.cli("status")).toContain("direct mode");
   expect(await findLostUploads()).toEqual([]);
 }, 900_000);
 

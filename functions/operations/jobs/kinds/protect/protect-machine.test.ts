@@ -10,7 +10,7 @@ const UNTIL_CHECK = [...UNTIL_COPY, "start node1", "confirm node1"];
 let site: TestProtect;
 beforeEach(async () => {
   site = await TestProtect.open();
-  site.capabilities = ["machine"];
+  site.capabilities = ["machineRuntime"];
   await site.act();
 });
 

@@ -6,9 +6,9 @@ import { openDrains } from "#model/jobs/job-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ClusterRecord } from "../../../../state/records.ts";
 import { isReportStale } from "../../../../witness/reports.ts";
+import { machineRefusal } from "../../../configuration/release-refusal.ts";
 import { validateDraft } from "../../../drafts/drafts.ts";
 import { installedModules } from "../../../inspection/installed-modules.ts";
-import { machineRefusal } from "../../../machine/compute-machine-plan.ts";
 import type { JobDeps } from "../../engine/job-deps.ts";
 import type { JobPlan } from "../../engine/job-kind.ts";
 import { clusterConflict, jobs, listJobs } from "../../engine/job-store.ts";
@@ -47,7 +47,9 @@ async function planProtect(
     return err(failure("conflict", `module ${moduleId} already exists`, "choose another --name"));
   }
   const baseEpoch = (await deps.arbiter.record(clusterId, moduleId))?.epoch ?? 0;
-  const refusal = plan.machine ? await machineRefusal({ ...deps, cluster }, plan) : null;
+  const refusal = plan.machine
+    ? await machineRefusal(deps.cp, clusterId, [plan.primary, plan.standby])
+    : null;
   if (refusal !== null) return err(refusal);
   // The cut-over finds a machine's units itself, so that it misses none that were added since the plan.
   const listed = plan.machine ? [] : plan.units;

@@ -1,12 +1,13 @@
 /** Watches which ports a machine listens on, and whether it reboots. It starts no program while idle. */
 import { CLOSED_PORT_MS } from "#model/checking/expected-ports.ts";
-import { machineCommand } from "#model/machine/machine-status.ts";
-import { findMachineInit, readMachinePorts } from "../../platform/proc/machine-ports.ts";
+import { BOOT_MS_MAX } from "#model/machine/boot-plan.ts";
+import { listenersOf } from "../../platform/proc/listeners.ts";
 import { systemStateIn } from "../../platform/systemd/tools.ts";
+import { insideCommand } from "./enter-machine.ts";
+import { findRunningMachine } from "./running-machine.ts";
 
 const POLL_MS = 2_000;
-/** As in the module's `is_ready`: a hung job delays the end of a boot forever. */
-const BOOT_MS_MAX = 120_000;
+const PORTS_MAX = 1_024;
 
 export class MachineListeners {
   /** Sorted. Empty while the machine does not run. */
@@ -15,7 +16,7 @@ export class MachineListeners {
   isRebooting = false;
   readonly #moduleId: string;
   readonly #nowMs: () => number;
-  #init: string | null = null;
+  #init: number | null = null;
   #initSinceMs = 0;
   #suspectedUntilMs = 0;
   #nextPollAtMs = 0;
@@ -46,8 +47,12 @@ export class MachineListeners {
 
   async #read(): Promise<void> {
     const resets = this.#resets;
-    const init = await findMachineInit(this.#moduleId);
-    const ports = init === null ? [] : await readMachinePorts(init);
+    const machine = findRunningMachine(this.#moduleId);
+    const init = machine?.initId ?? null;
+    const listeners = init === null ? [] : await listenersOf(init, "tcp");
+    const ports = [...new Set(listeners.map(({ port }) => port))]
+      .sort((a, b) => a - b)
+      .slice(0, PORTS_MAX);
     if (resets !== this.#resets) return;
     const nowMs = this.#nowMs();
     if (this.ports.some((port) => !ports.includes(port)))
@@ -56,8 +61,8 @@ export class MachineListeners {
     if (init !== this.#init) this.#initSinceMs = nowMs;
     this.#init = init;
     this.ports = ports;
-    if (init === null || !(this.isRebooting || nowMs < this.#suspectedUntilMs)) return;
-    const state = await systemStateIn([...machineCommand(this.#moduleId), "enter"]);
+    if (machine === null || !(this.isRebooting || nowMs < this.#suspectedUntilMs)) return;
+    const state = await systemStateIn(insideCommand(machine, []));
     if (resets !== this.#resets) return;
     const isBootOver = nowMs - this.#initSinceMs > BOOT_MS_MAX && state === "starting";
     if (state === "stopping") this.isRebooting = true;

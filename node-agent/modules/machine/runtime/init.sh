@@ -26,6 +26,7 @@ printf '[Timer]\nOnCalendar=daily\nRandomizedDelaySec=1h\n' > $control/mirrorfar
 printf '[Service]\nType=oneshot\nExecStart=/sbin/fstrim /\n' > $control/mirrorfarm-trim.service
 ln -s ../mirrorfarm-trim.timer $control/timers.target.wants/
 
+cp -a /run/node/boot/dev/. /dev/
 mount -o remount,size=50% /dev/shm
 # The machine's modules and kernel settings thus apply to whichever node serves.
 if [ -n "${OWNS_KERNEL-}" ]; then

@@ -1,0 +1,15 @@
+import type { MachineSurvey, SourceSurvey } from "../../contract/protect/machine.ts";
+import type { PlanRequest } from "../../contract/protect/protect.ts";
+import type { NodePair } from "../../protect/findings.ts";
+import type { InstalledModule } from "../../protect/installed-module.ts";
+
+export type MachineInput = {
+  readonly request: PlanRequest;
+  readonly name: string;
+  readonly nodes: NodePair;
+  readonly surveys: { readonly primary: MachineSurvey; readonly standby: MachineSurvey };
+  readonly source: SourceSurvey;
+  readonly modules: readonly InstalledModule[];
+  /** What the module's address driver allows. */
+  readonly delivery: "arp" | "cloud" | "inboundOnly";
+};

@@ -1,0 +1,43 @@
+/** The packages that a node needs to run a machine. */
+import { existsSync } from "node:fs";
+import { runProgram } from "../../platform/exec-file.ts";
+
+const PROGRAM_FOLDERS = ["/usr/bin", "/usr/sbin", "/bin", "/sbin"];
+const INSTALL = { timeout: 30 * 60_000, maxBuffer: 2 ** 26 };
+
+const has = (program: string): boolean =>
+  PROGRAM_FOLDERS.some((folder) => existsSync(`${folder}/${program}`));
+
+/** `isSource`: the node's own system is to be copied into a machine. */
+export function missingPackages(isSource: boolean): string[] {
+  const packages = {
+    "systemd-nspawn": "systemd-container",
+    resize2fs: "e2fsprogs",
+    conntrack: has("dnf") && !has("apt-get") ? "conntrack-tools" : "conntrack",
+    ...(isSource && { rsync: "rsync" }),
+  };
+  return Object.entries(packages).flatMap(([program, name]) => (has(program) ? [] : name));
+}
+
+export function requirePackages(): void {
+  const missing = missingPackages(false);
+  if (missing.length > 0)
+    throw new Error(`install these packages on this node: ${missing.join(" ")}`);
+}
+
+/** A new or replaced node needs nothing else. */
+export async function installMissingPackages(): Promise<void> {
+  const missing = missingPackages(false);
+  if (missing.length === 0) return;
+  const options = { ...INSTALL, env: { ...process.env, DEBIAN_FRONTEND: "noninteractive" } };
+  const install = ["install", "-yqq", "--no-install-recommends", "-oDPkg::Lock::Timeout=120"];
+  const calls = has("apt-get")
+    ? [
+        ["apt-get", "update", "-qq"],
+        ["apt-get", ...install, ...missing],
+      ]
+    : [["dnf", "install", "-yq", ...missing]];
+  for (const [program = "", ...args] of calls)
+    process.stderr.write((await runProgram(program, args, options)).stderr);
+  requirePackages();
+}
