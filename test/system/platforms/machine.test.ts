@@ -4,9 +4,14 @@
  */
 // @module-tag part
 import { beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { TO_LAN, TO_MACHINE, TO_NODE, TO_PEER } from "#model/machine/network/network-plan.ts";
+import { nodeRules } from "#model/machine/network/node-rules.ts";
+import { routerRules } from "#model/machine/network/router-rules.ts";
 import { longUnless } from "#model/testing/length.ts";
+import { networkPlans } from "#model/testing/network-plans.ts";
 import { must, waitFor } from "../../lab/command.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
+import { installPackages } from "../../site/packages.ts";
 import { debianRoot, KERNELS } from "./debian-root.ts";
 import { EMULATED_MS_MAX, GUEST } from "./guest.ts";
 import { createCluster, useGuest, waitUntilProtected } from "./use-guest.ts";
@@ -20,7 +25,7 @@ const FREEZE_SECONDS = 25;
 /** PF_MEMALLOC_NOIO and PF_LOCAL_THROTTLE, which PR_SET_IO_FLUSHER sets. */
 const IO_FLUSHER = 0x180000;
 
-const ENTER = "SAFEMODULE=box bash /run/mirrorfarm-box.machine/bin/machine.sh enter";
+const ENTER = "SAFEMODULE=box /var/lib/mirrorfarm/commands/mirrorfarm-runtime enter";
 const DATA_PROCESS = "$(pgrep -f 'node-agent/storage/[p]rocess')";
 const IS_FENCED = "grep -qx 1 /sys/fs/cgroup/system.slice/machine-box.service/cgroup.freeze";
 const LOOP_FILES = "cat /sys/block/loop*/loop/backing_file 2>/dev/null || true";
@@ -36,6 +41,18 @@ const ADD_SERVER = `cd /srv/source/etc/systemd/system
     'ExecStart=echo $REMOTE_ADDR %b' >answer@.service
   mkdir -p sockets.target.wants; ln -s ../answer.socket sockets.target.wants/
   ln -s /dev/null timers.target`;
+
+const FILE_SERVERS = ["samba", "nfs-ganesha", "nfs-ganesha-mem"];
+const SHARE_FILES = `printf '[files]\\npath = /tmp\\nguest ok = yes\\nread only = no\\n' >>/etc/samba/smb.conf
+  echo 'NFS_CORE_PARAM { Protocols = 4; Enable_RQUOTA = false; } NFSV4 { Graceless = true; }
+    EXPORT { Export_Id = 1; Path = /files; Pseudo = /files; Access_Type = RW; Squash = None; FSAL { Name = MEM; } }' >/etc/ganesha/ganesha.conf
+  systemctl restart smbd; systemd-run ganesha.nfsd -F -p /run/ganesha.pid`;
+const MOUNT_ALL = `cd /srv; mkdir loop auto nfs cifs; mount -o loop,ro image loop; cat loop/name; umount loop
+  systemd-mount -q --automount=yes -t ext4 -o loop,ro /srv/image /srv/auto; cat auto/name; systemctl stop srv-auto.automount
+  mount -t nfs4 -o addr=10.77.0.10,vers=4.1 10.77.0.10:/files nfs; mount -t cifs -o sec=none //10.77.0.10/files cifs
+  for type in nfs cifs; do echo $type >$type/name; cat $type/name; umount $type; done`;
+const ADD_LINKS = `for name in eth0 ${[TO_LAN, TO_MACHINE, TO_NODE, TO_PEER].join(" ")}; do ip link add name $name type veth; done`;
+const FORWARDING = { interfaces: ["eth0"], isVersion6: true };
 
 const quoted = (script: string): string => `'${script.replaceAll("'", "'\\''")}'`;
 const until = <T>(what: string, probe: () => Promise<T | null | false>): Promise<T> =>
@@ -117,7 +134,8 @@ for (const [version, release] of KERNELS)
       expect(await inside("cat /srv/flushed", node)).toBe(flushed);
       await ask();
       expect(await onGuest(LOOP_FILES)).toBe(node === GUEST ? "/srv/machines/box/root.img" : "");
-      if (node !== GUEST) expect(await onGuest("nft list tables")).not.toContain("machine-box");
+      if (node !== GUEST)
+        expect(await onGuest("ls /run/mirrorfarm-box.machine")).not.toContain("machine.ns");
       await eventually(() => onGuest(BLOCKED_TASKS)).toBe("");
       expect(await onGuest("dmesg")).not.toMatch(
         /blocked for more than|Out of memory|BUG:|WARNING: CPU/,
@@ -181,6 +199,26 @@ for (const [version, release] of KERNELS)
     test("a global sysctl that is set inside applies to the node", async () => {
       await inside("sysctl vm.max_map_count=262145");
       expect(await onGuest("sysctl -n vm.max_map_count")).toBe("262145");
+    });
+
+    test("loop devices, automounts, NFS and CIFS work inside", async () => {
+      await installPackages(site, FILE_SERVERS, ["control"]);
+      await site.on("control", SHARE_FILES);
+      await onGuest(
+        "mkdir -p /tmp/files; echo loop >/tmp/files/name; mkfs.ext4 -qFd /tmp/files /tmp/image 2M",
+      );
+      await onGuest(`${ENTER} dd of=/srv/image status=none </tmp/image`);
+      expect(await inside(MOUNT_ALL)).toBe("loop\nloop\nnfs\ncifs");
+    });
+
+    test("the rules of each network mode load", async () => {
+      for (const plan of networkPlans()) {
+        const situation = { state: "PRIM", nodeAddresses: [], forwarding: FORWARDING } as const;
+        const rules = [routerRules(plan), nodeRules("node", plan, situation)];
+        await onGuest(
+          `unshare --net sh -ec ${quoted(`${ADD_LINKS}; nft "$0"; nft "$1"`)} ${rules.map(quoted).join(" ")}`,
+        );
+      }
     });
 
     test("the disk grows while the machine runs", async () => {
