@@ -9,14 +9,16 @@ import { Site } from "../site/site.ts";
 import { debianRoot } from "../system/platforms/debian-root.ts";
 import { APT_SOURCE, prepareNodes, TestMachine } from "../system/systemd/machine/test-machine.ts";
 import { type Figure, type Report, reportTo } from "./figures.ts";
+import { measureNetwork } from "./machine-network.ts";
 import { SCRIPT, SERVERS } from "./protect.ts";
 import { DelayLine } from "./replication/delay-line.ts";
 
-export const MACHINE_HELP = `npm run bench -- machine [--rounds N] [--rows servers,pgbench,flusher,failover] [--json]
+export const MACHINE_HELP = `npm run bench -- machine [--rounds N] [--rows servers,pgbench,flusher,network,failover] [--json]
 
   a machine with a round trip of 1 ms, in N (3) alternating rounds: ordinary servers against a plain
   disk, their FUSE requests, pgbench against the postgresql module, pgbench against a machine without
-  its flusher, the longest commit during a write burst, and the first answer after a power cut`;
+  its flusher, the longest commit during a write burst, nginx against a plain host without that delay,
+  and the first answer after a power cut`;
 
 /** The name in `SCRIPT`, the number of operations, and the goal for the ratio of the times. */
 const WORKLOADS = [
@@ -41,7 +43,7 @@ const BURST = `perl -MIO::Handle -e 'open $log, ">", "commits";
   until (waitpid $dd, 1) { $at = now; syswrite $log, "x" x 4096; $log->sync; $wait = now() - $at;
     $longest = $wait if $wait > $longest; select undef, undef, undef, 0.01 }
   die "dd failed" if $?; print $longest, " ", now() - $start'; rm burst commits; sync -f .`;
-const ROWS = ["servers", "pgbench", "flusher", "failover"];
+const ROWS = ["servers", "pgbench", "flusher", "network", "failover"];
 
 /** Returns the function that runs a script in a copy of the machine, on node1's own disk. */
 async function bootPlainCopy(site: Site): Promise<(script: string) => Promise<string>> {
@@ -157,7 +159,7 @@ async function measureFailover(site: Site, box: TestMachine, rounds: number, rep
     await box.primary();
     await sleep(5_000);
   }
-  report("first answer after a power cut, in seconds", seconds, 5);
+  report("first answer after a power cut, in seconds", seconds, 3);
 }
 
 export async function benchMachine(
@@ -169,7 +171,8 @@ export async function benchMachine(
   const figures: Figure[] = [];
   const report = reportTo(figures, print);
   const root = await debianRoot(12, "minimal");
-  const site = new Site({ root, diskMiB: 8192, commandMsMax: STEP_MS_MAX });
+  const hasSystemdClient = rows.includes("network");
+  const site = new Site({ root, hasSystemdClient, diskMiB: 8192, commandMsMax: STEP_MS_MAX });
   const box = new TestMachine(site, "box", "10.77.0.50");
   let line: DelayLine | undefined;
   try {
@@ -183,6 +186,7 @@ export async function benchMachine(
       "mirrorfarm shell box -- tee /srv/applications.sh </srv/applications.sh",
     );
     await box.run(APT_SOURCE);
+    if (rows.includes("network")) await measureNetwork(site, box, rounds, report);
     // nmbd waits for a network, which the plain copy lacks.
     if (rows.includes("servers"))
       await box.run(`bash /srv/applications.sh configure; systemctl mask -q nmbd
