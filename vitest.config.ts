@@ -30,7 +30,7 @@ const project = ({
     setupFiles: [
       ...(selection ? ["test/runner/cpu-time.ts"] : []),
       ...(SHARING_MODULES.includes(name) ? ["test/setup/restore-globals.ts"] : []),
-      ...(name === "agent" ? ["test/setup/bundled-threads.ts"] : []),
+      ...(name === "agent" ? ["test/setup/bundled-threads.ts", "test/setup/leaked-files.ts"] : []),
     ],
     // Vite's module runner turns every imported name into a getter, which slows simulations by a third.
     ...(name === "sim" ? { experimental: { viteModuleRunner: false } } : {}),

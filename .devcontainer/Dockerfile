@@ -1,5 +1,5 @@
 # The dev container, in which the checkout is mounted.
-FROM node:24-bookworm-slim AS tools
+FROM node:26-bookworm-slim AS tools
 WORKDIR /mirrorfarm
 COPY packaging/setup.mjs packaging/
 RUN apt-get update -q \

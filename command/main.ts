@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The `mirrorfarm` command. It must run under Node 20, and loads only the program it starts. */
+/** The `mirrorfarm` command. It loads only the program it starts. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fail, launch } from "./launch.ts";

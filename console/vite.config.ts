@@ -13,6 +13,15 @@ const usedFontsOnly: Plugin = {
   },
 };
 
+/** Every list imports a library for dragging its items, which no list of the console allows. */
+const withoutSorting: Plugin = {
+  name: "without-sorting",
+  load: (id) =>
+    id.endsWith("/components/sortable-area/index.js")
+      ? 'export default () => { throw new Error("this build has no sortable lists"); }'
+      : null,
+};
+
 /**
  * Builds console/dist, which the control plane serves. File names carry a content hash, so browsers
  * can cache them indefinitely. Libraries get separate chunks, which stay cached across upgrades.
@@ -20,7 +29,7 @@ const usedFontsOnly: Plugin = {
  */
 export default defineConfig({
   root: import.meta.dirname,
-  plugins: [usedFontsOnly, react()],
+  plugins: [usedFontsOnly, withoutSorting, react()],
   build: {
     outDir: "dist",
     emptyOutDir: true,

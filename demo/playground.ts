@@ -433,7 +433,7 @@ export class Playground {
 
   /** A start would expire while the agents of a busy machine are still loading. */
   async #awaitLoaded(moduleId: string): Promise<void> {
-    for (const endMs = performance.now() + PROGRAM_MS_MAX; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + PROGRAM_MS_MAX; performance.now() < endMs;) {
       this.#step();
       const snapshot = await this.#operator?.snapshot();
       if (snapshot?.ok !== true) throw new Error(`cannot read the status: ${snapshot?.text}`);

@@ -94,7 +94,7 @@ function processesWith(environmentEntry: string): readonly number[] {
   const found = new Set(
     [...parents.keys()].filter((id) => environmentOf(id).includes(environmentEntry)),
   );
-  for (let before = -1; before !== found.size; ) {
+  for (let before = -1; before !== found.size;) {
     before = found.size;
     for (const [id, parent] of parents) if (found.has(parent)) found.add(id);
   }

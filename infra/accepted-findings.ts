@@ -35,11 +35,6 @@ export const CONTROL_PLANE_FINDINGS: readonly Accepted[] = [
     why: "Made by the CDK, which runs it while a deployment lasts; it reaches the stack's own buckets only.",
   },
   {
-    at: /^[\w-]+\/Function\/Resource$/,
-    findings: /-L1$/,
-    why: "The functions run on Node 24, the version that they are bundled for and tested on.",
-  },
-  {
     at: /^SchedulerRoleForTarget/,
     findings: /-IAM5\[Resource::<.*\.Arn>:\*\]/,
     why: "Made by the CDK: all versions of the one function that the schedule calls.",

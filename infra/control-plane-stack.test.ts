@@ -275,7 +275,7 @@ test.each(Object.entries(CLOUD_FUNCTIONS))(
     const Description = `Mirrorfarm: ${name}`;
     template.hasResourceProperties("AWS::Lambda::Function", {
       Description,
-      Runtime: "nodejs24.x",
+      Runtime: "nodejs26.x",
       Architectures: ["arm64"],
       Handler: "index.handler",
       Timeout: facts.timeoutSeconds,

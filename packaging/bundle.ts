@@ -56,7 +56,7 @@ export async function bundlePrograms(
       outbase: ROOT,
       outdir: folder,
       format: "esm",
-      target: "node24",
+      target: "node26",
       external: ["koffi", "pg-native"],
       banner: {
         js: `import { createRequire as __createRequire } from "node:module";
@@ -69,13 +69,13 @@ const __root = new URL("${"../".repeat(depth)}", import.meta.url);`,
   return (await Promise.all(builds)).flat();
 }
 
-/** CommonJS for Node 20, so that every kind of CDK app can load it. */
+/** CommonJS, so that every kind of CDK app can load it. */
 export const bundleCdk = (entryPoints: Record<string, string>, folder: string): Promise<string[]> =>
   bundle({
     entryPoints,
     outdir: folder,
     format: "cjs",
-    target: "node20",
+    target: "node26",
     // The constructs validate the address drivers' settings, but never load the clouds' SDKs.
     external: [
       "aws-cdk-lib",

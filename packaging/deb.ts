@@ -40,7 +40,7 @@ Version: ${VERSION}
 Architecture: ${architecture}
 Maintainer: ${MAINTAINER}
 Installed-Size: ${Math.ceil(bytes / 1024)}
-Depends: nftables (>= 0.9.8), iproute2, systemd (>= 247), libc6 (>= 2.28), libstdc++6, libgcc-s1
+Depends: nftables (>= 0.9.8), iproute2, systemd (>= 247), libc6 (>= 2.28), libatomic1, libstdc++6, libgcc-s1
 Recommends: dbus, fuse3, iputils-ping, e2fsprogs, restic
 Suggests: rclone, openssh-client
 Section: admin

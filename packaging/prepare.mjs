@@ -1,12 +1,9 @@
-/**
- * npm's `prepare` script, run for `npm pack` and for an install from git. Plain JavaScript, because
- * it may start under Node 20 in a fresh clone.
- */
+/** npm's `prepare` script, run for `npm pack` and for an install from git, also in a fresh clone. */
 import { execSync } from "node:child_process";
 import { cpSync, existsSync, readFileSync, realpathSync, unlinkSync } from "node:fs";
 import { basename, join } from "node:path";
 
-/** Writes to stderr, because `npm pack` uses stdout. npm has put Node 24 on PATH. */
+/** Writes to stderr, because `npm pack` uses stdout. */
 const run = (command) => execSync(command, { stdio: ["ignore", 2, 2] });
 
 /**

@@ -33,6 +33,7 @@ const REQUIRES: readonly Dependency[] = [
   ["(iproute or iproute2)", ANY],
   ["/bin/sh", SCRIPT_INTERPRETER],
   ["glibc", AT_LEAST, "2.28"],
+  ["libatomic.so.1()(64bit)", ANY],
   ["libstdc++.so.6()(64bit)", ANY],
   ["nftables", AT_LEAST, "0.9.8"],
   ["rpmlib(CompressedFileNames)", RPM_FEATURE, "3.0.4-1"],

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * The entry point of the npm scripts, on a machine that may have only Node 20 and npm. Installs the
- * profile's npm packages (including Node 24) and Debian packages, then runs a file under Node 24.
+ * The entry point of the npm scripts, on a machine that may have only Node and npm. Installs the
+ * profile's npm packages and Debian packages, then runs a file.
  * Without root, it prints the apt-get command instead.
  *
  *   node packaging/setup.mjs PROFILE FILE.ts [arguments...]
@@ -16,7 +16,8 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
-const NODE_24 = join(ROOT, "node_modules", ".bin", "node");
+const PROGRAMS = join(ROOT, "node_modules", ".bin");
+const NODE_MAJOR_MIN = 26;
 const NPM_STAMP = join(ROOT, "node_modules", ".setup-done");
 const CONSOLE_STAMP = join(ROOT, "console", "dist", ".setup-done");
 const IS_ROOT = process.getuid?.() === 0;
@@ -171,7 +172,7 @@ function installNpmPackages() {
     .update(readFileSync(join(ROOT, "package-lock.json")))
     .digest("hex");
   const isDone = existsSync(NPM_STAMP) && readFileSync(NPM_STAMP, "utf8") === lock;
-  if (isDone && existsSync(NODE_24)) return;
+  if (isDone) return;
   // All native dependencies are prebuilt, so none needs an install script (see CONTRIBUTING.md).
   const isInstalled = run(
     "npm",
@@ -179,14 +180,11 @@ function installNpmPackages() {
     "npm packages",
   );
   if (!isInstalled) fail("npm ci failed; read its message above, then run the same command again");
-  if (!existsSync(NODE_24)) {
-    fail(
-      `no Node 24 for ${process.platform}-${process.arch} in npm: install Node 24 or newer from ` +
-        "nodejs.org, put it first on PATH, and run the same command again",
-    );
-  }
   writeFileSync(NPM_STAMP, lock);
 }
+
+/** The Node that the packages include, if it runs on this system. */
+const findNode = () => [join(PROGRAMS, "node")].find(existsSync) ?? process.execPath;
 
 const isPresent = (name) => DEBIAN[name].files.some((path) => existsSync(path));
 
@@ -251,7 +249,7 @@ function buildConsole() {
   if (existsSync(CONSOLE_STAMP) && newer.stdout?.trim() === "") return;
   if (!existsSync(join(ROOT, "console", "vite.config.ts"))) return;
   const vite = join(ROOT, "node_modules", "vite", "bin", "vite.js");
-  if (!run(NODE_24, [vite, "build", "console", "--logLevel", "warn"], "the console")) {
+  if (!run(findNode(), [vite, "build", "console", "--logLevel", "warn"], "the console")) {
     fail("the console did not build; read the message above");
   }
   writeFileSync(CONSOLE_STAMP, "");
@@ -271,16 +269,16 @@ function main() {
   const profile = PROFILES[profileName];
   if (profile === undefined)
     fail(`no profile "${profileName}"; known: ${Object.keys(PROFILES).join(", ")}`);
-  if (Number(process.versions.node.split(".")[0]) < 20)
-    fail(`needs Node 20 or newer to begin, this is ${process.version}`);
+  if (Number(process.versions.node.split(".")[0]) < NODE_MAJOR_MIN)
+    fail(`Node ${process.versions.node} is too old: install Node ${NODE_MAJOR_MIN} or later`);
   installNpmPackages();
   const extras = Object.entries(profile.byArgument ?? {}).filter(([word]) => rest.includes(word));
   if (process.platform === "linux")
     installDebianPackages([...profile.debian, ...extras.flatMap(([, names]) => names)]);
   if (profile.console) buildConsole();
   if (file === "") return;
-  const path = `${dirname(NODE_24)}:/usr/sbin:/sbin:${process.env.PATH ?? ""}`;
-  const child = spawn(NODE_24, [join(ROOT, file), ...rest], {
+  const path = `${PROGRAMS}:/usr/sbin:/sbin:${process.env.PATH ?? ""}`;
+  const child = spawn(findNode(), [join(ROOT, file), ...rest], {
     cwd: ROOT,
     stdio: "inherit",
     env: { ...process.env, PATH: path },

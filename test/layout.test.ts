@@ -70,7 +70,7 @@ test.each([
 /** The linter's rule ignores imports of types. */
 test("the files of command/ form no import cycle", () => {
   let edges = between(/^command\//, /^command\//);
-  for (let count = 0; count !== edges.length; ) {
+  for (let count = 0; count !== edges.length;) {
     count = edges.length;
     const importers = new Set(edges.map(({ from }) => from));
     const imported = new Set(edges.map(({ to }) => to));

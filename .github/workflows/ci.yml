@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The tests mount FUSE file systems, and need an init that reaps the processes they kill.
       # The volume keeps their files off overlayfs, and some keep large files in /dev/shm.
       options: --privileged --init --volume /tmp --shm-size 2g
@@ -39,7 +39,7 @@ jobs:
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    container: node:24-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v7
         with:

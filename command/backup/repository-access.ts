@@ -134,7 +134,7 @@ export async function readRepository(
   const { untilMs, notesOf } = source;
   if (source.from !== undefined && source.archive === undefined) await waitForFirstReports(session);
   let { readId } = source;
-  for (const deadlineMs = terminal.nowMs() + READ_MS_MAX; terminal.nowMs() < deadlineMs; ) {
+  for (const deadlineMs = terminal.nowMs() + READ_MS_MAX; terminal.nowMs() < deadlineMs;) {
     const list = await (source.from === undefined
       ? session.api().call(backupApi.list, { m: moduleId, query: { untilMs, readId, notesOf } })
       : session.api().call(backupApi.readRepository, {

@@ -80,7 +80,7 @@ async function show(session: Session, read: LogReader, options: LogsOptions): Pr
   if (logs.isTruncated && options.follow !== true) {
     terminal.err(`showing the newest ${logs.entries.length} entries`);
   }
-  for (let warned: readonly string[] = []; ; ) {
+  for (let warned: readonly string[] = []; ;) {
     // Responses overlap, so skip the older entries that --limit excluded from the first one.
     for (const entry of logs.entries.filter(({ atMs, run }) => atMs >= oldestMs || run)) {
       const lines = printer.newLines(entry);

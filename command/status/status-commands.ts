@@ -168,7 +168,7 @@ async function clusterStatus(
 async function watch(session: Session, read: () => Promise<Status>, first: Status): Promise<never> {
   const { terminal } = session;
   let shown = "";
-  for (let snapshot = first; ; ) {
+  for (let snapshot = first; ;) {
     const text = session.json
       ? JSON.stringify({ modules: snapshot.modules, nodes: snapshot.nodes })
       : statusText(snapshot);

@@ -80,7 +80,7 @@ export class ApiClient {
   ): Promise<Outcome<R>> {
     const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
     const headers = { ...init.headers, [RESUME_HEADER]: key };
-    for (const endMs = performance.now() + RESUME_MS_MAX; ; ) {
+    for (const endMs = performance.now() + RESUME_MS_MAX; ;) {
       const outcome = await this.#request(route, path, { ...init, headers });
       if (outcome.ok || outcome.error.kind !== "refused") return outcome;
       if (outcome.error.code !== "inProgress" || performance.now() > endMs) return outcome;

@@ -58,7 +58,7 @@ export class CloudFunction extends Construct {
       role: this.role,
       logGroup,
       environment: { ...environment },
-      runtime: Runtime.NODEJS_24_X,
+      runtime: Runtime.NODEJS_26_X,
       architecture: Architecture.ARM_64,
       handler: "index.handler",
       code: Code.fromAsset(code),

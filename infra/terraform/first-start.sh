@@ -18,13 +18,15 @@ install_current() {
   fetch --proto =https -o installer "$url/v1/nodes/installer" && sh installer "$url" '${node}' --help > /dev/null
 }
 
+install_deb() { DEBIAN_FRONTEND=noninteractive apt-get install -y ./agent.deb; }
+
 # A package that the operator hosts elsewhere is installed as pinned.
 install_pinned() {
   case $pinned in *.deb) file=agent.deb ;; *) file=agent.tar.gz ;; esac
   fetch -o "$file" "$pinned" && echo "${agent_sha256}  $file" | sha256sum --check --quiet || return
   hash nft || ! hash apt-get || { apt-get update && apt-get install -y nftables; } || return
   case $file in
-    *.deb) DEBIAN_FRONTEND=noninteractive apt-get install -y ./agent.deb ;;
+    *.deb) install_deb || { apt-get update && install_deb; } ;;
     *) mkdir -p /opt/mirrorfarm && tar -xzf agent.tar.gz --no-same-owner -C /opt/mirrorfarm && /opt/mirrorfarm/install ;;
   esac
 }

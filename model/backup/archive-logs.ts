@@ -59,7 +59,7 @@ export class Logs<T extends LogSummary & { readonly isDamaged?: boolean }> {
   /** The log `id` and its successors, up to the first gap. */
   chainFrom(id: string | undefined, isLast: (log: T) => boolean = () => false): T[] {
     const chain = new Set<T>();
-    for (let log = this.#byId.get(id ?? ""); log !== undefined && !chain.has(log); ) {
+    for (let log = this.#byId.get(id ?? ""); log !== undefined && !chain.has(log);) {
       chain.add(log);
       if (isLast(log)) break;
       const next = this.#byPredecessor.get(nameOf(log.end));

@@ -76,7 +76,7 @@ function monthsOf(archived: readonly MonthTotals[], spans: readonly Span[]): Mon
   const months = new Map(archived.map((totals) => [totals.month, { ...totals }]));
   for (const { fromMs, toMs, reason } of spans) {
     if (reason?.isStopped === true) continue;
-    for (let atMs = fromMs; atMs < toMs; ) {
+    for (let atMs = fromMs; atMs < toMs;) {
       const endMs = Math.min(toMs, (Math.floor(atMs / DAY_MS) + 1) * DAY_MS);
       const month = utcText(atMs).slice(0, "2026-12".length);
       const totals = months.get(month) ?? { month, upMs: 0, downMs: 0, outages: 0 };

@@ -121,7 +121,7 @@ export class BlockBitmap {
   }
 
   #setBlocks(first: number, end: number): void {
-    for (let block = first; block < end; ) {
+    for (let block = first; block < end;) {
       const bit = block % WORD_BLOCKS;
       const count = Math.min(WORD_BLOCKS - bit, end - block);
       this.#setBits(Math.floor(block / WORD_BLOCKS), (-1 >>> (WORD_BLOCKS - count)) << bit);

@@ -82,7 +82,7 @@ export function mergeRanges(a: Ranges, b: Ranges): Ranges {
  */
 export function mergeInto(output: Float64Array, a: Float64Array, b: Float64Array): PackedRanges {
   let length = 0;
-  for (let atA = 0, atB = 0; atA < a.length || atB < b.length; ) {
+  for (let atA = 0, atB = 0; atA < a.length || atB < b.length;) {
     const takesA = atB === b.length || (atA < a.length && (a[atA] ?? 0) <= (b[atB] ?? 0));
     const startBytes = (takesA ? a[atA++] : b[atB++]) ?? 0;
     const endBytes = (takesA ? a[atA++] : b[atB++]) ?? 0;

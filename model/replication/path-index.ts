@@ -44,7 +44,7 @@ const parentOf = (path: Uint8Array): Uint8Array =>
 
 function keysUpFrom(tree: number, path: Uint8Array): string[] {
   const keys = [keyOf(tree, path)];
-  for (let rest = path; rest.length > 0; ) {
+  for (let rest = path; rest.length > 0;) {
     rest = parentOf(rest);
     keys.push(keyOf(tree, rest));
   }

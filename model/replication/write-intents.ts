@@ -461,7 +461,7 @@ function addPages(hot: HotEntry, range: ByteRange): ByteRange {
 /** Marks the extents that lie within the range, and the pages around them. False if all were marked. */
 function addExactly(hot: HotEntry, range: ByteRange): boolean {
   let isNew = false;
-  for (let startBytes = range.startBytes; startBytes < range.endBytes; ) {
+  for (let startBytes = range.startBytes; startBytes < range.endBytes;) {
     const endBytes = Math.min((extentOf(startBytes) + 1) * EXTENT_BYTES, range.endBytes);
     const part = { startBytes, endBytes };
     if (!hasExtents(hot, startBytes, endBytes) && !hasPages(hot, part)) {

@@ -1,7 +1,7 @@
 /** Runs short-lived programs. Long-lived children, and those that need other stdio, use `spawn`. */
 
 import {
-  type ExecFileException,
+  type ExecException,
   type ExecFileOptions,
   execFile,
   type SpawnSyncOptions,
@@ -18,7 +18,7 @@ const EXIT_READ_MS = 50;
 
 type ProgramResult = {
   /** Null if the exit code is 0. */
-  readonly error: ExecFileException | null;
+  readonly error: (Error & Partial<ExecException>) | null;
   readonly stdout: string;
   readonly stderr: string;
 };

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 export type FlushSteps = Generator<number, void, void>;
 
 export function runSync(steps: FlushSteps): void {
-  for (let step = steps.next(); step.done !== true; ) {
+  for (let step = steps.next(); step.done !== true;) {
     try {
       fsyncSync(step.value);
     } catch (error) {
@@ -17,7 +17,7 @@ export function runSync(steps: FlushSteps): void {
 }
 
 export async function runAsync(steps: FlushSteps): Promise<void> {
-  for (let step = steps.next(); step.done !== true; ) {
+  for (let step = steps.next(); step.done !== true;) {
     step = await promisify(fsync)(step.value).then(
       () => steps.next(),
       (error: unknown) => steps.throw(error),

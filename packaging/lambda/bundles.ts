@@ -54,7 +54,7 @@ export async function bundle(name: FunctionName, folder: string): Promise<Metafi
     sourcemap: true,
     metafile: true,
     platform: "node",
-    target: "node24",
+    target: "node26",
     format: "esm",
     // Keeps dynamic imports, such as the cloud SDK clients, in separate chunks.
     splitting: true,

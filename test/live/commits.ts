@@ -102,7 +102,7 @@ export class Committer {
   }
 
   async #until<T>(what: string, read: () => Promise<T | undefined> | T | undefined): Promise<T> {
-    for (const endMs = performance.now() + this.#waitMsMax; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + this.#waitMsMax; performance.now() < endMs;) {
       const found = await read();
       if (found !== undefined) return found;
       await sleep(INTERVAL_MS, null, { signal: this.#signal });

@@ -53,7 +53,7 @@ test.each([
     const cp = memoryControlPlane({ nowMs: () => (nowMs += stepMs) });
     await seedFleet(cp, 1_000);
     const pages: string[][] = [];
-    for (let cursor: string | null | undefined; cursor !== null; ) {
+    for (let cursor: string | null | undefined; cursor !== null;) {
       const page = await exportPage(cp, { "*": "admin" }, { limit: 1_000, cursor });
       expect(JSON.stringify(page).length).toBeLessThan(PAGE_BYTES_MAX + 10_000);
       pages.push(page.clusters.map(({ clusterId }) => clusterId));

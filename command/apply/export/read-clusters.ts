@@ -98,7 +98,7 @@ async function moduleOf(
 
 async function listClusters(api: Api): Promise<string[]> {
   const ids: string[] = [];
-  for (let cursor: string | null | undefined; cursor !== null; ) {
+  for (let cursor: string | null | undefined; cursor !== null;) {
     const page = await api.call(clusterApi.list, { query: { limit: 100, cursor } });
     ids.push(...page.clusters.map(({ id }) => id));
     cursor = page.next ?? null;

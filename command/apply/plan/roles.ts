@@ -86,7 +86,7 @@ const roleConflicts = (
 
 export async function listUsers(api: Api): Promise<PersonView[]> {
   const users: PersonView[] = [];
-  for (let cursor: string | null | undefined; cursor !== null; ) {
+  for (let cursor: string | null | undefined; cursor !== null;) {
     const page = await api.call(accessApi.listUsers, { query: { limit: 1000, cursor } });
     users.push(...page.people);
     cursor = page.next ?? null;

@@ -25,7 +25,7 @@ export async function awaitOutcome(
     outcome ??= command.outcome(idleMs);
     return outcome !== null;
   };
-  for (let remainingMs = limitMs; !isDecided() && remainingMs > 0 && idleMs < IDLE_MS_MAX; ) {
+  for (let remainingMs = limitMs; !isDecided() && remainingMs > 0 && idleMs < IDLE_MS_MAX;) {
     await module.until(isDecided, Math.min(POLL_MS, remainingMs));
     remainingMs -= POLL_MS;
     idleMs = command.progress() === null ? idleMs + POLL_MS : 0;

@@ -88,7 +88,7 @@ async function waitForExit(
   isPending: (alive: readonly Leftover[], waitedMs: number) => boolean = (alive) =>
     alive.length > 0,
 ): Promise<readonly Leftover[]> {
-  for (let waitedMs = 0; ; ) {
+  for (let waitedMs = 0; ;) {
     const alive = await ports.leftovers();
     // Once the module is closed, its processes may be those of its next instance.
     if (ports.isClosed()) return [];

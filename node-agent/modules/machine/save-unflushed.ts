@@ -94,7 +94,7 @@ function describe(source: UnflushedFiles, { handle, isOnlyClosed }: ChangedFile)
 }
 
 function copyRange(fromFd: number, fromBytes: number, toFd: number, to: ByteRange): void {
-  for (let done = 0; to.startBytes + done < to.endBytes; ) {
+  for (let done = 0; to.startBytes + done < to.endBytes;) {
     const length = Math.min(buffer.length, to.endBytes - to.startBytes - done);
     const count = fs.readSync(fromFd, buffer, 0, length, fromBytes + done);
     if (count === 0) throw new Error("the file has become shorter");

@@ -64,7 +64,7 @@ export async function findRelatedUnits(
       if (facts.LoadState === "loaded" && !isExcluded(facts)) pool.set(facts.Id, facts);
     }
   };
-  for (let size = 0; size < members.size; ) {
+  for (let size = 0; size < members.size;) {
     size = members.size;
     if (size > UNITS_MAX) throw new Error(`${services.join()} has over ${UNITS_MAX} related units`);
     // A unit that the node needs is refused, and its relatives are the whole system.

@@ -39,7 +39,7 @@ export function scopesOf(units: readonly string[]): string[] {
     [...founders].map(([path, id]) => [path, readProcess(id)?.parentId ?? 0]),
   );
   const found = new Set<string>();
-  for (let size = -1; size < found.size; ) {
+  for (let size = -1; size < found.size;) {
     size = found.size;
     for (const [path, parentId] of parents) {
       if (found.has(path) || !owned.has(parentId)) continue;

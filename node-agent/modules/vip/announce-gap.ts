@@ -29,7 +29,7 @@ export async function announceGap(
   const isOver = (): boolean =>
     !isWanted() ||
     Object.values(networkInterfaces()).some((all) => all?.some((one) => one.address === address));
-  for (const endMs = performance.now() + GAP_MS_MAX; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + GAP_MS_MAX; performance.now() < endMs;) {
     await sleep(PAUSE_MS, undefined, { ref: false });
     if (isOver() || (await findOtherHolder(index, mac, bytes)) !== null || isOver()) return;
     announce(index, mac, bytes);

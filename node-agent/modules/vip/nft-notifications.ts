@@ -71,7 +71,7 @@ export class NftNotifications {
 
   #count(length: number): number {
     let transactions = 0;
-    for (let at = 0; at + HEADER_BYTES <= length; ) {
+    for (let at = 0; at + HEADER_BYTES <= length;) {
       const type = datagram.readUInt8(at + 4);
       if (type === NFT_MSG_NEWGEN) {
         this.#isTransactionCounted = false;

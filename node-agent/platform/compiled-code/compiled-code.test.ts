@@ -5,7 +5,7 @@ import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 
 const AGENT = join(import.meta.dirname, "..", "..");
 /** Node's type stripper, which is loaded on first use and never unloaded. */
-const STRIPPER = "NativeModule internal/deps/amaro/dist/index";
+const STRIPPER = "NativeModule internal/deps/amaro/dist/internal";
 
 /** Node's `fetch`, which an import of node:http loads: see platform/http.ts. */
 const FETCH = "NativeModule internal/deps/undici/undici";

@@ -56,7 +56,7 @@ export function* diskExtentsOf(
   startBytes = 0,
   endBytes = Number.MAX_SAFE_INTEGER,
 ): Generator<DiskExtent> {
-  for (let at = startBytes; at < endBytes; ) {
+  for (let at = startBytes; at < endBytes;) {
     fiemap.fill(0, 0, FIEMAP.headBytes);
     fiemap.writeBigUInt64LE(BigInt(at), 0);
     fiemap.writeBigUInt64LE(BigInt(endBytes - at), 8);

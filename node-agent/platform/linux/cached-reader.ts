@@ -35,7 +35,7 @@ export class CachedReader {
    * without RWF_NOWAIT, such as tmpfs, get a blocking read.
    */
   read(fd: number, offset: number, length: number): number {
-    for (let filled = 0; this.#isSupported; ) {
+    for (let filled = 0; this.#isSupported;) {
       const result = this.#readCached(fd, offset, { filled, length });
       if (result === -ERRNO.EOPNOTSUPP) this.#isSupported = false;
       else if (result < 0) return result;
@@ -48,7 +48,7 @@ export class CachedReader {
 
   /** Like `read`, but blocks for the disk. A short result means the end of the file. */
   readFromDisk(fd: number, offset: number, length: number): number {
-    for (let filled = 0; ; ) {
+    for (let filled = 0; ;) {
       const rest = this.#data.subarray(filled, length);
       const result = pread(fd, rest, rest.length, offset + filled);
       if (result < 0) return result;

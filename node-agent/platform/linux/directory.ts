@@ -22,7 +22,7 @@ const ENTRIES_BYTES = 32 * 1024;
 /** The entries in `buffer[0, filled)`, without `.` and `..`. */
 export function* parseEntries(buffer: Uint8Array, filled: number): Generator<DirectoryEntry> {
   const view = new DataView(buffer.buffer, buffer.byteOffset, buffer.byteLength);
-  for (let at = 0; at < filled; ) {
+  for (let at = 0; at < filled;) {
     const length = view.getUint16(at + 16, true);
     const start = at + 19;
     const name = buffer.subarray(start, buffer.indexOf(0, start));

@@ -28,7 +28,7 @@ export const watchOnce = (fd: number, directory: string): number =>
 /** The ids of the watches that have ended since the last call. */
 export function* firedWatches(fd: number): Generator<number> {
   const events = Buffer.allocUnsafe(8_192);
-  for (let length = 1; length > 0; ) {
+  for (let length = 1; length > 0;) {
     length = read(fd, events, events.length);
     for (let at = 0; at < length; at += EVENT.bytes + events.readUInt32LE(at + EVENT.nameBytes))
       yield events.readInt32LE(at);

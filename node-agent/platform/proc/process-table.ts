@@ -106,7 +106,7 @@ export function tuneProcess(id: number, name: "autogroup" | "oom_score_adj", val
 function treeOf(root: number, table: readonly ProcessEntry[]): readonly number[] {
   const tree = new Set([root]);
   // The table is not sorted by depth, so the scan repeats until it adds nothing.
-  for (let size = 0; size !== tree.size; ) {
+  for (let size = 0; size !== tree.size;) {
     size = tree.size;
     for (const entry of table) {
       if (tree.has(entry.parentId) || entry.sessionId === root) tree.add(entry.processId);

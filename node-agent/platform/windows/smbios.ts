@@ -15,7 +15,7 @@ const HEADER_BYTES = 4;
 
 export function parseSmbios(table: Buffer): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
-  for (let at = 0; at + HEADER_BYTES <= table.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= table.length;) {
     const length = table.readUInt8(at + 1);
     const end = table.indexOf("\0\0", at + length, "latin1");
     if (length < HEADER_BYTES || end < 0) break;

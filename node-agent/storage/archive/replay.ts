@@ -86,7 +86,7 @@ type LogRecord = {
 
 function* recordsOf(block: Block, path: string): Generator<LogRecord> {
   const plain = block.read();
-  for (const from = new WireReader(plain); !from.isAtEnd; ) {
+  for (const from = new WireReader(plain); !from.isAtEnd;) {
     const offsetBytes = block.offsetBytes + plain.length - from.remaining;
     const code = from.u8();
     const atMs = code === RECORD.time ? from.u64() : undefined;

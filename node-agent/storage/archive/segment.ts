@@ -134,7 +134,7 @@ export class SegmentReader implements AsyncDisposable {
 
   async *#headers(): AsyncGenerator<BlockHeader> {
     const { startBytes } = await this.#trailer();
-    for (let [at, offsetBytes] = [0, 0]; at < startBytes; ) {
+    for (let [at, offsetBytes] = [0, 0]; at < startBytes;) {
       const header = await this.#read(at, BLOCK_HEADER_BYTES);
       const [storedBytes, plainBytes] = [header.readUInt32LE(0), header.readUInt32LE(4)];
       at += BLOCK_HEADER_BYTES + storedBytes;

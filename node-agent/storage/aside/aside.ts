@@ -407,7 +407,7 @@ const exists = (tree: Tree, path: Uint8Array): boolean =>
 function makeDirectories(tree: Tree, path: Uint8Array): number {
   let at = check(tree.open(new Uint8Array(), OPEN_DIRECTORY), "open", tree.location(path));
   let prefix: Uint8Array = new Uint8Array();
-  for (let rest = path; rest.length > 0; ) {
+  for (let rest = path; rest.length > 0;) {
     const slash = rest.indexOf(47);
     const name = slash < 0 ? rest : rest.subarray(0, slash);
     rest = slash < 0 ? new Uint8Array() : rest.subarray(slash + 1);

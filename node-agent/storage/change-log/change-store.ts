@@ -342,7 +342,7 @@ function write(log: Log, bytes: Buffer): number {
   try {
     const isBeyond = log.filledBytes > 0 && log.sizeBytes + bytes.length > log.filledBytes;
     if (isBeyond) writeSync(log.fd, ZEROS, 0, AHEAD_BYTES, fill(log));
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       at += writeSync(log.fd, bytes, at, bytes.length - at, log.sizeBytes + at);
     }
   } catch (error) {

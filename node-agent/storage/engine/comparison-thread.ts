@@ -71,7 +71,7 @@ function dataThreadCalls(link: DataThreadLink): ComparisonCalls {
   return {
     mark: () => {
       if (link.call({ kind: "mark" }) !== true) return false;
-      for (const sinceMs = bootMs(); bootMs() - sinceMs < MARK_MS_MAX; ) {
+      for (const sinceMs = bootMs(); bootMs() - sinceMs < MARK_MS_MAX;) {
         const isReached = link.call({ kind: "isMarkReached" });
         if (typeof isReached !== "boolean") return false;
         if (isReached) return true;

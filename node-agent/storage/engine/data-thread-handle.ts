@@ -89,7 +89,7 @@ export class DataThread {
     this.#resyncs.expect();
   }
 
-  post(message: ToDataThread, transferred: readonly MessagePort[] = []): void {
+  post(message: ToDataThread, transferred: MessagePort[] = []): void {
     this.#port.postMessage(message, transferred);
     wake(this.#options.start.wakeFd);
   }

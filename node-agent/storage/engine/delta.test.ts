@@ -49,9 +49,8 @@ describe.skipIf(!canMount)(`a node that returns ${NEEDS}`, { timeout: 60_000 }, 
   };
 
   async function write(node: TestNode, offset: number, text: string): Promise<void> {
-    const file = await fs.open(join(node.tree(), "database"), "r+");
+    await using file = await fs.open(join(node.tree(), "database"), "r+");
     await file.write(text, offset);
-    await file.close();
   }
 
   /** Runs `work` on A alone, with the canary in B's copy, and then resyncs B. */

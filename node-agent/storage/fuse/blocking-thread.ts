@@ -26,7 +26,7 @@ const TWO_32 = 2 ** 32;
 
 function run(ring: RingWorkerData): void {
   const { words, descriptor } = ring;
-  for (let ended = 0; ; ) {
+  for (let ended = 0; ;) {
     Atomics.wait(words, RING.submitted, ended);
     if (Atomics.load(words, RING.submitted) === ended) continue;
     const slot = slotOf(ended);
@@ -61,7 +61,7 @@ function readInto(words: Int32Array, slot: number): number {
     ((words[slot + JOB.offsetLow] ?? 0) >>> 0) + (words[slot + JOB.offsetHigh] ?? 0) * TWO_32;
   const fd = words[slot + JOB.fd] ?? -1;
   const pipe = words[slot + JOB.pipe] ?? -1;
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const spliced = spliceFromFile(fd, offset + done, pipe, length - done);
     if (spliced < 0) return spliced;
     if (spliced === 0) return done;

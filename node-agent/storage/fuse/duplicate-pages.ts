@@ -147,7 +147,7 @@ function* jobsOf(files: PagesByNode): Generator<Job, undefined> {
 /** Cuts at multiples of `JOB_BYTES`, because the kernel keeps a large folio that a range only touches. */
 function* piecesOf(ranges: Ranges): Generator<ByteRange> {
   for (const range of eachRange(ranges)) {
-    for (let { startBytes } = range; startBytes < range.endBytes; ) {
+    for (let { startBytes } = range; startBytes < range.endBytes;) {
       const endBytes = Math.min(range.endBytes, startBytes - (startBytes % JOB_BYTES) + JOB_BYTES);
       yield { startBytes, endBytes };
       startBytes = endBytes;

@@ -60,7 +60,7 @@ function sendContents(
   sizeBytes: number,
 ): number {
   const bytes = new Uint8Array(CHUNK_BYTES);
-  for (let at = 0; at < sizeBytes; ) {
+  for (let at = 0; at < sizeBytes;) {
     const dataAt = lseek(fd, at, SEEK_DATA);
     if (dataAt === -ERRNO.ENXIO) return 0;
     // Without SEEK_DATA support, treat everything as data.
@@ -84,7 +84,7 @@ export function sendAttributes(
   const length = listxattr(descriptorPath(pathFd), list, list.length);
   if (length === -ERRNO.EOPNOTSUPP) return 0;
   if (length < 0) return length;
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const end = list.indexOf(0, at);
     const name = list.subarray(at, end);
     at = end + 1;

@@ -41,7 +41,7 @@ const startsWith = (bytes: Uint8Array, head: Uint8Array): boolean =>
 
 export function splitNames(path: Uint8Array): Uint8Array[] {
   const names: Uint8Array[] = [];
-  for (let rest = path; rest.length > 0; ) {
+  for (let rest = path; rest.length > 0;) {
     const slash = rest.indexOf(SLASH);
     names.push(slash < 0 ? rest : rest.subarray(0, slash));
     rest = slash < 0 ? rest.subarray(rest.length) : rest.subarray(slash + 1);

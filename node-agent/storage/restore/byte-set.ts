@@ -11,7 +11,7 @@ export class ByteSet {
   /** Returns the parts that were missing, in ascending order. */
   add(startBytes: number, endBytes: number): Part[] {
     const added: Part[] = [];
-    for (let at = startBytes; at < endBytes; ) {
+    for (let at = startBytes; at < endBytes;) {
       const number = Math.floor(at / CHUNK_BYTES);
       const base = number * CHUNK_BYTES;
       const [start, end] = [at - base, Math.min(endBytes - base, CHUNK_BYTES)];

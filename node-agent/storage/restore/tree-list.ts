@@ -82,7 +82,7 @@ export class ListWriter<T> implements Disposable {
 export function* readList<T>(path: string): Generator<T> {
   const fd = openSync(path, "r");
   try {
-    for (const header = Buffer.alloc(4); readSync(fd, header) > 0; ) {
+    for (const header = Buffer.alloc(4); readSync(fd, header) > 0;) {
       const block = Buffer.alloc(header.readUInt32LE());
       readSync(fd, block);
       yield* JSON.parse(String(gunzipSync(block)));

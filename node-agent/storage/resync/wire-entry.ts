@@ -133,7 +133,7 @@ export function isName(name: Uint8Array): boolean {
 export function isRelativePath(path: Uint8Array): boolean {
   if (path.length === 0) return true;
   if (path.includes(0)) return false;
-  for (let start = 0; start <= path.length; ) {
+  for (let start = 0; start <= path.length;) {
     const slash = path.indexOf(SLASH, start);
     const end = slash < 0 ? path.length : slash;
     const length = end - start;

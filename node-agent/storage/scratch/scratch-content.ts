@@ -61,7 +61,7 @@ type Piece = { readonly index: number; readonly skipBytes: number; readonly byte
 
 /** Splits a buffer at the page boundaries of its file. */
 function* piecesOf(offsetBytes: number, buffer: Uint8Array): Generator<Piece> {
-  for (let at = 0; at < buffer.length; ) {
+  for (let at = 0; at < buffer.length;) {
     const skipBytes = (offsetBytes + at) % PAGE_BYTES;
     const bytes = buffer.subarray(at, at + PAGE_BYTES - skipBytes);
     yield { index: Math.floor((offsetBytes + at) / PAGE_BYTES), skipBytes, bytes };

@@ -39,7 +39,7 @@ export class ScratchServer {
   /** Blocks for `durationMs`. Returns false at once while the copy is not mounted. */
   serveFor(durationMs: number): boolean {
     const { bytes } = this.#request;
-    for (const endMs = performance.now() + durationMs; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
       const length = file.read(this.#device, bytes, bytes.length);
       if (length > 0) this.#answer();
       else if (length === -ERRNO.EAGAIN)

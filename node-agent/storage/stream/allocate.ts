@@ -49,7 +49,7 @@ function zero(fd: number, startBytes: number, endBytes: number): number {
   const punched = fallocate(fd, PUNCH_HOLE | KEEP_SIZE, startBytes, endBytes - startBytes);
   if (punched !== -ERRNO.EOPNOTSUPP) return punched;
   const zeros = new Uint8Array(PIECE_BYTES);
-  for (let at = startBytes; at < endBytes; ) {
+  for (let at = startBytes; at < endBytes;) {
     const written = pwrite(fd, zeros, Math.min(zeros.length, endBytes - at), at);
     if (written <= 0) return written || -ERRNO.EIO;
     at += written;

@@ -66,7 +66,7 @@ class TestSecondary {
 
   /** Delivers chunks of at most `pieceBytes` until the connection is closed. */
   feed(bytes: Buffer, pieceBytes: number): void {
-    for (let at = 0; at < bytes.length && this.lostBecause === null; ) {
+    for (let at = 0; at < bytes.length && this.lostBecause === null;) {
       this.#arrived = bytes.subarray(at, at + pieceBytes);
       at += this.#arrived.length;
       while (this.#arrived.length > 0 && this.lostBecause === null) this.#live.onReady(POLLIN);

@@ -38,7 +38,7 @@ export class SealedChannel implements RecordChannel {
   receive(timeoutMs: number): Uint8Array | null {
     const connection = this.#open();
     let record = this.#next((take) => connection.takeBuffered(take));
-    for (let leftMs = timeoutMs; record === null; ) {
+    for (let leftMs = timeoutMs; record === null;) {
       this.#open();
       const waitMs = Math.min(leftMs, CANCEL_POLL_MS);
       if (this.#wait(POLLIN, waitMs)) record = this.#next((take) => connection.read(take));

@@ -46,7 +46,7 @@ export function writeAt(
   offsetBytes: number,
   location: FileLocation,
 ): void {
-  for (let written = 0; written < bytes.length; ) {
+  for (let written = 0; written < bytes.length;) {
     const rest = bytes.subarray(written);
     const count = file.pwrite(fd, rest, rest.length, offsetBytes + written);
     if (count === -ERRNO.EINTR) continue;
@@ -90,7 +90,7 @@ export function* extentsOf(
 }
 
 function* blocks(startBytes: number, endBytes: number, blockBytes: number): Generator<Extent> {
-  for (let at = startBytes; at < endBytes; ) {
+  for (let at = startBytes; at < endBytes;) {
     const next = Math.min((Math.floor(at / blockBytes) + 1) * blockBytes, endBytes);
     yield { offsetBytes: at, lengthBytes: next - at, isHole: false };
     at = next;

@@ -57,7 +57,7 @@ export function xattrsOf(fd: number, location: FileLocation): readonly Xattr[] {
   const list = names.slice(0, length);
   const found: Xattr[] = [];
   let bytes = 0;
-  for (let start = 0; start < length; ) {
+  for (let start = 0; start < length;) {
     const end = list.indexOf(0, start);
     const name = list.subarray(start, end);
     // Include the name's terminating NUL.

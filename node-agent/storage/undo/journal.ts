@@ -74,7 +74,7 @@ export class Journal {
 
   /** Newest first. */
   *values<T>(key: string): Generator<T> {
-    for (let offset = Atomics.load(this.#index, bucketOf(key)); offset !== 0; ) {
+    for (let offset = Atomics.load(this.#index, bucketOf(key)); offset !== 0;) {
       const record = this.#read(offset);
       if (record === null) throw new Error(DAMAGED);
       if (record.key === key) yield JSON.parse(record.json);
@@ -84,7 +84,7 @@ export class Journal {
 
   /** Oldest first. */
   *records(): Generator<JournalRecord> {
-    for (let offset = FIRST_OFFSET; offset < Atomics.load(this.#index, END); ) {
+    for (let offset = FIRST_OFFSET; offset < Atomics.load(this.#index, END);) {
       const record = this.#read(offset);
       if (record === null) throw new Error(DAMAGED);
       yield record;

@@ -71,7 +71,7 @@ export class UndoSet {
   /** Null if every other thread has released it. */
   static join(shared: SharedUndo): UndoSet | null {
     const words = new Int32Array(shared.memory);
-    for (let count = Atomics.load(words, REFERENCES); count > 0; ) {
+    for (let count = Atomics.load(words, REFERENCES); count > 0;) {
       const found = Atomics.compareExchange(words, REFERENCES, count, count + 1);
       if (found === count) return new UndoSet(shared);
       count = found;

@@ -223,7 +223,7 @@ export class UndoWriter implements TreeUndo {
     const chunksBefore = this.#log.savedChunks;
     let unflushedBytes = 0;
     withOpened(checkCall(reopenToRead(fd), "open"), (readable) => {
-      for (let start = firstBytes; start < endBytes; ) {
+      for (let start = firstBytes; start < endBytes;) {
         if (this.#log.savedChunks - chunksBefore > UNINTERRUPTED_CHUNKS) {
           // The change itself saves the rest, because only a change can be interrupted.
           if (this.#isPreparing) return;

@@ -92,7 +92,7 @@ const lastLines = (text: string, lengthMax: number): string =>
 
 async function redactInSlices(text: string, redact: Redact): Promise<string> {
   const slices: string[] = [];
-  for (let from = 0; from < text.length; ) {
+  for (let from = 0; from < text.length;) {
     const to = text.indexOf("\n", from + SLICE_LENGTH) + 1 || text.length;
     // Extends the slice to the end of a PEM key, which can only be redacted as a whole.
     const keyEnd = text

@@ -55,7 +55,7 @@ export function openService(plan: RehearsalPlan): Service {
 }
 
 export async function awaitBoot(): Promise<void> {
-  for (const endMs = performance.now() + PROGRAM_MS_MAX; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + PROGRAM_MS_MAX; performance.now() < endMs;) {
     const { stdout } = await systemctl.run(["is-system-running", "--wait"]);
     if (/^(?:running|degraded)/u.test(stdout)) return;
     await sleep(POLL_MS);
@@ -111,7 +111,7 @@ async function awaitSteady({ config }: Service, retriesUntilMs: number): Promise
   const units = (config.errd?.procs ?? [])
     .filter(({ isService, name }) => isService && !auxiliary?.includes(name))
     .map(({ name }) => name);
-  for (let endMs = performance.now() + STEADY_MS; performance.now() < endMs; ) {
+  for (let endMs = performance.now() + STEADY_MS; performance.now() < endMs;) {
     await sleep(STEADY_MS / 8);
     const [crashed] = await failedUnits(units);
     if (crashed === undefined) continue;

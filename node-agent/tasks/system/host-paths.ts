@@ -56,7 +56,7 @@ export async function foreignMountOn(
   mounts: readonly Mount[],
 ): Promise<string | undefined> {
   const names = path.split("/");
-  for (let [reached, links] = ["/", 0]; names.length > 0 && links < LINKS_MAX; ) {
+  for (let [reached, links] = ["/", 0]; names.length > 0 && links < LINKS_MAX;) {
     const next = posix.join(reached, names.shift() ?? "");
     const type = mountOf(mounts, next)?.type ?? "";
     if (isRemoteFileSystem(type)) return type;
@@ -75,7 +75,7 @@ export async function foreignMountOn(
 export async function linksOn(path: string): Promise<{ link: string; target: string }[]> {
   const links: { link: string; target: string }[] = [];
   const names = path.split("/");
-  for (let reached = "/"; names.length > 0 && links.length < LINKS_MAX; ) {
+  for (let reached = "/"; names.length > 0 && links.length < LINKS_MAX;) {
     const link = posix.join(reached, names.shift() ?? "");
     const content = await readlink(link).catch(() => null);
     if (content === null) reached = link;

@@ -46,7 +46,7 @@ export const isAmong = (unit: string, units: readonly string[]): boolean =>
 /** The processes of the units, and the containers that descend from them in scopes of their own. */
 export function processesOf(units: readonly string[], all: readonly NodeProcess[]): NodeProcess[] {
   const members = new Set(all.filter(({ unit }) => isAmong(unit, units)).map(({ id }) => id));
-  for (let size = 0; size < members.size; ) {
+  for (let size = 0; size < members.size;) {
     size = members.size;
     for (const { id, parentId, isContained } of all) {
       if (isContained && members.has(parentId)) members.add(id);

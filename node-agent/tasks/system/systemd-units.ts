@@ -55,7 +55,7 @@ async function inOrder(dependency: "Wants" | "Conflicts", units: readonly string
 export async function withDependents(units: readonly string[]): Promise<UnitFacts[]> {
   const running: UnitFacts[] = [];
   const seen = new Set(units);
-  for (let names = [...seen]; names.length > 0; ) {
+  for (let names = [...seen]; names.length > 0;) {
     const found = (await readUnits(names)).filter(isRunning);
     running.push(...found);
     const dependents = found.flatMap((unit) => [

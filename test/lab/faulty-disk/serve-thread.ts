@@ -153,7 +153,7 @@ class Disk {
     const into = this.#reply.payload(0, length);
     const bytesRead = pread(this.#options.image, into, length, offsetBytes);
     if (bytesRead < 0) return bytesRead;
-    for (let at = offsetBytes - (offsetBytes % BLOCK_BYTES); at < offsetBytes + length; ) {
+    for (let at = offsetBytes - (offsetBytes % BLOCK_BYTES); at < offsetBytes + length;) {
       const block = this.#cache.get(at / BLOCK_BYTES);
       if (block !== undefined) {
         const from = Math.max(at, offsetBytes);
@@ -167,7 +167,7 @@ class Disk {
 
   #write(offsetBytes: number, length: number): number {
     const data = this.#request.data(80, length);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const at = offsetBytes + done;
       const inBlock = at % BLOCK_BYTES;
       const part = Math.min(BLOCK_BYTES - inBlock, length - done);

@@ -22,7 +22,7 @@ export async function shrink(
     const { violation } = await runPlan({ ...plan, faults }, options);
     return violation?.invariant === invariant;
   };
-  for (let parts = 2; needed.length > 1 && parts <= 2 * needed.length && runs < RUNS_MAX; ) {
+  for (let parts = 2; needed.length > 1 && parts <= 2 * needed.length && runs < RUNS_MAX;) {
     const size = Math.ceil(needed.length / parts);
     let isSmaller = false;
     for (let at = 0; at < needed.length && runs < RUNS_MAX; at += size) {

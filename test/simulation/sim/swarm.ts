@@ -67,10 +67,10 @@ export function planOf(seed: number, hours: number, only: readonly string[] | nu
   const idlePrng = prng.fork("calm");
   const isShort = hours < 0.5;
   const [shortestMs, longestMs] = isShort ? EPISODE_MS : SHORT_EPISODE_MS;
-  for (let atMs = FIRST_MS; atMs < lastsMs; ) {
+  for (let atMs = FIRST_MS; atMs < lastsMs;) {
     const episodeMs = Math.min(prng.between(shortestMs, longestMs), lastsMs - atMs);
     const writesPerSecond = prng.pick([1, 3, 10]);
-    for (let t = atMs + prng.between(500, 4000); t < atMs + episodeMs; ) {
+    for (let t = atMs + prng.between(500, 4000); t < atMs + episodeMs;) {
       const fault = prng.pick(chosen);
       const [short, long] = fault.lastsMs;
       // Log-uniform, so that short and long faults are equally likely.

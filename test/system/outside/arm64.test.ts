@@ -10,7 +10,12 @@ import { folderForTest } from "../../setup/temporary-folder.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const QEMU = "/usr/bin/qemu-aarch64";
-const LIBRARIES = ["libc6-arm64-cross", "libstdc++6-arm64-cross", "libgcc-s1-arm64-cross"];
+const LIBRARIES = [
+  "libc6-arm64-cross",
+  "libstdc++6-arm64-cross",
+  "libgcc-s1-arm64-cross",
+  "libatomic1-arm64-cross",
+];
 const TESTS = [
   "node-agent/platform/linux/*.test.ts",
   "node-agent/storage/transport/acceptor.test.ts",

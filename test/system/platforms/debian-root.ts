@@ -20,7 +20,7 @@ export const KERNELS = [
 ] as const;
 
 /** The dependencies of the .deb and of the join line, and `ps`. */
-const NODE = ["systemd-sysv", "dbus", "nftables", "iproute2", "curl", "procps"];
+const NODE = ["systemd-sysv", "dbus", "nftables", "iproute2", "libatomic1", "curl", "procps"];
 const APPLICATIONS = ["postgresql", "mariadb-server", "redis-server", "busybox-static", "restic"];
 /** The cloud kernel has NVMe and ext4 built in; tiny-initramfs only satisfies its dependency. */
 const GUEST = ["linux-image-cloud-amd64", "tiny-initramfs", "udev", "kmod", "apparmor", "socat"];
@@ -30,12 +30,12 @@ const CLOUD_IMAGE = ["cloud-init", "ca-certificates", "e2fsprogs", "passwd"];
 const CONTENTS = {
   minimal: [...NODE, "passwd"],
   full: [...NODE, ...APPLICATIONS, ...GUEST, ...TEST_TOOLS, ...MACHINE_TOOLS],
-  // Like Debian's cloud images, it lacks nftables.
-  cloud: [...NODE.filter((name) => name !== "nftables"), ...GUEST, ...CLOUD_IMAGE],
+  // Like Debian's cloud images, it lacks nftables and libatomic.
+  cloud: [...NODE.filter((name) => !/^(nftables|libatomic1)$/.test(name)), ...GUEST, ...CLOUD_IMAGE],
 } as const;
 /** Leaves the packages that a first boot installs in /srv/packages. */
 const DOWNLOAD = `mkdir -p "$1/srv/packages/partial"
-  APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install -yq --download-only -oDir::Cache::Archives="$1/srv/packages" nftables`;
+  APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install -yq --download-only -oDir::Cache::Archives="$1/srv/packages" nftables libatomic1`;
 
 /** `$0` is the root, `$1` the suite, `$2` the packages and `$3` a further hook. */
 const BUILD = `[ ! -d "$0" ] || exit 0

@@ -81,7 +81,7 @@ function digest(path: number): string {
   const hash = createHash("sha256");
   const block = new Uint8Array(BLOCK_BYTES);
   const zeros = new Uint8Array(BLOCK_BYTES);
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const found = lseek(fd, at, SEEK_DATA);
     if (found < 0) break;
     at = found - (found % BLOCK_BYTES);

@@ -1,4 +1,4 @@
-/** A Debian 13 root file system with Wine 10, built once. Debian 12's Wine 8 crashes Node 24. */
+/** A Debian 13 root file system with Wine 10, built once. Debian 12's Wine 8 crashes Node. */
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";

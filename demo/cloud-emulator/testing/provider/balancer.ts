@@ -55,7 +55,7 @@ class Balancer {
   }
 
   async #watch(node: string): Promise<never> {
-    for (let contrary = 0; ; ) {
+    for (let contrary = 0; ;) {
       const { intervalS, healthyAfter, unhealthyAfter } = this.settings.probe;
       const interval = sleep(intervalS * 1000);
       const isReady = await this.#isReady(node).catch(() => false);
@@ -123,7 +123,7 @@ class Balancer {
   async #expireWhenIdle(session: Session): Promise<void> {
     const { idle } = this.settings;
     if (idle === null) return;
-    for (let quiet = 0, last = ""; quiet < IDLE_SAMPLES; ) {
+    for (let quiet = 0, last = ""; quiet < IDLE_SAMPLES;) {
       await sleep((idle.timeoutS * 1000) / IDLE_SAMPLES);
       if (!this.#sessions.has(session)) return;
       const segments = await segmentsOf(session).catch(() => last);

@@ -52,7 +52,7 @@ test.each(Array.from({ length: 12 }, (_, seed) => seed))(
     const names = Array.from({ length: 150 }, (_, index) => `event ${index}`);
     const sendAll = async () => {
       const log = pagedEventLog(unreliable(records, random), 1_000);
-      for (let at = 0; at < names.length; ) {
+      for (let at = 0; at < names.length;) {
         const count = 1 + random(40);
         await appendAll(log, names.slice(at, at + count));
         at += count;

@@ -39,7 +39,7 @@ export function touchCachedPages(path: string): void {
   const [{ size }, runBytes] = [fstatSync(fd), RUN_PAGES_MAX * pageBytes()];
   for (let at = 0; at < size; at += runBytes) {
     const pages = residencyOf(fd, at, Math.min(runBytes, size - at));
-    for (let first = pages.indexOf(1); first >= 0; ) {
+    for (let first = pages.indexOf(1); first >= 0;) {
       const end = pages.includes(0, first) ? pages.indexOf(0, first) : pages.length;
       const offset = new Uint8Array(BigInt64Array.of(BigInt(at + first * pageBytes())).buffer);
       sendfile(sink, fd, offset, (end - first) * pageBytes());

@@ -65,7 +65,7 @@ export function replicateCleared(
     const range = { offsetBytes: zerosFrom, lengthBytes: to - zerosFrom };
     if (to > zerosFrom) tree.submit({ ...allocation, mode: ALLOCATE.punchHole, ...range });
   };
-  for (let at = zerosFrom; at < endBytes; ) {
+  for (let at = zerosFrom; at < endBytes;) {
     const dataAt = lseek(fd, at, SEEK_DATA);
     if (dataAt === -ERRNO.ENXIO || dataAt >= endBytes) break;
     at = Math.max(at, dataAt);
@@ -84,7 +84,7 @@ export function replicateCleared(
 }
 
 function* nonZeroSectors(bytes: Uint8Array, offsetBytes: number): Generator<[number, number]> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const next = Math.min(bytes.length, at + SECTOR_BYTES - ((offsetBytes + at) % SECTOR_BYTES));
     if (bytes.subarray(at, next).some(Boolean)) yield [offsetBytes + at, offsetBytes + next];
     at = next;

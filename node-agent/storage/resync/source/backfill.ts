@@ -234,7 +234,7 @@ export class Backfill {
 
   #send({ number, source }: Step, extents: readonly Extent[]): void {
     const { outbox } = this.#run;
-    for (let rest = extents; rest.length > 0; ) {
+    for (let rest = extents; rest.length > 0;) {
       const sent = outbox.poll(() => this.#dataThread.send(number, rest));
       if (sent.errno !== 0) {
         const location = source.tree.location(source.path);

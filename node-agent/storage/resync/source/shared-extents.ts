@@ -33,7 +33,7 @@ function* piecesOf(file: SharingFile, extent: DiskExtent): Generator<[bucket: st
   const { startBytes, endBytes, diskAtBytes } = extent;
   if (!extent.isShared) return;
   const end = diskAtBytes + endBytes - startBytes;
-  for (let diskStart = diskAtBytes; diskStart < end; ) {
+  for (let diskStart = diskAtBytes; diskStart < end;) {
     const bucket = Math.floor(diskStart / BUCKET_BYTES);
     const diskEnd = Math.min(end, (bucket + 1) * BUCKET_BYTES);
     const offsetBytes = startBytes + diskStart - diskAtBytes;

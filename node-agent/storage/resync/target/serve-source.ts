@@ -26,7 +26,7 @@ export class SourceConnection {
 
   /** Calls `apply` for each message until it returns true. `prepare` sees each batch first. */
   run(apply: (message: Message) => boolean, prepare?: (message: Message) => void): void {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const messages = prepare === undefined ? decode(this.#receive()) : this.#receiveBatch();
       applyBatch(messages, prepare, (message) => {
         isDone = this.#handle(message, apply) || isDone;
@@ -43,7 +43,7 @@ export class SourceConnection {
   #receiveBatch(): Message[] {
     const records: Uint8Array[] = [];
     let bytes = 0;
-    for (let next: Uint8Array | null = this.#receive(); next !== null; ) {
+    for (let next: Uint8Array | null = this.#receive(); next !== null;) {
       records.push(Buffer.from(next));
       bytes += next.length;
       next =

@@ -225,7 +225,7 @@ function addInfo(hash: Hash, path: Uint8Array, { meta, target, firstName }: Entr
 
 function addContent(hash: Hash, tree: Tree, path: Uint8Array): number {
   const length = tree.with(path, OPEN_TO_READ, (fd) => {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const count = readAt(fd, left, at, tree.location(path));
       hash.update(left.subarray(0, count));
       at += count;

@@ -215,7 +215,7 @@ export class NodeLoginsTask implements NodeTask {
     isAwaited: boolean,
   ): Promise<LoginText | "stopped" | null> {
     const deadline = AbortSignal.timeout(REQUEST_MS_MAX);
-    for (let [text, digest] = ["", ""]; !deadline.aborted; ) {
+    for (let [text, digest] = ["", ""]; !deadline.aborted;) {
       const request = {
         kind: "logins",
         moduleId: installed.moduleId,

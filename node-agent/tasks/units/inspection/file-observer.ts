@@ -147,7 +147,7 @@ export class FileObserver {
     eventsMax: number,
     use: (event: FanotifyEvent) => boolean,
   ): boolean {
-    for (let taken = 0; taken < eventsMax; ) {
+    for (let taken = 0; taken < eventsMax;) {
       const length = read(group, this.#buffer, READ_BYTES[reporting]);
       if (group < 0 || length === -ERRNO.EAGAIN) return true;
       // Any other error concerns one event, whose file could not be opened.

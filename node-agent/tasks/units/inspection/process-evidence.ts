@@ -91,7 +91,7 @@ export async function observe(units: readonly string[], sightings: Sightings): P
     isAmong(unitOfCgroup(readCgroups(id)), units) ? commandOf(id) || null : null;
   const seen = new Map<string, { path: string; isWrite: boolean; owner: string }>();
   try {
-    for (const endMs = performance.now() + OBSERVATION_MS; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + OBSERVATION_MS; performance.now() < endMs;) {
       await sleep(POLL_MS);
       for (const access of observer.drain(nameOf, EVENTS_PER_POLL_MAX).accesses) {
         if (seen.size < ACCESSES_MAX) seen.set(`${access.isWrite} ${access.path}`, access);

@@ -95,7 +95,7 @@ export class EntryReader {
       const [hash, buffer] = [createHash("sha256"), this.#buffer];
       const packaged = owner && createHash(owner.digest.length === 32 ? "md5" : "sha256");
       if (path === HOSTS) hash.update(portableHosts(fs.readFileSync(fd)));
-      for (let length = 1; length > 0; ) {
+      for (let length = 1; length > 0;) {
         length = fs.readSync(fd, buffer);
         for (const one of [hash, packaged]) one?.update(buffer.subarray(0, length));
       }

@@ -94,7 +94,7 @@ function deliver(): number {
 }
 
 prctl(PR_SET_TIMERSLACK, 1);
-for (let publishAtMs = 0; !isReady(2); ) {
+for (let publishAtMs = 0; !isReady(2);) {
   if (performance.now() >= publishAtMs) {
     writeSync(countFd, new Float64Array([counter.roundTrips]), 0, 8, 0);
     publishAtMs = performance.now() + PUBLISH_MS;

@@ -11,7 +11,7 @@ import {
 } from "../../../../node-agent/storage/engine/testing/cached-pages.ts";
 
 const [above = "", beneath = "", seconds = ""] = process.argv.slice(2);
-for (const endMs = performance.now() + Number(seconds) * 1000; performance.now() < endMs; ) {
+for (const endMs = performance.now() + Number(seconds) * 1000; performance.now() < endMs;) {
   for (const path of [above, beneath]) touchCachedPages(path);
   await sleep(1000);
 }

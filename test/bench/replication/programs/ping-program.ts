@@ -34,7 +34,7 @@ function wait(fd: number, events: number): void {
 
 /** Returns false if the connection is closed. */
 function sendAll(fd: number, data: Uint8Array): boolean {
-  for (let at = 0; at < data.length; ) {
+  for (let at = 0; at < data.length;) {
     const sent = send(fd, data.subarray(at));
     if (sent === -ERRNO.EAGAIN) wait(fd, POLLOUT);
     else if (sent < 0) return false;
@@ -62,7 +62,7 @@ function runServer(host: string, port: number): void {
     const fd = acceptFrom(listener);
     if (fd < 0) continue;
     tuneConnection(fd, USER_TIMEOUT_MS);
-    for (let buffered = 0; ; ) {
+    for (let buffered = 0; ;) {
       const received = receiveSome(fd, bytes);
       if (received === 0) break;
       buffered += received;
@@ -86,7 +86,7 @@ function runClient(host: string, port: number, outstanding: number, seconds: num
   const startMs = performance.now();
   for (let index = 0; index < outstanding; index += 1) sendAll(fd, request);
   let count = 0;
-  for (let buffered = 0; performance.now() - startMs < seconds * 1000; ) {
+  for (let buffered = 0; performance.now() - startMs < seconds * 1000;) {
     const received = receiveSome(fd, responses);
     if (received === 0) throw new Error("the other end closed");
     buffered += received;

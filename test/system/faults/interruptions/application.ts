@@ -45,7 +45,7 @@ export class Application {
   write(path: string, offsetBytes: number, lengthBytes: number): void {
     const data = Buffer.alloc(lengthBytes, `change ${this.#count};`);
     this.#change(path, offsetBytes, lengthBytes, (fd) => {
-      for (let at = 0; at < lengthBytes; ) {
+      for (let at = 0; at < lengthBytes;) {
         at += fs.writeSync(fd, data, at, lengthBytes - at, offsetBytes + at);
       }
     });

@@ -30,7 +30,7 @@ export function planRounds(seed: number, cuts: number): Cut[][] {
     };
   };
   const rounds: Cut[][] = [];
-  for (let remaining = cuts; remaining > 0; ) {
+  for (let remaining = cuts; remaining > 0;) {
     const triggers = (["inSync", "resync", randomBelow(2) ? "boot" : "resync"] as const).slice(
       0,
       remaining,

@@ -86,7 +86,7 @@ function twoIovecs(bytes: Uint8Array): Uint8Array {
 function digest(fd: number): string {
   const hash = createHash("sha256");
   const bytes = new Uint8Array(READ_BYTES_MAX);
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const length = pread(fd, bytes, bytes.length, at);
     if (length < 0) return formatResult(length);
     if (length === 0) return `${at} ${hash.digest("hex").slice(0, 8)}`;
@@ -110,7 +110,7 @@ function throughPipe(first: (end: number) => number, second: (end: number) => nu
 /** The file's data segments as `from-to`, in KiB because they are block-aligned. */
 function segments(fd: number): string {
   const found: string[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const start = lseek(fd, at, WHENCE.DATA);
     if (start < 0) return found.join(" ") || "none";
     at = lseek(fd, start, WHENCE.HOLE);
@@ -221,7 +221,7 @@ export const DATA: Record<string, Call> = {
   },
   /** Continues after a short transfer, which sendfile(2) allows on any file system. */
   sendfile: (s, to = "", from = "", length = "0") => {
-    for (let total = 0; ; ) {
+    for (let total = 0; ;) {
       const sent = sendfile(s.fd(to), s.fd(from), null, number(length) - total);
       if (sent < 0) return sent;
       total += sent;

@@ -82,7 +82,7 @@ async function serve(epoch: number): Promise<void> {
 
 /** Waits for an event of one of these kinds, from index `from` on. */
 async function waitForEvent(from: number, kinds: readonly EngineEvent["kind"][]): Promise<string> {
-  for (const deadlineMs = bootMs() + WAIT_MS_MAX; bootMs() < deadlineMs; ) {
+  for (const deadlineMs = bootMs() + WAIT_MS_MAX; bootMs() < deadlineMs;) {
     const found = events.slice(from).find(({ kind }) => kinds.includes(kind));
     if (found !== undefined) return found.kind;
     await new Promise((resolve) => setTimeout(resolve, 2));

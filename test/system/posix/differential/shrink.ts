@@ -7,9 +7,9 @@ export async function shrink(
   shouldContinue: () => boolean,
 ): Promise<Program> {
   let { items } = program;
-  for (let size = Math.ceil(items.length / 2); size >= 1 && shouldContinue(); ) {
+  for (let size = Math.ceil(items.length / 2); size >= 1 && shouldContinue();) {
     let isSmaller = false;
-    for (let at = 0; at < items.length && shouldContinue(); ) {
+    for (let at = 0; at < items.length && shouldContinue();) {
       const rest = [...items.slice(0, at), ...items.slice(at + size)];
       if (await fails({ ...program, items: rest })) {
         items = rest;

@@ -32,6 +32,8 @@ beforeAll(() => installDependencies(LAST_VERSION), INSTALL_MS_MAX);
 const root = await debianRoot(12, "minimal");
 const site = useSite({ root, diskMiB: 8192, commandMsMax: 600_000 }, async (one) => {
   await one.bootMachines();
+  // The upgrade must install it.
+  await one.onNodes("dpkg --purge libatomic1");
   await installLastRelease(one);
 });
 const box = new TestMachine(site, "box", "10.77.0.50");
@@ -39,7 +41,7 @@ const database = { name: "box", client: psql(`postgresql://postgres@${box.addres
 let sql: SqlClient;
 
 beforeAll(async () => {
-  await serveRepository(site, [...TOOLS, "rsync"]);
+  await serveRepository(site, [...TOOLS, "rsync", "libatomic1"]);
   await installOnPrimary(site, ["nginx-light", "postgresql"]);
   await site.on("node2", APT_SOURCE);
   await site.on("node1", SET_UP);
@@ -174,7 +176,7 @@ test("20 minutes of such faults lose no more", {
 }, async () => {
   const names = Object.keys(FAULTS);
   await sql.underLoad(async () => {
-    for (const endMs = Date.now() + FAULTS_MS; Date.now() < endMs; )
+    for (const endMs = Date.now() + FAULTS_MS; Date.now() < endMs;)
       await survive(names[randomInt(names.length)] ?? "");
   });
   console.log(`${checkedCount} uploads, ${sql.commits} commits`);

@@ -15,7 +15,7 @@ async function checkMirror(site: Site, application: Application, write: string):
   const acknowledged = ["0"];
   let attempts = 0;
   const writeUntilFailure = async (count: number): Promise<void> => {
-    for (const end = attempts + count; attempts < end; ) {
+    for (const end = attempts + count; attempts < end;) {
       const id = String(++attempts);
       if ((await request(site, write, id)) === null) return;
       acknowledged.push(id);
