@@ -165,11 +165,14 @@ function applyXattrs(
   for (const { name } of present) {
     if (desired.some((other) => Buffer.compare(other.name, name) === 0)) continue;
     beforeChange();
-    check(file.removexattr(file.descriptorPath(fd), withNul(name)), "removexattr", location);
+    const result = file.removexattr(file.descriptorPath(fd), withNul(name));
+    if (result !== -ERRNO.ENODATA) check(result, "removexattr", location);
     changed = true;
   }
+  // XFS lists an ACL under two names, and removes it with either.
+  const remaining = changed ? xattrsOf(fd, location) : present;
   for (const { name, value: bytes } of desired) {
-    const old = present.find((other) => Buffer.compare(other.name, name) === 0);
+    const old = remaining.find((other) => Buffer.compare(other.name, name) === 0);
     if (old !== undefined && Buffer.compare(old.value, bytes) === 0) continue;
     beforeChange();
     const path = file.descriptorPath(fd);
