@@ -43,7 +43,7 @@ const DEFAULT_STATE = host.stateDirectory;
 const EXAMPLES = `
 Examples:
   mirrorfarm cluster create prod node1=10.0.0.11 node2=10.0.0.12
-  mirrorfarm protect rabbitmq-server --vip 10.0.0.50
+  mirrorfarm protect --machine --from 10.0.0.5
   mirrorfarm status -w
   mirrorfarm module switch shop
   mirrorfarm --local status            (on a node, if the control plane is unreachable)

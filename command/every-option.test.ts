@@ -464,7 +464,14 @@ const CASES: readonly Case[] = [
     0,
     '"units":[],"machine":{"sizeBytes":1610612736,"data":"/data/m","keep":["vpn"],"vip6":"fd00::5"}',
   ],
-  ["protect --machine", 2, "add --node NODE"],
+  [
+    "protect --machine --from 10.0.0.5 --accept snap,confinement --dry-run",
+    0,
+    '"from":"10.0.0.5","accept":["snap","confinement"]',
+  ],
+  ["protect --machine --from 10.0.0.5 --accept all", 2, "use address-lost, confinement"],
+  ["protect --machine --from 10.0.0.5 --vip 10.0.0.6", 2, "cannot be used with"],
+  ["protect --machine", 2, "add --from ADDRESS or --node NODE"],
   ["protect shop --machine --node node1", 2, "--machine takes no units"],
   ["protect --machine --node node1 --size 40", 2, 'invalid --size "40"'],
   ["protect --machine --node node1 --data srv", 2, 'invalid --data "srv"'],
@@ -532,6 +539,7 @@ const STUBS: readonly (readonly [RegExp, (body: string) => unknown])[] = [
   [/\/runs\//, () => ({ runId: "run_1", state: "failed", text: "shop did not start" })],
   [/\/backup-jobs\?module=/, () => ({ jobs: [], next: null })],
   [/\/protection-plan$/, () => SHOP_PLAN],
+  [/\/source(?:\?|$)/, () => ({ node: "node1", command: "line", isConnected: true })],
   [
     /archived\/backups\?untilMs/,
     () => ({ readId: "read", isPending: false, backups: BASES.slice(1), warnings: [] }),

@@ -19,6 +19,7 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     "shop --cloud aws --region eu-west-1 --template postgresql",
   ],
   protect: [
+    "--machine --from 10.0.0.5",
     "--machine --node node1 --vip 10.0.0.50",
     "shop nginx --vip 10.0.0.50 --dry-run",
     "docker --vip 10.0.0.50 --sync disk",

@@ -1,5 +1,5 @@
 /** The options of `protect --machine`. */
-import type { PlanRequest } from "#model/contract/protect/protect.ts";
+import { LOSSES, type PlanRequest } from "#model/contract/protect/protect.ts";
 import { parseDiskSize } from "#model/machine/disk-size.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { plain } from "../shared/terminal.ts";
@@ -10,6 +10,8 @@ export type MachineOptions = {
   readonly data?: string;
   readonly keep?: readonly string[];
   readonly vip6?: string;
+  readonly from?: string;
+  readonly accept?: readonly string[];
   readonly node?: string;
 };
 
@@ -19,13 +21,19 @@ function parseSize(text: string): number {
   return bytes.value;
 }
 
+function parseLoss(text: string): (typeof LOSSES)[number] {
+  const loss = LOSSES.find((code) => code === text.trim());
+  if (loss !== undefined) return loss;
+  throw new CliError(EXIT.usage, plain(`invalid --accept "${text}"`), `use ${LOSSES.join(", ")}`);
+}
+
 export function machineRequest(
   units: readonly string[],
   options: MachineOptions,
 ): PlanRequest["machine"] {
-  const { machine, node, size, data, keep, vip6 } = options;
+  const { machine, node, size, data, keep, vip6, from, accept } = options;
   if (!machine) {
-    const stray = (["size", "data", "keep", "vip6"] as const).find(
+    const stray = (["size", "data", "keep", "vip6", "from", "accept"] as const).find(
       (name) => options[name] !== undefined,
     );
     if (stray !== undefined) throw new CliError(EXIT.usage, `--${stray} needs --machine`);
@@ -33,12 +41,18 @@ export function machineRequest(
   }
   if (units.length > 0)
     throw new CliError(EXIT.usage, "--machine takes no units, because all of them move");
-  if (node === undefined)
-    throw new CliError(EXIT.usage, "name the node whose system moves", "add --node NODE");
+  if (node === undefined && from === undefined)
+    throw new CliError(
+      EXIT.usage,
+      "name the system that moves",
+      "add --from ADDRESS or --node NODE",
+    );
   return {
     sizeBytes: size === undefined ? undefined : parseSize(size),
     data,
     vip6,
+    from,
+    accept: accept && [...new Set(accept.flatMap((list) => list.split(",")).map(parseLoss))],
     keep: keep && [...keep],
   };
 }

@@ -8,21 +8,28 @@ const collect = (value: string, earlier: readonly string[] = []): string[] => [.
 export function addProtectCommand(program: Command, session: Session): void {
   program
     .command("protect [units...]")
-    .description("turn running systemd units into a mirror: inspect, show the plan, and apply it")
+    .description("protect a running server or its units: inspect, show the plan, and apply it")
     .addOption(
       new Option(
         "--machine",
-        "move everything that runs on --node into a machine, instead of units",
+        "move everything that runs on a server into a machine, instead of units",
       ).conflicts(["add", "generic", "output", "cancel"]),
+    )
+    .addOption(
+      new Option(
+        "--from <address>",
+        "the server that moves, and whose address the machine takes (default: --node itself)",
+      ).conflicts(["vip", "vip6", "cloudAddress", "routedAddress"]),
+    )
+    .option(
+      "--accept <loss>",
+      "accept a loss that blocks the plan, such as snap (repeatable)",
+      collect,
     )
     .option("--size <size>", "size of the machine's disk, such as 40G (default: with room to grow)")
     .option("--vip6 <address>", "the machine's IPv6 address, beside --vip")
     .option("--data <path>", "directory of the machine's disk (default: /srv/machines/NAME)")
-    .option(
-      "--keep <unit>",
-      "leave this unit on the node, outside the machine (repeatable)",
-      collect,
-    )
+    .option("--keep <unit>", "leave this unit out of the machine (repeatable)", collect)
     .option("--vip <address>", "virtual IP that moves with the application")
     .addOption(
       new Option(
@@ -40,7 +47,10 @@ export function addProtectCommand(program: Command, session: Session): void {
     .option("--aws-issuer <url>", "on Azure, let a control plane in AWS check the load balancer")
     .option("--directory <path>", "the project of the cloud address (default: mirrorfarm-CLUSTER)")
     .option("--name <module>", "module name (default: from the first unit, or the host name)")
-    .option("--node <node>", "node that has the data (default: the only node that runs the units)")
+    .option(
+      "--node <node>",
+      "node that has or receives the data (default: the only node that runs the units)",
+    )
     .option("--nodes <names>", "the two nodes, separated by a comma, if the cluster has more")
     .option("--add <path>", "also replicate this directory or file (repeatable)", collect)
     .option("--exclude <path>", "do not replicate this path (repeatable)", collect)

@@ -12,6 +12,7 @@ import { withVirtualIp } from "#model/machine/adoption/plan-machine.ts";
 import { syncModeOf } from "#model/protect/plan-lines.ts";
 import { type AddressOptions, parseAddressOptions } from "../cloud/address/options.ts";
 import { noteRemainingAddress } from "../cloud/address/remaining-address.ts";
+import { awaitSource } from "../machine/await-source.ts";
 import { type MachineOptions, machineRequest } from "../machine/machine-request.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { waitForFirstReports } from "../shared/first-reports.ts";
@@ -66,7 +67,9 @@ export async function protect(
   const wanted = parseAddressOptions(options, options.cloudAddress === true);
   const api = session.api();
   await waitForFirstReports(session);
-  terminal.err(`Inspecting ${options.machine ? options.node : units.join(", ")}`);
+  const { from, node = request.nodes?.[0] } = options;
+  if (from !== undefined) await awaitSource(session, { address: from, node });
+  terminal.err(`Inspecting ${options.machine ? (from ?? node) : units.join(", ")}`);
   let plan = await api.call(inspectionApi.plan, { body: request }).catch((cause: unknown) => {
     // An earlier control plane ignores `machine`, and rejects the empty list.
     const isOld =
@@ -141,8 +144,8 @@ const resultLine = ({ id, state, text }: ReceivedJob): string =>
 function planRequest(units: readonly string[], options: Options): PlanRequest {
   const machine = machineRequest(units, options);
   if (units.length === 0 && machine === undefined) {
-    const example = "for example: mirrorfarm protect rabbitmq-server --vip 10.0.0.50";
-    throw new CliError(EXIT.usage, "name the application's systemd units", example);
+    const example = "for example: mirrorfarm protect --machine --from 10.0.0.5";
+    throw new CliError(EXIT.usage, "name a server, or the application's systemd units", example);
   }
   const { vip, name, node: dataFrom, add, exclude, generic, sync } = options;
   const nodes = options.nodes?.split(",");

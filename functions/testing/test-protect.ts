@@ -47,12 +47,13 @@ export class TestProtect extends TestAgents {
   readonly #started = new Set<string>();
   #quorum = { epoch: 0, primary: "", inSync: [] as string[] };
 
-  static async open(): Promise<TestProtect> {
+  static async open(nodes = NODES): Promise<TestProtect> {
     const site = new TestProtect();
+    for (const id of NODES) if (!nodes.includes(id)) site.silent.add(id);
     await putCluster(
       site.cp,
       "prod",
-      { nodes: NODES.map((id) => ({ id, addresses: {} })) },
+      { nodes: nodes.map((id) => ({ id, addresses: {} })) },
       "test",
     );
     await site.act();

@@ -55,7 +55,7 @@ export function stepTitle({ kind, node, module, isUndo }: ReceivedStep): string 
     handover: `Restart under the module on ${node}`,
     recall: `Check that ${node} has the newest data`,
     uninstall: "Remove the module",
-    restore: `Run the units as before on ${node}`,
+    restore: "Run the units as before",
     release: `Release ${node}`,
     carry: `Save the change record of ${node}`,
     machine: `Change the VM of ${node}`,
@@ -70,7 +70,7 @@ export function stepTitle({ kind, node, module, isUndo }: ReceivedStep): string 
     template: node === undefined ? "Update the template" : `Update the template on ${node}`,
     review: "Check the result",
     equip: `Install the tools on ${node}`,
-    copy: `Copy the system of ${node}`,
+    copy: `Copy the system into a disk on ${node}`,
     confirm: "Check the services in the machine",
     conclude: `Clean up on ${node}`,
   };

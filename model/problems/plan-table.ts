@@ -10,7 +10,7 @@ const REMOVE_JOB =
   "disable or remove it on {standby}; with --exclude FILE, it can run on the live data";
 const SAME_VERSION =
   "install the same version on both nodes, so that each can read the other's data";
-const KEEP = "to leave a unit on the node, unprotected, add --keep UNIT";
+const KEEP = "to leave a unit out of the machine, add --keep UNIT";
 
 export const PLAN_FINDINGS = {
   // Docker
@@ -164,14 +164,27 @@ export const PLAN_FINDINGS = {
   "docker-live-restore: machine": warning(
     "set live-restore to false in /etc/docker/daemon.json, and reload Docker",
   ),
-  snap: blocker("install the application from a package, or leave it unprotected with --keep UNIT"),
-  "kernel-server": blocker("stop it, or leave it on the node with --keep UNIT and --exclude PATH"),
+  snap: blocker("replace each snap with a package, or add --accept snap if nothing needs them"),
+  "kernel-server": blocker("stop it, or leave it out with --keep UNIT and --exclude PATH"),
+  "selinux-enforcing": blocker(
+    "remove that server from the cluster, and move it onto other nodes with --from ADDRESS",
+  ),
+  "time-server": blocker("give its clients another time server, and remove chrony's allow lines"),
+  "runs-mirrorfarm": blocker("move the control plane to another host, or use --node for a node"),
+  "encryption-lost": blocker(
+    "choose a directory on an encrypted disk with --data, or add --accept encryption-lost",
+  ),
   device: warning(KEEP),
-  confinement: warning(KEEP),
+  confinement: blocker("add --accept confinement to run these units without it"),
   "mount-lost": warning(
     "add network and bind mounts to /etc/fstab, and copy other files to a local disk",
   ),
   "address-lost": warning("if the nodes reach each other through a VPN, add --keep with its unit"),
+  "address-lost: server": blocker(
+    "give the nodes an address in the IPv6 subnet, remove the others, or add --accept address-lost",
+  ),
+  "route-lost": blocker("add these routes on the nodes, or add --accept route-lost"),
+  "address-leased": warning("reserve the address on the DHCP server, or take it out of the pool"),
   "ipv6-clients": warning("point them at the machine's IPv6 address, which --vip6 sets"),
   "ipv6-bound": blocker(
     "let the server listen on all addresses, and add --vip6 with a free IPv6 address",

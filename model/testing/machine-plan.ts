@@ -6,6 +6,7 @@ import type {
 } from "../contract/protect/machine.ts";
 import type { PlanRequest, ProtectionPlan } from "../contract/protect/protect.ts";
 import { planMachine } from "../machine/adoption/plan-machine.ts";
+import type { InstalledModule } from "../protect/installed-module.ts";
 
 export const GIB = 2 ** 30;
 
@@ -32,7 +33,9 @@ export type MachineChange = {
   readonly request?: Partial<PlanRequest>;
   readonly source?: Partial<SourceSurvey>;
   readonly primary?: Partial<MachineSurvey>;
-  readonly standby?: Partial<MachineSurvey>;
+  /** Null: no VM has joined as that node. */
+  readonly standby?: Partial<MachineSurvey> | null;
+  readonly modules?: readonly InstalledModule[];
 };
 
 /** The plan for a node with nginx, a database on its loopback, SSH and a clock. */
@@ -42,7 +45,8 @@ export function machinePlan(change: MachineChange = {}): ProtectionPlan {
     hasCgroup2: true,
     markers: [],
     canInstall: true,
-    data: { freeBytes: 100 * GIB, entries: [] },
+    data: { freeBytes: 100 * GIB, entries: [], isEncrypted: false },
+    routes: [],
     missingPackages: ["systemd-container"],
   };
   const source: SourceSurvey = {
@@ -52,7 +56,10 @@ export function machinePlan(change: MachineChange = {}): ProtectionPlan {
       listener("db.service", 5432, "127.0.0.1"),
       listener("ssh.service", 22),
     ],
-    network: { interface: "ens5", address: "10.0.0.11/24" },
+    network: { interface: "ens5", address: "10.0.0.11/24", mac: "52:54:00:00:00:0b" },
+    encryptedDisks: [],
+    snapCommands: [],
+    enforcesSelinux: false,
     disks: ["/"],
     usedBytes: 2 * GIB,
     files: 50_000,
@@ -71,10 +78,10 @@ export function machinePlan(change: MachineChange = {}): ProtectionPlan {
     nodes: { primary: "node1", standby: "node2" },
     surveys: {
       primary: { ...survey, ...change.primary },
-      standby: { ...survey, ...change.standby },
+      standby: change.standby === null ? undefined : { ...survey, ...change.standby },
     },
     source,
-    modules: [],
+    modules: change.modules ?? [],
     delivery: "arp",
   });
 }

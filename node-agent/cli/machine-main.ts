@@ -14,7 +14,7 @@ import {
   imageOf,
   markerOf,
   partialOf,
-} from "../tasks/machine/adoption/adoption.ts";
+} from "../tasks/machine/source/adoption.ts";
 
 /** A later start does not belong to the job, whose rollback has not reached this node. */
 const COPY_VALID_MS = 2 * 3_600_000;

@@ -5,7 +5,8 @@ import { EVERYWHERE, type ReportRecord } from "../../state/records.ts";
 
 /**
  * Describes the modules of the node's previous machine; null if there was none. Without this, a
- * replacement's empty disk would look like a node that never had data.
+ * replacement's empty disk would look like a node that never had data. A node's first machine joins
+ * a mirror that its peer already serves in the same way.
  */
 export async function predecessorOf(
   cp: Pick<ControlPlane, "clusters" | "incumbents" | "wanted" | "reports">,
@@ -16,22 +17,23 @@ export async function predecessorOf(
   const cluster = await cp.clusters.read(EVERYWHERE, clusterId);
   const ranBeforeRecovery = cluster?.value.recovery?.nodes.some(({ id }) => id === nodeId) ?? false;
   // The generation becomes 1 when the node's first agent makes contact.
-  if ((incumbent?.value.generation ?? 0) === 0 && !ranBeforeRecovery) return null;
+  const isFirst = (incumbent?.value.generation ?? 0) === 0 && !ranBeforeRecovery;
   const reports = await cp.reports.list(clusterId);
-  const runs = (id: string) =>
-    reports.some(({ value }) =>
-      value.report.modules.some(({ moduleId, state }) => moduleId === id && state !== "STOP"),
+  const statesOf = (id: string): string[] =>
+    reports.flatMap(({ value }) =>
+      value.report.modules.flatMap(({ moduleId, state }) => (moduleId === id ? state : [])),
     );
+  const runs = (id: string): boolean => statesOf(id).some((state) => state !== "STOP");
   const modules: Predecessor["modules"] = [];
   const startedFarms: string[] = [];
   for (const { id, mode, nodes } of cluster?.value.modules ?? []) {
-    if (!nodes.includes(nodeId)) continue;
+    if (!nodes.includes(nodeId) || (isFirst && !statesOf(id).includes("ALONE"))) continue;
     const isWanted = (await cp.wanted.read(clusterId, id))?.value.isWanted ?? runs(id);
     if (mode === "mirror")
       modules.push({ id, isWanted, lastServed: lastServedBy(reports, nodeId, id) });
     else if (isWanted) startedFarms.push(id);
   }
-  return { modules, startedFarms };
+  return isFirst && modules.length === 0 ? null : { modules, startedFarms };
 }
 
 /** Allows for the interval between reports, and for the lag in a copy's `currentAtMs`. */

@@ -1,11 +1,13 @@
-/** Routes that inspect a node's services and plan their protection. None changes anything. */
+/** Routes that inspect a node's services and plan their protection. None changes a file or a service. */
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { ok } from "#model/shared/result.ts";
 import { computePlan } from "../../operations/inspection/compute-plan.ts";
+import { inviteSource, readSource } from "../../operations/machine/invite-source.ts";
 import { listServices } from "../../operations/units/list-services.ts";
 import { planPaths } from "../../operations/units/plan-paths.ts";
 import { pageOf } from "../../state/paging.ts";
 import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
+import { line } from "../http/command-lines.ts";
 import { type Route, route } from "../http/route.ts";
 
 export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
@@ -24,6 +26,28 @@ export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
         if (!found.ok) return found;
         const { items, next } = pageOf(found.value.services, query, ({ unit }) => unit);
         return ok({ services: items, next });
+      },
+    }),
+    route(inspectionApi.invite, {
+      role: "admin",
+      summary: "Returns the line that connects a server to the node into which it is to move.",
+      change: {
+        command: ({ params: { c }, body }) =>
+          line(c, "protect", "--machine", "--from", body.address, "--dry-run"),
+      },
+      async handle({ params: { c }, body, signal }) {
+        const cluster = await findCluster(deps, c);
+        if (!cluster.ok) return cluster;
+        return inviteSource({ cp, validateModule, cluster: cluster.value, signal }, body);
+      },
+    }),
+    route(inspectionApi.source, {
+      role: "admin",
+      summary: "Reports whether a server that is to move into a machine has connected.",
+      async handle({ params: { c }, query, signal }) {
+        const cluster = await findCluster(deps, c);
+        if (!cluster.ok) return cluster;
+        return readSource({ cp, validateModule, cluster: cluster.value, signal }, query);
       },
     }),
     route(inspectionApi.plan, {

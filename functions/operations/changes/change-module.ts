@@ -34,6 +34,7 @@ export interface Change {
   readonly seenVersion?: number | undefined;
   /** The paths whose replication may end. `any` is for the routes that have no confirmation. */
   readonly dropPaths: readonly string[] | "any";
+  readonly vacantNode?: string | undefined;
   /** The files and values are the actor's own, and no edit of the installed version. */
   readonly isOwnSource?: boolean | undefined;
   /** A change without an effective difference is neither validated nor stored. */
@@ -98,7 +99,7 @@ async function attempt(deps: ChangeDeps, change: Change): Promise<Outcome> {
   const note = replacementText(review);
   const author = change.isOwnSource ? actor : null;
   const listedPaths = nextMarks(listed, replicatedPathsOf(config), author);
-  const version = { ...upload, bytes, note, listedPaths };
+  const version = { ...upload, bytes, note, listedPaths, vacantNode: change.vacantNode };
   const stored = await storeVersion(cp, cluster, version, checked.value);
   if (!stored.ok) return stored;
   const unconfirmed = change.dropPaths === "any" ? review.droppedPaths : [];

@@ -36,6 +36,7 @@ import { withinVersionQuota } from "../../state/uploads/quota.ts";
 import { historyOf, newestOf, withUpload } from "../../state/versions/version-history.ts";
 import { witnessRows } from "../../witness/arbiter/outbox.ts";
 import { deleteOutages } from "../../witness/outages/outage-records.ts";
+import { withNode } from "../machine/vacant-standby.ts";
 import { divergenceRefusal, readProblems } from "../status/reported-problems.ts";
 import { cloudAddressConflict } from "./cloud-address-conflict.ts";
 import { cloudArpRefusal } from "./cloud-arp-refusal.ts";
@@ -246,6 +247,8 @@ export interface Upload {
   readonly note?: string;
   /** Replaces that field of the module's history. */
   readonly listedPaths?: string[];
+  /** A node of the module that is declared with it, if the cluster lacks it. */
+  readonly vacantNode?: string | undefined;
 }
 
 /** Stores a .safe file without a review. A user's module changes through `changeModule` instead. */
@@ -312,7 +315,7 @@ export async function storeVersion(
   const decide = (current: ClusterRecord | null): Result<Draft, ApiFailure> =>
     current === null
       ? err(failure("notFound", `cluster ${clusterId} not found`))
-      : addVersion(current, upload, archive, isStopped);
+      : addVersion(withNode(current, upload.vacantNode), upload, archive, isStopped);
   const installed = known.modules.find(({ id }) => id === moduleId);
   const repeated = await repeatedVersion(cp, known, upload, isStopped);
   if (repeated !== null) {

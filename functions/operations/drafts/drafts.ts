@@ -39,6 +39,8 @@ import { readTemplateFolder } from "./template-folder.ts";
 
 export interface DraftTarget extends DiscoveryTarget {
   readonly validateModule: ValidateModule;
+  /** Is declared with the module. */
+  readonly vacantNode?: string | undefined;
 }
 
 let templateTexts: ReadonlyMap<string, string> | undefined;
@@ -177,6 +179,7 @@ async function attempt(
     moduleId,
     archive: bytes,
     nodes: draft.nodes,
+    vacantNode: target.vacantNode,
     // The draft has inherited the values of this version.
     base: { version: storedVersions(target)[0]?.version ?? 0 },
     seenVersion: draft.seenVersion,

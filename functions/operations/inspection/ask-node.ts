@@ -1,5 +1,5 @@
 import type * as z from "zod/mini";
-import type { Question } from "#model/contract/agent/node-queries.ts";
+import type { NodeRequest } from "#model/contract/agent/node-queries.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { askNode, unansweredFailure } from "../diagnostics/ask-nodes.ts";
@@ -9,7 +9,7 @@ import type { InspectionTarget } from "./installed-modules.ts";
 export async function requireAnswer<T>(
   { cp, cluster, signal, resumeKey }: InspectionTarget,
   nodeId: string,
-  query: { question: Question; answer: z.ZodMiniType<T>; waitMs?: number },
+  query: { question: NodeRequest; answer: z.ZodMiniType<T>; waitMs?: number },
 ): Promise<Result<T, ApiFailure>> {
   const { id: clusterId, nodes } = cluster.settings;
   if (!nodes.some(({ id }) => id === nodeId)) {

@@ -7,6 +7,7 @@ import { isSyncMode } from "#model/replication/sync-modes.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { cloudArpRefusal } from "../configuration/cloud-arp-refusal.ts";
 import { templates, validateDraft } from "../drafts/drafts.ts";
+import { vacantNodeOf } from "../machine/vacant-standby.ts";
 import type { InspectionTarget } from "./installed-modules.ts";
 
 /** The time for a node's answer, given the number of questions that follow it. */
@@ -71,7 +72,7 @@ async function moduleErrors(
 ): Promise<PlanFinding[]> {
   const { name, template, values, primary, standby } = plan;
   const validation = await validateDraft(
-    { ...target, moduleId: name },
+    { ...target, moduleId: name, vacantNode: vacantNodeOf(plan) },
     { base: { template }, values, nodes: [primary, standby], discover: false },
   );
   const errors = validation.ok

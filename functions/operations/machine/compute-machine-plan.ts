@@ -1,4 +1,4 @@
-/** Computes the plan for moving a node's whole system into a machine. */
+/** Computes the plan for moving a whole system into a machine. */
 import { machineDeliveryOf } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { type MachineQuestion, MachineSurvey } from "#model/contract/protect/machine.ts";
@@ -16,14 +16,32 @@ import { machineRefusal } from "../configuration/release-refusal.ts";
 import { requireAnswer } from "../inspection/ask-node.ts";
 import { type InspectionTarget, installedModules } from "../inspection/installed-modules.ts";
 import { completePlan, pairOf, type TimeLeft } from "../inspection/planning.ts";
+import { receivingNode, sourceRefusal } from "./invite-source.ts";
+import { hasJoined, withStandby } from "./vacant-standby.ts";
 
 export async function computeMachinePlan(
-  target: InspectionTarget,
-  request: PlanRequest,
+  present: InspectionTarget,
+  given: PlanRequest,
   leftMs: TimeLeft,
 ): Promise<Result<ProtectionPlan, ApiFailure>> {
-  if (request.dataFrom === undefined)
-    return err(failure("badRequest", "name the node whose system moves", "add --node NODE"));
+  const { from, vip6 } = given.machine ?? {};
+  if (given.dataFrom === undefined && from === undefined)
+    return err(
+      failure("badRequest", "name the system that moves", "add --from ADDRESS or --node NODE"),
+    );
+  if (from !== undefined && (given.vip ?? vip6) !== undefined)
+    return err(
+      failure(
+        "badRequest",
+        `the machine takes the addresses of ${from}`,
+        "remove --vip and --vip6",
+      ),
+    );
+  const request = {
+    ...given,
+    dataFrom: receivingNode(present, given.dataFrom ?? given.nodes?.[0]),
+  };
+  const target = { ...present, cluster: withStandby(present.cluster) };
   const pair = pairOf(target, request);
   if (!pair.ok) return pair;
   const [primary, standby] = pair.value;
@@ -46,26 +64,33 @@ async function surveyAndPlan(
       answer: MachineSurvey,
       waitMs,
     });
+  const { from, vip6: address6 } = given.machine ?? {};
   let { name } = given;
   if (name === undefined) {
-    const first = await ask(nodes.primary, { data: "/" }, leftMs(1));
+    const first = await ask(nodes.primary, { data: "/", from }, leftMs(1));
     if (!first.ok) return first;
     name = machineNameOf(first.value.hostname);
   }
+  const unfit = from === undefined ? null : sourceRefusal(target, from, name);
+  if (unfit !== null) return err(unfit);
   const { settings } = target.cluster;
-  const request = { ...given, vip: given.vip ?? routedAddressOf(settings, name) };
+  const request = { ...given, vip: from ?? given.vip ?? routedAddressOf(settings, name) };
   const delivery = machineDeliveryOf(settings, name);
   const address = delivery === "arp" ? request.vip : undefined;
-  const vip = (probes: boolean): Pick<MachineQuestion, "vip"> => {
-    const peer = settings.nodes.find(({ id }) => id === (probes ? nodes.standby : nodes.primary));
-    const [peers, address6] = [Object.values(peer?.addresses ?? {}), request.machine?.vip6];
+  const vip = (isPrimary: boolean): Pick<MachineQuestion, "vip"> => {
+    const peer = settings.nodes.find(
+      ({ id }) => id === (isPrimary ? nodes.standby : nodes.primary),
+    );
+    const peers = [...Object.values(peer?.addresses ?? {}), ...(from === undefined ? [] : [from])];
+    const probes = isPrimary && from === undefined;
     return address === undefined ? {} : { vip: { address, probes, peers, address6 } };
   };
-  const modules = await installedModules(target, [nodes.primary]);
+  const modules = await installedModules(target, from === undefined ? [nodes.primary] : []);
   const [data, leftOut] = [dataOf(request, name), leftOutOf(request, name, modules)];
+  const hasStandby = await hasJoined(target.cp, settings.id, nodes.standby);
   const [primary, standby] = await Promise.all([
-    ask(nodes.primary, { data, leftOut, ...vip(true) }),
-    ask(nodes.standby, { data, ...vip(false) }),
+    ask(nodes.primary, { data, leftOut, from, ...vip(true) }),
+    hasStandby ? ask(nodes.standby, { data, ...vip(false) }) : ok(undefined),
   ]);
   if (!primary.ok) return primary;
   if (!standby.ok) return standby;

@@ -11,9 +11,13 @@ const COPY_BACK_MS_MAX = 12 * 60 * 60_000;
 
 export const machineMethod = (
   { primary, standby }: ProtectSettings,
-  { data }: MachineSettings,
+  { data, isAlone }: MachineSettings,
 ): ProtectMethod => ({
-  beforeCreate: [step("equip", primary), step("equip", standby), step("copy", primary)],
+  beforeCreate: [
+    step("equip", primary),
+    ...(isAlone ? [] : [step("equip", standby)]),
+    step("copy", primary),
+  ],
   afterHandover: [step("confirm", primary)],
   afterProtected: [step("conclude", primary)],
   handoverMsMax: CUT_OVER_MS_MAX,

@@ -179,7 +179,7 @@ function versionFinding(node: ModuleOnNode, module: ModuleView): PreflightFindin
 }
 
 function connectionFinding(
-  { id, silent, lastReportAtMs, warnings }: NodeView,
+  { id, enrolled, silent, lastReportAtMs, warnings }: NodeView,
   nowMs: number,
 ): PreflightFinding {
   const subject = `control plane connection of ${id}`;
@@ -190,7 +190,9 @@ function connectionFinding(
       : `no report for ${secondsText(nowMs - lastReportAtMs)}`;
   const remedy =
     warnings.find((text) => text.includes(ACCEPT_CONDITION)) ??
-    "check that the node and its agent are running and can reach the control plane";
+    (enrolled
+      ? "check that the node and its agent are running and can reach the control plane"
+      : "join that node to the cluster");
   return red(subject, since, remedy);
 }
 
@@ -205,11 +207,12 @@ function clockFinding({ id, clockOffsetMs, silent }: NodeView): PreflightFinding
 }
 
 function certificateFinding(
-  { id, certificateEndsAtMs }: NodeView,
+  { id, addresses, certificateEndsAtMs }: NodeView,
   nowMs: number,
 ): PreflightFinding {
   const subject = `certificate of ${id}`;
-  const join = `run mirrorfarm token create ${id}, then mirrorfarm join on that node`;
+  const option = Object.keys(addresses).length === 0 ? " --address default=ADDRESS" : "";
+  const join = `run mirrorfarm token create ${id}${option}, then mirrorfarm join on that node`;
   if (certificateEndsAtMs === null) return red(subject, `${id} has not joined yet`, join);
   const text = `valid until ${utcText(certificateEndsAtMs)}`;
   if (certificateEndsAtMs <= nowMs) {

@@ -14,7 +14,7 @@ import { DiskOrder } from "../jobs/updates.ts";
 import { FilesQuestion } from "../protect/added-paths.ts";
 import { InspectionQuestion, ServicesQuestion, SurveyQuestion } from "../protect/inspection.ts";
 import { DiscoverableTemplate } from "../protect/installations.ts";
-import { MachineQuestion } from "../protect/machine.ts";
+import { InviteOrder, MachineQuestion, SourceQuestion } from "../protect/machine.ts";
 import { ProtectOrder } from "../protect/protect-job.ts";
 import { OfferOrder, RehearsalOrder, RunQuestion, SyncOrder } from "../protect/standby.ts";
 
@@ -44,6 +44,7 @@ export const Question = z.discriminatedUnion("kind", [
   InspectionQuestion,
   SurveyQuestion,
   MachineQuestion,
+  SourceQuestion,
   FilesQuestion,
   RunQuestion,
   z.object({ kind: z.literal("snapshot"), bytesMax: Count }),
@@ -59,6 +60,7 @@ export const NodeOrder = z.discriminatedUnion("kind", [
   BackupOrder,
   MovePrepareOrder,
   ProtectOrder,
+  InviteOrder,
   DiskOrder,
   RehearsalOrder,
   OfferOrder,

@@ -1,6 +1,6 @@
 /** Moving all that runs on a node into a machine: the nodes' evidence, and the plan's section. */
 import * as z from "zod/mini";
-import { Count, Sentence, Word } from "../common.ts";
+import { Address, Count, NodeName, Sentence, Word } from "../common.ts";
 import { AbsolutePath, listOf, Port, UnitName } from "./protect-terms.ts";
 
 export const MACHINE_UNITS_MAX = 2_000;
@@ -16,6 +16,8 @@ export const MachineQuestion = z.object({
   data: AbsolutePath,
   /** Present for the node whose system moves: the paths that stay with it. */
   leftOut: z.optional(Paths),
+  /** The system that moves is that of this connected server, and not the node's. */
+  from: z.optional(Address),
   /** Present with the driver `arp`. `peers` are the other node's addresses. */
   vip: z.optional(
     z.object({
@@ -27,6 +29,22 @@ export const MachineQuestion = z.object({
   ),
 });
 export type MachineQuestion = z.infer<typeof MachineQuestion>;
+
+/** Lets the server with this address connect to the node, for an hour. */
+export const InviteOrder = z.object({ kind: z.literal("invite"), address: Address });
+export const SourceQuestion = z.object({ kind: z.literal("source"), address: Address });
+export const SourceState = z.object({ isConnected: z.boolean() });
+export type SourceState = z.infer<typeof SourceState>;
+
+/** Since 0.7.0. A server that is to move into a machine on `node`, which is by default the cluster's first. */
+export const SourceRequest = z.object({ address: z.ipv4(), node: z.optional(NodeName) });
+export type SourceRequest = z.infer<typeof SourceRequest>;
+
+/** `command` is the line to run on the server. It contains a secret. */
+export const SourceInvitation = z.object({ node: NodeName, command: Sentence });
+export type SourceInvitation = z.infer<typeof SourceInvitation>;
+
+const Routes = listOf(z.object({ to: Word, via: z.nullable(Word) }), MACHINE_ITEMS_MAX);
 
 export const SystemUnit = z.object({
   unit: UnitName,
@@ -40,6 +58,8 @@ export const SystemUnit = z.object({
   isClaimed: z.boolean(),
   /** Since 0.7.0. No package has a unit of this name. */
   isLocal: z.optional(z.boolean()),
+  /** Since 0.7.0. A condition in its file keeps it from running in a machine. */
+  excludesContainers: z.optional(z.boolean()),
   /** Since 0.7.0. The programs that it has started, but that are no part of it. */
   guests: z.optional(Texts),
   /** A lingering user's manager, or the name server that the node's resolv.conf points to. */
@@ -69,11 +89,17 @@ export type RunningSystem = z.infer<typeof RunningSystem>;
 const UnitDetails = listOf(z.object({ unit: z.string(), text: Sentence }), MACHINE_UNITS_MAX);
 
 export const SourceSurvey = z.extend(RunningSystem, {
-  /** Of the interface with the default route. `address` has its prefix length. */
-  network: z.nullable(z.object({ interface: Word, address: Word })),
+  /** Of the interface with the default route, or with `from`. `address` has its prefix length. */
+  network: z.nullable(z.object({ interface: Word, address: Word, mac: Word })),
+  /** DHCP has assigned an address of that interface. */
+  isLeased: z.optional(z.boolean()),
+  routes: z.optional(Routes),
   otherAddresses: Texts,
   /** The mount points of the file systems that the machine's disk replaces. */
   disks: Paths,
+  encryptedDisks: Paths,
+  snapCommands: Texts,
+  enforcesSelinux: z.boolean(),
   /** Mounts that the machine will lack. */
   lostMounts: Paths,
   usedBytes: Count,
@@ -99,7 +125,9 @@ export const MachineSurvey = z.object({
     entries: Texts,
     /** A step of the path that is a link, or that another account can change. */
     unsafe: z.optional(AbsolutePath),
+    isEncrypted: z.boolean(),
   }),
+  routes: Routes,
   missingPackages: listOf(Word, 8),
   canInstall: z.boolean(),
   vipError: z.optional(Sentence),
@@ -116,6 +144,10 @@ export const MachineSettings = z.object({
   leftOut: Paths,
   /** Units that stay with the node, besides those that always do. */
   kept: Units,
+  /** Since 0.7.0. The address of the server that moves, unless that is the primary itself. */
+  from: z.optional(Address),
+  /** Since 0.7.0. No VM has joined as the standby, so the job ends once the primary serves. */
+  isAlone: z.optional(z.boolean()),
 });
 export type MachineSettings = z.infer<typeof MachineSettings>;
 

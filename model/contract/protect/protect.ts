@@ -28,6 +28,15 @@ export const ServiceList = z.object({
 });
 export type ServiceList = z.infer<typeof ServiceList>;
 
+/** The codes of the blockers that an operator can accept. */
+export const LOSSES = [
+  "address-lost",
+  "confinement",
+  "encryption-lost",
+  "route-lost",
+  "snap",
+] as const;
+
 const PlanFields = z.object({
   /** In start order. `.service` may be omitted. Empty with `machine`. */
   units: listOf(UnitName, 16),
@@ -39,6 +48,10 @@ const PlanFields = z.object({
       keep: z.optional(listOf(UnitName, 64)),
       /** Since 0.7.0. The IPv6 address beside `vip`. */
       vip6: z.optional(Address),
+      /** Since 0.7.0. The connected server that moves instead, and whose address the machine takes. */
+      from: z.optional(z.ipv4()),
+      /** Since 0.7.0. The losses that do not block the plan. */
+      accept: z.optional(listOf(z.enum(LOSSES), LOSSES.length)),
     }),
   ),
   vip: z.optional(Address),

@@ -1,5 +1,6 @@
 import { PageQuery, paged } from "../paging.ts";
 import { PathPlan, PathPlanRequest } from "../protect/added-paths.ts";
+import { SourceInvitation, SourceRequest, SourceState } from "../protect/machine.ts";
 import { PlanRequest, ProtectionPlan, ServiceList } from "../protect/protect.ts";
 import { declareRoute } from "./route.ts";
 
@@ -11,6 +12,15 @@ export const inspectionApi = {
     query: PageQuery,
     response: paged(ServiceList),
     isResumable: true,
+  }),
+  /** A plan with `machine.from` needs this first. A repetition returns the same line. */
+  invite: declareRoute("POST", "/v1/clusters/:c/source", {
+    body: SourceRequest,
+    response: SourceInvitation,
+  }),
+  source: declareRoute("GET", "/v1/clusters/:c/source", {
+    query: SourceRequest,
+    response: SourceState,
   }),
   /** Changes nothing. Fails if a node does not answer, or if no node has the units. */
   plan: declareRoute("POST", "/v1/clusters/:c/protection-plan", {

@@ -1,10 +1,15 @@
 /** Checks that a machine's network gives the node's servers what they have now. */
-import type { PlannedMachine, SystemListener } from "../../contract/protect/machine.ts";
+import type {
+  MachineSurvey,
+  PlannedMachine,
+  SystemListener,
+} from "../../contract/protect/machine.ts";
 import { type Finding, finding } from "../../protect/findings.ts";
+import { isVersion6, isWithin, lengthOf, withoutLength } from "../network/network-plan.ts";
 import { type Division, isSsh } from "./divide-units.ts";
 import { about, present } from "./findings.ts";
 import { isLoopback } from "./left-behind.ts";
-import type { MachineInput } from "./machine-input.ts";
+import { type MachineInput, ROLES } from "./machine-input.ts";
 
 type Delivery = NonNullable<PlannedMachine["delivery"]>;
 
@@ -23,7 +28,8 @@ const DISCOVERY_GROUPS = [
 
 export function deliveryOf({ request, surveys, delivery }: MachineInput): Delivery {
   if (request.vip === undefined) return "inboundOnly";
-  const isAdmitted = surveys.primary.admitsMac === true && surveys.standby.admitsMac === true;
+  const isAdmitted =
+    surveys.primary.admitsMac === true && (surveys.standby ?? surveys.primary).admitsMac === true;
   return delivery === "arp" && isAdmitted ? "direct" : delivery;
 }
 
@@ -31,11 +37,22 @@ const nameOf = ({ program, protocol, port }: SystemListener): string =>
   `${program} (${protocol.toUpperCase()} ${port})`;
 
 export function checkNetwork(
-  { request, source, nodes }: MachineInput,
+  input: MachineInput,
+  division: Division,
+  delivery: Delivery,
+): Finding[] {
+  const { from } = input.request.machine ?? {};
+  return [
+    ...checkBroadcasts(input, division, delivery),
+    ...(from === undefined ? checkNewAddresses(input, division) : checkTakenAddresses(input, from)),
+  ];
+}
+
+function checkBroadcasts(
+  { request: { vip }, source }: MachineInput,
   { listeners }: Division,
   delivery: Delivery,
 ): Finding[] {
-  const { vip, machine: { vip6 } = {} } = request;
   const servers = listeners.filter(({ address }) => !isLoopback(address));
   const unheard = (ports: readonly number[]): string[] =>
     servers
@@ -48,6 +65,80 @@ export function checkNetwork(
   );
   const reason =
     vip === undefined ? "without a virtual IP" : "on a network that does not admit its MAC address";
+  return present(
+    about(
+      [...unheard(BROADCAST_PORTS), ...groups.map((group) => `the members of ${group}`)],
+      (list) =>
+        finding(
+          "needs-broadcasts",
+          `a machine gets no broadcasts or multicasts ${reason}, so no client would reach ${list}`,
+        ),
+    ),
+    about(unheard(DISCOVERY_PORTS), (list) =>
+      finding(
+        "discovery-lost",
+        `a machine gets no broadcasts or multicasts ${reason}, so clients no longer discover ${list}`,
+      ),
+    ),
+  );
+}
+
+/** The gateway to the start of `to`. Null on the host's own network, and undefined without a route. */
+const gatewayOf = (routes: MachineSurvey["routes"], to: string): string | null | undefined =>
+  routes
+    .filter((route) => isWithin(withoutLength(to), route.to) && lengthOf(route.to) <= lengthOf(to))
+    .toSorted((a, b) => lengthOf(a.to) - lengthOf(b.to))
+    .at(-1)?.via;
+
+/** The first of another server's IPv6 addresses whose subnet the nodes have too. */
+export const takenVersion6 = ({ source, surveys }: MachineInput): string | undefined =>
+  source.ipv6Addresses.find((address) =>
+    ROLES.flatMap((role) => surveys[role] ?? []).every(
+      ({ routes }) => gatewayOf(routes, `${address}/128`) === null,
+    ),
+  );
+
+/** The machine takes one address of each IP version, and has the routes of the node that serves. */
+function checkTakenAddresses(input: MachineInput, from: string): Finding[] {
+  const [{ source, surveys, nodes }, vip6] = [input, takenVersion6(input)];
+  const routes = (source.routes ?? []).filter(({ to }) => vip6 !== undefined || !isVersion6(to));
+  const lostRoutes = ROLES.flatMap((role) =>
+    routes.flatMap(({ to, via }) => {
+      const own = surveys[role]?.routes;
+      const isLost = own !== undefined && via !== null && gatewayOf(own, to) !== via;
+      return isLost ? `${to} via ${via} on ${nodes[role]}` : [];
+    }),
+  );
+  return present(
+    about(
+      [...source.otherAddresses, ...source.ipv6Addresses.filter((one) => one !== vip6)],
+      (list) =>
+        finding(
+          "address-lost: server",
+          `the machine takes one address of each IP version, in a subnet of the nodes, and lacks ${list}`,
+        ),
+    ),
+    about(lostRoutes, (list) =>
+      finding(
+        "route-lost",
+        `the machine uses the routes of the serving node, and would lack ${list}`,
+      ),
+    ),
+    source.isLeased === true &&
+      finding(
+        "address-leased",
+        `${from} comes from DHCP, and the machine does not renew the lease`,
+      ),
+  );
+}
+
+/** The node keeps its addresses, and the machine gets others. */
+function checkNewAddresses(
+  { request, source, nodes }: MachineInput,
+  { listeners }: Division,
+): Finding[] {
+  const { vip, machine: { vip6 } = {} } = request;
+  const servers = listeners.filter(({ address }) => !isLoopback(address));
   const hasIpv6 = source.ipv6Addresses.length > 0;
   const ipv6 = servers.filter(
     (one) => hasIpv6 && !isSsh(one) && ["*", "::", ...source.ipv6Addresses].includes(one.address),
@@ -66,20 +157,6 @@ export function checkNetwork(
       ),
     source.network === null &&
       finding("no-ipv4", `${nodes.primary} has no IPv4 address for the machine to keep`),
-    about(
-      [...unheard(BROADCAST_PORTS), ...groups.map((group) => `the members of ${group}`)],
-      (list) =>
-        finding(
-          "needs-broadcasts",
-          `a machine gets no broadcasts or multicasts ${reason}, so no client would reach ${list}`,
-        ),
-    ),
-    about(unheard(DISCOVERY_PORTS), (list) =>
-      finding(
-        "discovery-lost",
-        `a machine gets no broadcasts or multicasts ${reason}, so clients no longer discover ${list}`,
-      ),
-    ),
     about(source.otherAddresses, (list) =>
       finding("address-lost", `the machine has one interface, and lacks ${list}`),
     ),

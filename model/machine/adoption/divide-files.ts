@@ -8,6 +8,9 @@ export const PARTIAL_IMAGE = "root.img.partial";
 /** Begins the name of the folder, at the top of a disk, with what a rollback has kept. */
 export const REPLACED_FOLDER = "mirrorfarm-replaced-";
 
+/** Keeps a server that has moved to another host from booting with its address. */
+export const MOVED_UNIT = "/etc/systemd/system/mirrorfarm-moved.service";
+
 /** Never copied, in either direction. `*` stands for a part of one name. */
 export const NODE_FILES: readonly string[] = [
   "/etc/mirrorfarm",
@@ -18,6 +21,8 @@ export const NODE_FILES: readonly string[] = [
   "/etc/profile.d/mirrorfarm-*",
   "/etc/systemd/system/*.d/mirrorfarm-*.conf",
   "/etc/systemd/system/*.d/mirrorfarm.retired-*.conf",
+  MOVED_UNIT,
+  "/etc/systemd/system/*.wants/mirrorfarm-moved.service",
   "/var/log/journal",
   "/var/lib/snapd",
   "/lost+found",
@@ -26,8 +31,10 @@ export const NODE_FILES: readonly string[] = [
 const escapeGlob = (path: string): string => path.replace(/[\\*?[]/gu, "\\$&");
 
 export class LeftOut {
-  /** Patterns as for find and rsync. */
+  /** Patterns as for du. */
   readonly globs: readonly string[];
+  /** A regular expression, which is also one of POSIX. In a glob of find, `*` would match a slash. */
+  readonly expression: string;
   readonly #pattern: RegExp;
 
   constructor(paths: readonly string[], disks: readonly string[]) {
@@ -41,20 +48,12 @@ export class LeftOut {
         return /[$()*+.?[\\\]^{|}]$/u.test(token) ? `\\${token.slice(-1)}` : token;
       }),
     );
-    this.#pattern = new RegExp(`^(?:${sources.join("|")})(?:/|$)`);
+    this.expression = sources.join("|");
+    this.#pattern = new RegExp(`^(?:${this.expression})(?:/|$)`);
   }
 
   has(path: string): boolean {
     return this.#pattern.test(path);
-  }
-
-  /** A directory is copied empty, because programs expect it. */
-  get rsyncRules(): string[] {
-    return this.globs.flatMap((glob) => {
-      // rsync takes a backslash literally in a pattern without a wildcard.
-      const name = /[*?[]/u.test(glob) ? glob : glob.replaceAll("\\\\", "\\");
-      return [`+ ${name}/`, `- ${name}`, `- ${glob}/*`];
-    });
   }
 }
 

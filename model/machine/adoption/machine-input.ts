@@ -7,9 +7,15 @@ export type MachineInput = {
   readonly request: PlanRequest;
   readonly name: string;
   readonly nodes: NodePair;
-  readonly surveys: { readonly primary: MachineSurvey; readonly standby: MachineSurvey };
+  /** That of the standby is undefined if no VM has joined as that node. */
+  readonly surveys: {
+    readonly primary: MachineSurvey;
+    readonly standby: MachineSurvey | undefined;
+  };
   readonly source: SourceSurvey;
   readonly modules: readonly InstalledModule[];
   /** What the module's address driver allows. */
   readonly delivery: "arp" | "cloud" | "inboundOnly";
 };
+
+export const ROLES = ["primary", "standby"] as const;

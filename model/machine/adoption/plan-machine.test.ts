@@ -56,14 +56,14 @@ test("a server that cloud-init has started blocks the plan, unless the operator 
 
 test("a packaged server with the name of a node's unit blocks the plan", () => {
   const source = {
-    units: [systemUnit("zfs-dashboard.service"), systemUnit("chrony.service")],
+    units: [systemUnit("watchdog.service"), systemUnit("chrony.service")],
     listeners: [
-      listener("zfs-dashboard.service", 8080),
+      listener("watchdog.service", 8080),
       { ...listener("chrony.service", 123), protocol: "udp" as const },
     ],
   };
   expect(machinePlan({ source }).blockers.map(({ text }) => text)).toEqual([
-    "the machine would not start zfs-dashboard (TCP 8080) in zfs-dashboard.service",
+    "the machine would not start watchdog (TCP 8080) in watchdog.service",
   ]);
 });
 
@@ -89,7 +89,9 @@ test.each([
   expect(machineNameOf(hostname)).toBe(name);
 });
 
-const data = (...entries: string[]) => ({ data: { freeBytes: 100 * GIB, entries } });
+const data = (...entries: string[]) => ({
+  data: { freeBytes: 100 * GIB, entries, isEncrypted: false },
+});
 const transient = [systemUnit("run-1.service", { start: "transient" })];
 const resolver = (unit: string, ...ports: number[]): MachineChange => ({
   source: {
@@ -102,14 +104,45 @@ test("a mere name server may run on both sides", () => {
   expect(machinePlan(resolver("unbound.service", 53, 853)).blockers).toEqual([]);
 });
 
+const from = (source: NonNullable<MachineChange["source"]>): MachineChange => ({
+  request: { vip: "10.0.0.11", machine: { from: "10.0.0.11" } },
+  source,
+});
+
+test("another server's machine takes its addresses, its MAC address and its SSH server", () => {
+  const routes = [
+    { to: "0.0.0.0/0", via: "10.0.0.1" },
+    { to: "fd00::/64", via: null },
+  ];
+  const source = {
+    ipv6Addresses: ["fd00::5"],
+    routes: [...routes, { to: "10.1.0.53/32", via: "10.0.0.1" }],
+  };
+  const plan = machinePlan({ ...from(source), primary: { routes }, standby: null });
+  expect([...plan.blockers, ...plan.warnings]).toEqual([]);
+  expect(plan.values).toMatchObject({
+    vip: "10.0.0.11",
+    vip6: "fd00::5",
+    mac: "52:54:00:00:00:0b",
+  });
+  expect(plan.units.map(({ unit }) => unit)).toContain("ssh.service");
+  expect(plan.machine).toMatchObject({ from: "10.0.0.11", isAlone: true, leftOut: [] });
+  expect(machinePlan().values).not.toHaveProperty("mac");
+});
+
 const nginx = [{ unit: "nginx.service", text: "x" }];
 
 test.each<[string, "blockers" | "warnings", MachineChange]>([
   ["image-exists", "blockers", { primary: data("root.img") }],
   ["image-exists", "blockers", { standby: data("root.img", "other") }],
+  [
+    "name-taken",
+    "blockers",
+    { primary: data("root.img"), modules: [{ id: "shop", units: [], paths: [] }] },
+  ],
   ["data-not-empty", "blockers", { primary: data("lost+found", "orders") }],
   ["data-unsafe", "blockers", { standby: { data: { ...data().data, unsafe: "/srv" } } }],
-  ["disk-full", "blockers", { standby: { data: { freeBytes: GIB, entries: [] } } }],
+  ["disk-full", "blockers", { standby: { data: { ...data().data, freeBytes: GIB } } }],
   ["size-too-small", "blockers", { request: { machine: { sizeBytes: GIB } } }],
   [
     "already-protected",
@@ -183,7 +216,26 @@ test.each<[string, "blockers" | "warnings", MachineChange]>([
   ["snap", "blockers", { source: { units: [systemUnit("snap.wekan.wekan.service")] } }],
   ["kernel-server", "blockers", { source: { units: [systemUnit("nfs-server.service")] } }],
   ["device", "warnings", { source: { devices: nginx } }],
-  ["confinement", "warnings", { source: { confined: nginx } }],
+  ["confinement", "blockers", { source: { confined: nginx } }],
+  [
+    "confinement",
+    "warnings",
+    { source: { confined: nginx }, request: { machine: { accept: ["confinement"] } } },
+  ],
+  ["snap", "blockers", { source: { snapCommands: ["ssm-cli", "certbot"] } }],
+  ["encryption-lost", "blockers", { source: { encryptedDisks: ["/"] } }],
+  ["selinux-enforcing", "blockers", { source: { enforcesSelinux: true } }],
+  [
+    "time-server",
+    "blockers",
+    from({
+      listeners: [{ ...listener("chrony.service", 123), protocol: "udp", program: "chronyd" }],
+    }),
+  ],
+  ["runs-mirrorfarm", "blockers", from({ units: [systemUnit("mirrorfarm-server.service")] })],
+  ["address-lost", "blockers", from({ ipv6Addresses: ["fd00::5"] })],
+  ["route-lost", "blockers", from({ routes: [{ to: "10.9.0.0/16", via: "10.0.0.2" }] })],
+  ["address-leased", "warnings", from({ isLeased: true, enforcesSelinux: true })],
   ["mount-lost", "warnings", { source: { lostMounts: ["/mnt/share"] } }],
   ["address-lost", "warnings", { source: { otherAddresses: ["10.8.0.1/24 on wg0"] } }],
   ["ipv6-clients", "warnings", { source: { ipv6Addresses: ["fd00::11"] } }],

@@ -14,13 +14,19 @@ export const machineText = (plan: ProtectionPlan, machine: PlannedMachine): Plan
   sections: () => machineSections(plan, machine),
   consequences: () => [
     `The files are copied while the services run. Then the services restart once, in the machine.`,
-    `The originals stay on ${plan.primary}, and no longer start there.`,
+    machine.from === undefined
+      ? `The originals stay on ${plan.primary}, and no longer start there.`
+      : `${machine.from} keeps its files, and is switched off. Each later boot stops at its console, before the network starts.`,
+    ...(machine.isAlone ? [`${plan.name} will be Unprotected until ${plan.standby} joins.`] : []),
   ],
 });
 
+export const joinAdvice = (standby: string, from: string | undefined): string =>
+  `${from === undefined ? "Install Debian on another VM" : "Reinstall the old server with Debian, a new address and a new MAC address"}, and get its join line with: mirrorfarm token create ${standby} --address default=ADDRESS`;
+
 function networkLines(
   { primary, values }: ProtectionPlan,
-  { delivery = "inboundOnly" }: PlannedMachine,
+  { delivery = "inboundOnly", from }: PlannedMachine,
 ): [string, string][] {
   const { vip, vip6, address = "", interface: name } = values;
   const former = address.replace(/\/.*/u, "");
@@ -35,9 +41,14 @@ function networkLines(
     delivery === "direct"
       ? "a host on the nodes' network, with broadcasts"
       : "routed by the serving node";
-  return [
-    ["addresses", `${[vip, vip6, former].filter(Boolean).join(", ")} on ${name}; ${link}`],
+  const addresses = [...new Set([vip, vip6, former])].filter(Boolean).join(", ");
+  const lines: [string, string][] = [
+    ["addresses", `${addresses} on ${name}; ${link}`],
     ["peers see", seen[delivery]],
+  ];
+  if (from !== undefined) return lines;
+  return [
+    ...lines,
     [
       "old address",
       `${former} leads into the machine while ${primary} is up, except for the node's own ports`,
@@ -45,9 +56,16 @@ function networkLines(
   ];
 }
 
+const NODE_LINES = [
+  ["on both", "systemd, D-Bus, SSH, syslog, the firewall, package and log maintenance"],
+  ["logins", "follow the machine's passwords, keys, groups and sudo rules"],
+  ["uploads", "refused over SSH at the old address, as are remote commands"],
+  ["node login", `ssh as before; for a command or a file, add ${NODE_OPTION}`],
+] as const;
+
 function machineSections(plan: ProtectionPlan, machine: PlannedMachine): Sections {
   const { primary, standby, values } = plan;
-  const { disks, freeBytes, install } = machine;
+  const { disks, freeBytes, install, from, isAlone } = machine;
   const line = (subject: string, detail: string): PlanLine => ({ subject, detail, evidence: [] });
   const ports = (reach: string): string[] =>
     plan.ports
@@ -68,13 +86,13 @@ function machineSections(plan: ProtectionPlan, machine: PlannedMachine): Section
       ...listLine("loopback ports", ports("loopback")),
       line(
         "identity",
-        `host name ${plan.hostname.value}, and a new MAC address that then never changes`,
+        `host name ${plan.hostname.value}, SSH host keys, and ${values["mac"] ? `the MAC address ${values["mac"]}` : "a new MAC address that then never changes"}`,
       ),
     ],
     "The machine's network": networkLines(plan, machine).map(([subject, detail]) =>
       line(subject, detail),
     ),
-    [`Stays with ${primary}`]: [
+    [`Stays with ${from ?? primary}`]: [
       ...listLine(
         "units",
         machine.staying.filter((unit) => !unit.startsWith("mirrorfarm-")),
@@ -82,20 +100,17 @@ function machineSections(plan: ProtectionPlan, machine: PlannedMachine): Section
       line(
         "files",
         [
-          "Mirrorfarm's state and keys, the journal, swap",
+          `${from === undefined ? "Mirrorfarm's state and keys, " : ""}the journal, swap`,
           ...plan.omitted.map(({ path }) => path),
         ].join(", "),
       ),
-      line("on both", "systemd, D-Bus, SSH, syslog, the firewall, package and log maintenance"),
-      line("logins", "follow the machine's passwords, keys, groups and sudo rules"),
-      line("uploads", "refused over SSH at the old address, as are remote commands"),
-      line("node login", `ssh as before; for a command or a file, add ${NODE_OPTION}`),
+      ...(from === undefined ? NODE_LINES : []).map(([subject, detail]) => line(subject, detail)),
     ],
     "The machine's disk": [
       line("size", `${bytesText(machine.sizeBytes)}, reserved on both nodes in ${machine.data}`),
       line(
         "free now",
-        `${bytesText(freeBytes.primary)} on ${primary}, ${bytesText(freeBytes.standby)} on ${standby}`,
+        `${bytesText(freeBytes.primary)} on ${primary}${isAlone ? "" : `, ${bytesText(freeBytes.standby)} on ${standby}`}`,
       ),
       ...listLine("replication mode", [syncModeOf(plan) ?? []].flat()),
     ],

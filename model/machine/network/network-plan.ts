@@ -107,7 +107,7 @@ export type NetworkPlan = {
 export const isVersion6 = (address: string): boolean => address.includes(":");
 export const withoutLength = (prefix: string): string => prefix.replace(/\/.*/u, "");
 export const isLoopback = (address: string): boolean => address.startsWith("127.");
-const lengthOf = (prefix: string): number => Number(prefix.replace(/.*\//u, ""));
+export const lengthOf = (prefix: string): number => Number(prefix.replace(/.*\//u, ""));
 const hostRoute = (address: string): string => `${address}/${isVersion6(address) ? 128 : 32}`;
 
 export const isWithin = (address: string, prefix: string): boolean =>

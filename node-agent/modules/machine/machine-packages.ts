@@ -8,26 +8,24 @@ const INSTALL = { timeout: 30 * 60_000, maxBuffer: 2 ** 26 };
 const has = (program: string): boolean =>
   PROGRAM_FOLDERS.some((folder) => existsSync(`${folder}/${program}`));
 
-/** `isSource`: the node's own system is to be copied into a machine. */
-export function missingPackages(isSource: boolean): string[] {
+export function missingPackages(): string[] {
   const packages = {
     "systemd-nspawn": "systemd-container",
     resize2fs: "e2fsprogs",
     conntrack: has("dnf") && !has("apt-get") ? "conntrack-tools" : "conntrack",
-    ...(isSource && { rsync: "rsync" }),
   };
   return Object.entries(packages).flatMap(([program, name]) => (has(program) ? [] : name));
 }
 
 export function requirePackages(): void {
-  const missing = missingPackages(false);
+  const missing = missingPackages();
   if (missing.length > 0)
     throw new Error(`install these packages on this node: ${missing.join(" ")}`);
 }
 
 /** A new or replaced node needs nothing else. */
 export async function installMissingPackages(): Promise<void> {
-  const missing = missingPackages(false);
+  const missing = missingPackages();
   if (missing.length === 0) return;
   const options = { ...INSTALL, env: { ...process.env, DEBIAN_FRONTEND: "noninteractive" } };
   const install = ["install", "-yqq", "--no-install-recommends", "-oDPkg::Lock::Timeout=120"];

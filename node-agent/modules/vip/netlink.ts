@@ -34,6 +34,12 @@ const RTM_NEWLINK = 16;
 const RTM_GETLINK = 18;
 const RTM_NEWADDR = 20;
 const RTM_DELADDR = 21;
+const RTM_NEWQDISC = 36;
+const RTM_DELQDISC = 37;
+const TC_H_ROOT = 0xffff_ffff;
+const MUTE_HANDLE = 0x6d66_0000;
+/** The attributes TCA_KIND "pfifo", and TCA_OPTIONS with a limit of 0. */
+const EMPTY_QUEUE = [(1 << 16) | 10, 0x6669_6670, 0x6f, (2 << 16) | 8, 0];
 const NLM_F_REQUEST = 1;
 const NLM_F_ACK = 4;
 const NLM_F_REPLACE = 0x100;
@@ -90,10 +96,25 @@ export const setLinkUp = (index: number): number =>
 export const setLinkGroup = (index: number, group: number): number =>
   exchange(NETLINK_ROUTE, linkMessage(RTM_NEWLINK, index, 0, [(IFLA_GROUP << 16) | 8, group]));
 
+/**
+ * A muted interface receives, but its queue has no room for any frame. Afterwards it has the default
+ * queue. Returns 0 or -errno.
+ */
+export function setLinkMuted(index: number, isMuted: boolean): number {
+  const [type, flags] = isMuted ? [RTM_NEWQDISC, NLM_F_CREATE | NLM_F_REPLACE] : [RTM_DELQDISC, 0];
+  const header = [0, ((NLM_F_REQUEST | NLM_F_ACK | flags) << 16) | type, 1, 0];
+  // struct tcmsg: family, interface, handle, parent, info.
+  const words = Uint32Array.of(...header, 0, index, MUTE_HANDLE, TC_H_ROOT, 0, ...EMPTY_QUEUE);
+  words[0] = words.byteLength;
+  const result = exchange(NETLINK_ROUTE, new Uint8Array(words.buffer));
+  const isAbsent = !isMuted && (result === -ERRNO.ENOENT || result === -ERRNO.EINVAL);
+  return isAbsent ? 0 : result;
+}
+
 /** Returns the interface's group, or -errno. */
 export const linkGroup = (index: number): number =>
   exchange(NETLINK_ROUTE, linkMessage(RTM_GETLINK, index, 0), (reply) => {
-    for (let at = HEADER_BYTES + LINK_BYTES; at + 8 <= reply.length; ) {
+    for (let at = HEADER_BYTES + LINK_BYTES; at + 8 <= reply.length;) {
       if (reply.readUInt16LE(at + 2) === IFLA_GROUP) return reply.readUInt32LE(at + 4);
       at += Math.max(4, Math.ceil(reply.readUInt16LE(at) / 4) * 4);
     }

@@ -7,7 +7,7 @@ export type MachineOrders = Record<
 > & {
   /** Of the running order. */
   progress: string;
-  equip(order: ProtectOrder, isSource: boolean): Promise<string>;
+  equip(order: ProtectOrder): Promise<string>;
   /** Rejects if the machine runs, and its changes could not be copied back. */
   checkRollBack(jobId: string, moduleId: string): Promise<string>;
   rollBack(jobId: string, moduleId: string): Promise<string>;

@@ -75,7 +75,7 @@ export class MachineNetwork {
     this.#names = namesOf(spec);
     this.#ports = ports;
     this.plan = readPlan(spec.moduleId);
-    this.#admission = new LinkAdmission(ports.folder, ports.hasLease);
+    this.#admission = new LinkAdmission(ports);
     this.#table = new NodeTable(spec.moduleId, () => void this.#poll());
   }
 
@@ -90,7 +90,7 @@ export class MachineNetwork {
 
   whyCutOff(): string | null {
     if (this.plan?.lan != null && this.#admission.isWithdrawn)
-      return "the network has begun to drop the machine's MAC address, so it needs the routed mode";
+      return "the network drops the machine's MAC address or a node has it, so the machine needs the routed mode";
     const isComplete = this.plan !== null && isRouterComplete(this.#spec.moduleId, this.plan);
     return isComplete ? null : "a link of the machine's network is missing";
   }
@@ -158,7 +158,9 @@ export class MachineNetwork {
   async #isAdmitted(interfaceName: string, isStart: boolean): Promise<boolean> {
     const { link, virtualAddresses } = this.#spec;
     if (link !== "auto" || virtualAddresses.every(isVersion6)) return false;
-    if (isStart) await this.#admission.probe(interfaceName, this.#ports.peerAddresses());
+    // A server that moves into the machine still has the address, and may be the only neighbour.
+    const neighbours = [...this.#ports.peerAddresses(), ...virtualAddresses];
+    if (isStart) await this.#admission.probe(this.#names.mac, interfaceName, neighbours);
     return this.#admission.isAdmitted;
   }
 

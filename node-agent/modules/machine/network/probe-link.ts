@@ -38,19 +38,43 @@ async function admissionBy(target: Uint8Array, own: Sender, other: Sender): Prom
   return "refused";
 }
 
+function targetsOn(interfaceName: string, neighbours: readonly string[]): Uint8Array[] {
+  const view = networkInterfaces();
+  return [...new Set(neighbours)]
+    .filter((address) => interfaceOfSubnet(address, view) === interfaceName)
+    .flatMap((address) => addressBytes(address) ?? [])
+    .filter(({ length }) => length === 4);
+}
+
+/** A node has a machine's MAC address if it is the machine's old server, reinstalled. */
+export async function isUsedByNode(
+  mac: string,
+  interfaceName: string,
+  nodeAddresses: readonly string[],
+): Promise<boolean> {
+  const view = networkInterfaces();
+  const own = hardwareAddress(interfaceName, view);
+  if (own === null) return false;
+  const others = nodeAddresses.filter(
+    (one) => !view[interfaceName]?.some(({ address }) => address === one),
+  );
+  const holders = await Promise.all(
+    targetsOn(interfaceName, others).map((target) =>
+      findOtherHolder(interfaceIndex(interfaceName), own, target, true),
+    ),
+  );
+  return [own, ...holders].some((one) => one !== null && Buffer.compare(one, macBytes(mac)) === 0);
+}
+
 /** Asks those `neighbours` that are on the interface's subnet. Starts no program. */
 export async function probeFrom(
   sender: Sender,
   interfaceName: string,
   neighbours: readonly string[],
 ): Promise<Admission> {
-  const view = networkInterfaces();
-  const mac = hardwareAddress(interfaceName, view);
+  const mac = hardwareAddress(interfaceName, networkInterfaces());
   if (mac === null) return "unknown";
-  const targets = [...new Set(neighbours)]
-    .filter((address) => interfaceOfSubnet(address, view) === interfaceName)
-    .flatMap((address) => addressBytes(address) ?? [])
-    .filter(({ length }) => length === 4);
+  const targets = targetsOn(interfaceName, neighbours);
   const own = { name: interfaceName, mac };
   const results = await Promise.all(targets.map((target) => admissionBy(target, own, sender)));
   return (["refused", "admitted"] as const).find((one) => results.includes(one)) ?? "unknown";

@@ -14,11 +14,14 @@ for unit in systemd-networkd.service systemd-networkd.socket systemd-networkd-wa
   ln -s /dev/null $control/$unit
 done
 
+# A server that was not a node brings its own name servers.
+servers=/etc/resolv.machine.conf
+[ -e $servers ] || servers=/run/node/boot/resolv.conf
 resolver=$(readlink -m /etc/resolv.conf)
-case $resolver in /run/*) mkdir -p "${resolver%/*}" && cp /run/node/boot/resolv.conf "$resolver" ;; esac
+case $resolver in /run/*) mkdir -p "${resolver%/*}" && cp $servers "$resolver" ;; esac
 {
   echo '[Resolve]'
-  sed -n 's/^nameserver /DNS=/p; s/^search[[:space:]]/Domains=/p' /run/node/boot/resolv.conf
+  sed -n 's/^nameserver /DNS=/p; s/^search[[:space:]]/Domains=/p' $servers
 } > /run/systemd/resolved.conf.d/mirrorfarm.conf
 
 # Keeps freed blocks out of resyncs and backups. fstrim.timer does not run in a container.

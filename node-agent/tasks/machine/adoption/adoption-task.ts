@@ -6,9 +6,9 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Question } from "#model/contract/agent/node-queries.ts";
+import type { NodeOrder, Question } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
-import type { MachineSettings } from "#model/contract/protect/machine.ts";
+import type { MachineSettings, SourceState } from "#model/contract/protect/machine.ts";
 import type { ProtectOrder } from "#model/contract/protect/protect-job.ts";
 import { compareMachine, type MachineVerdict } from "#model/machine/adoption/compare-machine.ts";
 import { foreignEntries } from "#model/machine/adoption/plan-machine.ts";
@@ -31,10 +31,13 @@ import {
   imageOf,
   markerOf,
   partialOf,
-} from "./adoption.ts";
-import { readMachine } from "./confirm-machine.ts";
+} from "../source/adoption.ts";
+import { Invitation } from "../source/invitation.ts";
+import { sendSignal } from "../source/signals.ts";
+import { findFiles } from "../source/survey-source.ts";
+import { readMachine } from "../source/workload.ts";
 import { RestrictionRepairs } from "./repair-restrictions.ts";
-import { findFiles, machineMarkers, surveyData, surveyMachine } from "./survey-machine.ts";
+import { machineMarkers, surveyData, surveyMachine } from "./survey-machine.ts";
 
 const MAIN = join(import.meta.dirname, "../../../cli/machine-main.ts");
 const LOG_CHARS_MAX = 400;
@@ -44,6 +47,9 @@ const CONFIRM_POLL_MS = 1_000;
 const CONFIRM_PASSES = 3;
 /** For a server that opens its port long after its unit has started. */
 const CONFIRM_MS_MAX = 5 * 60_000;
+const SIGNALS = 10;
+const SIGNAL_MS = 100;
+const RECORDS_DELETED = "The records for a rollback are deleted.";
 
 function settingsOf({ machine }: ProtectOrder): MachineSettings {
   if (machine === undefined) throw new Error("the order has no machine");
@@ -56,7 +62,7 @@ async function explain(moduleId: string, units: readonly string[]): Promise<stri
   const machine = findRunningMachine(moduleId);
   const log = machine === null ? [] : linesOf(await journalIn(insideCommand(machine, []), first));
   const options = units.map((unit) => `--keep ${unit}`).join(" ");
-  const remedy = `To leave ${units.length > 1 ? "them" : "it"} on the node, unprotected, add ${options}.`;
+  const remedy = `To leave ${units.length > 1 ? "them" : "it"} out of the machine, add ${options}.`;
   if (log.length === 0) return remedy;
   return `The log of ${first} ends: "${log.join(" | ").slice(-LOG_CHARS_MAX)}". ${remedy}`;
 }
@@ -64,10 +70,20 @@ async function explain(moduleId: string, units: readonly string[]): Promise<stri
 export class AdoptionTask implements NodeTask, MachineOrders {
   readonly capabilities = process.platform === "linux" ? (["machineRuntime"] as const) : [];
   readonly questions: Handlers<Question> = {
-    machine: (question) => surveyMachine(question, this.#adoption.stateDirectory),
+    machine: (question) => {
+      const server = question.from && this.#invitation.require(question.from).server;
+      return surveyMachine(question, this.#adoption.stateDirectory, server || undefined);
+    },
+    source: ({ address }): SourceState => ({
+      isConnected: this.#invitation.find(address) !== null,
+    }),
+  };
+  readonly orders: Handlers<NodeOrder> = {
+    invite: async ({ address }) => ({ command: await this.#invitation.open(address) }),
   };
   progress = "";
   readonly #adoption: Adoption;
+  readonly #invitation = new Invitation();
   readonly #repairs = new RestrictionRepairs();
   #copier: ChildProcess | null = null;
   #cancelledJob = "";
@@ -86,16 +102,16 @@ export class AdoptionTask implements NodeTask, MachineOrders {
     this.#copier?.stdin?.end();
   }
 
-  async equip(order: ProtectOrder, isSource: boolean): Promise<string> {
+  async equip(order: ProtectOrder): Promise<string> {
     await this.#requireUnused(order);
-    const names = missingPackages(isSource);
+    const names = missingPackages();
     if (names.length === 0) return "Nothing is missing.";
     this.progress = `Installing ${names.join(", ")}.`;
     const log = join(this.#adoption.stateDirectory, "machine-packages.log");
     const ports = { peerId: "that node", log, addRepositories: async () => false };
     const packages = names.map((name) => ({ name, version: "any", role: "needed" as const }));
     await installPackages(await downloadPackages(packages, ports), ports);
-    const missing = missingPackages(isSource);
+    const missing = missingPackages();
     if (missing.length > 0)
       throw new Error(`reinstall ${missing.join(", ")}, whose programs are missing`);
     return `Installed ${names.join(", ")}.`;
@@ -104,14 +120,13 @@ export class AdoptionTask implements NodeTask, MachineOrders {
   async copy(order: ProtectOrder): Promise<string> {
     const { jobId, moduleId } = order;
     if (this.#adoption.read()?.jobId !== jobId) {
-      const [marker] = machineMarkers();
+      const settings = settingsOf(order);
+      const remote = settings.from === undefined ? null : this.#invitation.require(settings.from);
+      const [marker] = remote === null ? machineMarkers() : [];
       if (marker !== undefined) throw new Error(`the services have already moved: see ${marker}`);
       await this.#requireUnused(order);
-      const settings = settingsOf(order);
-      const { leftOut, disks } = await findFiles(
-        [settings.data, ...settings.leftOut],
-        this.#adoption.stateDirectory,
-      );
+      const { leftOut, disks } = await (remote?.server.findFiles(settings.leftOut) ??
+        findFiles([settings.data, ...settings.leftOut], this.#adoption.stateDirectory));
       // An earlier job's lists must not outlive its record.
       await rm(this.#adoption.folder, { recursive: true, force: true });
       const rest = { atMs: Date.now(), adapted: [], bootId: "", result: "" };
@@ -122,6 +137,7 @@ export class AdoptionTask implements NodeTask, MachineOrders {
         phase: "copying",
         leftOut,
         disks,
+        pairing: remote?.pairing,
         ...rest,
       });
     }
@@ -133,7 +149,7 @@ export class AdoptionTask implements NodeTask, MachineOrders {
     const record = this.#adoption.read();
     if (record?.jobId !== jobId || record.phase !== "switched" || record.before === undefined)
       throw new Error(record?.error ?? "the cut-over has not taken place");
-    const { before, workload } = record;
+    const { before, workload, lastPass = "" } = record;
     let passes = 0;
     for (const endMs = Date.now() + CONFIRM_MS_MAX; ; await sleep(CONFIRM_POLL_MS)) {
       const {
@@ -145,7 +161,7 @@ export class AdoptionTask implements NodeTask, MachineOrders {
         (error: unknown): MachineVerdict => ({ kind: "wait", text: describeError(error) }),
       );
       passes = kind === "done" ? passes + 1 : 0;
-      if (passes === CONFIRM_PASSES) return text;
+      if (passes === CONFIRM_PASSES) return `${text} ${lastPass}`.trim();
       if (kind === "done") continue;
       if (kind === "failed" || Date.now() > endMs || this.#cancelledJob === jobId)
         throw new Error(
@@ -158,9 +174,17 @@ export class AdoptionTask implements NodeTask, MachineOrders {
   /** Never fails, because the module is Protected by now. */
   async conclude({ jobId }: ProtectOrder): Promise<string> {
     try {
-      if (this.#adoption.read()?.jobId === jobId)
-        await rm(this.#adoption.folder, { recursive: true });
-      return "The records for a rollback are deleted.";
+      const record = this.#adoption.read();
+      if (record?.jobId !== jobId) return RECORDS_DELETED;
+      const { pairing } = record;
+      for (let count = 0; pairing !== undefined && count < SIGNALS; count += 1) {
+        sendSignal(pairing, "switchOff");
+        await sleep(SIGNAL_MS);
+      }
+      await rm(this.#adoption.folder, { recursive: true });
+      return pairing
+        ? `${pairing.address} switches itself off. ${RECORDS_DELETED}`
+        : RECORDS_DELETED;
     } catch (error) {
       return `${this.#adoption.folder} remains: ${describeError(error)}`;
     }
@@ -169,7 +193,9 @@ export class AdoptionTask implements NodeTask, MachineOrders {
   async checkRollBack(jobId: string, moduleId: string): Promise<string> {
     const record = this.#ownRecord(jobId, moduleId);
     const isRunning = (): boolean => existsSync(`${machineDirectory(moduleId)}/cgroup`);
-    if (record === undefined || !hasBooted(record) || !isRunning()) return "";
+    // Another server has no address while the machine runs, so it cannot be asked.
+    if (record === undefined || record.from !== undefined) return "";
+    if (!hasBooted(record) || !isRunning()) return "";
     this.progress = "Checking that the machine's changes can be copied back.";
     this.#adoption.releaseReserve();
     try {
@@ -222,6 +248,11 @@ export class AdoptionTask implements NodeTask, MachineOrders {
   }
 
   async #requireUnused(order: ProtectOrder): Promise<void> {
+    const earlier = this.#adoption.read();
+    if (earlier?.phase === "returning" && earlier.jobId !== order.jobId)
+      throw new Error(
+        `the rollback of ${earlier.moduleId} is unfinished. To give it up, remove ${this.#adoption.folder}. ${this.#retryText(earlier.moduleId)}`,
+      );
     const { data } = settingsOf(order);
     const { entries, unsafe } = await surveyData(data);
     const [entry] = foreignEntries(entries);
@@ -233,6 +264,8 @@ export class AdoptionTask implements NodeTask, MachineOrders {
   /** The process ends when its input closes, and so with the agent. Its last line is the result. */
   async #run(action: "copy" | "check" | "roll-back"): Promise<string> {
     const { folder, stateDirectory } = this.#adoption;
+    // The process listens for the server itself.
+    this.#invitation.close();
     const command = [process.execPath, MAIN, action, "--isolated", "--supervised"];
     const child = spawn("bash", [ADOPT, "isolate", ...command], {
       cwd: folder,

@@ -1,110 +1,115 @@
-/** Copies a machine's changes back to the node's own files. Safe to repeat. */
+/** Copies a machine's changes back to its source's own files. Safe to repeat. */
 
-import { fstatSync, mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync } from "node:fs";
 import { REPLACED_FOLDER } from "#model/machine/adoption/divide-files.ts";
 import { bootId } from "../../../platform/proc/host-state.ts";
 import { awaitRelease } from "../../../storage/image/loop-devices.ts";
-import { parentOf } from "../../../storage/tree/entries.ts";
-import { removeEntry } from "../../../storage/tree/remove.ts";
-import { bytesOf, OPEN_ENTRY } from "../../../storage/tree/tree.ts";
-import { childrenOf } from "../../../storage/tree/visit.ts";
-import { type AdoptionRecord, imageOf } from "./adoption.ts";
-import { loadFlags, readFlags, saveFlags, setFlags, unlock } from "./file-flags.ts";
+import { childOf, parentOf } from "../../../storage/tree/entries.ts";
+import { bytesOf } from "../../../storage/tree/tree.ts";
+import { batchesOf, Copier, type Wanted } from "../copier/copier.ts";
+import { unlocked } from "../copier/file-flags.ts";
+import { textFile } from "../copier/text-files.ts";
+import { type AdoptionRecord, imageOf } from "../source/adoption.ts";
+import type { Source } from "../source/source.ts";
+import { adopt, closeImage, imageFiles, openImage } from "../source/views.ts";
+import { loadFlags, saveFlags } from "./lists.ts";
 import { byDisk, type Changes, findChanges, topOf } from "./machine-changes.ts";
-import { requireDisks, requireRoom } from "./require-room.ts";
-import {
-  adopt,
-  closeImage,
-  flushView,
-  IMAGE_VIEW,
-  NODE_VIEW,
-  openImage,
-  withTree,
-  writeList,
-} from "./views.ts";
+import { requireRoom } from "./require-room.ts";
 
-/** The flags that the node's files had before any attempt lifted them. */
+/** The flags that the source's files had before any attempt lifted them. */
 const LIFTED = "lifted.flags";
 const HELD_LIST = "not-copied.txt";
 
-/** Links the originals into a folder on each disk, which takes no time. */
+/** Links the originals into a folder on each disk, which takes no time, and lists what stays behind. */
 async function keepOriginals(
   { disks, jobId }: AdoptionRecord,
+  { writer }: Source,
   paths: readonly string[],
+  held: readonly string[],
 ): Promise<void> {
-  const files = withTree(NODE_VIEW, (node) =>
-    paths.filter((path) =>
-      node.with(bytesOf(path), OPEN_ENTRY, (fd) => !fstatSync(fd).isDirectory()),
-    ),
-  );
-  for (const [disk, some] of byDisk(disks, files)) {
-    writeList(
-      "kept",
-      some.map((path) => path.slice(topOf(disk).length).replace(/^\//u, "")),
-    );
-    await adopt("keep", disk, REPLACED_FOLDER + jobId);
+  const folder = REPLACED_FOLDER + jobId;
+  for (const [disk, some] of byDisk(disks, paths)) {
+    const top = topOf(disk);
+    const below = (path: string): string => `files/${path.slice(top.length).replace(/^\//u, "")}`;
+    for (const batch of batchesOf(some))
+      await writer.keep(
+        childOf(top, folder),
+        batch.map((path) => [path, below(path)]),
+      );
   }
+  if (held.length === 0) return;
+  await writer.keep(folder, []);
+  const list = bytesOf(held.map((path) => `/${path}\n`).join(""));
+  await writer.put([textFile(`/${folder}/${HELD_LIST}`, list)]);
 }
 
-/** A directory stays if the node has other files in it. */
-function removeDeleted(paths: readonly string[]): void {
-  withTree(NODE_VIEW, (node) => {
-    for (const path of paths.toSorted().toReversed().map(bytesOf))
-      if (childrenOf(node, path).length === 0) removeEntry(node, path);
+/** The machine may have linked files that lie on different disks. */
+function filesOf({ disks }: AdoptionRecord, { changed }: Changes): Wanted[] {
+  return [...byDisk(disks, [...changed.keys()]).values()].flatMap((paths) => {
+    const stamps = paths
+      .flatMap((path) => changed.get(path) ?? [])
+      .filter(({ type }) => type !== "d");
+    return [...Map.groupBy(stamps, ({ key }) => key)].map(([key, all]) => {
+      return { key, type: all[0]?.type ?? "", names: all.map(({ path }) => path), isSame: false };
+    });
   });
 }
 
-function listHeld({ jobId }: AdoptionRecord, held: readonly string[]): void {
-  const folder = `${NODE_VIEW}/${REPLACED_FOLDER}${jobId}`;
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  writeFileSync(join(folder, HELD_LIST), held.map((path) => `/${path}\n`).join(""), "latin1");
-}
-
 /** Needs both views. Returns the text of the result. */
-export async function applyChanges(record: AdoptionRecord, changes: Changes): Promise<string> {
-  const { changed, deleted, held } = changes;
+export async function applyChanges(
+  record: AdoptionRecord,
+  source: Source,
+  copier: Copier,
+  changes: Changes,
+): Promise<string> {
+  const [{ changed, deleted, held }, { reader, writer }] = [changes, source];
+  // A repetition would count the copies that it replaces.
+  if (!existsSync(LIFTED)) await requireRoom(record, source, changes, 0);
   const touched = [...changed.keys(), ...deleted];
-  const around = new Set([...touched, ...touched.map(parentOf), ...record.disks.map(topOf)]);
-  const lifted = new Map([...readFlags(NODE_VIEW, around), ...loadFlags(LIFTED)]);
+  const parents = [...new Set(touched.map(parentOf))];
+  const around = new Set([...touched, ...parents, ...record.disks.map(topOf)]);
+  const lifted = new Map([...(await reader.flags([...around])), ...loadFlags(LIFTED)]);
+  const directories = [...changed.keys()].filter((path) => changed.get(path)?.type === "d").sort();
+  const flags = new Map(lifted);
   saveFlags(LIFTED, lifted);
   try {
-    unlock(NODE_VIEW, lifted);
-    if (held.length > 0) listHeld(record, held);
-    await keepOriginals(record, touched);
-    // Other deletions come last, because rsync itself may need a library that was renamed.
+    await writer.setFlags(unlocked(lifted));
+    await writer.removeDrafts(parents);
+    await keepOriginals(record, source, touched, held);
+    await source.system.flush(record.disks);
     const isInTheWay = (path: string): boolean =>
-      path !== "" && ((changed.get(path) ?? "d") !== "d" || isInTheWay(parentOf(path)));
-    removeDeleted(deleted.filter(isInTheWay));
-    writeList("returned", [...changed.keys()]);
-    await adopt("copy-back");
-    removeDeleted(deleted);
+      path !== "" && ((changed.get(path)?.type ?? "d") !== "d" || isInTheWay(parentOf(path)));
+    await writer.removeIfEmpty(deleted.filter(isInTheWay));
+    await writer.makeDirectories(directories);
+    const copied = await copier.copy(filesOf(record, changes), []);
+    // These deletions come last, so that a renamed file always exists under one of its names.
+    await writer.removeIfEmpty(deleted);
+    const finished = await copier.copy([], directories);
+    for (const path of changed.keys()) if (flags.has(path)) flags.set(path, 0);
+    for (const [path, one] of [...copied.flags, ...finished.flags]) flags.set(path, one);
+  } catch (error) {
+    // They may have filled the disk.
+    await writer.removeDrafts(parents);
+    throw error;
   } finally {
-    setFlags(NODE_VIEW, lifted);
+    await writer.setFlags(flags);
   }
-  const flags = readFlags(IMAGE_VIEW, changed.keys());
-  setFlags(
-    NODE_VIEW,
-    [...changed.keys()].map((path) => [path, flags.get(path) ?? 0]),
-  );
-  await flushView(NODE_VIEW, record.disks);
-  const count = [...changed.values()].filter((type) => type !== "d").length;
+  await source.system.flush(record.disks);
   const note =
     held.length > 0 ? `. System files that were skipped: ${held.length}, see ${HELD_LIST}` : "";
-  return `Copied back: ${count} changed, ${deleted.length} deleted${note}.`;
+  return `Copied back: ${changed.size - directories.length} changed, ${deleted.length} deleted${note}.`;
 }
 
-export async function copyBack(record: AdoptionRecord): Promise<string> {
-  requireDisks(record);
+export async function copyBack(record: AdoptionRecord, source: Source): Promise<string> {
+  await source.system.view("rw", record.disks);
   await awaitRelease(imageOf(record));
   const isClean =
     (await adopt("state", imageOf(record))).trim() === "clean" && record.bootId === bootId();
-  await adopt("view", "rw", ...record.disks);
   await openImage(imageOf(record));
   await adopt("trim");
-  const changes = await findChanges(record, isClean);
-  requireRoom(record, changes, 0);
-  const result = await applyChanges(record, changes);
+  const copier = await Copier.open(imageFiles, source);
+  const changes = await findChanges(record, source, isClean);
+  const result = await applyChanges(record, source, copier, changes);
   await closeImage(imageOf(record));
   return result;
 }

@@ -1,84 +1,66 @@
-/** Finds what a machine has changed since the cut-over, and which of that returns to the node. */
-import { existsSync, fstatSync, readFileSync, readSync } from "node:fs";
-import { resolve } from "node:path";
-import { APPENDABLE, type Change, heldBack } from "#model/machine/adoption/node-system.ts";
+/** Finds what a machine has changed since the cut-over, and which of that returns to its source. */
+import { APPENDABLE, type Change } from "#model/machine/adoption/node-system.ts";
+import type { Stamp } from "#model/machine/adoption/stamps.ts";
 import { isInside } from "#model/module/directory.ts";
-import {
-  bytesOf,
-  OPEN_DIRECTORY,
-  OPEN_ENTRY,
-  OPEN_TO_READ,
-  pathKey,
-  type Tree,
-} from "../../../storage/tree/tree.ts";
-import { readPackagedPaths } from "../../system/package-index.ts";
-import type { AdoptionRecord } from "./adoption.ts";
-import {
-  adopt,
-  commitList,
-  IMAGE_VIEW,
-  leftOutOf,
-  NODE_VIEW,
-  readStamps,
-  type Stamp,
-  withTree,
-  writeList,
-} from "./views.ts";
+import { bytesOf, pathKey } from "../../../storage/tree/tree.ts";
+import { batchesOf, type End } from "../copier/copier.ts";
+import type { AdoptionRecord } from "../source/adoption.ts";
+import type { Source } from "../source/source.ts";
+import { adopt, imageFiles, leftOutOf } from "../source/views.ts";
+import { readBaseline } from "./baseline.ts";
+import { commitList, KEY, readList, readStamps, scan, writeList } from "./lists.ts";
 
-/** The stamps of the image's files at the cut-over. */
-export const BASELINE = "baseline.stamps";
 /** The files whose content alone has changed. Once their originals are replaced, nothing else shows that. */
 const OVERWRITTEN = "overwritten.paths";
-const PIECE_BYTES = 2 ** 20;
-const [one, other] = [Buffer.alloc(PIECE_BYTES), Buffer.alloc(PIECE_BYTES)];
 
-function isSameContent(a: number, b: number): boolean {
-  for (;;) {
-    const piece = one.subarray(0, readSync(a, one));
-    if (!piece.equals(other.subarray(0, readSync(b, other)))) return false;
-    if (piece.length === 0) return true;
-  }
-}
-
-/** fdatasync does not flush the ctime, so after a crash a file can have new data and its old stamp. */
-export function isOverwritten(node: Tree, image: Tree, path: string, copiedAtMs: number): boolean {
-  // A file that the node has changed since says nothing about the machine.
-  const isAsCopied = node.with(bytesOf(path), OPEN_ENTRY, (fd) => {
-    const status = fstatSync(fd);
-    return status.isFile() && status.ctimeMs <= copiedAtMs;
-  });
-  if (!isAsCopied) return false;
-  const isSame = node.with(bytesOf(path), OPEN_TO_READ, (original) =>
-    image.with(bytesOf(path), OPEN_TO_READ, (copy) => isSameContent(original, copy)),
-  );
-  return isSame === false;
+/**
+ * fdatasync does not flush the ctime, so after a crash a file can have new data and its old stamp.
+ * A file that the source has changed since `copiedAtMs` says nothing about the machine.
+ */
+export async function findOverwritten(
+  [source, image]: readonly [End["reader"], End["reader"]],
+  paths: readonly string[],
+  copiedAtMs: number,
+): Promise<string[]> {
+  const [originals, copies] = await Promise.all([
+    source.fingerprints(paths, copiedAtMs),
+    image.fingerprints(paths, Number.POSITIVE_INFINITY),
+  ]);
+  return paths.filter((_, at) => originals[at] && copies[at] && originals[at] !== copies[at]);
 }
 
 /** Each attempt repeats the comparison, in case the image was used since the last one. */
-async function listChanges(record: AdoptionRecord, isClean: boolean): Promise<Stamp[]> {
-  await adopt("scan", IMAGE_VIEW, "scanned", ...leftOutOf(record).globs);
-  await adopt("compare", BASELINE, "scanned", "changed");
-  const changes = Array.from(readStamps("changed"));
+async function listChanges(
+  record: AdoptionRecord,
+  source: End,
+  isClean: boolean,
+): Promise<Stamp[]> {
+  const { reader } = imageFiles;
+  await scan(reader, KEY.image, leftOutOf(record).expression, "scanned");
+  await adopt("compare", await readBaseline(), "scanned", "changed");
+  const changes = readStamps("changed").toArray();
+  // The rename of a directory changes one name of a file, but its copy must get all.
+  const keys = new Set(
+    changes.flatMap(({ isNew, type, key }) => (isNew && type !== "d" ? key : [])),
+  );
+  for (const one of readStamps("scanned"))
+    if (keys.has(one.key)) changes.push({ ...one, isNew: true });
   if (isClean) return changes;
-  const earlier = new Set(
-    existsSync(OVERWRITTEN) ? readFileSync(OVERWRITTEN, "latin1").split("\0") : [],
-  );
-  const paths = withTree(NODE_VIEW, (node) =>
-    withTree(IMAGE_VIEW, (image) =>
-      Array.from(readStamps("scanned"))
-        .filter(({ type }) => type === "f")
-        .map(({ path }) => path)
-        .filter((path) => earlier.has(path) || isOverwritten(node, image, path, record.atMs)),
-    ),
-  );
-  writeList("found", paths);
+  const found = new Set(readList(OVERWRITTEN));
+  const files = (): IteratorObject<Stamp> =>
+    readStamps("scanned").filter(({ type }) => type === "f");
+  for (const paths of batchesOf(files().map(({ path }) => path)))
+    for (const path of await findOverwritten([source.reader, reader], paths, record.atMs))
+      found.add(path);
+  await writeList("found", found);
   await commitList("found", OVERWRITTEN);
-  return [...changes, ...paths.map((path) => ({ isNew: true, type: "f", path }))];
+  const overwritten = files().filter(({ path }) => found.has(path));
+  return [...changes, ...overwritten.map((one) => ({ ...one, isNew: true }))];
 }
 
-/** Paths are those of stamps. `changed` has each one's type. `held` stay in the machine's disk. */
+/** Paths are those of stamps. `held` stay in the machine's disk. */
 export type Changes = {
-  readonly changed: ReadonlyMap<string, string>;
+  readonly changed: ReadonlyMap<string, Stamp>;
   readonly deleted: readonly string[];
   readonly held: readonly string[];
 };
@@ -94,50 +76,48 @@ export function byDisk(disks: readonly string[], paths: readonly string[]): Map<
   );
 }
 
-function isAppended(path: string): boolean {
-  const [before, after] = [NODE_VIEW, IMAGE_VIEW].map((view) =>
-    withTree(view, (tree) =>
-      tree.with(bytesOf(path.slice(1)), OPEN_TO_READ, (fd) =>
-        fstatSync(fd).isFile() ? readFileSync(fd, "latin1") : null,
-      ),
+/** Those of `APPENDABLE` to which the machine has at most added lines. */
+async function findAppended(source: End): Promise<string[]> {
+  const paths = APPENDABLE.flat();
+  const [before = [], after = []] = await Promise.all(
+    [source, imageFiles].map(async ({ reader }) =>
+      reader.texts(paths.map((path) => path.slice(1))),
     ),
   );
-  return before === after || (before != null && after?.startsWith(before) === true);
+  const appended = paths.filter((_, at) => {
+    const [old, text] = [before[at], after[at]];
+    return old === text || (old != null && text?.startsWith(old) === true);
+  });
+  return APPENDABLE.filter((group) => group.every((path) => appended.includes(path))).flat();
 }
 
-function kindOf(type: string | undefined): Change["kind"] {
-  if (type === undefined) return "deleted";
-  return type === "d" ? "directory" : "file";
+function kindOf(stamp: Stamp | undefined): Change["kind"] {
+  if (stamp === undefined) return "deleted";
+  return stamp.type === "d" ? "directory" : "file";
 }
 
-export async function findChanges(record: AdoptionRecord, isClean: boolean): Promise<Changes> {
+/** Unless the image `isClean`, both ends need the key of a `Copier`. */
+export async function findChanges(
+  record: AdoptionRecord,
+  source: Source,
+  isClean: boolean,
+): Promise<Changes> {
   const leftOut = leftOutOf(record);
-  const stamps = (await listChanges(record, isClean)).filter(({ path }) => {
+  const stamps = (await listChanges(record, source, isClean)).filter(({ path }) => {
     const name = `/${bytesOf(path)}`;
     return !leftOut.has(name) && !record.adapted.includes(name);
   });
-  const changed = new Map(
-    stamps.filter(({ isNew }) => isNew).map(({ path, type }) => [path, type]),
-  );
+  const changed = new Map(stamps.filter(({ isNew }) => isNew).map((one) => [one.path, one]));
   const all = [...new Set(stamps.map(({ path }) => path))];
-  const packaged = await readPackagedPaths();
-  const held = heldBack(
+  const held = await source.system.heldBack(
+    record,
     all.map((key) => ({ key, path: `/${bytesOf(key)}`, kind: kindOf(changed.get(key)) })),
-    {
-      needed: [process.execPath, resolve(import.meta.dirname, "../../../.."), record.data],
-      movedUnits: record.before?.running ?? [],
-      appended: APPENDABLE.filter((group) => group.every(isAppended)).flat(),
-      isDirectory: (path) =>
-        withTree(NODE_VIEW, (node) =>
-          node.with(Buffer.from(path.slice(1)), OPEN_DIRECTORY, () => true),
-        ) === true,
-      isPackaged: (path) => packaged.has(path),
-    },
-  ).map(({ key }) => key);
+    await findAppended(source),
+  );
   const isHeld = new Set(held);
   const deleted = all.filter((path) => !changed.has(path) && !isHeld.has(path));
   // A directory's stamp changes with every entry.
-  const listed = held.filter((path) => changed.get(path) !== "d");
+  const listed = held.filter((path) => changed.get(path)?.type !== "d");
   for (const path of held) changed.delete(path);
   return { changed, deleted, held: listed };
 }

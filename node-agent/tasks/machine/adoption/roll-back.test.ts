@@ -1,14 +1,17 @@
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import type { ProtectOrder } from "#model/contract/protect/protect-job.ts";
 import { folderForTest } from "../../../../test/setup/temporary-folder.ts";
 import { IS_PRIVILEGED } from "../../../platform/testing/privileges.ts";
-import { isOverwritten } from "./machine-changes.ts";
-import { withTree } from "./views.ts";
+import { FileReader } from "../copier/file-reader.ts";
+import { Adoption } from "../source/adoption.ts";
+import { AdoptionTask } from "./adoption-task.ts";
+import { findOverwritten } from "./machine-changes.ts";
 
-test("only an untouched original whose copy has other content counts as overwritten", () => {
+test("only an untouched original whose copy has other content counts as overwritten", async () => {
   const folder = mkdtempSync(join(tmpdir(), "roll-back-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const [node, image] = [join(folder, "node"), join(folder, "image")];
@@ -20,11 +23,14 @@ test("only an untouched original whose copy has other content counts as overwrit
   }
   symlinkSync("table", join(node, "link"));
   for (const name of ["link", "added"]) writeFileSync(join(image, name), "new");
-  const find = (copiedAtMs: number): string[] =>
-    ["same", "table", "link", "added"].filter((path) =>
-      withTree(node, (a) => withTree(image, (b) => isOverwritten(a, b, path, copiedAtMs))),
-    );
-  expect([find(Date.now() + 60_000), find(0)]).toEqual([["table"], []]);
+  for (const root of [node, image])
+    writeFileSync(join(root, "zeros"), Buffer.alloc(root === node ? 2 ** 23 : 0));
+  truncateSync(join(image, "zeros"), 2 ** 23);
+  const readers = [new FileReader(node), new FileReader(image)] as const;
+  for (const reader of readers) reader.useKey(Buffer.alloc(32, 1));
+  const find = (copiedAtMs: number) =>
+    findOverwritten(readers, ["same", "table", "link", "added", "zeros"], copiedAtMs);
+  expect([await find(Date.now() + 60_000), await find(0)]).toEqual([["table"], []]);
 });
 
 test.runIf(IS_PRIVILEGED)(
@@ -51,7 +57,7 @@ test.runIf(IS_PRIVILEGED)(
     writeFileSync(
       join(cwd, "twice.mjs"),
       `import { existsSync, readFileSync, writeFileSync } from "node:fs";
-    import { Adoption } from "${import.meta.dirname}/adoption.ts";
+    import { Adoption } from "${import.meta.dirname}/../source/adoption.ts";
     import { rollBack } from "${import.meta.dirname}/roll-back.ts";
     const adoption = new Adoption("${cwd}");
     adoption.save(${JSON.stringify(record)});
@@ -69,3 +75,15 @@ test.runIf(IS_PRIVILEGED)(
     expect(stdout, stderr).toBe("false served\ntrue served\n");
   },
 );
+
+test("another job keeps the records of an unfinished rollback", async () => {
+  const folder = folderForTest("adoption-");
+  const machine = { data: join(folder, "other"), sizeBytes: 1, leftOut: [], kept: [] };
+  const rest = { disks: ["/"], adapted: [], atMs: 0, bootId: "", result: "" };
+  const adoption = new Adoption(folder);
+  adoption.save({ ...machine, ...rest, jobId: "1", moduleId: "shop", phase: "returning" });
+  const order = { jobId: "2", moduleId: "other", machine } as unknown as ProtectOrder;
+  await expect(new AdoptionTask(folder).equip(order)).rejects.toThrow(
+    "the rollback of shop is unfinished",
+  );
+});

@@ -1,42 +1,25 @@
-/** Returns to the node's own services, with all that the application has written. Safe to repeat. */
+/** Returns to the source's own services, with all that the application has written. Safe to repeat. */
 import { existsSync, lstatSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { REPLACED_FOLDER } from "#model/machine/adoption/divide-files.ts";
 import { listText } from "#model/protect/findings.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { isTrigger } from "../../../modules/processes/unit-facts.ts";
 import { syncDirectory } from "../../../platform/atomic-file.ts";
-import { systemctl } from "../../../platform/systemd/tools.ts";
-import { startContainers } from "../../system/docker-engine.ts";
-import { systemdUnits } from "../../system/systemd-units.ts";
 import {
   type Adoption,
   type AdoptionRecord,
   diskOfData,
   hasBooted,
   imageOf,
-  markerOf,
+  mayBeReleased,
   partialOf,
-} from "./adoption.ts";
+} from "../source/adoption.ts";
+import { withSource } from "../source/source.ts";
+import { SourceAbsent } from "../source/source-listener.ts";
 import { copyBack } from "./copy-back.ts";
 
 /** A job's step has room for 400 characters, and must also name the kept image. */
 const FAILURE_CHARS_MAX = 120;
-
-export async function startOriginals({ moduleId, before }: AdoptionRecord): Promise<void> {
-  if (before === undefined) return;
-  await systemdUnits.reinstate(markerOf(moduleId));
-  // A crash may have come between the removal of the conditions and this reload.
-  await systemctl.run(["daemon-reload"]);
-  const { running, containers } = before;
-  // Its files may have been replaced.
-  await systemctl.run(["kill", "--signal=HUP", "rsyslog.service"]);
-  // As at a boot, one transaction orders the services. The second call names those that fail.
-  for (const units of [running.filter(isTrigger), running])
-    if (units.length > 0) await systemctl.run(["start", "--", ...units]);
-  await systemdUnits.start(running);
-  await startContainers(containers);
-}
 
 /** Makes way for another job. Returns the image's new path. */
 function moveImage(record: AdoptionRecord): string {
@@ -61,7 +44,9 @@ function moveImage(record: AdoptionRecord): string {
 
 /** The image has served clients, so only an operator deletes it. */
 function keepImage(record: AdoptionRecord): string {
-  const folders = record.disks.map((disk) => join(disk, REPLACED_FOLDER + record.jobId));
+  const { disks, jobId, from } = record;
+  const folders =
+    from === undefined ? disks.map((disk) => join(disk, REPLACED_FOLDER + jobId)) : [];
   let image = imageOf(record);
   try {
     image = moveImage(record);
@@ -70,7 +55,21 @@ function keepImage(record: AdoptionRecord): string {
   }
   const others = folders.filter((folder) => existsSync(folder) && folder !== dirname(image));
   const own = dirname(image) === record.data ? image : dirname(image);
+  if (from !== undefined)
+    return `The machine's disk is kept as ${image}, and the replaced files in ${REPLACED_FOLDER}* at the top of each disk of ${from}`;
   return `The machine's disk is kept as ${image}. To delete it and the replaced files: rm -r ${[own, ...others].join(" ")}`;
+}
+
+/** Returns the text of the result. */
+async function startServices(record: AdoptionRecord, namesUnits: boolean): Promise<string> {
+  if (record.before === undefined) return "The services were not stopped.";
+  try {
+    await withSource(record, async ({ system }) => system.resume(record));
+  } catch (error) {
+    if (!(error instanceof SourceAbsent) || mayBeReleased(record)) throw error;
+    return "It does not answer, but has kept its address. It starts its services by itself.";
+  }
+  return `Running as before${namesUnits ? `: ${listText(record.before.running) || "no unit"}` : ""}.`;
 }
 
 export async function rollBack(
@@ -84,11 +83,13 @@ export async function rollBack(
   if (hasBooted(record)) {
     record = adoption.saveIfPossible({ ...record, phase: "returning" });
     report("Copying the machine's changes back.");
-    const result = await copyBack(record).catch((cause: unknown) => {
-      throw new Error(
-        `Cannot copy the machine's changes back from ${imageOf(record)}: ${describeError(cause)}`,
-      );
-    });
+    const result = await withSource(record, (source) => copyBack(record, source)).catch(
+      (cause: unknown) => {
+        throw new Error(
+          `Cannot copy the machine's changes back from ${imageOf(record)}: ${describeError(cause)}`,
+        );
+      },
+    );
     // Without this record, a repetition would overwrite what the services write from now on.
     record = adoption.save({ ...record, phase: "returned", result, isCopiedBack: true });
   } else if (record.phase !== "returned") {
@@ -103,18 +104,17 @@ export async function rollBack(
     record = adoption.saveIfPossible({ ...record, result, isCopiedBack: false });
   }
   report("Starting the services.");
-  const failure = await startOriginals(record).then(() => null, describeError);
-  const { before, error } = record;
   const copied = record.isCopiedBack === undefined ? "" : ` ${record.result}`;
-  if (failure !== null)
-    throw new Error(
-      `The files are current, but a service did not start: ${failure.slice(0, FAILURE_CHARS_MAX)}${copied}`,
-    );
   // The list would leave no room for the kept image.
-  const units = copied === "" ? `: ${listText(before?.running ?? []) || "no unit"}` : "";
-  const state =
-    before === undefined ? "The services were not stopped." : `Running as before${units}.`;
-  const result = `${state}${copied}${error === undefined ? "" : ` Before that, ${error}`}`;
+  const state = await startServices(record, copied === "").catch((cause: unknown) => {
+    const reason = describeError(cause).slice(0, FAILURE_CHARS_MAX);
+    const advice =
+      cause instanceof SourceAbsent ? ". Boot it, and type start if it asks at its console." : "";
+    throw new Error(
+      `The files are current, but a service did not start: ${reason}${advice}${copied}`,
+    );
+  });
+  const result = `${state}${copied}${record.error === undefined ? "" : ` Before that, ${record.error}`}`;
   adoption.saveIfPossible({ ...record, phase: "ended", result });
   return result;
 }

@@ -1,6 +1,7 @@
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import { machinePlan } from "#model/testing/machine-plan.ts";
+import { predecessorOf } from "../../../../access/nodes/predecessor.ts";
 import { TestProtect } from "../../../../testing/test-protect.ts";
 import { cancelProtect } from "./start-protect.ts";
 
@@ -92,4 +93,35 @@ test("the machine serves again if the copy back fails after the module's removal
 test("a node that does not clean up causes no rollback", async () => {
   site.pending.add("conclude node1");
   expect((await run()).state).toBe("done");
+});
+
+describe("in a cluster of one node", () => {
+  const plan = machinePlan({ request: { machine: { from: "10.0.0.50" } }, standby: null });
+  const nodeIds = async () => (await site.cluster()).settings.nodes.map(({ id }) => id);
+
+  beforeEach(async () => {
+    site = await TestProtect.open(["node1"]);
+    site.capabilities = ["machineRuntime"];
+    await site.act();
+  });
+
+  test("the job declares the standby, and the first VM that joins as it starts the module", async () => {
+    expect(await predecessorOf(site.cp, "prod", "node2")).toBeNull();
+    const { text } = await site.until(await site.start({ plan }));
+    expect(text).toMatch(/Unprotected until node2 joins.*token create node2/u);
+    expect(site.actions).toEqual([
+      ...UNTIL_CHECK.filter((one) => !one.endsWith("2")),
+      "conclude node1",
+    ]);
+    expect(await nodeIds()).toEqual(["node1", "node2"]);
+    expect(await predecessorOf(site.cp, "prod", "node2")).toMatchObject({
+      modules: [{ id: "shop", isWanted: true }],
+    });
+  });
+
+  test("a rollback removes the standby again", async () => {
+    site.errors.set("confirm node1", "db.service failed");
+    expect((await site.until(await site.start({ plan }))).text).toContain("On 10.0.0.50: ");
+    expect(await nodeIds()).toEqual(["node1"]);
+  });
 });

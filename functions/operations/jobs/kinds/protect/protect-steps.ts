@@ -6,6 +6,7 @@ import { hasCode, hasTrait } from "#model/problems/problem.ts";
 import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { installDraft } from "../../../drafts/drafts.ts";
+import { vacantNodeOf } from "../../../machine/vacant-standby.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";
 import { type JobDeps, readView } from "../../engine/job-deps.ts";
 import { step, undo } from "../../engine/plan.ts";
@@ -57,8 +58,7 @@ export function protectSteps(settings: ProtectSettings, rehearses: boolean): Job
     step("create"),
     step("handover", primary),
     ...method.afterHandover,
-    step("resume", standby),
-    step("protected"),
+    ...(settings.machine?.isAlone ? [] : [step("resume", standby), step("protected")]),
     ...method.afterProtected,
     ...(rehearses ? [step("rehearse", standby)] : []),
     undo("recall", primary),
@@ -150,7 +150,9 @@ const moduleStep = (
 export async function checkCreate(deps: JobDeps, position: StepPosition): Promise<Verdict> {
   if ((await ownModule(deps, position)) === undefined) return ACT;
   const { clusterId, moduleId, step } = position;
-  const nodes = (await readView(deps, clusterId, moduleId))?.nodes ?? [];
+  const { primary, machine } = settingsOf(position.job);
+  const all = (await readView(deps, clusterId, moduleId))?.nodes ?? [];
+  const nodes = all.filter(({ nodeId }) => nodeId === primary || !machine?.isAlone);
   for (const { nodeId, problems, receivedAtMs } of nodes) {
     const rejection = problems?.find(hasCode("installFailed"));
     const isRecent = (receivedAtMs ?? 0) >= (step.startedAtMs ?? 0);
@@ -158,7 +160,7 @@ export async function checkCreate(deps: JobDeps, position: StepPosition): Promis
   }
   const waiting = nodes.find(({ silent, report }) => silent || report === null);
   if (nodes.length > 0 && waiting === undefined)
-    return done(`${moduleId} is installed on both nodes.`);
+    return done(`${moduleId} is installed on ${machine?.isAlone ? primary : "both nodes"}.`);
   return wait(`${waiting?.nodeId ?? "A node"} has not loaded ${moduleId} yet.`);
 }
 
@@ -172,7 +174,7 @@ export const install: NonNullable<ClusterStep["act"]> = async (
     const message = `another module named ${moduleId} was installed meanwhile`;
     return afterRejectedAction("failed", { code: "conflict", message, remedy: "" });
   }
-  const target = { ...deps, cluster, moduleId };
+  const target = { ...deps, cluster, moduleId, vacantNode: vacantNodeOf(settingsOf(job)) };
   const installed = await installDraft(target, draftOf(settingsOf(job)), installerOf(job));
   return installed.ok ? releaseClaim : afterRejectedAction("failed", installed.error);
 };

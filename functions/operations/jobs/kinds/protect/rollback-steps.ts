@@ -8,6 +8,7 @@ import type { ProtectProgress } from "#model/contract/protect/protect-job.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
 import { removeModule } from "../../../configuration/configure.ts";
+import { removeVacantNode } from "../../../machine/vacant-standby.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";
 import { type JobDeps, readView } from "../../engine/job-deps.ts";
 import { undo } from "../../engine/plan.ts";
@@ -204,8 +205,10 @@ const restore: ClusterStep = {
 
 /** Once its resync may have begun, the standby has a copy that must not run beside the original. */
 const release: ClusterStep = {
-  async evaluate(_deps, { job, task }) {
+  async evaluate({ cp }, { job, task, clusterId }) {
     if (hasBegun(task, "accounts") || hasBegun(task, "resume")) return ACT;
+    const { machine, standby } = settingsOf(job);
+    if (machine?.isAlone) await removeVacantNode(cp, clusterId, standby);
     return done(methodOf(settingsOf(job)).unchangedText);
   },
   act(deps, position) {

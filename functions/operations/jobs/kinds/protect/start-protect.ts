@@ -9,6 +9,7 @@ import { isReportStale } from "../../../../witness/reports.ts";
 import { machineRefusal } from "../../../configuration/release-refusal.ts";
 import { validateDraft } from "../../../drafts/drafts.ts";
 import { installedModules } from "../../../inspection/installed-modules.ts";
+import { hasJoined, vacantNodeOf } from "../../../machine/vacant-standby.ts";
 import type { JobDeps } from "../../engine/job-deps.ts";
 import type { JobPlan } from "../../engine/job-kind.ts";
 import { clusterConflict, jobs, listJobs } from "../../engine/job-store.ts";
@@ -77,7 +78,11 @@ async function planProtect(
     return err(failure("badRequest", `invalid plan: ${issue?.path.join(".")}: ${issue?.message}`));
   }
   const protect = parsed.data;
-  const validation = await validateDraft({ ...deps, cluster, moduleId }, draftOf(protect));
+  const isAlone = protect.machine?.isAlone === true;
+  if (isAlone && (await hasJoined(deps.cp, clusterId, protect.standby)))
+    return refuse(`${protect.standby} has joined since the plan`, "repeat the command");
+  const target = { ...deps, cluster, moduleId, vacantNode: vacantNodeOf(protect) };
+  const validation = await validateDraft(target, draftOf(protect));
   if (!validation.ok) return validation;
   const problem = validation.value.problems.find(({ severity }) => severity === "error");
   if (problem !== undefined) return refuse(`cannot create ${moduleId}: ${problem.message}`);
@@ -87,7 +92,7 @@ async function planProtect(
     if (unit !== undefined) return refuse(`the module ${other.id} already controls ${unit}`);
   }
   const earlier = await listJobs(deps.cp, clusterId);
-  for (const nodeId of [protect.primary, protect.standby]) {
+  for (const nodeId of isAlone ? [protect.primary] : [protect.primary, protect.standby]) {
     const record = (await deps.cp.reports.read(clusterId, nodeId))?.value;
     if (record === undefined || isReportStale(record, deps.cp.clock.nowMs())) {
       return refuse(`${nodeId} is not reporting`, "start its agent, then repeat the command");

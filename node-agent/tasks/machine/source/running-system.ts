@@ -25,6 +25,9 @@ import { listNodeProcesses, type NodeProcess } from "../../system/process-list.t
 import { linesOf, query } from "../../system/tools.ts";
 
 const EARLY_BOOT = ["sysinit.target", "local-fs.target"];
+/** A machine is a container, and cannot set the clock. */
+const NOT_IN_CONTAINER =
+  /^Condition(?:Virtualization=(?:!container|no|false|vm|kvm|xen|vmware|microsoft|oracle)|Capability=CAP_SYS_TIME)\s*$/mu;
 /** The second names the servers to which systemd-resolved forwards. */
 const RESOLVER_FILES = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
 
@@ -176,6 +179,7 @@ export async function readRunningSystem(
         isEarly: [...facts.WantedBy, ...facts.RequiredBy].some((unit) => EARLY_BOOT.includes(unit)),
         isClaimed: isClaimed(facts, ownMarker),
         ...(local.has(facts.Id) && { isLocal: true }),
+        ...(NOT_IN_CONTAINER.test(readOrEmpty(facts.FragmentPath)) && { excludesContainers: true }),
         ...(guests.has(facts.Id) && { guests: guests.get(facts.Id) }),
         ...(resolvers.includes(facts.Id) && { role: "resolver" }),
         ...(lingering.includes(facts.Id) && { role: "lingering" }),

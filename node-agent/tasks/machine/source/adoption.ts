@@ -1,4 +1,4 @@
-/** The durable record of moving this node's system into a machine. */
+/** The durable record of moving a system into a machine on this node. */
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod/mini";
@@ -28,9 +28,13 @@ const AdoptionRecord = z.extend(MachineSettings, {
    * - `ended`: they run again, and `result` says so.
    */
   phase: z.enum(["copying", "copied", "stopping", "switched", "returning", "returned", "ended"]),
-  /** When the phase began. For `switched` and later: when the originals were last read. */
+  /** When the phase began. For `switched` and later: when the services had stopped, by the source's clock. */
   atMs: z.number(),
   disks: Names,
+  /** Present with `from`. */
+  pairing: z.optional(z.object({ address: z.string(), token: z.string() })),
+  /** A sentence about the last pass, from `switched` on. */
+  lastPass: z.optional(z.string()),
   /** What ran before the cut-over. */
   before: z.optional(z.object({ running: Names, containers: Names, ports: z.array(z.number()) })),
   workload: z.optional(Workload),
@@ -54,6 +58,9 @@ export const partialOf = ({ data }: MachineSettings): string => join(data, PARTI
 /** Whether the image may have newer data than the originals. */
 export const hasBooted = (record: AdoptionRecord): boolean =>
   record.phase === "returning" || (record.phase === "switched" && !existsSync(partialOf(record)));
+
+/** Another server may then have given up its address, and starts nothing by itself. */
+export const mayBeReleased = ({ lastPass }: AdoptionRecord): boolean => lastPass !== undefined;
 
 /** The mount point of the file system that holds the image, beneath any replication. */
 export const diskOfData = ({ data }: MachineSettings): string =>

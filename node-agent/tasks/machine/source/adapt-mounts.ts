@@ -6,7 +6,7 @@ import { type LiveMount, Restrictions } from "#model/machine/adoption/restrictio
 import { query } from "../../system/tools.ts";
 import type { AdoptionRecord } from "./adoption.ts";
 import { readDeclaredMounts } from "./running-system.ts";
-import { IMAGE_VIEW, leftOutOf } from "./views.ts";
+import { leftOutOf, SOURCE_VIEW } from "./views.ts";
 
 export const UNITS = "/etc/systemd/system";
 
@@ -48,7 +48,7 @@ export async function adaptMounts(record: AdoptionRecord) {
   const leftOut = leftOutOf(record);
   const isCopied = ({ path }: LiveMount): boolean =>
     /^\/(?:dev\/shm|run)$/u.test(path) ||
-    (!leftOut.has(path) && lstatSync(IMAGE_VIEW + path, { throwIfNoEntry: false }) !== undefined);
+    (!leftOut.has(path) && lstatSync(SOURCE_VIEW + path, { throwIfNoEntry: false }) !== undefined);
   const units = (await readDeclaredMounts())
     .filter(({ file, unit }) => !file.startsWith("/run/") && unit.endsWith(".mount"))
     .map((one) => ({ ...one, options: optionsOf(one.unit, one.file) }));
