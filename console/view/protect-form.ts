@@ -1,12 +1,16 @@
 /** The form that requests a protection plan. Pure. */
-import type { PlanRequest } from "#model/contract/protect/protect.ts";
+import type { LOSSES, PlanRequest } from "#model/contract/protect/protect.ts";
+import { parseIpv4 } from "#model/module/address.ts";
 import type { SyncMode } from "#model/replication/sync-modes.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 
 export interface ProtectForm {
-  /** The node's whole system moves. Each kind of request ignores the other's fields. */
-  readonly isMachine: boolean;
-  /** The node that has the data. It has no default, because the other node's files are replaced. */
+  /** What moves: another server, a node's own system, or services. Each ignores the others' fields. */
+  readonly scope: "server" | "machine" | "services";
+  /** The other server's address. */
+  readonly from: string;
+  readonly accept: readonly (typeof LOSSES)[number][];
+  /** The node that has or receives the data. It has no default, because the other node's files are replaced. */
   readonly node: string | null;
   readonly standby: string | null;
   readonly units: readonly string[];
@@ -22,7 +26,9 @@ export interface ProtectForm {
 }
 
 export const EMPTY_FORM: ProtectForm = {
-  isMachine: true,
+  scope: "server",
+  from: "",
+  accept: [],
   node: null,
   standby: null,
   units: [],
@@ -49,12 +55,17 @@ export const sizeError = ({ size }: ProtectForm): string | null =>
 
 /** Why the form cannot be sent; null if it can. */
 export function obstacleOf(form: ProtectForm): string | null {
-  if (!form.isMachine) return form.units.length === 0 ? "Select a node and a service." : null;
+  if (form.scope === "services")
+    return form.units.length === 0 ? "Select a node and a service." : null;
+  if (form.scope === "server" && parseIpv4(form.from.trim()) === null)
+    return "Enter the server's IPv4 address.";
   if (form.node === null) return "Select a node.";
   return sizeError(form) === null ? null : "Correct the disk size.";
 }
 
-const machineOf = ({ size, data }: ProtectForm): PlanRequest["machine"] => ({
+const machineOf = ({ scope, from, accept, size, data }: ProtectForm): PlanRequest["machine"] => ({
+  from: scope === "server" ? from.trim() : undefined,
+  accept: accept.length > 0 ? [...accept] : undefined,
   sizeBytes: Number(size) * GIB || undefined,
   data: data.trim() || undefined,
 });
@@ -62,12 +73,12 @@ const machineOf = ({ size, data }: ProtectForm): PlanRequest["machine"] => ({
 export function planRequestOf(form: ProtectForm): PlanRequest {
   const { node, standby } = form;
   return {
-    vip: form.vip.trim() || undefined,
+    vip: (form.scope !== "server" && form.vip.trim()) || undefined,
     name: form.name.trim() || undefined,
     dataFrom: node ?? undefined,
     nodes: node === null || standby === null ? undefined : [node, standby],
     exclude: linesOf(form.exclude),
-    ...(form.isMachine
+    ...(form.scope !== "services"
       ? { units: [], machine: machineOf(form) }
       : { units: [...form.units], sync: form.sync, add: linesOf(form.add) }),
   };
@@ -76,12 +87,14 @@ export function planRequestOf(form: ProtectForm): PlanRequest {
 export function commandLineOf(clusterId: string, form: ProtectForm): string {
   const { units, machine, vip, name, dataFrom, nodes, sync, add, exclude } = planRequestOf(form);
   const options = Object.entries({
+    from: machine?.from,
     vip,
     name,
     node: dataFrom,
     nodes: nodes?.join(),
     size: machine?.sizeBytes === undefined ? undefined : `${machine.sizeBytes / GIB}G`,
     data: machine?.data,
+    accept: machine?.accept,
     sync,
     add,
     exclude,

@@ -40,10 +40,10 @@ export function setupSteps(cluster: SetupState | null): readonly SetupStep[] {
       link: inCluster("Add node", "add-node"),
     },
     {
-      title: "Create a module",
-      text: "Choose a template or upload a .safe file. For an application that already runs, use Protect a service below.",
+      title: "Protect a server",
+      text: "Move a running server onto the nodes. For a template or a .safe file, use Create module below.",
       isDone: first !== undefined,
-      link: nodes.length === 0 ? null : inCluster("Create module", "create-module"),
+      link: nodes.length === 0 ? null : inCluster("Choose a server", "protect"),
     },
     {
       title: "Start the module",

@@ -55,7 +55,7 @@ export function SourceStep({ choice, nameError, sourceError, onChange }: SourceS
           label="Source"
           description={
             choice.template === "machine"
-              ? "Copy a root tarball or directory to the first primary. To move a running system instead, use Protect a service."
+              ? "Copy a root tarball or directory to the first primary. To move a running system instead, use Protect a server."
               : "Install the application on the nodes first."
           }
         >

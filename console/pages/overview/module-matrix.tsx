@@ -61,7 +61,7 @@ export function ModuleMatrix({ state }: { readonly state: ClusterState }) {
           counter={`(${modules.length})`}
           actions={
             <SpaceBetween direction="horizontal" size="xs">
-              <AdminButton href={`/c/${clusterId}/protect`}>Protect a service</AdminButton>
+              <AdminButton href={`/c/${clusterId}/protect`}>Protect a server</AdminButton>
               <AdminButton href={`/c/${clusterId}/create-module`}>Create module</AdminButton>
             </SpaceBetween>
           }

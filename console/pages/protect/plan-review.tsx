@@ -4,7 +4,7 @@ import Form from "@cloudscape-design/components/form";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
-import type { PlanFinding, ProtectionPlan } from "#model/contract/protect/protect.ts";
+import { LOSSES, type PlanFinding, type ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { planConsequences, planSections, planTitle } from "#model/jobs/protect-text.ts";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
@@ -15,19 +15,28 @@ interface PlanReviewProps {
   readonly plan: ProtectionPlan;
   readonly request: Request;
   readonly commandLine: string;
+  readonly onAccept: (loss: (typeof LOSSES)[number]) => void;
   readonly onBack: () => void;
   readonly onConfirm: () => void;
 }
 
-const alerts = (type: "error" | "warning", findings: readonly PlanFinding[]): ReactNode[] =>
-  findings.map(({ text, remedy }) => (
-    <Alert key={text} type={type} header={text}>
-      {remedy === "" ? "" : `Next step: ${remedy}.`}
-    </Alert>
-  ));
+/** Only blockers have `onAccept`. */
+const alerts = (
+  findings: readonly PlanFinding[],
+  onAccept?: PlanReviewProps["onAccept"],
+): ReactNode[] =>
+  findings.map(({ code, text, remedy }) => {
+    const loss = LOSSES.find((one) => one === code);
+    const action = loss && onAccept && <Button onClick={() => onAccept(loss)}>Accept</Button>;
+    return (
+      <Alert key={text} type={onAccept ? "error" : "warning"} header={text} action={action}>
+        {remedy === "" ? "" : `Next step: ${remedy}.`}
+      </Alert>
+    );
+  });
 
 export function PlanReview(props: PlanReviewProps): ReactNode {
-  const { plan, request, commandLine, onBack, onConfirm } = props;
+  const { plan, request, commandLine, onAccept, onBack, onConfirm } = props;
   const rows = planSections(plan).flatMap(({ title, lines }) =>
     lines.map((line, index) => ({ ...line, title: index === 0 ? title : "" })),
   );
@@ -48,8 +57,8 @@ export function PlanReview(props: PlanReviewProps): ReactNode {
   return (
     <Form actions={actions}>
       <SpaceBetween size="l">
-        {alerts("error", plan.blockers)}
-        {alerts("warning", plan.warnings)}
+        {alerts(plan.blockers, onAccept)}
+        {alerts(plan.warnings)}
         <Table
           header={
             <Header variant="h2" description={planTitle(plan)}>

@@ -34,16 +34,29 @@ const choices = (nodes: readonly string[]) => nodes.map((id) => ({ value: id, la
 
 const SCOPES = [
   {
+    value: "server",
+    label: "A server (recommended)",
+    description:
+      "The whole server moves onto the nodes, with its addresses. Its clients stay as they are.",
+  },
+  {
     value: "machine",
-    label: "Whole machine (recommended)",
-    description: "All services, files and settings of a node move into a replicated container.",
+    label: "A node's own system",
+    description:
+      "All services, files and settings of a node move into a machine with a new address.",
   },
   {
     value: "services",
     label: "Selected services",
     description: "Mirrorfarm finds the data of the services that you select, and replicates it.",
   },
-];
+] as const;
+
+const NODE_DESCRIPTIONS = {
+  server: "The server is copied to this node.",
+  machine: "Its system moves into the machine.",
+  services: "Its files are copied to the standby.",
+};
 
 const MODES = SYNC_MODES.toReversed().map((mode) => ({
   value: mode,
@@ -53,9 +66,9 @@ const MODES = SYNC_MODES.toReversed().map((mode) => ({
 
 export function ServicesForm(props: ServicesFormProps): ReactNode {
   const { nodes, form, request, runningJob, onChange, onSubmit } = props;
-  const { isMachine } = form;
+  const [isMachine, isServer] = [form.scope !== "services", form.scope === "server"];
   const obstacle = obstacleOf(form);
-  const text = (name: "vip" | "name" | "add" | "exclude" | "size" | "data") => ({
+  const text = (name: "from" | "vip" | "name" | "add" | "exclude" | "size" | "data") => ({
     value: form[name],
     onChange: ({ detail }: { detail: { value: string } }) =>
       onChange({ ...form, [name]: detail.value }),
@@ -69,7 +82,7 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
       disabledReason={obstacle ?? ""}
       onClick={onSubmit}
     >
-      Inspect
+      {isServer ? "Next" : "Inspect"}
     </Button>
   );
   return (
@@ -82,25 +95,32 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
         )}
         <FormField
           label="Scope"
-          description="Choose the whole machine unless only some services should fail over, or the application cannot run in a container."
+          description="Choose a server unless only some services should fail over, or the application cannot run in a container."
           stretch
         >
           <Tiles
-            columns={2}
-            value={isMachine ? "machine" : "services"}
-            items={SCOPES}
-            onChange={({ detail }) => onChange({ ...form, isMachine: detail.value === "machine" })}
+            columns={3}
+            value={form.scope}
+            items={SCOPES.map((one) => ({
+              ...one,
+              disabled: one.value === "services" && nodes.length < 2,
+            }))}
+            onChange={({ detail }) => {
+              const scope = SCOPES.find(({ value }) => value === detail.value)?.value;
+              onChange({ ...form, scope: scope ?? form.scope });
+            }}
           />
         </FormField>
+        {isServer && (
+          <FormField label="Server address" description="Its IPv4 address, in the nodes' subnet.">
+            <Input placeholder="10.0.0.5" {...text("from")} />
+          </FormField>
+        )}
         <Container header={<Header variant="h2">Nodes</Header>}>
           <ColumnLayout columns={2}>
             <FormField
-              label="Node with the data"
-              description={
-                isMachine
-                  ? "Its system moves into the machine."
-                  : "Its files are copied to the standby."
-              }
+              label={isServer ? "Primary" : "Node with the data"}
+              description={NODE_DESCRIPTIONS[form.scope]}
             >
               <RadioGroup
                 value={form.node}
@@ -108,7 +128,7 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
                 onChange={({ detail }) => onChange(withNode(form, detail.value, nodes))}
               />
             </FormField>
-            {form.node !== null && (
+            {form.node !== null && nodes.length > 1 && (
               <FormField label="Standby" description="It gets the application, and may be empty.">
                 <RadioGroup
                   value={form.standby}
@@ -129,12 +149,14 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
         )}
         <Container header={<Header variant="h2">Settings</Header>}>
           <ColumnLayout columns={2}>
-            <FormField label="Virtual IP" description="Not needed behind a load balancer.">
-              <Input {...text("vip")} />
-            </FormField>
+            {!isServer && (
+              <FormField label="Virtual IP" description="Not needed behind a load balancer.">
+                <Input {...text("vip")} />
+              </FormField>
+            )}
             <FormField
               label="Module name"
-              description={`By default, ${isMachine ? "the node's host name" : "the first service's name"}.`}
+              description={`By default, ${isMachine ? "the host name" : "the first service's name"}.`}
             >
               <Input {...text("name")} />
             </FormField>
