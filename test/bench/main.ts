@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { benchContinuous, CONTINUOUS_HELP } from "./backup/continuous.ts";
 import { BACKUP_HELP, benchBackup } from "./backup/scheduled.ts";
 import { benchControlPlane, CONTROL_PLANE_WORKLOADS } from "./control-plane/bench-control-plane.ts";
+import { benchCutOver, CUT_OVER_HELP } from "./cut-over.ts";
 import { benchFailover, failoverText, machineLine } from "./failover.ts";
 import { rangeText } from "./figures.ts";
 import { benchMachine, MACHINE_HELP } from "./machine.ts";
@@ -44,6 +45,8 @@ ${REHEARSAL_HELP}
 
 ${MACHINE_HELP}
 
+${CUT_OVER_HELP}
+
 ${PROTECT_HELP}
 
 ${REPLICATION_HELP}`;
@@ -75,6 +78,7 @@ function parseArguments() {
         rows: text,
         sizes: text,
         files: text,
+        gib: text,
         peer: text,
         workloads: text,
         targets: text,
@@ -144,16 +148,19 @@ if (area === "rehearsal") {
   }
   process.exit();
 }
-if (area === "machine" || area === "protect") {
+if (area === "machine" || area === "protect" || area === "cut-over") {
   const rounds = Number(values.rounds ?? 3);
   if (!Number.isInteger(rounds) || rounds < 1) exitWithUsage("--rounds takes a positive number");
   requireRoot();
   const machine = machineLine();
   const print = values.json ? log : console.log;
   print(machine);
-  const figures = await (area === "machine"
-    ? benchMachine(rounds, print, values.rows?.split(","))
-    : benchProtect(rounds, print));
+  const [files, gib] = [Number(values.files ?? 1_000_000), Number(values.gib ?? 10)];
+  const figures = await {
+    machine: () => benchMachine(rounds, print, values.rows?.split(",")),
+    protect: () => benchProtect(rounds, print),
+    "cut-over": () => benchCutOver(rounds, print, { files, gib }),
+  }[area]();
   if (values.json) console.log(JSON.stringify({ machine, figures }));
   process.exit(figures.every(({ isMust, isMet }) => isMet || !isMust) ? 0 : 1);
 }

@@ -80,7 +80,7 @@ export class LabNetwork {
     const own = `${this.address(name)}/${PREFIX_LENGTH}`;
     await this.inHost(
       name,
-      `ip addr flush dev eth0 && ip neigh flush all && ip link set lo up &&
+      `tc qdisc del dev eth0 root 2>/dev/null; ip addr flush dev eth0 && ip neigh flush all && ip link set lo up &&
        ip addr add ${own} dev eth0 && ip link set eth0 up`,
     );
   }

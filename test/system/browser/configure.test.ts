@@ -278,7 +278,7 @@ describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
     ];
     await page.route("**/nodes/node1/services", (route) => route.fulfill({ json: { services } }));
     await page.route("**/protection-plan", (route) => route.fulfill({ json: SHOP_PLAN }));
-    await click("Protect a service");
+    await click("Protect a server");
     await page.getByRole("radio", { name: "Selected services" }).check();
     await page.getByRole("radio", { name: "node1" }).check();
     await page.getByRole("checkbox", { name: "shop.service" }).check();
@@ -300,7 +300,7 @@ describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
     await checkPage("protect-job");
   });
 
-  test("the whole machine is the default, and its plan is shown and sent", async () => {
+  test("the plan for a node's own system is shown and sent", async () => {
     await enrolNodes();
     await visit("/c/prod/protect");
     const machine = {
@@ -319,6 +319,7 @@ describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
     const hostname = { value: "node1", evidence: [] };
     const plan = { ...SHOP_PLAN, template: "machine", machine, values, hostname };
     await page.route("**/protection-plan", (route) => route.fulfill({ json: plan }));
+    await page.getByRole("radio", { name: "A node's own system" }).check();
     await page.getByRole("radio", { name: "node1" }).check();
     await field("Virtual IP").fill("10.0.0.50");
     await field("Disk size in GiB").fill("large");
@@ -339,5 +340,33 @@ describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
     await checkPage("protect-machine-plan");
     const [start] = await Promise.all([posted(), click("Protect")]);
     expect(start.postDataJSON().plan.machine).toEqual(machine);
+  });
+
+  test("a server is the default, and is inspected once it has run its line", async () => {
+    await enrolNodes();
+    await visit("/c/prod/protect");
+    let isConnected = false;
+    const invitation = { node: "node1", command: "echo secret | bash script" };
+    await page.route(/\/source(?:\?|$)/, (route) =>
+      route.fulfill({ json: route.request().method() === "POST" ? invitation : { isConnected } }),
+    );
+    await page.route("**/protection-plan", (route) => {
+      const snap = { code: "snap", text: "snaps cannot run in a machine", remedy: "" };
+      const blockers = route.request().postDataJSON().machine.accept ? [] : [snap];
+      return route.fulfill({ json: { ...SHOP_PLAN, blockers } });
+    });
+    await field("Server address").fill("10.0.0.5");
+    await page.getByRole("radio", { name: "node1" }).check();
+    await checkPage("protect-server");
+    await click("Next");
+    await visibleText(page, invitation.command).waitFor();
+    await visibleText(page, "Waiting for 10.0.0.5").waitFor();
+    await checkPage("protect-server-line");
+    isConnected = true;
+    await visibleText(page, "Connected to node1").waitFor();
+    await click("Inspect");
+    await click("Accept");
+    await visibleText(page, /--from 10.0.0.5 --node node1 .*--accept snap/).waitFor();
+    await page.getByText("snaps cannot run").waitFor({ state: "detached" });
   });
 });

@@ -27,11 +27,39 @@ const GUEST = ["linux-image-cloud-amd64", "tiny-initramfs", "udev", "kmod", "app
 const TEST_TOOLS = ["e2fsprogs", "attr", "acl", "fuse3", "libcap2-bin", "git"];
 const MACHINE_TOOLS = ["systemd-container", "conntrack"];
 const CLOUD_IMAGE = ["cloud-init", "ca-certificates", "e2fsprogs", "passwd"];
+/** A server that is to move into a machine. It lacks curl. */
+const SERVER = [
+  ...["systemd-sysv", "dbus", "iproute2", "procps", "udev", "kmod", "socat", "openssh-server"],
+  ...["linux-image-cloud-amd64", "initramfs-tools", "lvm2", "e2fsprogs", "rsyslog", "redis-server"],
+];
 const CONTENTS = {
   minimal: [...NODE, "passwd"],
   full: [...NODE, ...APPLICATIONS, ...GUEST, ...TEST_TOOLS, ...MACHINE_TOOLS],
   // Like Debian's cloud images, it lacks nftables and libatomic.
-  cloud: [...NODE.filter((name) => !/^(nftables|libatomic1)$/.test(name)), ...GUEST, ...CLOUD_IMAGE],
+  cloud: [
+    ...NODE.filter((name) => !/^(nftables|libatomic1)$/.test(name)),
+    ...GUEST,
+    ...CLOUD_IMAGE,
+  ],
+  likeUbuntu: [
+    ...SERVER,
+    "netplan.io",
+    "systemd-resolved",
+    "cloud-init",
+    "snapd",
+    "apparmor",
+    "ufw",
+  ],
+  likeRhel: [
+    ...SERVER,
+    "network-manager",
+    "firewalld",
+    "netbase",
+    "selinux-policy-default",
+    "dnf",
+    "xfsprogs",
+    "chrony",
+  ],
 } as const;
 /** Leaves the packages that a first boot installs in /srv/packages. */
 const DOWNLOAD = `mkdir -p "$1/srv/packages/partial"

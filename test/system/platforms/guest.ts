@@ -1,7 +1,7 @@
 /** A Debian machine with its own kernel, under QEMU's software emulation, on a lab's network. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { closeSync, globSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { closeSync, existsSync, globSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Finished, must, waitFor } from "../../lab/command.ts";
 import type { Lab } from "../../lab/lab.ts";
@@ -13,7 +13,6 @@ export const GUEST = "node2";
 export const GUEST_ADDRESS = "10.77.0.12";
 /** Emulation is 10 to 30 times slower than the host. */
 export const EMULATED_MS_MAX = 600_000;
-const TAP = `v-${GUEST}`;
 
 function kernelArguments(): string {
   const megahertz = /MHz\s*: ([\d.]+)/.exec(readFileSync("/proc/cpuinfo", "utf8"))?.[1];
@@ -36,14 +35,26 @@ export class Guest {
   readonly #cpus: number;
   readonly #memoryMiB: number;
   readonly #uuid = randomUUID();
+  readonly #name: string;
+  readonly #address: string;
   #qemu: ChildProcess | null = null;
+  /** They override the usual ones. */
+  kernelArguments = "";
 
-  constructor(lab: Lab, root: string, cpus = 1, memoryMiB = 1024) {
+  constructor(
+    lab: Lab,
+    root: string,
+    cpus = 1,
+    memoryMiB = 1024,
+    { name = GUEST, address = GUEST_ADDRESS } = {},
+  ) {
+    this.#name = name;
+    this.#address = address;
     this.#cpus = cpus;
     this.#memoryMiB = memoryMiB;
     this.#lab = lab;
     this.#root = root;
-    this.#folder = join(lab.folder, GUEST);
+    this.#folder = join(lab.folder, name);
     mkdirSync(this.testsFolder, { recursive: true });
   }
 
@@ -60,23 +71,34 @@ export class Guest {
   async create(setup: string, { withPackage = true } = {}): Promise<void> {
     const deb = withPackage ? await debianPackage(this.#lab.folder) : "";
     const script = join(import.meta.dirname, "guest-disk.sh");
-    const args = [this.#folder, this.#root, GUEST, GUEST_ADDRESS, deb, setup];
+    const args = [this.#folder, this.#root, this.#name, this.#address, deb, setup];
     await must("unshare", ["--mount", "--net", "--pid", "--kill-child", "sh", script, ...args], {
       limitMs: EMULATED_MS_MAX,
     });
     await this.#lab.network.inSwitch(
-      `ip tuntap add ${TAP} mode tap && ip link set ${TAP} master br0 up`,
+      `ip tuntap add v-${this.#name} mode tap && ip link set v-${this.#name} master br0 up`,
     );
   }
 
-  async boot(): Promise<void> {
+  /** Call it after `create`. The root must have LVM and initramfs-tools. */
+  async moveToVolume(fileSystem: "ext4" | "xfs"): Promise<void> {
+    const script = ["sh", join(import.meta.dirname, "lvm-disk.sh"), this.#folder, fileSystem];
+    await must("unshare", ["--mount", "--net", "--pid", "--kill-child", ...script], {
+      limitMs: EMULATED_MS_MAX,
+    });
+    this.kernelArguments += " root=/dev/mapper/system-root";
+  }
+
+  /** Does not wait for the boot. */
+  switchOn(): void {
     const qemu =
       `qemu-system-x86_64 -accel tcg -cpu Westmere -smp ${this.#cpus} -m ${this.#memoryMiB}
       -uuid ${this.#uuid} -nodefaults -display none -serial stdio -monitor unix:monitor,server,nowait
       -drive file=disk,format=raw,if=none,id=disk,cache=unsafe -device nvme,drive=disk,serial=1
-      -netdev tap,id=lab,ifname=${TAP},script=no,downscript=no
+      -netdev tap,id=lab,ifname=v-${this.#name},script=no,downscript=no
       -device virtio-net-pci,netdev=lab,romfile= -device virtio-rng-pci`.split(/\s+/);
     const kernel = globSync(join(this.#root, "boot/vmlinuz-*")).join();
+    const initramfs = existsSync(join(this.#folder, "initramfs")) ? ["-initrd", "initramfs"] : [];
     // Emulation with only part of a core misses the agent's deadlines.
     const enter = [
       ...withNiceness(-10),
@@ -86,14 +108,31 @@ export class Guest {
     const log = openSync(join(this.#folder, "console.log"), "a");
     this.#qemu = spawn(
       "setpriv",
-      ["--pdeathsig=KILL", ...enter, ...qemu, "-kernel", kernel, "-append", kernelArguments()],
+      [
+        "--pdeathsig=KILL",
+        ...enter,
+        ...qemu,
+        "-kernel",
+        kernel,
+        ...initramfs,
+        "-append",
+        `${kernelArguments()} ${this.kernelArguments}`,
+      ],
       {
         cwd: this.#folder,
         detached: true,
-        stdio: ["ignore", log, log],
+        stdio: ["pipe", log, log],
       },
     );
     closeSync(log);
+  }
+
+  typeAtConsole(line: string): void {
+    this.#qemu?.stdin?.write(`${line}\n`);
+  }
+
+  async boot(): Promise<void> {
+    if (!this.isOn) this.switchOn();
     const hasBootedOrExited = async () => !this.isOn || (await this.run("echo up")) === "up";
     await waitFor(
       () => `the guest to boot: ${this.log()}`,
@@ -106,7 +145,7 @@ export class Guest {
 
   /** Runs a bash script as root. Its standard error is part of `stdout`. */
   async tryRun(script: string, limitMs = EMULATED_MS_MAX): Promise<Finished> {
-    const shell = `TCP:${GUEST_ADDRESS}:2200,connect-timeout=10`;
+    const shell = `TCP:${this.#address}:2200,connect-timeout=10`;
     const input = `bash -ec '${script.replaceAll("'", "'\\''")}' </dev/null; echo "=$?"\n`;
     const { stdout, stderr } = await this.#lab
       .machine("client")
@@ -121,7 +160,7 @@ export class Guest {
 
   async run(script: string, limitMs = EMULATED_MS_MAX): Promise<string> {
     const { code, stdout, stderr } = await this.tryRun(script, limitMs);
-    if (code !== 0) throw new Error(`${GUEST}$ ${script}\nexit ${code}: ${stdout}${stderr}`);
+    if (code !== 0) throw new Error(`${this.#name}$ ${script}\nexit ${code}: ${stdout}${stderr}`);
     return stdout.trim();
   }
 

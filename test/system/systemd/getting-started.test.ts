@@ -72,8 +72,8 @@ test("the guide's cluster keeps every commit through a power cut", async () => {
   expect(transcript).toMatch(/ok +node1 .* -> node2: TCP 7401, TCP 7410, UDP 7403/);
   expect(await shell("node2", "dpkg -s mirrorfarm")).toContain("install ok installed");
   await expectBlockedPortReported();
-  await guide.follow("3. Install PostgreSQL");
-  expect(await guide.follow("4. Protect it")).toContain("In a rehearsal on node2, db started");
+  await guide.follow("Install PostgreSQL");
+  expect(await guide.follow("Protect it")).toContain("In a rehearsal on node2, db started");
   if (site.isSelfHosted) await shell("control", "mirrorfarm server backup farm.backup");
   // Flushes the guide's configuration files, as writeback would have. The database is on another disk.
   await shell("node1", "sync --file-system /srv");
@@ -82,7 +82,7 @@ test("the guide's cluster keeps every commit through a power cut", async () => {
   const sql = new SqlClient({ name: "db", client }, site.lab.network.namespacePath("client"));
   await sql.underLoad(async () => {
     await site.powerOff("node1");
-    await guide.follow("5. Test a failover");
+    await guide.follow("Test its failover");
   });
   await site.boot("node1");
   await shell("control", "mirrorfarm module wait db --health Protected");

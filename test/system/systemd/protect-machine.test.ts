@@ -84,7 +84,6 @@ beforeAll(async () => {
     "systemd-container",
     "e2fsprogs",
     "conntrack",
-    "rsync",
     "cron",
     "nginx-light",
   ]);
@@ -147,7 +146,7 @@ test("if a service fails in the machine, the originals get all its writes, despi
 }, 600_000);
 
 test("the whole system moves into a machine, and its originals no longer start", async () => {
-  const plan = await new Guide(site, "machine").follow("Move a node into a machine");
+  const plan = await new Guide(site, "machine").follow("Move a node's own system");
   expect(plan).toContain("Dry run: nothing has been changed.");
   const { code, stdout, stderr } = await site.tryCli(PROTECT);
   if (process.env["MIRRORFARM_TRANSCRIPT"]) console.log(stdout, stderr);

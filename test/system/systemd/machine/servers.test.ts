@@ -1,4 +1,4 @@
-/** Servers that bind the virtual IP and connect from it, through `protect --machine` and a power cut. */
+/** Servers that bind the virtual IP and connect from it, through `protect --machine` and a power cut. With `--from`, they have it before. */
 // @module-tag extra
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,27 +9,46 @@ import { serveRepository } from "../../../site/apt-repository.ts";
 import { installPackages } from "../../../site/packages.ts";
 import { useSite } from "../../../site/use-site.ts";
 import { debianRoot } from "../../platforms/debian-root.ts";
+import { protectFrom, SERVER, WITH_SERVER } from "./old-server.ts";
 import { SERVERS, type Server, VIP, VIP6 } from "./servers.ts";
 import { APT_SOURCE, TestMachine, TOOLS } from "./test-machine.ts";
 
 const STEP_MS_MAX = 900_000;
 const ANSWER_MS_MAX = 90_000;
-const PROTECT = `protect --machine --node node1 --name box --vip ${VIP} --vip6 ${VIP6} --size 2G --yes`;
+const OPTIONS = "--name box --size 2G --yes";
 
 const root = await debianRoot(12, "minimal");
 
-for (const [mode, controlPlane] of [
-  ["direct", "lambda"],
-  ["routed", "self-hosted"],
+for (const [origin, mode, controlPlane] of [
+  [SERVER, "direct", "lambda"],
+  [SERVER, "routed", "self-hosted"],
+  ["node1", "direct", "self-hosted"],
+  ["node1", "routed", "lambda"],
 ] as const)
-  describe(`in ${mode} mode`, { ...longUnless(mode === "direct"), timeout: STEP_MS_MAX }, () => {
-    const site = useSite({
-      root,
-      controlPlane,
-      hasSystemdClient: true,
-      diskMiB: 8192,
-      commandMsMax: STEP_MS_MAX,
-    });
+  describe(`from ${origin} in ${mode} mode`, {
+    ...longUnless(origin === SERVER && mode === "direct"),
+    timeout: STEP_MS_MAX,
+  }, () => {
+    const site = useSite(
+      {
+        root,
+        ...(origin === SERVER && WITH_SERVER),
+        controlPlane,
+        hasSystemdClient: true,
+        diskMiB: 8192,
+        commandMsMax: STEP_MS_MAX,
+      },
+      async (one) => {
+        await one.bootMachines();
+        await one.installCluster(["node1", "node2"]);
+      },
+    );
+    const protect = () =>
+      origin === SERVER
+        ? protectFrom(site, `--from ${VIP} ${OPTIONS}`)
+        : site.tryCli(`protect --machine --node node1 --vip ${VIP} --vip6 ${VIP6} ${OPTIONS}`);
+    const run = (script: string, host: string) =>
+      host === SERVER ? site.on(host, script) : box.run(script, host);
     const box = new TestMachine(site, "box", VIP);
     const all: Server[] = Object.values(SERVERS);
     const servers = all.filter((server) => mode === "direct" || server !== SERVERS.kea);
@@ -41,7 +60,7 @@ for (const [mode, controlPlane] of [
       for (const { change = ":", check } of servers) {
         await waitFor(
           change,
-          () => box.run(`${prefix}; ${change}\necho done`, node),
+          () => run(`${prefix}; ${change}\necho done`, node),
           ANSWER_MS_MAX,
           500,
         );
@@ -52,18 +71,23 @@ for (const [mode, controlPlane] of [
           500,
         );
       }
-      await box.run("sync -f /", node);
+      await run("sync -f / /srv", node);
     }
 
     beforeAll(async () => {
       const packages = all.flatMap((server) => server.packages);
       if (mode === "routed") await site.lab.network.refuseOtherMacs();
-      await serveRepository(site, [...packages, ...TOOLS, "rsync"]);
+      await serveRepository(site, [...packages, ...TOOLS]);
       await site.onNodes(`${APT_SOURCE}; rm -f /usr/sbin/policy-rc.d`);
       for (const [host, number] of Object.entries({ node1: 11, node2: 12, client: 20 }))
         await site.on(host, `ip address add fd00::${number}/64 dev eth0 nodad`);
-      await site.on("node1", `apt-get install -yqq --no-install-recommends ${packages.join(" ")}`);
-      for (const { install } of all) await site.on("node1", install);
+      if (origin === SERVER)
+        await site.on(
+          SERVER,
+          `ip -4 address flush dev eth0; ip address add ${VIP}/24 dev eth0; ip address add ${VIP6}/64 dev eth0 nodad`,
+        );
+      await site.on(origin, `apt-get install -yqq --no-install-recommends ${packages.join(" ")}`);
+      for (const { install } of all) await site.on(origin, install);
       const clientPackages = all.flatMap((server) => server.clientPackages ?? []);
       await installPackages(site, clientPackages, ["client"]);
       for (const { configureClient = ":" } of all) await site.on("client", configureClient);
@@ -72,20 +96,23 @@ for (const [mode, controlPlane] of [
     }, STEP_MS_MAX);
 
     test.runIf(mode === "routed")("the plan refuses the DHCP server", async () => {
-      const { code, stdout, stderr } = await site.tryCli(PROTECT);
+      const { code, stdout, stderr } = await protect();
       expect([code, (stdout + stderr).replace(/\s+/g, " ")]).toEqual([
         4,
         expect.stringContaining("no client would reach kea-dhcp4 (UDP 67)"),
       ]);
-      await site.on("node1", "systemctl disable -q --now kea-dhcp4-server");
+      await site.on(origin, "systemctl disable -q --now kea-dhcp4-server");
     });
 
     test("after protect --machine, each server binds the virtual IP and serves its client", async () => {
-      const output = await site.cli(PROTECT);
-      if (process.env["MIRRORFARM_TRANSCRIPT"]) console.log(output);
+      const configure = async (host: string) => {
+        for (const server of servers) await run(server.configure, host);
+      };
+      if (origin === SERVER) await configure(SERVER).then(() => expectService(SERVER));
+      expect(await protect()).toMatchObject({ code: 0 });
       // Zabbix cannot stop without its database.
-      expect(site.journal("node1")).not.toContain("Killing process");
-      for (const { configure } of servers) await box.run(configure, "node1");
+      expect(site.journal(origin)).not.toContain("Killing process");
+      if (origin !== SERVER) await configure("node1");
       await expectService("node1");
     });
 

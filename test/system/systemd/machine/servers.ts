@@ -5,7 +5,7 @@ export type Server = {
   readonly packages: readonly string[];
   /** On the original node, for its own address. */
   readonly install: string;
-  /** In the machine: names the virtual IP. */
+  /** In the machine, or on a server that has that address: names the virtual IP. */
   readonly configure: string;
   readonly clientPackages?: readonly string[];
   /** On the client, which admits only the virtual IP. */
@@ -114,4 +114,26 @@ const nginx: Server = {
     curl -fsS -m 5 'http://[${VIP6}]/' | grep -x 'fd00::20 ${VIP6}'`,
 };
 
-export const SERVERS = { zabbix, bind, kamailio, vsftpd, tftp, kea, nginx };
+/** The client accepts a reply only from the address that it has asked. */
+const freeradius: Server = {
+  packages: ["freeradius"],
+  install: `echo 'client site { ipaddr = ${CLIENT}\nsecret = shared }' >>/etc/freeradius/3.0/clients.conf`,
+  configure: ":",
+  clientPackages: ["freeradius-utils"],
+  change: `sed -i "1i user$ROUND Cleartext-Password := secret" /etc/freeradius/3.0/mods-config/files/authorize
+    systemctl restart freeradius`,
+  check: `echo User-Name=user$ROUND,User-Password=secret | radclient -r 1 -t 2 ${VIP} auth shared | grep Access-Accept`,
+};
+
+/** It saves its retained messages when it stops, and after each change. */
+const mosquitto: Server = {
+  packages: ["mosquitto"],
+  install: ":",
+  configure: `printf '%s\\n' 'listener 1883 ${VIP}' 'allow_anonymous true' 'autosave_on_changes true' 'autosave_interval 1' >/etc/mosquitto/conf.d/site.conf
+    systemctl restart mosquitto`,
+  clientPackages: ["mosquitto-clients"],
+  check: `mosquitto_pub -h ${VIP} -q 1 -r -t round/$ROUND -m $ROUND
+    mosquitto_sub -h ${VIP} -t 'round/#' -C $ROUND -W 3 | sort -n | xargs | grep -x "$(seq -s ' ' $ROUND)"`,
+};
+
+export const SERVERS = { zabbix, bind, kamailio, vsftpd, tftp, kea, nginx, freeradius, mosquitto };
