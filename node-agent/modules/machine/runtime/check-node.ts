@@ -1,6 +1,5 @@
 /** Checks whether this node can run a machine. Changes nothing. */
 import { existsSync } from "node:fs";
-import { networkInterfaces } from "node:os";
 import { type MachineSpec, whyInvalid } from "#model/machine/machine-spec.ts";
 import { toolOutput } from "../../../platform/exec-file.ts";
 import { showUnit } from "../../../platform/systemd/unit-properties.ts";
@@ -26,9 +25,6 @@ export async function checkNode(spec: MachineSpec): Promise<void> {
     );
   const invalid = whyInvalid(spec);
   if (invalid !== null) throw new Error(invalid);
-  const isOwnMac = Object.values(networkInterfaces()).some((all) => all?.[0]?.mac === spec.mac);
-  if (isOwnMac && spec.link === "auto")
-    throw new Error(`${spec.mac} is this node's own MAC address: also set link=routed`);
   if (
     virtualAddresses.length === 0 &&
     (await toolOutput(["ss", "-Hltn", `sport = :${sshPort}`])) !== ""

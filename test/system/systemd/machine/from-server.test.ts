@@ -108,8 +108,9 @@ test("a second node with the old MAC address makes the machine Protected, and se
   await site.on("node2", `ip link set eth0 address ${identity.split(" ").at(-1)}`);
   for (const { node, line } of joinLines(await guide.follow("Add the second node")))
     await site.on(node, `${line} --no-checks`);
-  await eventually(() => site.cli("status")).toMatch(/Protected.*routed mode/s);
+  await eventually(() => site.cli("status")).toMatch(/box@node1:.*routed mode/);
   await server.expectAllOrders("node1");
+  await site.waitForHealth("box", "Protected");
   await site.powerOff("node1");
   await firstGuide.follow("4. Test a failover");
   await server.expectAllOrders("node2");
