@@ -2,6 +2,7 @@ import type { LastServed, Predecessor } from "#model/contract/access/enrolment.t
 import type { Versioned } from "../../state/collection.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { EVERYWHERE, type ReportRecord } from "../../state/records.ts";
+import { witnessRows } from "../../witness/arbiter/outbox.ts";
 
 /**
  * Describes the modules of the node's previous machine; null if there was none. Without this, a
@@ -9,7 +10,7 @@ import { EVERYWHERE, type ReportRecord } from "../../state/records.ts";
  * a mirror that its peer already serves in the same way.
  */
 export async function predecessorOf(
-  cp: Pick<ControlPlane, "clusters" | "incumbents" | "wanted" | "reports">,
+  cp: Pick<ControlPlane, "records" | "clusters" | "incumbents" | "wanted" | "reports">,
   clusterId: string,
   nodeId: string,
 ): Promise<Predecessor | null> {
@@ -19,16 +20,19 @@ export async function predecessorOf(
   // The generation becomes 1 when the node's first agent makes contact.
   const isFirst = (incumbent?.value.generation ?? 0) === 0 && !ranBeforeRecovery;
   const reports = await cp.reports.list(clusterId);
-  const statesOf = (id: string): string[] =>
-    reports.flatMap(({ value }) =>
-      value.report.modules.flatMap(({ moduleId, state }) => (moduleId === id ? state : [])),
+  const runs = (id: string): boolean =>
+    reports.some(({ value }) =>
+      value.report.modules.some(({ moduleId, state }) => moduleId === id && state !== "STOP"),
     );
-  const runs = (id: string): boolean => statesOf(id).some((state) => state !== "STOP");
+  // A report would not do: the primary's agent restarts when its peer gets an address.
+  const hasPrimary = async (id: string): Promise<boolean> =>
+    (await witnessRows(cp.records).read(clusterId, id))?.value.primary != null;
   const modules: Predecessor["modules"] = [];
   const startedFarms: string[] = [];
   for (const { id, mode, nodes } of cluster?.value.modules ?? []) {
-    if (!nodes.includes(nodeId) || (isFirst && !statesOf(id).includes("ALONE"))) continue;
+    if (!nodes.includes(nodeId)) continue;
     const isWanted = (await cp.wanted.read(clusterId, id))?.value.isWanted ?? runs(id);
+    if (isFirst && !(isWanted && (await hasPrimary(id)))) continue;
     if (mode === "mirror")
       modules.push({ id, isWanted, lastServed: lastServedBy(reports, nodeId, id) });
     else if (isWanted) startedFarms.push(id);

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import type { Job } from "#model/contract/jobs/jobs.ts";
+import { err, ok } from "#model/shared/result.ts";
 import { machinePlan } from "#model/testing/machine-plan.ts";
 import { predecessorOf } from "../../../../access/nodes/predecessor.ts";
 import { TestProtect } from "../../../../testing/test-protect.ts";
@@ -114,6 +115,10 @@ describe("in a cluster of one node", () => {
       "conclude node1",
     ]);
     expect(await nodeIds()).toEqual(["node1", "node2"]);
+    // The standby's address makes the primary's agent restart, whose first report has no module.
+    await site.cp.reports.change("prod", "node1", (stored) =>
+      stored ? ok({ ...stored, report: { ...stored.report, modules: [] } }) : err("no report"),
+    );
     expect(await predecessorOf(site.cp, "prod", "node2")).toMatchObject({
       modules: [{ id: "shop", isWanted: true }],
     });
