@@ -56,7 +56,8 @@ export async function bundlePrograms(
       outbase: ROOT,
       outdir: folder,
       format: "esm",
-      target: "node26",
+      // After an upgrade, the last release's data process runs these workers in its own Node.
+      target: "node24",
       external: ["koffi", "pg-native"],
       banner: {
         js: `import { createRequire as __createRequire } from "node:module";

@@ -2,7 +2,8 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { RELEASES } from "./setup/last-release.ts";
+import manifest from "../package.json" with { type: "json" };
+import { LAST_RELEASE, RELEASES } from "./setup/last-release.ts";
 import { checkOutRelease, installDependencies } from "./setup/release-checkout.ts";
 import { folderForTest } from "./setup/temporary-folder.ts";
 
@@ -24,6 +25,11 @@ describe.skipIf(!hasReleases)("a release's checkout (optional: Git history)", ()
     vi.stubEnv("XDG_CACHE_HOME", folder);
     vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`);
     return () => vi.unstubAllEnvs();
+  });
+
+  test("has this release's koffi, because its data process loads the new workers", () => {
+    const { stdout } = spawnSync("git", ["show", `${LAST_RELEASE}:package.json`], { cwd });
+    expect(manifest.dependencies.koffi).toBe(JSON.parse(`${stdout}`).dependencies.koffi);
   });
 
   test("gets the dependencies of its own lockfile, also over another release", async () => {
