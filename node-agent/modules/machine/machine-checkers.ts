@@ -10,7 +10,6 @@ import { showUnit } from "../../platform/systemd/unit-properties.ts";
 import { busy, type CheckResult, down, unknown, up } from "../checkers/checker.ts";
 import { InsideState } from "./inside-state.ts";
 import { pathsOf, RUNTIME } from "./machine-paths.ts";
-import { isConnected } from "./network/connect-machine.ts";
 import { errorsOf, findRunningMachine } from "./running-machine.ts";
 
 const SSH = 22;
@@ -37,8 +36,6 @@ export class MachineCheckers {
     if (Number.isNaN(errors)) return unknown("the machine's file system reports no state");
     // One I/O error aborts the journal, and the units stay active on a read-only root.
     if (errors > 0) return down("the machine's file system has an error, and is read-only");
-    // A change of state can rebuild the router before this checker has seen the cause.
-    if (!isConnected(this.#spec.moduleId)) return down("the machine's interface has been replaced");
     const reason = this.#whyCutOff();
     return reason === null ? up("running") : down(reason);
   }

@@ -19,6 +19,7 @@ import {
 import type { WaitRules } from "../../vip/wait-rules.ts";
 import { MachineCheckers } from "../machine-checkers.ts";
 import { pathsOf } from "../machine-paths.ts";
+import { isConnected } from "../network/connect-machine.ts";
 import { MachineNetwork, type NetworkPorts } from "../network/machine-network.ts";
 import { readPlan } from "../network/namespaces.ts";
 import { removeNetwork } from "../network/router.ts";
@@ -36,7 +37,12 @@ export class MachineRuntime implements Runtime {
     this.router = pathsOf(moduleId).router;
     this.#ports = ports;
     this.#network = new MachineNetwork(spec, ports);
-    this.#checkers = new MachineCheckers(spec, () => this.#network.whyCutOff());
+    // A change of state can rebuild the router before the checker has seen the cause.
+    this.#checkers = new MachineCheckers(spec, () =>
+      isConnected(moduleId)
+        ? this.#network.whyCutOff()
+        : "the machine's interface has been replaced",
+    );
   }
 
   get kernelLease(): KernelLease | undefined {
