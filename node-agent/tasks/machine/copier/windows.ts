@@ -9,6 +9,7 @@ import {
 } from "../../../platform/linux/allocation.ts";
 import { ERRNO } from "../../../platform/linux/errno.ts";
 import { fallocate } from "../../../platform/linux/file.ts";
+import { addressOf } from "../../../platform/linux/library.ts";
 import {
   extentsOf,
   hasData,
@@ -25,7 +26,9 @@ const BLOCK_BYTES = 16 * 1024;
 export const DIGESTS_BYTES = (WINDOW_BYTES / BLOCK_BYTES) * GCM_TAG_BYTES;
 const ZEROS = Buffer.alloc(BLOCK_BYTES);
 const NONCE = new Uint8Array(GCM_NONCE_BYTES);
-const buffer = Buffer.alloc(WINDOW_BYTES);
+const memory = Buffer.alloc(WINDOW_BYTES + PAGE_BYTES);
+/** malloc's memory begins 16 bytes into a page, to which an AMD processor copies five times as slowly. */
+const buffer = memory.subarray(PAGE_BYTES - (Number(addressOf(memory)) % PAGE_BYTES));
 
 export type Run = { readonly offsetBytes: number; readonly bytes: Uint8Array };
 
