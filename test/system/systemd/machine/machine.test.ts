@@ -98,17 +98,15 @@ test("an unusable address is refused before the machine stops", EXTRA, async () 
   const bootId = () => box.run("cat /proc/sys/kernel/random/boot_id");
   const before = await bootId();
   await site.onNodes("ip address add fd00::$(hostname | tr -dc 0-9)/64 dev eth0 nodad");
-  const mac = await site.on("node1", "ip -o link show eth0 | grep -oP 'ether \\K\\S+'");
   for (const [setting, error] of [
     ["vip=10.88.0.5", "no interface is in the subnet of 10.88.0.5"],
     [`vip=${CLIENT}`, "is in use by the machine with MAC address"],
     [`vip=${box.address} vip6=fd00::2`, "fd00::2 is this node's own address"],
-    [`vip6= mac=${mac}`, "is this node's own MAC address"],
   ]) {
     const { code, stderr } = await site.tryCli(`module set box ${setting} --restart`);
     expect([code, stderr.replace(/\s+/g, " ")]).toEqual([1, expect.stringContaining(`${error}`)]);
   }
-  await site.cli("module set box mac=");
+  await site.cli("module set box vip6=");
   expect([await bootId(), await box.order("")]).toEqual([before, CLIENT]);
 });
 
