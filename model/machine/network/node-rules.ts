@@ -191,10 +191,11 @@ function routingTable(name: string, plan: NetworkPlan, situation: NodeSituation)
       `iifname "${link}" accept`,
       ports,
     ),
+    // A machine without a virtual IP takes its ports at every address of the node.
+    chain("routed_out", "nat hook output priority -120", routed.local),
     chain(
       "ports_out",
       "nat hook output priority -110",
-      routed.local,
       // The agent needs the node's resolvers, even if the machine serves port 53.
       resolvers.map((server) => `ip daddr ${server} ${DNS} accept`),
       ports,

@@ -331,8 +331,13 @@ test(
     await eventually(() => box.order("")).toBe(CLIENT);
     await site.cli("module switch box");
     await eventually(() => box.order("")).toBe(CLIENT);
-    await box.primary();
+    const node = await box.primary();
     expect(await site.cli("status box")).toContain("routed mode");
+    // The other machine takes this port at every other address of the node.
+    if ((await other.primary()) !== node) await site.cli("module switch other");
+    await other.primary();
+    await box.order("from-the-node", node);
+    expect(await box.run("tail -n 1 /srv/orders")).toBe("from-the-node");
   },
 );
 
