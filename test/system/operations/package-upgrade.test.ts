@@ -22,7 +22,12 @@ const database = { name: "db", client: psql(`postgresql://postgres@${LAB_VIP}/po
 
 async function installRelease(site: Site): Promise<void> {
   await site.bootMachines();
+  // Without apt, a node gets the tarball, which only the serverless control plane offers.
+  const move = (from: string, to: string) =>
+    site.isSelfHosted ? null : site.on("node2", `mv /usr/bin/${from} /usr/bin/${to}`);
+  await move("apt-get", "hidden");
   await installLastRelease(site);
+  await move("hidden", "apt-get");
   await site.onNodes(`chown postgres: /var/lib/postgresql
     pg_createcluster ${postgresVersion()} main -o 'listen_addresses=*' -- --no-sync
     echo 'host all all 10.77.0.0/24 trust' >>/etc/postgresql/${postgresVersion()}/main/pg_hba.conf`);
@@ -75,7 +80,6 @@ describe(`an upgrade of the ${LAST_VERSION} package`, () => {
 });
 
 describe("mirrorfarm upgrade", PART, () => {
-  // The last release offers only a tarball on Lambda.
   const site = useSite(
     {
       controlPlane: "lambda",
