@@ -95,14 +95,15 @@ for (const [origin, mode, controlPlane] of [
       copyFileSync(join(import.meta.dirname, "sip-call.py"), sipCall);
     }, STEP_MS_MAX);
 
-    test.runIf(mode === "routed")("the plan refuses the DHCP server", async () => {
-      const { code, stdout, stderr } = await protect();
-      expect([code, (stdout + stderr).replace(/\s+/g, " ")]).toEqual([
-        4,
-        expect.stringContaining("no client would reach kea-dhcp4 (UDP 67)"),
-      ]);
-      await site.on(origin, "systemctl disable -q --now kea-dhcp4-server");
-    });
+    if (mode === "routed")
+      test("the plan refuses the DHCP server", async () => {
+        const { code, stdout, stderr } = await protect();
+        expect([code, (stdout + stderr).replace(/\s+/g, " ")]).toEqual([
+          4,
+          expect.stringContaining("no client would reach kea-dhcp4 (UDP 67)"),
+        ]);
+        await site.on(origin, "systemctl disable -q --now kea-dhcp4-server");
+      });
 
     test("after protect --machine, each server binds the virtual IP and serves its client", async () => {
       const configure = async (host: string) => {
