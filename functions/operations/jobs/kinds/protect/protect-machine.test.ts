@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import type { Job } from "#model/contract/jobs/jobs.ts";
-import { err, ok } from "#model/shared/result.ts";
+import { assert } from "#model/shared/assert.ts";
+import { ok } from "#model/shared/result.ts";
 import { machinePlan } from "#model/testing/machine-plan.ts";
 import { predecessorOf } from "../../../../access/nodes/predecessor.ts";
 import { TestProtect } from "../../../../testing/test-protect.ts";
@@ -116,9 +117,10 @@ describe("in a cluster of one node", () => {
     ]);
     expect(await nodeIds()).toEqual(["node1", "node2"]);
     // The standby's address makes the primary's agent restart, whose first report has no module.
-    await site.cp.reports.change("prod", "node1", (stored) =>
-      stored ? ok({ ...stored, report: { ...stored.report, modules: [] } }) : err("no report"),
-    );
+    await site.cp.reports.change("prod", "node1", (stored) => {
+      assert(stored !== null, "node1 has reported");
+      return ok({ ...stored, report: { ...stored.report, modules: [] } });
+    });
     expect(await predecessorOf(site.cp, "prod", "node2")).toMatchObject({
       modules: [{ id: "shop", isWanted: true }],
     });
