@@ -1,9 +1,11 @@
 import { type Command, InvalidArgumentError } from "commander";
 import type { CommandKind, CommandRequest } from "#model/contract/agent/commands.ts";
 import { ModuleStateWord } from "#model/contract/agent/report.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { MAINTENANCE_MS_DEFAULT, MAINTENANCE_MS_MAX } from "#model/quorum/maintenance.ts";
 import { dependsOnEpoch } from "#model/states/command-epoch.ts";
 import { HEALTHS } from "#model/states/module-health.ts";
+import { problemsOf } from "#model/states/problems.ts";
 import { localAgent } from "../local/local-agent.ts";
 import { type Confirmation, confirmDanger } from "../shared/confirm.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
@@ -174,6 +176,9 @@ export async function act(
     ];
     await confirmDanger(terminal, moduleId, consequence, confirmationOf(options));
   }
+  if (kind === "switchover")
+    for (const { text } of problemsOf(view.nodes).filter(hasCode("standbyStartFailed")))
+      terminal.err(`warning: ${plain(text)}`);
   // A restart that names no node must also get through while a broken version keeps failing over.
   const isWholeRestart = kind === "restart" && (node ?? options.dataFrom) === undefined;
   const checksEpoch = dependsOnEpoch(request) && !isWholeRestart;

@@ -1,13 +1,11 @@
 /** For tests of protect jobs: two nodes that run `shop.service`, and no module. */
+
 import { gzipSync } from "node:zlib";
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
+import { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
-import {
-  ProtectOrder,
-  type ProtectProgress,
-  type ProtectRequest,
-} from "#model/contract/protect/protect-job.ts";
+import type { ProtectProgress, ProtectRequest } from "#model/contract/protect/protect-job.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { assert } from "#model/shared/assert.ts";
 import { ok } from "#model/shared/result.ts";
@@ -138,7 +136,8 @@ export class TestProtect extends TestAgents {
   async #answer(nodeId: string): Promise<void> {
     const node = { clusterId: "prod", nodeId };
     for (const { id, question } of await pendingQueries(this.cp, node, true)) {
-      const { action } = ProtectOrder.parse(question);
+      const order = NodeOrder.parse(question);
+      const action = order.kind === "protect" ? order.action : order.kind;
       const error = this.#log(`${action} ${nodeId}`);
       const state = this.pending.has(`${action} ${nodeId}`) ? "running" : error ? "failed" : "done";
       const progress: ProtectProgress = {
@@ -146,7 +145,7 @@ export class TestProtect extends TestAgents {
         text: error ?? action,
         canBootAgain: this.canBootAgain,
       };
-      const content = gzipSync(JSON.stringify(progress)).toString("base64");
+      const content = gzipSync(JSON.stringify({ ...progress, runId: id })).toString("base64");
       await storeAnswer(this.cp, node, { id, outcome: "answered", content });
     }
   }

@@ -76,6 +76,13 @@ export const PROBLEMS = {
   // Application
   startFailed: service(RESTART),
   lastStartFailed: none("", "blocksProbeSwitchover"),
+  // It blocks no job, because a patch or an upgrade may be the correction.
+  standbyStartFailed: none(
+    `correct the cause, then run \`mirrorfarm rehearse {moduleId}\`, or dismiss the error with ${START}`,
+    "rulesOutProtected",
+    "failsDoctor",
+    "blocksProbeSwitchover",
+  ),
   startSlow: service(
     `check the script's log, or give up with ${STOP}; <user starttimeout> sets a limit`,
   ),

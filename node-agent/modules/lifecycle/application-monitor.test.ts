@@ -1,5 +1,6 @@
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { parseUserConfig } from "#model/module/parse-user-config.ts";
+import { failsDoctor, rulesOutProtected } from "#model/problems/problem.ts";
 import { ApplicationMonitor } from "./application-monitor.ts";
 import { NEW_APPLICATION_RECORD } from "./application-store.ts";
 
@@ -16,6 +17,7 @@ function start(variable: string, timeout: string) {
   if (!parsed.ok) throw new Error(JSON.stringify(parsed));
   const view = { state: "PRIM" as const, target: "PRIM" as const, runsScripts: true, script: null };
   const giveUp = vi.fn();
+  const check = { status: "init" };
   const store = {
     record: { ...NEW_APPLICATION_RECORD, isStarting: true },
     update: (change: object) => Object.assign(store.record, change),
@@ -30,7 +32,7 @@ function start(variable: string, timeout: string) {
     },
     store,
     view: () => view,
-    evidence: (name) => ({ name, status: "init", detail: "" }),
+    evidence: (name) => ({ name, status: check.status, detail: "" }),
     isOutagePlanned: () => false,
     alarm: () => undefined,
     isInMaintenance: () => false,
@@ -39,7 +41,7 @@ function start(variable: string, timeout: string) {
     giveUp,
   });
   monitor.adopt();
-  return { monitor, view, giveUp };
+  return { monitor, view, giveUp, check };
 }
 
 const pass = (seconds: number) => vi.advanceTimersByTime(seconds * 1_000);
@@ -73,4 +75,43 @@ test("another application whose checker does not pass in time gives up its role"
   view.runsScripts = false;
   pass(600);
   expect(giveUp).toHaveBeenCalledWith("stopstart", expect.stringContaining("command.services"));
+});
+
+describe("a secondary whose start as the primary has failed", () => {
+  const names = { moduleId: "shop", nodeId: "node2" };
+
+  function failedStart(beforeHandover?: (started: ReturnType<typeof start>) => void) {
+    const started = start(MACHINE, "1m");
+    const { monitor, view } = started;
+    monitor.onScriptEnded(
+      { script: "start_prim", kind: "start", arguments: [] },
+      "start_prim exited 1",
+    );
+    view.runsScripts = false;
+    beforeHandover?.(started);
+    monitor.onTransition("PRIM", "SECOND");
+    Object.assign(view, { state: "SECOND", target: "SECOND" });
+    return monitor;
+  }
+
+  test("rules out Protected and fails doctor, with the cause", () => {
+    const problems = failedStart().problems(names).filter(rulesOutProtected).filter(failsDoctor);
+    expect(problems).toMatchObject([
+      { text: expect.stringMatching(/did not start on node2.*start_prim exited 1/) },
+    ]);
+  });
+
+  test.for(["onStartProved", "acknowledge"] as const)("is a standby again after %s", (event) => {
+    const monitor = failedStart();
+    monitor[event]();
+    expect(monitor.problems(names).filter(rulesOutProtected)).toEqual([]);
+  });
+
+  test("is a standby if a checker had found the application running", () => {
+    const monitor = failedStart(({ monitor, check }) => {
+      check.status = "up";
+      monitor.onCheckerResult();
+    });
+    expect(monitor.problems(names)).toMatchObject([{ code: "lastStartFailed" }]);
+  });
 });

@@ -146,7 +146,7 @@ export class ApplicationMonitor {
 
   problems(names: ModuleAndNode): readonly NodeProblem[] {
     const { status, stopCause } = this;
-    const { runsScripts } = this.#options.view();
+    const { runsScripts, state } = this.#options.view();
     if (this.#unkillable !== null) {
       const text = `the role is not released: cannot kill ${this.#unkillable}`;
       return [newProblem("stopFailed", text)];
@@ -165,6 +165,10 @@ export class ApplicationMonitor {
     }
     const { failure } = this.#options.store.record;
     if (failure === null) return [];
+    if (failure.isUnresolved === true && !failure.isCurrent && state === "SECOND") {
+      const text = `the application did not start on ${names.nodeId}, so a failover may fail: ${failure.text}`;
+      return [newProblem("standbyStartFailed", text, names)];
+    }
     return [newProblem("lastStartFailed", `last start: ${failure.text}`)];
   }
 
@@ -173,6 +177,14 @@ export class ApplicationMonitor {
     const { store } = this.#options;
     const isFailureObsolete = this.startError === null || this.status.kind === "up";
     store.update({ stopCause: null, failure: isFailureObsolete ? null : store.record.failure });
+  }
+
+  /** The application has been up on this node, as the primary or in a rehearsal. */
+  onStartProved(): void {
+    const { store } = this.#options;
+    const { failure } = store.record;
+    if (failure?.isUnresolved === true)
+      store.update({ failure: { ...failure, isUnresolved: false } });
   }
 
   /** Continues a start that an earlier agent began. Its timeout begins again. */
@@ -253,6 +265,7 @@ export class ApplicationMonitor {
   /** Called when a checker's result changes, before any rule acts on it. */
   onCheckerResult(): void {
     const { status } = this;
+    if (this.isServing) this.onStartProved();
     if (this.#start === null || this.startError !== null) return;
     if (status.kind === "up") this.#endStart();
     if (status.kind === "failed") {
@@ -332,7 +345,9 @@ export class ApplicationMonitor {
   }
 
   #fail(script: string, text: string, failedScripts: string[] = []): void {
-    this.#options.store.update({ failure: { script, text, isCurrent: true, failedScripts } });
+    this.#options.store.update({
+      failure: { script, text, isCurrent: true, failedScripts, isUnresolved: true },
+    });
   }
 
   #markFailurePast(): void {

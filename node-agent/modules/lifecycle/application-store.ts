@@ -10,6 +10,8 @@ export const ApplicationRecord = z.object({
       isCurrent: z.boolean(),
       /** The scripts that failed themselves; a checker or a timeout adds none. */
       failedScripts: z.optional(z.array(z.string())),
+      /** The application has not been up on this node since, not even in a rehearsal. */
+      isUnresolved: z.optional(z.boolean()),
     }),
   ),
   /** The start scripts have ended, and the checkers have not passed yet. */

@@ -109,6 +109,7 @@ export class StartEvidence {
 
   accept(proof: Proof | null): Promise<void> {
     this.#isCurrent = proof !== null;
+    this.mirror.module.service.application.onStartProved();
     return this.#save({ proof: proof ?? undefined, error: undefined });
   }
 

@@ -15,7 +15,7 @@ const TEXT_LENGTH_MAX = 400;
 export const currentStep = ({ steps }: JobTask): number =>
   steps.findIndex(({ state }) => state === "running");
 
-const withStep = (task: JobTask, step: JobStep): JobTask => ({
+export const withStep = (task: JobTask, step: JobStep): JobTask => ({
   ...task,
   steps: task.steps.with(currentStep(task), step),
 });
@@ -67,7 +67,7 @@ export function decideTask(
     default: {
       const { provisionalSinceMs = nowMs } = step;
       if (verdict.isProvisional && nowMs - provisionalSinceMs < PROVISIONAL_MS) {
-        return { task: withStep(task, { ...step, provisionalSinceMs }) };
+        return { task: withStep(task, { ...step, text: clip(verdict.text), provisionalSinceMs }) };
       }
       return { task: endStep(task, verdict, nowMs) };
     }

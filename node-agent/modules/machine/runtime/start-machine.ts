@@ -34,11 +34,17 @@ export async function start(spec: MachineSpec): Promise<void> {
   }
   writeFileSync(permitPath(moduleId), "");
   await systemctl.run(["reset-failed", unit]);
-  if ((await systemctl.run(["start", unit], DISK_WORK)).error !== null) {
-    const { stdout } = await journalctl.run(["--lines=2", "--output=cat", `_SYSTEMD_UNIT=${unit}`]);
-    throw new Error(`${unit} did not start: ${stdout.trim()}`);
-  }
+  if ((await systemctl.run(["start", unit], DISK_WORK)).error !== null)
+    throw new Error(`${unit} did not start: ${await lastMessages(unit)}`);
   await awaitBoot(spec);
+}
+
+/** A program that crashes, or cannot be run, leaves only systemd's own messages. */
+async function lastMessages(unit: string): Promise<string> {
+  const read = async (match: string): Promise<string> =>
+    (await journalctl.run(["--lines=3", "--output=cat", match])).stdout.trim();
+  await journalctl.run(["--sync"]);
+  return (await read(`_SYSTEMD_UNIT=${unit}`)) || (await read(`--unit=${unit}`));
 }
 
 /** Keeps the checkers from interrupting a long crash recovery. */

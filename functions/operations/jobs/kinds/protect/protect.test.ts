@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
+import { AGENT_CAPABILITIES } from "#model/contract/agent/capabilities.ts";
 import type { Job, StepKind } from "#model/contract/jobs/jobs.ts";
 import { ok } from "#model/shared/result.ts";
 import { SHOP_PLAN } from "#model/testing/protection-plan.ts";
@@ -203,4 +204,24 @@ test("the module stays while the primary sees a standby that the control plane h
   site.pending.add("handback node1");
   expect((await site.until(job)).text).toContain("shop stays installed");
   expect(await modules()).toEqual(["shop"]);
+});
+
+test("after a failover during the job, the new secondary rehearses", async () => {
+  site.capabilities = [...AGENT_CAPABILITIES, "rehearsal"];
+  await site.act();
+  const job = await untilResync();
+  site.promote("node2", ["node1", "node2"]);
+  const { tasks } = await site.until(job);
+  expect(site.actions.filter((action) => action.startsWith("rehearse"))).toEqual([
+    "rehearse node1",
+  ]);
+  expect(tasks[0]?.steps.at(-1)).toMatchObject({ kind: "rehearse", node: "node1", state: "done" });
+});
+
+test("the progress names a node that has stopped reporting, before the job gives up", async () => {
+  const job = await untilResync();
+  site.silent.add("node1");
+  const running = ({ tasks }: Job) => tasks[0]?.steps.find(({ state }) => state === "running");
+  const waiting = await site.until(job, (one) => running(one)?.provisionalSinceMs !== undefined);
+  expect(running(waiting)?.text).toMatch(/node1.*not report/);
 });

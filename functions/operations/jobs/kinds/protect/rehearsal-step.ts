@@ -1,5 +1,8 @@
+import { withStep } from "../../engine/decide-task.ts";
+import { readView } from "../../engine/job-deps.ts";
 import { ACT, type ClusterStep, type StepResult, skipped } from "../../engine/step-rule.ts";
 import { pollRun, REHEARSAL_MS_MAX, rehearsalOrder } from "../../steps/node-orders.ts";
+import { pairOf } from "../../steps/plan-switchover.ts";
 import { isOverdue } from "./protection.ts";
 
 /** The module is in sync by now, and stays whatever the result. */
@@ -14,5 +17,12 @@ export const REHEARSAL_STEP: ClusterStep = {
       ? skipped(`Timed out. ${position.step.text}`)
       : ACT;
   },
-  act: (deps, position) => pollRun(deps, position, rehearsalOrder(position), asWarning),
+  async act(deps, position) {
+    const view = await readView(deps, position.clusterId, position.moduleId);
+    // A failover during the job has swapped the roles.
+    const node = (view && pairOf(view))?.secondary ?? position.step.node;
+    return node === position.step.node
+      ? await pollRun(deps, position, rehearsalOrder(position), asWarning)
+      : (task) => withStep(task, { ...position.step, node, claimedUntilMs: undefined });
+  },
 };
