@@ -2,9 +2,9 @@
 
 import { haveStartScriptsEnded } from "#model/checking/start-scripts-ended.ts";
 import type { ClusterSettings, ModuleEntry } from "#model/contract/cluster/configuration.ts";
-import { hasOrigin, ORIGIN } from "#model/states/public-address.ts";
+import { hasOrigin, hasPublicAddress, ORIGIN } from "#model/states/public-address.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
-import { EVERYWHERE } from "../../state/records.ts";
+import { type ClusterRecord, EVERYWHERE } from "../../state/records.ts";
 import type { Arbiter } from "../../witness/arbiter/step.ts";
 import { isReportStale } from "../../witness/reports.ts";
 import type {
@@ -54,7 +54,7 @@ export async function readTarget(deps: Deps, ref: ModuleRef): Promise<ReconcileT
   if (module === undefined) return await originTarget(deps, ref, settings);
   switch (module.mode) {
     case "mirror":
-      return await mirrorTarget(deps, ref, settings, module);
+      return await mirrorTarget(deps, ref, cluster.value, module);
     case "farm":
       return await farmTarget(deps, ref, settings, module);
     case "light":
@@ -81,7 +81,7 @@ async function originTarget(
 async function mirrorTarget(
   { cp, arbiter, driverOf }: Deps,
   ref: ModuleRef,
-  settings: ClusterSettings,
+  { settings, lastPrimaries = [] }: ClusterRecord,
   { nodes }: ModuleEntry,
 ): Promise<ReconcileTarget | null> {
   const record = await arbiter.record(ref.clusterId, ref.moduleId);
@@ -93,8 +93,13 @@ async function mirrorTarget(
   if (record.isRecovering || record.storeId !== cp.records.storeId) {
     return recoveringTarget(driver.kind, ref, epoch, nodeId);
   }
-  // An origin serves the clients until the module does, so it keeps the address also without a report.
-  const isAwaited = hasOrigin(settings, ref.moduleId);
+  // An uninstalled module of this name has left the record, whose primary may be today's standby.
+  const isInherited = lastPrimaries.some(
+    (last) => last.moduleId === ref.moduleId && last.epoch === epoch && last.primary === nodeId,
+  );
+  // The address's holder serves the clients until the module does, so it keeps the address also without a report.
+  const isAwaited =
+    hasOrigin(settings, ref.moduleId) || (isInherited && hasPublicAddress(settings, ref.moduleId));
   if (isAwaited || settings.addressMoves === "afterStart") {
     const isWaiting = (await isStarting(cp, ref, nodeId, epoch)) ?? isAwaited;
     if (isWaiting) return waitingTarget(driver.kind, ref, epoch, nodeId);
