@@ -57,6 +57,11 @@ const PublicIp = z.object({
 });
 export type PublicIp = z.infer<typeof PublicIp>;
 
+export const isSameIp = (one: PublicIp, other: PublicIp): boolean =>
+  (["name", "id", "host"] as const).some(
+    (key) => one[key] !== undefined && one[key].toLowerCase() === other[key]?.toLowerCase(),
+  );
+
 const PublicAddress = z.object({
   /** It follows the module. */
   address: PublicIp,

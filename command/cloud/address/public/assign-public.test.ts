@@ -1,20 +1,33 @@
-import { expect, test, vi } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import type { Session } from "../../../shared/session.ts";
 import type { Addresses } from "../addresses.ts";
 import { giveBack } from "./assign-public.ts";
-import type { PublicIpApi } from "./public-ip-api.ts";
+import * as awsIps from "./aws-ips.ts";
 
-const cloud = vi.hoisted(() => ({ held: {} as Record<string, string | null>, calls: [""] }));
-vi.mock("./aws-ips.ts", () => ({
-  publicIpApi: (): PublicIpApi => ({
+/** The address of each VM. A deleted VM is absent. */
+let held: Record<string, string | null>;
+let calls: string[];
+/** The call that the cloud refuses. */
+let refused: string;
+
+function call(text: string, machine: string, id: string | null): void {
+  const isTaken = id !== null && Object.values(held).includes(id);
+  if (text === refused || isTaken) throw new Error(`refused ${text}`);
+  calls.push(text);
+  held[machine] = id;
+}
+
+beforeEach(() => {
+  [calls, refused] = [[], ""];
+  vi.spyOn(awsIps, "publicIpApi").mockReturnValue({
     async addressOf({ machine }) {
-      const id = cloud.held[machine];
+      const id = held[machine];
       return id == null ? id : { id };
     },
-    detach: async ({ machine }) => void cloud.calls.push(`${machine} -`),
-    attach: async ({ machine }, { id }) => void cloud.calls.push(`${machine} +${id}`),
-  }),
-}));
+    detach: async ({ machine }) => call(`${machine} -`, machine, null),
+    attach: async ({ machine }, { id = "" }) => call(`${machine} +${id}`, machine, id),
+  });
+});
 
 function stateWith(second: string): Addresses {
   const nodes = {
@@ -28,6 +41,9 @@ function stateWith(second: string): Addresses {
   } as never;
 }
 
+const undo = (next: Addresses | null = null): Promise<void> =>
+  giveBack({} as Session, stateWith("vm2"), next);
+
 test.each([
   ["no failover", { vm1: "shop", vm2: "vm2" }, null, []],
   ["a failover", { vm1: "new", vm2: "shop" }, null, ["vm1 -", "vm2 -", "vm1 +shop", "vm2 +vm2"]],
@@ -36,8 +52,22 @@ test.each([
   ["a VM's deletion", { vm2: "shop" }, null, ["vm2 -", "vm2 +vm2"]],
   ["a failover and an update", { vm1: "new", vm2: "shop" }, stateWith("vm2"), []],
   ["a VM's replacement", { vm1: "new", vm2: "shop" }, stateWith("vm3"), ["vm2 -", "vm2 +vm2"]],
-])("after %s, only the needed addresses are given back", async (_, held, next, calls) => {
-  Object.assign(cloud, { held, calls: [] });
-  await giveBack({} as Session, stateWith("vm2"), next);
-  expect(cloud.calls).toEqual(calls);
+])("after %s, only the needed addresses are given back", async (_, before, next, expected) => {
+  held = { ...before };
+  await undo(next);
+  expect(calls).toEqual(expected);
+});
+
+test.each([
+  ["vm1 -", { vm1: "new", vm2: "shop" }],
+  ["vm2 -", { vm1: "new", vm2: "shop" }],
+  ["vm1 +shop", { vm1: "new", vm2: "vm2" }],
+  ["vm2 +vm2", { vm1: "shop", vm2: null }],
+])("if the cloud refuses %j, the undo fails, and a repetition finishes it", async (text, left) => {
+  [held, refused] = [{ vm1: "new", vm2: "shop" }, text];
+  await expect(undo()).rejects.toThrow(`refused ${text}`);
+  expect(held).toEqual(left);
+  refused = "";
+  await undo();
+  expect(held).toEqual({ vm1: "shop", vm2: "vm2" });
 });

@@ -8,6 +8,7 @@ import {
   type Addresses,
   type CloudNode,
   ipsOf,
+  isSameIp,
   type PublicIp,
   publicAddressOf,
 } from "../addresses.ts";
@@ -21,11 +22,6 @@ const APIS = {
 
 const open = async (session: Session, state: Addresses): Promise<PublicIpApi> =>
   (await APIS[state.cloud]()).publicIpApi(session, state);
-
-const isSame = (one: PublicIp, other: PublicIp): boolean =>
-  (["name", "id", "host"] as const).some(
-    (key) => one[key] !== undefined && one[key].toLowerCase() === other[key]?.toLowerCase(),
-  );
 
 const failure =
   (action: string, remedy = "check your sign-in and its permissions, then repeat this command") =>
@@ -68,7 +64,7 @@ export async function giveBack(
   const [before, after] = [publicAddressOf(state), next ? publicAddressOf(next) : undefined];
   if (before === undefined) return;
   const kept = after === undefined ? [] : ipsOf(after);
-  const isKept = (ip: PublicIp): boolean => kept.some((one) => isSame(one, ip));
+  const isKept = (ip: PublicIp): boolean => kept.some((one) => isSameIp(one, ip));
   const leaving = state.nodes.filter(({ id, machine }) => after?.nodes[id]?.machine !== machine);
   if (leaving.length === 0) return;
   const api = await open(session, state);
@@ -77,18 +73,35 @@ export async function giveBack(
     const original = before.nodes[node.id]?.before;
     const wanted = original && !isKept(original) ? original : undefined;
     const current = await api.addressOf(node);
-    if (current === undefined || (current && wanted && isSame(current, wanted))) return;
+    if (current === undefined || (current && wanted && isSameIp(current, wanted))) return;
     // The operator has given the VM another address since.
-    if (current && !ipsOf(before).some((ip) => isSame(ip, current))) return;
+    if (current && !ipsOf(before).some((ip) => isSameIp(ip, current))) return;
     if (current) await api.detach(node);
     if (wanted) lacking.push([node, wanted]);
   };
-  for (const node of leaving)
-    await release(node).catch(failure(`restore the public address of ${node.id}`));
+  const errors: unknown[] = [];
+  try {
+    for (const node of leaving)
+      await release(node).catch(failure(`restore the public address of ${node.id}`));
+  } catch (error) {
+    errors.push(error);
+  }
+  // Also after an error, because a VM without an address may have no outbound access.
   for (const [node, ip] of lacking) {
     const remedy = "repeat this command; if that address is gone, first give the VM another";
-    await api.attach(node, ip).catch(failure(`give ${ip.host} back to ${node.id}`, remedy));
+    try {
+      await api.attach(node, ip).catch(failure(`give ${ip.host} back to ${node.id}`, remedy));
+    } catch (error) {
+      errors.push(error);
+      const own = before.nodes[node.id]?.own;
+      if (own === undefined || isKept(own) || isSameIp(own, ip)) continue;
+      await api.attach(node, own).catch((cause: unknown) => {
+        const text = `warning: ${node.id} may have no public address: ${describeError(cause)}`;
+        session.terminal.err(plain(text));
+      });
+    }
   }
+  if (errors.length > 0) throw errors[0];
   for (const ip of Object.values(before.nodes).flatMap((node) => node.before ?? [])) {
     if (!ip.isEphemeral || isKept(ip)) continue;
     await api.unreserve?.(ip).catch((error: unknown) => {
