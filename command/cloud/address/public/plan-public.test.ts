@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Addresses, Placement } from "../addresses.ts";
+import type { Addresses, Placement, PublicAddress } from "../addresses.ts";
 import type { Firewall } from "../own-firewall.ts";
 import { decidePublicAddress, type Exposure, type PublicFacts } from "./plan-public.ts";
 
@@ -95,4 +95,40 @@ test("after a failover, an update keeps the recorded addresses, and reads only a
   ).toMatchObject({
     publicAddress: { nodes: { node1: { before: FIRST }, node2: { machine: "vm3", own: NEW } } },
   });
+});
+
+/** The plan after vm3, which has `current`, has replaced the VM of node2. */
+function replacing(saved: PublicAddress, current: Exposure["current"]): PublicAddress["nodes"] {
+  const earlier = [{ modules: [{ name: "shop", ports: [], publicAddress: saved }] } as never];
+  const exposures = both(having(), having(current));
+  return Object(decide({ earlier, exposures, placement: placement("aws", "vm3") })).publicAddress
+    .nodes;
+}
+
+const CREATED = { name: "project-node2", id: "ip3", host: "198.51.100.3" };
+const SAVED: PublicAddress = {
+  address: { ...FIRST },
+  nodes: {
+    node1: { machine: "vm1", before: FIRST, own: { name: "project-node1", id: "ip4" } },
+    node2: { machine: "vm2", own: CREATED },
+  },
+};
+
+test("the project keeps its address that the operator has moved to a node's new VM", () => {
+  const { id, host } = CREATED;
+  expect(replacing(SAVED, { id, host })["node2"]).toEqual({ machine: "vm3", own: CREATED });
+});
+
+test.each([
+  ["the module's address", FIRST],
+  ["the own address of node1", { id: "ip4", host: "198.51.100.4" }],
+])("a new VM that has %s does not keep it in the undo", (_, current) => {
+  const { node2 } = replacing(SAVED, current);
+  expect(node2).toEqual({ machine: "vm3", own: NEW });
+  expect(node2?.own?.id).toBeUndefined();
+});
+
+test("a VM that replaces the first holder, and has its address, keeps it in the undo", () => {
+  const nodes = { node1: { machine: "vm1" }, node2: { machine: "vm2", before: FIRST } };
+  expect(replacing({ ...SAVED, nodes }, FIRST)["node2"]).toMatchObject({ before: FIRST, own: NEW });
 });

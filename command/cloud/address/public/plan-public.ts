@@ -4,7 +4,15 @@ import { understandsPublicSettings } from "#model/contract/agent/capabilities.ts
 import type { Provisioning } from "#model/contract/cluster/provisioning.ts";
 import type { NodeView } from "#model/contract/status/snapshot.ts";
 import { withoutRanges } from "../address-ranges.ts";
-import type { Addresses, CloudNode, Placement, PublicAddress, PublicIp } from "../addresses.ts";
+import {
+  type Addresses,
+  type CloudNode,
+  ipsOf,
+  isSameIp,
+  type Placement,
+  type PublicAddress,
+  type PublicIp,
+} from "../addresses.ts";
 import { refused } from "../locate-nodes.ts";
 import { type Firewall, publicClients } from "../own-firewall.ts";
 
@@ -82,21 +90,40 @@ function presentIp(facts: PublicFacts, node: CloudNode): PublicIp | undefined {
   return { id: resourceName(facts, "reserved", host), host, isEphemeral: true };
 }
 
-function entryOf(facts: PublicFacts, node: CloudNode, address: PublicIp) {
-  const before = presentIp(facts, node);
-  const isKept = before !== undefined && before.host !== address.host;
+type Entry = PublicAddress["nodes"][string];
+
+/**
+ * The operator may have given a new VM an address of `saved`. One that the project has created keeps
+ * its name, without which the stack would delete it. One of the `remaining` VMs stays theirs.
+ */
+function entryOf(
+  facts: PublicFacts,
+  node: CloudNode,
+  saved: PublicAddress,
+  remaining: readonly Entry[],
+): Entry {
+  const found = presentIp(facts, node);
+  const isFound = (ip?: PublicIp): boolean => Boolean(ip && found && isSameIp(ip, found));
+  const isClaimed = remaining.some(({ before, own }) => isFound(before) || isFound(own));
+  const created = ipsOf(saved).find((ip) => ip.name !== undefined && isFound(ip));
+  const present = isClaimed ? undefined : (created ?? found);
+  const isKept = present !== undefined && !isFound(saved.address);
   const needsOwn = facts.exposures.get(node.id)?.needsOwn === true;
-  const own = isKept ? before : needsOwn ? newIp(facts, node.id, node.machine) : undefined;
-  return { machine: node.machine, before, own };
+  const own = isKept ? present : needsOwn ? newIp(facts, node.id, node.machine) : undefined;
+  return { machine: node.machine, before: created ? undefined : present, own };
 }
 
 /** The VMs of `saved` may have exchanged their addresses since, so only new ones are read. */
-function withNodes(facts: PublicFacts, address: PublicIp, saved?: PublicAddress): PublicAddress {
-  const entries = facts.placement.nodes.map((node) => {
-    const known = saved?.nodes[node.id];
-    return [node.id, known?.machine === node.machine ? known : entryOf(facts, node, address)];
-  });
-  return { address, nodes: Object.fromEntries(entries) };
+function withNodes(facts: PublicFacts, saved: PublicAddress): PublicAddress {
+  const { nodes } = facts.placement;
+  const knownOf = ({ id, machine }: CloudNode): Entry | undefined =>
+    saved.nodes[id]?.machine === machine ? saved.nodes[id] : undefined;
+  const remaining = nodes.flatMap((node) => knownOf(node) ?? []);
+  const entries = nodes.map((node) => [
+    node.id,
+    knownOf(node) ?? entryOf(facts, node, saved, remaining),
+  ]);
+  return { address: saved.address, nodes: Object.fromEntries(entries) };
 }
 
 const clientsAt = ({ firewalls, placement }: PublicFacts, node: string, port: number): string[] =>
@@ -108,7 +135,7 @@ const nodeHindrance = ({ exposures }: PublicFacts): Hindrance | undefined =>
 /** Also for another module's address, because all modules of a project get its new nodes. */
 export function forPresentNodes(facts: PublicFacts, saved: PublicAddress): PublicAddress {
   const hindrance = nodeHindrance(facts);
-  if (hindrance === undefined) return withNodes(facts, saved.address, saved);
+  if (hindrance === undefined) return withNodes(facts, saved);
   throw refused(`${saved.address.host} cannot move, because ${hindrance.cause}`, hindrance.remedy);
 }
 
@@ -183,5 +210,5 @@ export function decidePublicAddress(facts: PublicFacts): PublicDecision {
     return staying(subject, { cause: current.whyFixed, remedy }, false);
   }
   const address = (current.whyFixed ? undefined : presentIp(facts, node)) ?? newIp(facts, module);
-  return { kind: "adopted", ...subject, publicAddress: withNodes(facts, address) };
+  return { kind: "adopted", ...subject, publicAddress: withNodes(facts, { address, nodes: {} }) };
 }
