@@ -52,11 +52,14 @@ const dependentNodes = (state: Addresses): CloudNode[] =>
 
 /** Returns `planned` with the addresses that the stack has created. */
 async function applyStack(project: AddressProject, stack: AddressStack, planned: Addresses) {
-  const { earlier, session } = project;
+  const { applied, earlier, session } = project;
   await project.recordAttempt(planned);
   await reserveEphemeral(session, planned);
   // A VM that an earlier state has given an outbound rule can take an address only after losing the rule.
-  const settled = earlier.flatMap(({ nodes }) => nodes.map(({ machine }) => machine));
+  // An attempt with a public address adds no such rule, and may have ended before the VM had its address.
+  const settled = earlier
+    .filter((state) => state === applied || !publicAddressOf(state))
+    .flatMap(({ nodes }) => nodes.map(({ machine }) => machine));
   const joining = dependentNodes(planned).filter(({ machine }) => !settled.includes(machine));
   if (joining.length > 0) await stack.advance?.("apply", "azurerm_public_ip.following");
   await attachOwn(session, planned, joining);
