@@ -75,8 +75,19 @@ const mayHaveServed = ({ state, tasks }: ReceivedJob): boolean =>
   state === "running" ||
   tasks.some(({ steps }) => steps.some((step) => step.kind === "handover" && step.startedAtMs));
 
-/** Returns the job, which is still running only with `--no-wait`. */
-export async function moveVm(takeover: Takeover, pair: Pair): Promise<ReceivedJob | undefined> {
+/** A rollback removes the module before it copies the machine's changes back to the VM. */
+const isUnrestored = (job: ReceivedJob): boolean =>
+  mayHaveServed(job) &&
+  !job.tasks.some(({ steps }) =>
+    steps.some(({ kind, state }) => kind === "restore" && state === "done"),
+  );
+
+/** Returns the new job, which is still running only with `--no-wait`. */
+export async function moveVm(
+  takeover: Takeover,
+  pair: Pair,
+  earlier: ReceivedJob | undefined,
+): Promise<ReceivedJob | undefined> {
   const { session, cluster, module, directory, options, machineBytes } = takeover;
   const tool = toolFor(pair.choices, directory, session);
   await requireOwnStack(pair, options);
@@ -118,8 +129,9 @@ export async function moveVm(takeover: Takeover, pair: Pair): Promise<ReceivedJo
       (view) => view === null,
       () => !reached.has("started"),
     );
+    const newest = job ?? earlier;
     session.terminal.err(
-      isAbsent && job?.state !== "running"
+      isAbsent && job?.state !== "running" && !(newest && isUnrestored(newest))
         ? `The nodes exist and are billed. Repeat this command to continue, or give up with: mirrorfarm cluster destroy ${cluster} --directory '${directory}'`
         : "The nodes exist and are billed, and may have the newest data. Repeat this command to continue.",
     );

@@ -116,7 +116,7 @@ export async function protectVm(
   using _lock = lockProject(directory);
   let job = await earlierJob(takeover);
   if (job?.state !== "running" && (await nullIfMissing(session.api().module(module))) === null)
-    job = await moveVm(takeover, pair);
+    job = await moveVm(takeover, pair, job);
   if (job?.state === "running") {
     const text = `Repeat this command when the job has ended, to stop the VM ${plain(server.name)}.`;
     return parent.terminal.out(parent.json ? JSON.stringify({ cluster, module, job }) : text);
