@@ -28,7 +28,8 @@ export type Balancers = {
 /** Why the nodes cannot replace the target; null if they can. */
 function causeOf({ group, port, state }: Membership): string | null {
   // Without a healthy target, a load balancer sends to all, and so to the standby.
-  if (state === "unhealthy" || state === "unavailable") return "it passes no health check there";
+  if (state?.startsWith("unhealthy") || state === "unavailable")
+    return "it passes no health check there";
   // An Auto Scaling group registers its instance with the target group's port.
   const hasOwnPort = group.TargetType === "instance" && port !== group.Port;
   return hasOwnPort ? `it has the port ${port} instead of ${group.Port}` : null;

@@ -21,6 +21,7 @@ import { AwsClients, reportAs } from "../../operate/aws-clients.ts";
 import { fixedAddress, LOCAL_DISKS, severalKeys } from "../obstacles.ts";
 import { type FoundVm, type Obstacle, present, type VmContext } from "../vm-cloud.ts";
 import { checkInstance, groupWarnings } from "./check-instance.ts";
+import { classicBalancers } from "./classic-balancers.ts";
 import { type Balancers, readBalancers } from "./read-balancers.ts";
 
 async function readInstance(aws: AwsClients, id: string, region: string) {
@@ -188,6 +189,7 @@ export async function readVm(context: VmContext): Promise<FoundVm> {
       ...present((await hasLocalDisks(aws, instance)) && LOCAL_DISKS),
       ...severalKeys(keys),
       ...found.obstacles,
+      ...(await classicBalancers(aws, instance.VpcId ?? "", groups)),
       ...obstacles,
     ],
     warnings: groupWarnings(groups, found.securityGroups),
