@@ -20,7 +20,7 @@ export const interfaces: Json[] = [];
 const companyRules: string[] = [];
 
 export function createInterfaces(addresses: ExistingAddresses): void {
-  // The associations change, so each description reads them anew.
+  // A failover moves the Elastic IPs, so DescribeNetworkInterfaces adds the current association.
   interfaces.push(...awsInterfaces(addresses).map(({ association: _, ...nic }) => nic));
   for (const [index, node] of EXISTING_NODES.entries()) {
     const [kind, host] = [addresses[node], existingHost(node)];
