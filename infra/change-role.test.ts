@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, test } from "vitest";
 
-const SCRIPT = `source first-boot.sh; source change-role.sh
+const SCRIPT = `source cluster/first-boot.sh; source cluster/change-role.sh
   call_aws() { echo "$3" >&2; echo iip-assoc-0a; }
   sleep() { :; }
   seq() { echo 1 2; }
