@@ -149,11 +149,20 @@ export class Cloud {
     const { site, workstation } = this;
     for (const [index, { name }] of site.nodes.entries()) {
       const option = `--platform ${platform}=${metadataUrls[index]}`;
-      await site.on(name, `sed -i 's|--platform none|${option}|' /etc/mirrorfarm/agent.conf`);
+      site.write(name, "/etc/public-ca.crt", workstation.read("public-ca.crt"));
+      await site.on(
+        name,
+        `sed -i 's|--platform none|${option}|' /etc/mirrorfarm/agent.conf
+        echo NODE_EXTRA_CA_CERTS=/etc/public-ca.crt >> /etc/mirrorfarm/agent.conf
+        cat /etc/public-ca.crt >> /etc/ssl/certs/ca-certificates.crt`,
+      );
       await site.installPackage(name);
     }
     const nodes = site.nodes.map(({ name }) => `${name}=${site.lab.network.address(name)}`);
-    await site.join(await workstation.type(`mirrorfarm cluster create prod ${nodes.join(" ")}`));
+    const output = await workstation.type(`mirrorfarm cluster create prod ${nodes.join(" ")}`);
+    await site.join(
+      output.replace(/^f=/gm, "f=; export NODE_EXTRA_CA_CERTS=/etc/public-ca.crt; f="),
+    );
     await eventually(() => workstation.type("mirrorfarm status --json")).not.toMatch(
       /"lastReportAtMs": ?null/,
     );

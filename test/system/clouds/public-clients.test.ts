@@ -1,4 +1,4 @@
-/** A client on the internet sends orders to the public address of one of two existing VMs. */
+/** A client on the internet sends orders to the public address of one of two existing VMs. The unit's control plane is on Lambda. */
 // @module-tag part
 import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -61,7 +61,7 @@ for (const [subject, command, shell] of [
     }, async () => {
       const account = new ExistingAccount(cloud.workstation, "aws");
       await site.lab.network.refuseOtherMacs();
-      await cloud.startServer();
+      await (shell === "" ? type("mirrorfarm deploy") : cloud.startServer());
       const metadataUrls = await account.create({ node1: "static", node2: "fixed" });
       await account.openPorts(new Guide("aws", cloud));
       await cloud.enableInternet();
