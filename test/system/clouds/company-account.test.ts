@@ -150,8 +150,8 @@ test("azure: overlapping clients are accepted, and updates keep what policies ha
     .toMatch(/supports only NVMe.*nothing was changed/s);
 
   // The project as release 0.4.0 wrote it.
-  await type(`cd mirrorfarm-shop; sed -i '/^  lifecycle {/,/^  }/d' main.tf; rm modules/azure/balancer.tf
-    git -C ${ROOT} archive ${RELEASES["0.4.0"]}:infra/terraform azure/{main,disks,outbound,federation}.tf | tar -xC modules
+  await type(`cd mirrorfarm-shop; sed -i '/^  lifecycle {/,/^  }/d' main.tf; rm modules/azure/{balancer,server}.tf
+    git -C ${ROOT} archive ${RELEASES["0.4.0"]}:infra/terraform azure/{main,disks,outbound,outputs,federation}.tf | tar -xC modules
     sed -i '/tcp_reset_enabled/a idle_timeout_in_minutes = 30' modules/azure/main.tf
     tofu state mv 'module.cluster.azurerm_lb_probe.service["@main"]' module.cluster.azurerm_lb_probe.ready`);
   const update = await attempt("cluster update shop --disk-size 40 --clients none --dry-run");
