@@ -49,7 +49,7 @@ for (const [name, endpoint] of [
       );
       await offerToPrimary(site, ["postgresql"]);
       const replacements = { "postgresql/15/": `postgresql/${version}/` };
-      await new SiteGuide(site, "getting-started", replacements).follow("3. Install PostgreSQL");
+      await new SiteGuide(site, "getting-started", replacements).follow("Install PostgreSQL");
       await site.on(
         "node1",
         `cd /; runuser -u postgres -- pg_conftool ${version} main set listen_addresses '*'
