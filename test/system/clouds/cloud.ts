@@ -154,7 +154,7 @@ export class Cloud {
         name,
         `sed -i 's|--platform none|${option}|' /etc/mirrorfarm/agent.conf
         echo NODE_EXTRA_CA_CERTS=/etc/public-ca.crt >> /etc/mirrorfarm/agent.conf
-        cat /etc/public-ca.crt >> /etc/ssl/certs/ca-certificates.crt`,
+        mkdir -p /etc/ssl/certs; cat /etc/public-ca.crt >> /etc/ssl/certs/ca-certificates.crt`,
       );
       await site.installPackage(name);
     }
