@@ -57,6 +57,8 @@ test(
     await site.on("client", `ip address add ${PUBLIC_CLIENT}/32 dev eth0`);
     await site.on("node1", `ip route add ${PUBLIC_CLIENT} dev eth0`);
     const url = `http://${site.lab.network.address("node1")}:8080/`;
+    // The observation begins within two seconds of the start, and this client connects only once.
+    await eventually(() => site.on("node1", "nft list tables")).toContain("public");
     await site.on("client", `curl -fsS --noproxy '*' --interface ${PUBLIC_CLIENT} ${url}`);
     const cause = `port 8080 at ${ELASTIC_IP}`;
     const status = async (): Promise<string> => {
