@@ -14,6 +14,7 @@ import { durationOption } from "../shared/options.ts";
 import { pause } from "../shared/pause.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
+import { awaitAddress } from "./await-address.ts";
 import {
   divergenceConsequence,
   forceConsequence,
@@ -193,6 +194,7 @@ export async function act(
     ? await followOperation(api, operation, terminal, options.timeout)
     : operation;
   terminal.out(session.json ? JSON.stringify(last) : plain(last.text));
+  if (options.wait && kind === "switchover") await awaitAddress(session, moduleId, view.address);
 }
 
 /** Prints the possible loss even if the command was confirmed in advance. */

@@ -30,7 +30,24 @@ export type HealthEvidence = {
   readonly lastFailover: FailoverSummary | null;
 };
 
+/** An address that has not followed keeps the clients out, so no other cause may hide it. */
 export function reportedHealth(evidence: HealthEvidence): ModuleHealth {
+  const result = healthOfReports(evidence);
+  const failure = addressFailure(evidence.address);
+  const isServed = result.health === "Unprotected" || result.health === "Recovering";
+  if (failure === null || !isServed || result.why.includes(failure.slice(0, 100))) return result;
+  return { ...result, why: `${failure.replace(/\.$/, "")}. ${result.why}`.slice(0, 800) };
+}
+
+/** The arp driver only repeats, with a delay, what the nodes report. */
+export const addressFailure = ({
+  driver,
+  state,
+  text,
+}: HealthEvidence["address"]): string | null =>
+  state === "failed" && driver !== "arp" ? `The address cannot be moved: ${text}` : null;
+
+function healthOfReports(evidence: HealthEvidence): ModuleHealth {
   const { nodes } = evidence;
   const leadership = currentLeadership(evidence.witness, nodes);
   const transition = transitionOf(evidence, leadership);
@@ -151,7 +168,7 @@ function missingEvidence(evidence: HealthEvidence): string | null {
     return `${difference.charAt(0).toUpperCase()}${difference.slice(1)}.`;
   // The arp driver only repeats, with a delay, what the reports above have shown.
   if (address.driver === "arp" || address.driver === "none") return null;
-  if (address.state === "failed") return `The address cannot be moved: ${address.text}`;
+  if (address.state === "failed") return addressFailure(address);
   const reason = addressGap({ address, nodes });
   if (reason !== null) return `${reason}.`;
   const primary = nodes.find(({ report }) => report?.state === "PRIM")?.nodeId;

@@ -1,4 +1,5 @@
 /** `address update` and `address destroy`. */
+
 import { confirmDanger, confirmPlan } from "../../shared/confirm.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Session } from "../../shared/session.ts";
@@ -9,7 +10,8 @@ import { endpointLine } from "./describe-addresses.ts";
 import { type AddressOptions, parseAddressOptions } from "./options.ts";
 import { withoutModule } from "./plan-addresses.ts";
 import { proposeAddresses, type WantedAddress } from "./propose-addresses.ts";
-import { undoText } from "./public/describe-public.ts";
+import { currentHolder } from "./public/assign-public.ts";
+import { undoTexts } from "./public/describe-public.ts";
 import { holderOf } from "./public/propose-public.ts";
 
 type Options = AddressOptions & {
@@ -73,7 +75,9 @@ export async function destroyAddress(
   await requireUnused();
   const consequence = `This deletes the cloud address of ${name}, with its firewall rules. The VMs keep running.`;
   const following = project.applied?.modules.find((one) => one.name === name)?.publicAddress;
-  const consequences = [consequence, ...(following ? [plain(undoText(following))] : [])];
+  const holder =
+    following && project.applied ? await currentHolder(session, project.applied) : undefined;
+  const consequences = [consequence, ...(following ? undoTexts(following, holder).map(plain) : [])];
   await confirmDanger(session.terminal, name, consequences, { yes, confirm });
   await requireUnused();
   const next = withoutModule(project.applied, name);

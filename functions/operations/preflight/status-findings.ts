@@ -26,7 +26,9 @@ export function statusFindings(
   return [
     ...evaluatePreflight({ module, nodes, nowMs }),
     ...addressOnPrimary(module),
-    ...(cloud ?? addressStateFindings(module)),
+    // The driver's checks concern the next move, and may pass although the last one has failed.
+    ...(cloud === null || module.address.state === "failed" ? addressStateFindings(module) : []),
+    ...(cloud ?? []),
     ...balancerFindings(balancerOf(settings, module.id, module.nodes), module.nodes),
     ...(module.configuration.mode === "mirror" ? compareVms(settings, module.id, nodes) : []),
     ...unobservedClientFindings(settings, module.id, module.nodes),

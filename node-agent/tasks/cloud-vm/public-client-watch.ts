@@ -25,6 +25,7 @@ export class PublicClientWatch {
   #watched: Situation["serving"] = new Map();
   #address: Situation["address"];
   #readAtMs = 0;
+  #loadedAtMs = 0;
 
   constructor(records: PersistentMap, nft: RunNft) {
     this.#records = records;
@@ -61,8 +62,11 @@ export class PublicClientWatch {
     // The table may have noted the clients of another address, or be left from a crashed agent.
     const isNewAddress = address != null && address !== this.#address;
     const isCurrent = this.#table.has(rules) && !isNewAddress;
+    if (!isCurrent) this.#loadedAtMs = nowMs;
+    // A job that has just started the module reports its health within seconds.
+    const isFresh = isCurrent && Math.abs(nowMs - this.#loadedAtMs) < READ_MS;
     const isDue =
-      Math.abs(nowMs - this.#readAtMs) >= READ_MS &&
+      (isFresh || Math.abs(nowMs - this.#readAtMs) >= READ_MS) &&
       [...serving.keys()].some((id) => !isRecent(this.recordOf(id), nowMs));
     // A module that has just stopped serving may have had a client since the last listing.
     const shouldRead = !isNewAddress && (isDue || (!isCurrent && this.#table.error === null));

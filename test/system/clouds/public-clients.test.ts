@@ -1,4 +1,4 @@
-/** A client on the internet sends orders to the public address of one of two existing VMs. The unit's control plane is on Lambda. */
+/** A client on the internet sends orders to the public address of one of two existing VMs. The unit is on Lambda, and gets its address later. */
 // @module-tag part
 import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,7 +20,7 @@ const TEST_MS_MAX = 1_500_000;
 const root = await debianRoot(12, "minimal");
 
 for (const [subject, command, shell] of [
-  ["a unit", "orders --add /srv/shop --cloud-address", ""],
+  ["a unit", "orders --add /srv/shop", ""],
   [
     "a machine",
     "--machine --node node1 --size 800M --routed-address 10.99.0.50",
@@ -68,14 +68,24 @@ for (const [subject, command, shell] of [
       await startOrders();
       await cloud.joinExistingVms("aws", metadataUrls);
 
-      const output = await type(`mirrorfarm protect ${command} --name shop --yes`);
+      let output = await type(`mirrorfarm protect ${command} --name shop --yes || true`);
+      if (shell === "") {
+        expect(output).toMatch(/shop is mirrored on .*Unprotected.*stays with node1/s);
+        output = await type(`${/mirrorfarm address update shop/.exec(output)?.[0]} --yes`);
+      }
       if (process.env["MIRRORFARM_TRANSCRIPT"]) console.log(output);
       expect(output).toMatch(new RegExp(`${PUBLIC} follows shop.*Public endpoint: ${PUBLIC}`, "s"));
       await expectAllOrders("node1");
       await type("mirrorfarm module wait shop --health Protected");
 
       await site.onNodes("sync --file-system /srv /etc /usr");
+      await account.deny("AssociateAddress");
       await site.powerOff("node1");
+      for (const report of ["status", "doctor"])
+        await eventually(() => type(`mirrorfarm ${report} || true`)).toMatch(
+          /denied\s+ec2:AssociateAddress/,
+        );
+      await account.deny("");
       await expectAllOrders("node2");
       await site.boot("node1");
       await type("mirrorfarm module wait shop --health Protected");

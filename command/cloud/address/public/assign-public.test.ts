@@ -46,7 +46,12 @@ const undo = (next: Addresses | null = null): Promise<void> =>
 
 test.each([
   ["no failover", { vm1: "shop", vm2: "vm2" }, null, []],
-  ["a failover", { vm1: "new", vm2: "shop" }, null, ["vm1 -", "vm2 -", "vm1 +shop", "vm2 +vm2"]],
+  [
+    "a failover",
+    { vm1: "new", vm2: "shop" },
+    null,
+    ["vm1 -", "vm1 +new", "vm1 -", "vm2 -", "vm1 +shop", "vm2 +vm2"],
+  ],
   ["an interrupted undo", { vm1: null, vm2: null }, null, ["vm1 +shop", "vm2 +vm2"]],
   ["the operator's change", { vm1: "other", vm2: "vm2" }, null, []],
   ["a VM's deletion", { vm2: "shop" }, null, ["vm2 -", "vm2 +vm2"]],
@@ -60,6 +65,7 @@ test.each([
 
 test.each([
   ["vm1 -", { vm1: "new", vm2: "shop" }],
+  ["vm1 +new", { vm1: null, vm2: "shop" }],
   ["vm2 -", { vm1: "new", vm2: "shop" }],
   ["vm1 +shop", { vm1: "new", vm2: "vm2" }],
   ["vm2 +vm2", { vm1: "shop", vm2: null }],

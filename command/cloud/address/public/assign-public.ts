@@ -55,6 +55,23 @@ export async function attachOwn(
   }
 }
 
+/** The node that has the module's public address now. */
+export async function currentHolder(
+  session: Session,
+  state: Addresses,
+): Promise<string | undefined> {
+  const address = publicAddressOf(state)?.address;
+  if (address === undefined) return undefined;
+  const api = await open(session, state);
+  for (const node of state.nodes) {
+    const current = await api
+      .addressOf(node)
+      .catch(failure(`read the public address of ${node.id}`));
+    if (current && isSameIp(current, address)) return node.id;
+  }
+  return undefined;
+}
+
 /** Each VM of `state` that `next` leaves out gets the address that it had. One that still has it is not touched. */
 export async function giveBack(
   session: Session,
@@ -69,20 +86,35 @@ export async function giveBack(
   if (leaving.length === 0) return;
   const api = await open(session, state);
   const lacking: [CloudNode, PublicIp][] = [];
-  const release = async (node: CloudNode): Promise<void> => {
+  const changes: { node: CloudNode; current: PublicIp | null; wanted: PublicIp | undefined }[] = [];
+  const restoring = (node: CloudNode) => failure(`restore the public address of ${node.id}`);
+  for (const node of leaving) {
     const original = before.nodes[node.id]?.before;
     const wanted = original && !isKept(original) ? original : undefined;
-    const current = await api.addressOf(node);
-    if (current === undefined || (current && wanted && isSameIp(current, wanted))) return;
+    const current = await api.addressOf(node).catch(restoring(node));
+    if (current === undefined || (current && wanted && isSameIp(current, wanted))) continue;
     // The operator has given the VM another address since.
-    if (current && !ipsOf(before).some((ip) => isSameIp(ip, current))) return;
-    if (current) await api.detach(node);
-    if (wanted) lacking.push([node, wanted]);
-  };
+    if (current && !ipsOf(before).some((ip) => isSameIp(ip, current))) continue;
+    changes.push({ node, current, wanted });
+  }
+  // Clients keep their address unless the cloud has just allowed an attachment.
+  const isShared = (ip: PublicIp | null): boolean => ip !== null && isSameIp(ip, before.address);
+  const spare = changes.find(({ current }) => !isShared(current));
+  const spareIp = spare?.current ?? (spare && before.nodes[spare.node.id]?.own);
+  if (spare && spareIp && changes.some(({ current }) => isShared(current))) {
+    if (spare.current) await api.detach(spare.node).catch(restoring(spare.node));
+    const remedy = `${spare.node.id} has no public address until you repeat this command with that permission`;
+    await api
+      .attach(spare.node, spareIp)
+      .catch(failure(`give ${spare.node.id} an address`, remedy));
+    spare.current = spareIp;
+  }
   const errors: unknown[] = [];
   try {
-    for (const node of leaving)
-      await release(node).catch(failure(`restore the public address of ${node.id}`));
+    for (const { node, current, wanted } of changes) {
+      if (current) await api.detach(node).catch(restoring(node));
+      if (wanted) lacking.push([node, wanted]);
+    }
   } catch (error) {
     errors.push(error);
   }

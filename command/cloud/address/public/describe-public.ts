@@ -63,9 +63,24 @@ export function describePublic(
   };
 }
 
-export function undoText({ address, nodes }: PublicAddress): string {
-  const holder = Object.keys(nodes).find((id) => nodes[id]?.before?.host === address.host);
-  return address.name === undefined
-    ? `The public address ${address.host} returns to ${holder ?? "no VM"}.`
-    : `The public address ${address.host} is released, and cannot be recovered.`;
+/** `holder` has the address now, and so has served last. */
+export function undoTexts({ address, nodes }: PublicAddress, holder: string | undefined): string[] {
+  const owner = Object.keys(nodes).find((id) => nodes[id]?.before?.host === address.host);
+  const isMoved = address.name === undefined && holder !== undefined && holder !== owner;
+  return [
+    address.name === undefined
+      ? `The public address ${address.host} returns to ${owner ?? "no VM"}.`
+      : `The public address ${address.host} is released, and cannot be recovered.`,
+    ...(isMoved
+      ? [
+          `warning: ${holder} has served last and has the data, so the clients of ${address.host} lose the application. Afterwards, move that address to ${holder} yourself, or point them to that VM.`,
+        ]
+      : []),
+    ...Object.keys(nodes)
+      .filter((id) => nodes[id]?.before === undefined && nodes[id]?.own !== undefined)
+      .map(
+        (id) =>
+          `${id} has no public address afterwards, unless the cloud assigns it one by itself.`,
+      ),
+  ];
 }

@@ -11,6 +11,8 @@ import { BOOTSTRAP_VERSION, CLOUDFORMATION, stackKey, stacks, TOOLKIT } from "./
 import { vms } from "./compute.ts";
 import { controlPlane } from "./control-plane.ts";
 import { isDescribed, refusalUnder, runDescribed } from "./elastic-ips.ts";
+import { interfaces } from "./existing-aws.ts";
+import { EXISTING_NODES } from "./existing-vms.ts";
 import { ACCOUNT, type Actions, addressOf, REGION } from "./layout.ts";
 import { ROUTES } from "./routes.ts";
 import { answerForServer } from "./server/aws.ts";
@@ -25,12 +27,14 @@ const ACTIONS: Actions = {
   ...ROLES,
   GetCallerIdentity: () => ({ Account: ACCOUNT, Arn: `arn:aws:iam::${ACCOUNT}:user/operator` }),
   DescribeTargetHealth: () => ({
-    TargetHealthDescriptions: [...vms.keys()].map((node) => ({
-      Target: { Id: addressOf(node) },
-      TargetHealth: isHealthy(node)
-        ? { State: "healthy" }
-        : { State: "unhealthy", Reason: "Target.FailedHealthChecks" },
-    })),
+    TargetHealthDescriptions: (interfaces.length > 0 ? EXISTING_NODES : [...vms.keys()]).map(
+      (node) => ({
+        Target: { Id: addressOf(node) },
+        TargetHealth: isHealthy(node)
+          ? { State: "healthy" }
+          : { State: "unhealthy", Reason: "Target.FailedHealthChecks" },
+      }),
+    ),
   }),
 };
 

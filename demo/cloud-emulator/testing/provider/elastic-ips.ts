@@ -1,4 +1,5 @@
 /** Elastic IPs, in the emulator that follows EC2's API description. */
+
 import { AwsCloud } from "../../aws/aws-cloud.ts";
 import type { Ec2State } from "../../aws/ec2/state.ts";
 import type { PolicyDocument } from "../../aws/iam.ts";
@@ -7,6 +8,7 @@ import type { RawRequest, RawResponse } from "../../core/cloud-server.ts";
 import { MemoryFabric } from "../../core/fabric.ts";
 import { ManualTime } from "../../core/time.ts";
 import { isPublicSubnet } from "./catalog.ts";
+import { reassignedHost } from "./existing-vms.ts";
 import { setUplinks } from "./internet.ts";
 import { addressOf, type Json, nodeIn, publicAddressFor, REGION } from "./layout.ts";
 import { allocationOf, resourcesOf } from "./template.ts";
@@ -28,7 +30,7 @@ const options = {
 };
 const cloud = new AwsCloud(options);
 
-/** The addresses that EC2 has assigned by itself, by node. An Elastic IP replaces one for good. */
+/** The addresses that EC2 has assigned by itself, by node. After an Elastic IP, the node gets another. */
 const assigned = new Map<string, string>();
 
 export const interfaceOf = (node: string): string => `eni-0000000${node.slice(-1)}`;
@@ -38,7 +40,7 @@ function publish(): void {
   const uplinks = Object.entries(interfaces).flatMap(([id, { subnetId }]) => {
     const node = `node${id.slice(-1)}`;
     const own = Object.values(elasticIps).find((one) => one.association?.interfaceId === id);
-    if (own !== undefined) assigned.delete(node);
+    if (own !== undefined && assigned.has(node)) assigned.set(node, reassignedHost(node));
     const host = own?.address ?? assigned.get(node) ?? null;
     return isPublicSubnet(subnetId) ? { node, host, hasNat: false } : [];
   });

@@ -201,3 +201,6 @@ export const googleVms = (addresses: ExistingAddresses = {}): Json[] =>
       },
     ],
   }));
+
+/** The auto-assigned address of an EC2 instance that has had an Elastic IP. */
+export const reassignedHost = (node: string): string => `198.51.100.4${node.slice(-1)}`;

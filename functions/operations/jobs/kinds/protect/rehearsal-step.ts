@@ -1,3 +1,5 @@
+import { hasCode } from "#model/problems/problem.ts";
+import { problemsOf } from "#model/states/problems.ts";
 import { withStep } from "../../engine/decide-task.ts";
 import { readView } from "../../engine/job-deps.ts";
 import { ACT, type ClusterStep, type StepResult, skipped } from "../../engine/step-rule.ts";
@@ -21,8 +23,14 @@ export const REHEARSAL_STEP: ClusterStep = {
     const view = await readView(deps, position.clusterId, position.moduleId);
     // A failover during the job has swapped the roles.
     const node = (view && pairOf(view))?.secondary ?? position.step.node;
+    // The node needs some seconds to see its public clients, so the earlier steps may not know them.
+    const stays = problemsOf(view?.nodes ?? []).find(hasCode("publicAddressStays"));
+    const resultOf = (result: StepResult): StepResult =>
+      stays === undefined || result.kind === "failed"
+        ? asWarning(result)
+        : { ...result, isWarning: true, text: `${stays.nodeId}: ${stays.text}; ${stays.remedy}` };
     return node === position.step.node
-      ? await pollRun(deps, position, rehearsalOrder(position), asWarning)
+      ? await pollRun(deps, position, rehearsalOrder(position), resultOf)
       : (task) => withStep(task, { ...position.step, node, claimedUntilMs: undefined });
   },
 };
