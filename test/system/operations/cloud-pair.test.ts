@@ -71,7 +71,7 @@ test(
     const { code, stdout } = await doctor();
     expect(code).toBe(20);
     expect(stdout).toContain(cause);
-    expect(stdout).toContain("aws-elastic-ip");
+    expect(stdout).toContain("mirrorfarm address update shop");
     expect(stdout).toContain("node1 has shop; node2 has none");
     expect(stdout).toContain("only node1 has sg-0b");
 
