@@ -104,7 +104,7 @@ describe("a secondary whose start as the primary has failed", () => {
   test.for(["onStartProved", "acknowledge"] as const)("is a standby again after %s", (event) => {
     const monitor = failedStart();
     monitor[event]();
-    expect(monitor.problems(names).filter(rulesOutProtected)).toEqual([]);
+    expect(monitor.problems(names)).toEqual([]);
   });
 
   test("is a standby if a checker had found the application running", () => {

@@ -184,7 +184,7 @@ export class ApplicationMonitor {
     const { store } = this.#options;
     const { failure } = store.record;
     if (failure?.isUnresolved === true)
-      store.update({ failure: { ...failure, isUnresolved: false } });
+      store.update({ failure: failure.isCurrent ? { ...failure, isUnresolved: false } : null });
   }
 
   /** Continues a start that an earlier agent began. Its timeout begins again. */
