@@ -2,10 +2,7 @@
 // @module-tag part
 import { describe, expect, test } from "vitest";
 import { longUnless } from "#model/testing/length.ts";
-import {
-  existingHost,
-  reassignedHost,
-} from "../../../demo/cloud-emulator/testing/provider/existing-vms.ts";
+import { existingHost } from "../../../demo/cloud-emulator/testing/provider/existing-vms.ts";
 import { API_URL, publicAddressFor } from "../../../demo/cloud-emulator/testing/provider/layout.ts";
 import { useAccount } from "./use-account.ts";
 
@@ -68,12 +65,8 @@ for (const [cloud, options] of [
         `Public endpoint: ${publicAddressFor("")}:8080`,
       );
       await own.cli("address destroy shop");
-      const addresses = own.before.addresses.with(
-        0,
-        cloud === "aws" ? reassignedHost("node1") : PUBLIC,
-      );
       // A VM that leaves an outbound rule is briefly without outbound access, as the plan says.
       const violations = cloud === "azure" ? ["company-node2 has lost its outbound access"] : [];
-      expect(await own.account.state()).toEqual({ ...own.before, violations, addresses });
+      expect(await own.account.state()).toEqual({ ...own.before, violations });
     });
   });

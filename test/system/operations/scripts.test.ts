@@ -1,6 +1,7 @@
 /** Tests start and stop scripts that fail. */
 
 // @module-tag extra
+import { isRedundant } from "#model/states/module-health.ts";
 import { expect, test } from "vitest";
 import { followRemedy } from "../../site/remedy.ts";
 import { useSite } from "../../site/use-site.ts";
@@ -40,6 +41,9 @@ test("a broken start script fails the command, status names it, and the repaired
   expect(view.health).not.toBe("Protected");
   expect((await site.tryCli("status")).stdout).toContain(cause);
   await site.onNodes("rm /srv/start");
+  await site.waitForView("app", isRedundant);
+  // Nothing has shown yet that the secondary is repaired too.
+  await site.cli("module start app");
   await site.waitForHealth("app", "Protected");
   await site.module("app").command({ kind: "stop" });
 });
