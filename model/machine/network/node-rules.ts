@@ -163,6 +163,12 @@ function routingTable(name: string, plan: NetworkPlan, situation: NodeSituation)
       "filter hook input priority -10",
       `udp dport ${TUNNEL_PORT} @th,96,24 ${tunnel?.id} ip saddr != { ${peers.join(", ")} } drop`,
     ),
+    // Newer kernels also use the upper end of the tunnel's port range, which no firewall has seen.
+    chain(
+      "into_tunnel",
+      "filter hook output priority -300",
+      `udp sport ${TUNNEL_PORT + 1} udp dport ${TUNNEL_PORT} @th,96,24 ${tunnel?.id} udp sport set ${TUNNEL_PORT}`,
+    ),
   );
   const hasLoopbackResolver = resolvers.some(isLoopback);
   // The forwarding may be that of another machine, or of an earlier mode.
