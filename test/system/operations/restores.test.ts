@@ -57,7 +57,7 @@ describe("a restore on the secondary", { timeout: 900_000 }, () => {
 
   test("keeps every acknowledged write for its undo", async () => {
     // The application notes each line outside the mirror once it is flushed.
-    const write = `n=$(date +%s%N); echo $n >>/srv/log/lines && sync /srv/log/lines && echo $n >>/srv/flushed`;
+    const write = `n=$(date +%s%N); echo $n >>/srv/log/lines && sync /srv/log/lines && echo $n >>/run/flushed`;
     await site.protect("log", {
       scripts: {
         start_prim: `[ ! -e /srv/log/broken ] || exit 1
@@ -65,9 +65,9 @@ describe("a restore on the secondary", { timeout: 900_000 }, () => {
         stop_prim: "pkill -f 'while sleep 0.0[2]' || true",
       },
     });
-    await site.onNodes("mkdir /srv/base; touch /srv/base/idle /srv/flushed");
+    await site.onNodes("mkdir /srv/base; touch /srv/base/idle /run/flushed");
     await restore("--from-directory /srv/base --node node2");
-    const flushed = (await site.onNodes("cat /srv/flushed")).join("\n").trim().split("\n");
+    const flushed = (await site.onNodes("cat /run/flushed")).join("\n").trim().split("\n");
     expect(flushed.length).toBeGreaterThan(10);
     // The node that restored has the last writes, so the other one reports none as lost.
     expect(await site.cli("events --limit 300")).not.toContain("may hold acknowledged writes");

@@ -1,8 +1,8 @@
 /** Tests start and stop scripts that fail. */
 
 // @module-tag extra
-import { isRedundant } from "#model/states/module-health.ts";
 import { expect, test } from "vitest";
+import { isRedundant } from "#model/states/module-health.ts";
 import { followRemedy } from "../../site/remedy.ts";
 import { useSite } from "../../site/use-site.ts";
 
