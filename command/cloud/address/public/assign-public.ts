@@ -93,9 +93,9 @@ export async function giveBack(
     const wanted = original && !isKept(original) ? original : undefined;
     const current = await api.addressOf(node).catch(restoring(node));
     if (current === undefined || (current && wanted && isSameIp(current, wanted))) continue;
-    // The operator has given the VM another address since.
-    if (current && !ipsOf(before).some((ip) => isSameIp(ip, current))) continue;
-    changes.push({ node, current, wanted });
+    // An unknown address is one that the operator has given the VM since.
+    const known = current && ipsOf(before).find((ip) => isSameIp(ip, current));
+    if (known !== undefined) changes.push({ node, current: known, wanted });
   }
   // Clients keep their address unless the cloud has just allowed an attachment.
   const isShared = (ip: PublicIp | null): boolean => ip !== null && isSameIp(ip, before.address);
