@@ -227,6 +227,9 @@ const CASES: readonly Case[] = [
     0,
     "severity=CE&module=shop&node=node1&withinMs=300000&limit=3",
   ],
+  ["logs shop --unit nginx", 7, "journal=only", "unit=nginx"],
+  ["logs shop --journal", 7, "journal=only"],
+  ["logs shop --no-journal", 7, /^(?!.*journal=).*module=shop/s],
   ["logs --follow", 130, "node2 did not answer"],
   ["replication history shop --since 2h", 7, "rangeMs=7200000"],
   ["status --all", 0, "/v1/fleet", "1 cluster: "],
@@ -261,6 +264,18 @@ const CASES: readonly Case[] = [
   ),
   ["patch --all --canary prod --no-wait", 0, "/v1/fleet?", "POST /v1/patches"],
   ["patch --cancel patch_1", 3, "patch patch_1 not found"],
+  ["patch --only nodes --no-wait", 0, '"only":"nodes"'],
+  [
+    "patch --machine shop --package a --package b=2 --script $FOLDER/values --no-rehearsal --no-wait",
+    0,
+    '"module":"shop","packages":["a","b=2"],"script":"',
+    '"rehearse":false',
+  ],
+  ["patch --package a", 2, "need --machine"],
+  ...operation(
+    "module grow shop 1G --alone --dry-run",
+    '"sizeBytes":1073741824,"isAlone":true,"dryRun":true',
+  ),
   ["patch --now --no-wait", 0, '"ignoreWindows":true'],
   ...operation(
     "upgrade --clusters prod --batch 2 --no-rehearsal --dry-run --now",

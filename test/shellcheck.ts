@@ -19,7 +19,9 @@ const UNCHECKED = [
   "modules/{apache,mariadb,mirror,nginx,podman,postgresql,qemu,redis,sqlserver}/bin/application.sh",
   "modules/qemu/bin/checker.sh",
   "modules/units.sh",
+  "packaging/agent/system/usr/lib/mirrorfarm/patch-machine",
   "packaging/agent/system/usr/lib/mirrorfarm/patch-node",
+  "packaging/agent/system/usr/lib/mirrorfarm/upgrade-functions",
   "test/bench/replication/programs/applications.sh",
   "test/system/platforms/cloud-image.sh",
 ];

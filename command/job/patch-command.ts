@@ -1,4 +1,5 @@
 /** `patch` and `upgrade`, which change the nodes of clusters one at a time. */
+
 import { type Command, Option } from "commander";
 import { type PatchRequest, ROLLOUT_CLUSTERS_MAX } from "#model/contract/jobs/jobs.ts";
 import { RebootPolicy } from "#model/contract/jobs/patching.ts";
@@ -8,12 +9,13 @@ import { withJobOptions } from "../shared/follow-job.ts";
 import type { Session } from "../shared/session.ts";
 import { cancelJob } from "./cancel-job.ts";
 import { type ClusterOptions, chosenOrCurrent, withWaveOptions } from "./choose-clusters.ts";
+import { collectPackage, type DeliveryOptions, deliveryOf } from "./delivery-options.ts";
 import { runParts, START_MS_MAX } from "./job-parts.ts";
 
 type Kind = "patch" | "upgrade";
 type Options = ClusterOptions & { readonly cancel?: string };
-type PatchOptions = Options & Pick<PatchRequest, "reboot">;
 type UpgradeOptions = Options & { readonly rehearsal: boolean };
+type PatchOptions = UpgradeOptions & Pick<PatchRequest, "reboot" | "only"> & DeliveryOptions;
 
 function withClusterOptions(command: Command, kind: Kind): Command {
   command
@@ -31,12 +33,30 @@ function withClusterOptions(command: Command, kind: Kind): Command {
 
 export function addPatchCommands(program: Command, session: Session): void {
   const patch = withJobOptions(program.command("patch"))
-    .description("upgrade the nodes' packages one node at a time (mirrors switch over once)")
+    .description(
+      "upgrade the packages of machines and nodes (mirrors switch over once), or deliver software to a machine",
+    )
     .addOption(
-      new Option("--reboot <when>", "when to reboot a node; auto: if its packages ask for it")
+      new Option(
+        "--reboot <when>",
+        "when to reboot a node or a machine; auto: if its packages need that",
+      )
         .choices(RebootPolicy.options)
         .default("auto"),
-    );
+    )
+    .addOption(
+      new Option("--only <part>", "leave the other part alone")
+        .choices(["nodes", "machines"])
+        .conflicts("machine"),
+    )
+    .option("--machine <module>", "patch only this machine")
+    .option(
+      "--package <name>",
+      "install NAME or NAME=VERSION in that machine, instead of all upgrades (repeatable)",
+      collectPackage,
+    )
+    .option("--script <file>", "run this script as root in that machine, instead of all upgrades")
+    .option("--no-rehearsal", "change a machine without first trying that in a copy");
   withClusterOptions(patch, "patch").action((options: PatchOptions) =>
     options.cancel === undefined
       ? startPatch(session, options)
@@ -55,13 +75,18 @@ export function addPatchCommands(program: Command, session: Session): void {
 }
 
 async function startPatch(session: Session, options: PatchOptions): Promise<void> {
-  const { batch, reboot, dryRun, now: ignoreWindows } = options;
+  const { batch, reboot, only, dryRun, now: ignoreWindows } = options;
+  const machines = {
+    only,
+    ...(await deliveryOf(options)),
+    ...(!options.rehearsal && { rehearse: false }),
+  };
   await runParts(session, await chosenOrCurrent(session, options), options, (clusters) =>
     session
       .api()
       .call(
         patchApi.start,
-        { body: { clusters, batch, reboot, dryRun, ignoreWindows } },
+        { body: { clusters, batch, reboot, dryRun, ignoreWindows, ...machines } },
         START_MS_MAX,
       ),
   );

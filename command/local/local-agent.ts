@@ -1,9 +1,15 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { type CommandRequest, CommandResult } from "#model/contract/agent/commands.ts";
 import { NodeReport } from "#model/contract/agent/report.ts";
 import { ClusterName, NodeName } from "#model/contract/common.ts";
-import { LocalRehearsal, type LocalRehearsalRequest } from "#model/contract/protect/standby.ts";
+import type { GrowthOrder } from "#model/contract/jobs/growth.ts";
+import {
+  LocalRehearsal,
+  type LocalRehearsalRequest,
+  NodeRun,
+} from "#model/contract/protect/standby.ts";
 import { REQUEST_MS_MAX } from "#model/shared/time-limits.ts";
 import { Check } from "../../node-agent/cluster/checks/check.ts";
 import { host } from "../../node-agent/platform/host.ts";
@@ -63,6 +69,10 @@ export class LocalAgent {
     return this.#post(`${encodeURIComponent(moduleId)}/rehearsal`, body, LocalRehearsal);
   }
 
+  grow(order: GrowthOrder): Promise<NodeRun> {
+    return this.#post(`${encodeURIComponent(order.moduleId)}/growth`, order, NodeRun);
+  }
+
   #post<T>(path: string, body: object, response: z.ZodMiniType<T>): Promise<T> {
     const request = {
       method: "POST",
@@ -78,3 +88,7 @@ export class LocalAgent {
 /** The agent whose state directory `--state` names. */
 export const localAgent = (session: Session): LocalAgent =>
   new LocalAgent(session.stateDirectory, session.terminal.signal);
+
+/** False on a workstation or a control host, and for an account that cannot read the agent's state. */
+export const isNode = ({ stateDirectory }: Session): boolean =>
+  existsSync(join(stateDirectory, SOCKET_NAME)) || existsSync(join(stateDirectory, "modules"));

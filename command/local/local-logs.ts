@@ -1,3 +1,4 @@
+import type { LogsQuestion } from "#model/contract/agent/node-queries.ts";
 import type { Logs } from "#model/contract/diagnostics/logs.ts";
 import { moduleIds } from "../../node-agent/modules/installed/log-files.ts";
 import { NodeSecrets } from "../../node-agent/modules/installed/node-secrets.ts";
@@ -7,13 +8,16 @@ import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
 import { localNodeId } from "./local-node.ts";
 
-type LogFilter = { readonly node?: string; readonly since?: number; readonly severity: string };
+export type LogFilter = Pick<LogsQuestion, "severity" | "journal" | "unit"> & {
+  readonly node?: string;
+  readonly since?: number;
+};
 
 /** Reads the log files directly, so it works while the agent is down. */
 export async function localLogReader(
   { stateDirectory, terminal }: Session,
   moduleId: string | undefined,
-  { node, since, severity }: LogFilter,
+  { node, since, severity, journal, unit }: LogFilter,
 ): Promise<(limit: number) => Promise<Omit<Logs, "cursor">>> {
   const nodeId = await localNodeId(stateDirectory);
   if (node !== undefined && node !== nodeId) {
@@ -29,7 +33,15 @@ export async function localLogReader(
   return async (limit) => {
     const redact = await secrets.redactor();
     const source = { stateDirectory, nodeId, redact, nowMs: terminal.nowMs() };
-    const logs = await readLogs(source, { kind: "logs", moduleId, sinceMs, limit, severity });
+    const logs = await readLogs(source, {
+      kind: "logs",
+      moduleId,
+      sinceMs,
+      limit,
+      severity,
+      journal,
+      unit,
+    });
     sinceMs = logs.nextSinceMs;
     return { ...logs, missing: [] };
   };

@@ -17,7 +17,7 @@ export function addExecCommand(module: Command, session: Session): void {
 }
 
 async function execute(session: Session, moduleId: string, command: string[]): Promise<void> {
-  await requireServing(session, "module exec", moduleId);
+  await requireServing(session, moduleId, ["module", "exec", moduleId, "--", ...command]);
   const { identityDirectory } = await import(
     "../../node-agent/modules/identity/identity-directory.ts"
   );

@@ -55,6 +55,9 @@ export function readContext(environment: Environment, cluster: string | null): C
   return { url: parsed.origin, secret: secret.trim(), cluster: clusterId };
 }
 
+export const hasContext = (environment: Environment): boolean =>
+  environment["MIRRORFARM_URL"] !== undefined || existsSync(findContextFile(environment));
+
 /** Saves the login in a file that only its owner can read, and returns the path. */
 export function saveContext(
   environment: Environment,

@@ -122,12 +122,14 @@ function exchange(endpoint: Endpoint, request: HttpRequest): Promise<HttpRespons
     const isTimeout =
       signal.reason instanceof DOMException && signal.reason.name === "TimeoutError";
     const isInterrupted = signal.aborted && !isTimeout;
-    const reason = isTimeout ? "timed out" : `is unreachable: ${cause.message}`;
+    const isAbsent = endpoint.kind === "socket" && cause.message.includes("ENOENT");
+    const failure = isAbsent ? "is not running on this host" : `is unreachable: ${cause.message}`;
+    const reason = isTimeout ? "timed out" : failure;
     const remedy = /self.signed/.test(cause.message)
       ? "run mirrorfarm login URL --ca FINGERPRINT, or set NODE_EXTRA_CA_CERTS to the CA certificate"
       : endpoint.kind === "http"
         ? "check the URL and network, or use --local on a node to reach its agent directly"
-        : "check that the agent is running and that --state is its state directory";
+        : "run this on a node; there, check that the agent is running and that --state is its state directory";
     reject(
       isInterrupted
         ? new CliError(EXIT.interrupted, "interrupted")

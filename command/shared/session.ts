@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import { shellQuote } from "#model/shared/shell-word.ts";
 import { Api } from "./api.ts";
-import { type Environment, readContext } from "./context.ts";
+import { type Environment, hasContext, readContext } from "./context.ts";
 import { escapedTerminal } from "./escaped-terminal.ts";
 import { CliError, EXIT } from "./exit.ts";
 import type { Terminal } from "./terminal.ts";
@@ -40,6 +40,11 @@ export class Session {
   /** Whether to connect to the local agent instead of the control plane. */
   get local(): boolean {
     return this.#options.local ?? false;
+  }
+
+  /** Whether `api` has a control plane to connect to. */
+  get hasLogin(): boolean {
+    return !this.local && hasContext(this.environment);
   }
 
   /** From `--cluster` or the environment. Null selects the only cluster. */

@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError } from "commander";
+import { JournalUnit } from "#model/contract/agent/node-queries.ts";
 import {
   ALL_SEVERITIES,
   LOG_ENTRIES_DEFAULT,
@@ -6,7 +7,7 @@ import {
   type Logs,
 } from "#model/contract/diagnostics/logs.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
-import { localLogReader } from "../local/local-logs.ts";
+import { type LogFilter, localLogReader } from "../local/local-logs.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import { durationOption } from "../shared/options.ts";
 import { pause } from "../shared/pause.ts";
@@ -21,6 +22,8 @@ type LogsOptions = {
   readonly node?: string;
   readonly since?: number;
   readonly severity: string;
+  readonly unit?: string;
+  readonly journal?: boolean;
   readonly limit: number;
 };
 /** The first call returns the newest entries. Later calls return the entries added since. */
@@ -29,9 +32,14 @@ type LogReader = (limit: number) => Promise<Omit<Logs, "cursor">>;
 export function addLogsCommand(program: Command, session: Session): void {
   program
     .command("logs [module]")
-    .description("show the nodes' module logs, with each script's output and exit code")
+    .description(
+      "show the nodes' module logs, with each script's output and exit code, and a machine's journal",
+    )
     .option("-f, --follow", "keep running and print new entries")
     .option("-n, --node <name>", "only this node")
+    .option("-u, --unit <name>", "only this unit's entries in the machine's journal", unitOption)
+    .option("--journal", "only the machine's journal")
+    .option("--no-journal", "leave out the machine's journal")
     .option("--since <time>", "only entries newer than this, such as 90s, 5m or 2d", durationOption)
     .option(
       "--severity <letters>",
@@ -41,9 +49,28 @@ export function addLogsCommand(program: Command, session: Session): void {
     )
     .option("--limit <count>", "maximum number of entries", limitOption, LOG_ENTRIES_DEFAULT)
     .action(async (moduleId: string | undefined, options: LogsOptions) => {
+      const filter = { ...options, journal: journalChoice(moduleId, options) };
       const open = session.local ? localLogReader : clusterReader;
-      await show(session, await open(session, moduleId, options), options);
+      await show(session, await open(session, moduleId, filter), options);
     });
+}
+
+function unitOption(text: string): string {
+  if (JournalUnit.safeParse(text).success) return text;
+  throw new InvalidArgumentError("Use a unit's name, such as nginx.");
+}
+
+function journalChoice(
+  moduleId: string | undefined,
+  { unit, journal }: LogsOptions,
+): LogFilter["journal"] {
+  if (unit === undefined && journal !== true)
+    return moduleId !== undefined && journal !== false ? "with" : undefined;
+  if (moduleId !== undefined && journal !== false) return "only";
+  throw new CliError(
+    EXIT.usage,
+    "--unit and --journal need a machine's module, and exclude --no-journal",
+  );
 }
 
 function severityOption(text: string): string {
@@ -59,13 +86,22 @@ function limitOption(text: string): number {
 async function clusterReader(
   session: Session,
   moduleId: string | undefined,
-  { node, since, severity }: LogsOptions,
+  { node, since, severity, journal, unit }: LogFilter,
 ): Promise<LogReader> {
   const api = session.api();
   const c = await api.cluster();
   let cursor: string | undefined;
   return async (limit) => {
-    const query = { severity, module: moduleId, node, withinMs: since, limit, cursor };
+    const query = {
+      severity,
+      module: moduleId,
+      node,
+      withinMs: since,
+      limit,
+      cursor,
+      journal,
+      unit,
+    };
     const logs = await api.call(diagnosticApi.logs, { c, query });
     cursor = logs.cursor;
     return logs;
@@ -96,7 +132,8 @@ async function show(session: Session, read: LogReader, options: LogsOptions): Pr
   }
   if (logs.entries.length > 0) return;
   if (logs.missing.length > 0) session.setStatus(EXIT.unreachable);
-  else terminal.err("no log entries");
+  else if (options.unit === undefined && options.journal !== true) terminal.err("no log entries");
+  else terminal.err("no journal entries; only a machine has a journal, and only while it runs");
 }
 
 /** Turns an unreachable control plane into a warning, so that `--follow` survives its restart. */

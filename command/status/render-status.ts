@@ -187,7 +187,7 @@ export function renderStatus(snapshot: ClusterSnapshot, isBrief = false): string
   const machines = modules.flatMap(({ id, nodes: own }) =>
     own.flatMap(({ nodeId, report, silent }) =>
       report?.machine?.inside && !silent
-        ? `${id}@${nodeId}: ${plain(insideText(report.machine.inside, report.machine.networkMode))}`
+        ? `${id}@${nodeId}: ${plain(insideText(report.machine.inside, report.machine.networkMode, nowMs))}`
         : [],
     ),
   );

@@ -6,7 +6,7 @@ import { machineFacts } from "./machine-facts.ts";
 
 const NORMAL = moduleOf("normal");
 const HEALTHY = asMachine(NORMAL, []);
-const shown = (module: ModuleView) => machineFacts(module).map(({ text, tone }) => [text, tone]);
+const shown = (module: ModuleView) => machineFacts(module, 0).map(({ text, tone }) => [text, tone]);
 const changed = (change: Partial<ModuleOnNode>): ModuleView => ({
   ...HEALTHY,
   nodes: HEALTHY.nodes.map((node) => ({ ...node, ...change })),
@@ -17,6 +17,7 @@ test("only a machine shows its free space and failed units", () => {
   expect(shown(HEALTHY)).toEqual([
     ["12.0 GiB of 40.0 GiB", undefined],
     ["none", "success"],
+    ["unknown", "pending"],
   ]);
 });
 
@@ -34,6 +35,7 @@ test.each([
   ["is silent", changed({ silent: true })],
 ])("the inside is unknown if the serving node %s", (_condition, module) => {
   expect(shown(module)).toEqual([
+    ["unknown", "pending"],
     ["unknown", "pending"],
     ["unknown", "pending"],
   ]);

@@ -1,6 +1,6 @@
 /** The state inside a machine, for the module's overview. */
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { bytesText } from "./format.ts";
+import { areListsOutdated, securityUpdatesText, spaceText } from "#model/machine/machine-status.ts";
 import type { Fact, KeyFact } from "./key-facts.ts";
 import { servingNodeOf } from "./node-appearance.ts";
 
@@ -10,21 +10,27 @@ export const isMachine = ({ nodes }: ModuleView): boolean =>
 const UNKNOWN: Fact = { text: "unknown", tone: "pending" };
 
 /** Empty for other modules. Only a serving node that is reporting counts. */
-export function machineFacts(module: ModuleView): readonly KeyFact[] {
+export function machineFacts(module: ModuleView, nowMs: number): readonly KeyFact[] {
   if (!isMachine(module)) return [];
   const node = servingNodeOf(module);
   const inside = node?.report?.machine?.inside;
   const isLow = node?.problems?.some(({ code }) => code === "machineDiskLow");
   const space: Fact | undefined = inside && {
-    text: `${bytesText(inside.freeBytes)} of ${bytesText(inside.sizeBytes)}`,
+    text: spaceText(inside).replace(" free", ""),
     ...(isLow ? { tone: "warning" } : {}),
   };
   const units: Fact | undefined = inside && {
     text: inside.failedUnits.join(", ") || "none",
     tone: inside.failedUnits.length > 0 ? "warning" : "success",
   };
+  const updates = inside?.securityUpdates;
+  const pending: Fact | undefined = updates && {
+    text: securityUpdatesText(updates, nowMs),
+    tone: updates.count > 0 || areListsOutdated(updates, nowMs) ? "warning" : "success",
+  };
   return [
     { label: "Free space in the machine", ...(space ?? UNKNOWN) },
     { label: "Failed units in the machine", ...(units ?? UNKNOWN) },
+    { label: "Security updates for the machine", ...(pending ?? UNKNOWN) },
   ];
 }

@@ -3,10 +3,12 @@
  * their reports. The control plane is real and runs on a fake clock.
  */
 
+import { gzipSync } from "node:zlib";
+import { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport, NodeReport } from "#model/contract/agent/report.ts";
-import { BackupOrder } from "#model/contract/jobs/backups.ts";
+import type { BackupOrder } from "#model/contract/jobs/backups.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
-import { type NodePackage, PatchOrder, type PatchRun } from "#model/contract/jobs/patching.ts";
+import type { MachineChange, NodePackage, PatchRun } from "#model/contract/jobs/patching.ts";
 import { applyValues } from "#model/module-file/module-parameters.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { decideVote } from "#model/quorum/decide-vote.ts";
@@ -81,10 +83,19 @@ export interface Site {
   readonly orderResults: Record<string, PatchRun["state"]>;
   /** The backup orders that the nodes have received. */
   readonly backupOrders: BackupOrder[];
+  /** The change in each order that has patched a machine. */
+  readonly changes: MachineChange[];
   /** Overrides the fields of a node's report that belong to no module. */
   overrideNodeReport: (node: NodeReport, nodeId: string) => Partial<NodeReport>;
   /** Overrides fields of a node's report. */
   overrideReport: (module: ModuleReport, nodeId: string) => Partial<ModuleReport>;
+}
+
+/** Null for the orders that these nodes do not answer. */
+function orderText(order: NodeOrder, nodeId: string): string | null {
+  if (order.kind === "patch" || order.kind === "backup") return `${order.action} ${nodeId}`;
+  if (order.kind === "patchMachine") return `${order.action} ${order.moduleId} ${nodeId}`;
+  return order.kind === "rehearse" && order.change ? `rehearse ${order.moduleId} ${nodeId}` : null;
 }
 
 export class TestAgents {
@@ -152,6 +163,7 @@ export class TestAgents {
       patchRuns: new Map(),
       orderResults: {},
       backupOrders: [],
+      changes: [],
       overrideNodeReport: () => ({}),
       overrideReport: () => ({}),
     };
@@ -191,6 +203,23 @@ export class TestAgents {
     throw new Error(`${started.id} has not reached the expected state`);
   }
 
+  /** Answers orders until `work` has ended, for the steps that wait for an answer. */
+  async answering<T>(work: Promise<T>): Promise<T> {
+    let hasEnded = false;
+    const answer = async (): Promise<void> => {
+      for (; !hasEnded; await new Promise(setImmediate)) await this.answerOrders();
+    };
+    const ended = work.finally(() => {
+      hasEnded = true;
+    });
+    return (await Promise.all([ended, answer()]))[0];
+  }
+
+  protected async answerOrders(): Promise<void> {
+    for (const [id, site] of this.sites)
+      for (const nodeId of NODES) await this.#patch(id, site, nodeId);
+  }
+
   async #runCommands(id: string, site: Site): Promise<void> {
     for (const nodeId of NODES.filter((one) => one !== site.lostNode)) {
       await this.#patch(id, site, nodeId);
@@ -215,17 +244,18 @@ export class TestAgents {
 
   async #patch(clusterId: string, site: Site, nodeId: string): Promise<void> {
     for (const { id, question } of await pendingQueries(this.cp, { clusterId, nodeId }, true)) {
-      const order = PatchOrder.safeParse(question).data ?? BackupOrder.safeParse(question).data;
+      const order = NodeOrder.safeParse(question).data;
       if (order === undefined) continue;
-      const text = `${order.action} ${nodeId}`;
-      site.commands.push(text);
+      const text = orderText(order, nodeId);
+      if (text === null || !("runId" in order)) continue;
+      if (order.kind === "backup" || order.kind === "patch" || site.commands.at(-1) !== text)
+        site.commands.push(text);
       if (order.kind === "backup") site.backupOrders.push(order);
-      site.patchRuns?.set(nodeId, {
-        runId: order.runId,
-        state: site.orderResults[text] ?? "done",
-        text,
-      });
-      await storeAnswer(this.cp, { clusterId, nodeId }, { id, outcome: "answered", content: "" });
+      if (order.kind === "patchMachine") site.changes.push(order.change);
+      const run = { runId: order.runId, state: site.orderResults[text] ?? "done", text };
+      if (order.kind !== "rehearse") site.patchRuns?.set(nodeId, run);
+      const content = gzipSync(JSON.stringify(run)).toString("base64");
+      await storeAnswer(this.cp, { clusterId, nodeId }, { id, outcome: "answered", content });
     }
   }
 

@@ -81,19 +81,8 @@ export class TestProtect extends TestAgents {
     return this.answering(super.tick());
   }
 
-  /** Answers orders until `work` has ended. */
-  async answering<T>(work: Promise<T>): Promise<T> {
-    let hasEnded = false;
-    const answer = async (): Promise<void> => {
-      while (!hasEnded) {
-        for (const nodeId of NODES) await this.#answer(nodeId);
-        await new Promise(setImmediate);
-      }
-    };
-    const ended = work.finally(() => {
-      hasEnded = true;
-    });
-    return (await Promise.all([ended, answer()]))[0];
+  protected override async answerOrders(): Promise<void> {
+    for (const nodeId of NODES) await this.#answer(nodeId);
   }
 
   override async act(): Promise<void> {

@@ -12,7 +12,16 @@ import type { Tone } from "../states/node-state.ts";
 const titleIn = (titles: Readonly<Record<string, string>>, kind: string): string | undefined =>
   Object.hasOwn(titles, kind) ? titles[kind] : undefined;
 
-export function stepTitle({ kind, node, module, isUndo }: ReceivedStep): string {
+const INSIDE_TITLES: Partial<Record<StepKind, string>> = {
+  download: "Download the packages in the machine",
+  rehearse: "Rehearse the change",
+  upgrade: "Change the machine",
+  confirm: "Check the machine",
+  reboot: "Restart the machine if needed",
+};
+
+export function stepTitle({ kind, node, module, isUndo, isInside }: ReceivedStep): string {
+  if (isInside) return `${titleIn(INSIDE_TITLES, kind) ?? kind} (${module})`;
   const titles: Record<StepKind, string> = {
     switch: `Switch over to ${node}`,
     return: `Return to ${node}`,

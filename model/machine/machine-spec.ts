@@ -1,5 +1,7 @@
 /** What a module of the template `machine` declares, read from its variables. */
+
 import { parseIpv4, parseIpv6 } from "../module/address.ts";
+import type { ModuleConfig } from "../module/config.ts";
 import { parseDiskSize } from "./disk-size.ts";
 
 export type MachineSpec = {
@@ -9,7 +11,10 @@ export type MachineSpec = {
   readonly image: string;
   /** For a new machine. */
   readonly source: string;
+  /** Empty: chosen from the source's size. */
   readonly size: string;
+  /** The disk does not grow by itself beyond this size. Empty: the nodes' room is the limit. */
+  readonly sizeMax: string;
   readonly virtualAddresses: readonly string[];
   /** The address of the node that the machine came from, with its prefix length; or empty. */
   readonly formerAddress: string;
@@ -26,6 +31,7 @@ export type MachineSpec = {
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 
+const SSH = 22;
 const INTERFACE_CHARS_MAX = 15;
 const UNICAST_MAC = /^[\da-f][02468ace](?::[\da-f]{2}){5}$/u;
 
@@ -42,6 +48,7 @@ export function specOf(moduleId: string, variables: Variables): MachineSpec {
     image: value("MACHINE_IMAGE"),
     source: value("SOURCE"),
     size: value("SIZE"),
+    sizeMax: value("SIZE_MAX"),
     virtualAddresses: [value("VIP"), value("VIP6")].filter((address) => address !== ""),
     formerAddress: value("ADDRESS"),
     interfaceName: value("INTERFACE"),
@@ -52,6 +59,20 @@ export function specOf(moduleId: string, variables: Variables): MachineSpec {
     sshPort: Number(value("SSH_PORT")),
     shutdownTimeout: value("SHUTDOWN_TIMEOUT"),
   };
+}
+
+export const specIn = (moduleId: string, { user }: Pick<ModuleConfig, "user">): MachineSpec =>
+  specOf(moduleId, Object.fromEntries(user?.vars.map(({ name, value }) => [name, value]) ?? []));
+
+/** The TCP ports that must listen in the machine. */
+export const insidePortsOf = ({ tcpPorts, sshPort, virtualAddresses }: MachineSpec): number[] =>
+  tcpPorts.map((port) => (port === sshPort && virtualAddresses.length === 0 ? SSH : port));
+
+/** The changed parameters that would have no effect on a machine that has its disk. Clearing one is harmless. */
+export function changedCreationParameters(before: MachineSpec, after: MachineSpec): string[] {
+  const names =
+    before.image === after.image ? (["name", "source", "size"] as const) : (["name"] as const);
+  return names.filter((name) => after[name] !== "" && after[name] !== before[name]);
 }
 
 /** Null if the parameters are valid. */
@@ -69,6 +90,6 @@ export function whyInvalid(spec: MachineSpec): string | null {
     return "parameter mac must be a unicast MAC address, such as 02:00:00:12:34:56";
   if (spec.source !== "" && !spec.source.startsWith("/"))
     return "parameter source must be an absolute path on the node";
-  const size = parseDiskSize(spec.size);
-  return size.ok ? null : size.error;
+  const sizes = [spec.size, spec.sizeMax].filter((size) => size !== "").map(parseDiskSize);
+  return sizes.find((size) => !size.ok)?.error ?? null;
 }

@@ -1,14 +1,21 @@
 /** The state inside a machine, from the file that its checker writes. */
-import { type MachineFacts, UNITS_REPORTED_MAX } from "../contract/status/machine.ts";
+
+import {
+  type DiskUse,
+  type MachineFacts,
+  type SecurityUpdates,
+  UNITS_REPORTED_MAX,
+} from "../contract/status/machine.ts";
 import type { ModuleConfig } from "../module/config.ts";
 import { settingOf } from "../module/variables.ts";
-import { newProblem, type Problem } from "../problems/problem.ts";
+import { type ModuleAndNode, newProblem, type Problem } from "../problems/problem.ts";
 import { bytesText } from "../shared/quantity-text.ts";
+import { type GrowthLimit, isDiskLow } from "./disk-growth.ts";
 
 type Inside = NonNullable<MachineFacts["inside"]>;
 
-const FREE_SHARE_MIN = 0.05;
-const GIB = 2 ** 30;
+/** A distribution publishes its security updates' list at least weekly. */
+const LIST_AGE_MS_MAX = 14 * 86_400_000;
 
 export const isMachine = (config: Pick<ModuleConfig, "user">): boolean =>
   settingOf(config, "MACHINE_IMAGE") !== null;
@@ -37,34 +44,70 @@ export const machineStatusText = (
 
 /** Null unless the text has the disk's figures. */
 export function parseMachineStatus(text: string): Inside | null {
-  const disk = /^disk (\d+) (\d+) (\d+)$/mu.exec(text);
+  const disk = /^disk (\d+(?: \d+){2,4})$/mu.exec(text);
   if (disk === null) return null;
-  const [blockBytes = 0, blocks = 0, freeBlocks = 0] = disk.slice(1).map(Number);
+  const [blockBytes = 0, blocks = 0, freeBlocks = 0, inodes, freeInodes] = (disk[1] ?? "")
+    .split(" ")
+    .map(Number);
   const failed = [...text.matchAll(/^failed ([!-~]{1,255})$/gmu)].map(([, unit = ""]) => unit);
   return {
     sizeBytes: blocks * blockBytes,
     freeBytes: freeBlocks * blockBytes,
+    ...(inodes !== undefined && { inodes, freeInodes }),
     failedUnits: failed.slice(0, UNITS_REPORTED_MAX),
   };
 }
 
-const spaceText = ({ freeBytes, sizeBytes }: Inside): string =>
-  `${bytesText(freeBytes)} of ${bytesText(sizeBytes)} free`;
+/** Names the inodes if they will end before the space. */
+export function spaceText({ freeBytes, sizeBytes, inodes = 0, freeInodes = 0 }: DiskUse): string {
+  const text = `${bytesText(freeBytes)} of ${bytesText(sizeBytes)} free`;
+  const areInodesLower = freeInodes * sizeBytes < freeBytes * inodes;
+  return areInodesLower ? `${text}, and ${freeInodes} of ${inodes} inodes` : text;
+}
 
-export const insideText = (inside: Inside, networkMode: MachineFacts["networkMode"]): string =>
-  `${spaceText(inside)}; failed units: ${inside.failedUnits.join(", ") || "none"}${networkMode ? `; ${networkMode} mode` : ""}`;
+export const areListsOutdated = ({ listedAtMs }: SecurityUpdates, nowMs: number): boolean =>
+  nowMs - listedAtMs > LIST_AGE_MS_MAX;
 
-export function machineProblems(moduleId: string, nodeId: string, inside: Inside): Problem[] {
-  const { failedUnits, freeBytes, sizeBytes } = inside;
-  const size = `${Math.ceil((1.5 * sizeBytes) / GIB)}G`;
-  const failed = `failed in the machine: ${failedUnits.join(", ")}`;
-  const low = `the machine's disk has ${spaceText(inside)}`;
-  return [
-    ...(failedUnits.length > 0
-      ? [newProblem("machineUnitFailed", failed, { moduleId, nodeId })]
-      : []),
-    ...(freeBytes < FREE_SHARE_MIN * sizeBytes
-      ? [newProblem("machineDiskLow", low, { moduleId, nodeId, size })]
-      : []),
-  ];
+export function securityUpdatesText(updates: SecurityUpdates | undefined, nowMs: number): string {
+  if (updates === undefined) return "unknown";
+  if (!areListsOutdated(updates, nowMs)) return updates.count === 0 ? "none" : `${updates.count}`;
+  const days = Math.floor((nowMs - updates.listedAtMs) / 86_400_000);
+  return `${updates.count === 0 ? "unknown" : `at least ${updates.count}`} (the package lists are ${days} days old)`;
+}
+
+export const insideText = (
+  inside: Inside,
+  networkMode: MachineFacts["networkMode"],
+  nowMs: number,
+): string =>
+  [
+    spaceText(inside),
+    `failed units: ${inside.failedUnits.join(", ") || "none"}`,
+    `security updates: ${securityUpdatesText(inside.securityUpdates, nowMs)}`,
+    ...(networkMode ? [`${networkMode} mode`] : []),
+  ].join("; ");
+
+export function machineProblems(
+  names: ModuleAndNode,
+  inside: Inside,
+  limit: GrowthLimit | undefined,
+  nowMs: number,
+): Problem[] {
+  const { failedUnits, securityUpdates: updates } = inside;
+  const problems: Problem[] = [];
+  if (failedUnits.length > 0) {
+    const text = `failed in the machine: ${failedUnits.join(", ")}`;
+    problems.push(newProblem("machineUnitFailed", text, names));
+  }
+  if (isDiskLow(inside, limit)) {
+    const cause = limit === undefined ? "" : `, and cannot grow further: ${limit.cause}`;
+    problems.push(
+      newProblem("machineDiskLow", `the machine's disk has ${spaceText(inside)}${cause}`),
+    );
+  }
+  if (updates !== undefined && (updates.count > 0 || areListsOutdated(updates, nowMs))) {
+    const text = `pending security updates in the machine: ${securityUpdatesText(updates, nowMs)}`;
+    problems.push(newProblem("machineUpdatesPending", text));
+  }
+  return problems;
 }

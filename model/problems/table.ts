@@ -112,9 +112,10 @@ export const PROBLEMS = {
     "failsDoctor",
   ),
   machineDiskLow: none(
-    "delete files in the machine, or run `mirrorfarm module grow {moduleId} {size}` on {nodeId}",
+    "delete files in the machine, or make room beneath its disk on both nodes; it then grows by itself",
     "failsDoctor",
   ),
+  machineUpdatesPending: none("install them with `mirrorfarm patch`"),
   nodeLoginsOutdated: none(
     "correct the cause, or revoke the access on {nodeId} too; the agent retries automatically",
     "failsDoctor",

@@ -67,6 +67,7 @@ import { diagnosticsTask } from "../tasks/diagnostics/node-diagnostics.ts";
 import { diskTask } from "../tasks/disks/disk-task.ts";
 import { failoverPortsTask } from "../tasks/failover-ports.ts";
 import { AdoptionTask } from "../tasks/machine/adoption/adoption-task.ts";
+import { MachineDisks } from "../tasks/machine/disk/machine-disks.ts";
 import { NodeLoginsTask } from "../tasks/machine/logins/node-logins-task.ts";
 import { machineStatusTask } from "../tasks/machine/machine-status.ts";
 import { Adoption } from "../tasks/machine/source/adoption.ts";
@@ -274,9 +275,9 @@ function standbyTasks(
   { settings, identity }: Runtime,
   backups: NodeBackups,
   inventory: NodeInventory,
+  runs: NodeRuns,
   host: () => Agent,
 ): NodeTask[] {
-  const runs = new NodeRuns();
   const standby = new StandbyTask(resolve(settings.stateDirectory), runs, inventory, host);
   const rehearsals = new Rehearsals({
     nodeId: identity.nodeId,
@@ -288,7 +289,7 @@ function standbyTasks(
     isSnapshotInUse: (moduleId) => backups.isUsingSnapshot(moduleId),
   });
   standby.onChanged = () => rehearsals.onNodeChanged();
-  return [runs, standby, rehearsals];
+  return [standby, rehearsals];
 }
 
 function nodeTasks(
@@ -305,6 +306,7 @@ function nodeTasks(
       stateDirectory: resolve(stateDirectory),
       bootId: BOOT_ID,
       controlPlaneUrl: () => runtime.identity.controlPlaneUrl,
+      configOf: (moduleId) => agent().modules.get(moduleId)?.installed.config,
       dataProcessIds: () => dataProcesses.processIds,
       onChanged: () => agent().reportSoon(),
     });
@@ -317,12 +319,16 @@ function nodeTasks(
     new NodeLoginsTask(resolve(stateDirectory), node.nodeId, agent, () =>
       new Adoption(resolve(stateDirectory)).read(),
     );
+  const runs = new NodeRuns();
+  const machineDisks = new MachineDisks(node.nodeId, runs, agent);
   const adoption = new AdoptionTask(resolve(stateDirectory));
   return [
     ...(IS_SYSTEMD_SERVICE ? [patcher(), new PathWatch(node.nodeId, agent, log)] : []),
     ...(IS_SYSTEMD_SERVICE ? [logins()] : []),
     backups ?? NO_BACKUPS,
-    ...(IS_SYSTEMD_SERVICE && backups ? standbyTasks(runtime, backups, inventory, agent) : []),
+    ...(IS_SYSTEMD_SERVICE && backups
+      ? standbyTasks(runtime, backups, inventory, runs, agent)
+      : []),
     inspectionTask(inventory),
     usageTask(stateDirectory, () => agent().modules.values()),
     diagnosticsTask(stateDirectory, node.nodeId, () => agent().report()),
@@ -332,7 +338,9 @@ function nodeTasks(
           new ProtectTask(resolve(stateDirectory), agent, adoption),
           adoption,
           new PasswordWatch(agent),
-          machineStatusTask(node.nodeId),
+          runs,
+          machineDisks,
+          machineStatusTask(node.nodeId, machineDisks, () => agent().reportSoon()),
           diskTask(modules, agent),
         ]
       : []),
@@ -552,12 +560,7 @@ async function main(): Promise<void> {
   watchHost(runtime, agent.problems);
   client.watchRegions(reportUnreachableRegion(agent.problems, log));
   client.watchPush(reportPushFailure(agent.problems, log));
-  await run(
-    agent,
-    runtime,
-    portCheck,
-    tasks.find((task) => task instanceof Rehearsals),
-  );
+  await run(agent, runtime, portCheck, tasks);
 }
 
 /** The application's account may be created after its module has started, as on a secondary. */
@@ -571,8 +574,10 @@ async function run(
   agent: Agent,
   runtime: Runtime,
   portCheck: PortCheck,
-  rehearsals?: Rehearsals,
+  tasks: readonly NodeTask[],
 ): Promise<void> {
+  const rehearsals = tasks.find((task) => task instanceof Rehearsals);
+  const machineDisks = tasks.find((task) => task instanceof MachineDisks);
   const { settings, identity, stopping } = runtime;
   if (IS_SYSTEMD_SERVICE) {
     protectAgent(runtime.guard !== null, log);
@@ -591,6 +596,7 @@ async function run(
     checkPorts: async () => portCheck.run((await agent.report()).links),
     command: (moduleId, request) => agent.command(moduleId, request, "local"),
     rehearse: rehearsals && ((moduleId, request) => rehearsals.visit(moduleId, request)),
+    grow: machineDisks && ((order) => machineDisks.grow(order)),
     verb: (request) => runNodeVerb(agent, request),
   });
   if (settings.probe !== null) {

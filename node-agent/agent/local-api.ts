@@ -10,7 +10,12 @@ import { join } from "node:path";
 import { CommandRequest, type CommandResult } from "#model/contract/agent/commands.ts";
 import type { NodeReport } from "#model/contract/agent/report.ts";
 import { ModuleName } from "#model/contract/common.ts";
-import { type LocalRehearsal, LocalRehearsalRequest } from "#model/contract/protect/standby.ts";
+import { GrowthOrder } from "#model/contract/jobs/growth.ts";
+import {
+  type LocalRehearsal,
+  LocalRehearsalRequest,
+  type NodeRun,
+} from "#model/contract/protect/standby.ts";
 import type { ClusterId, ModuleId, NodeId } from "#model/shared/ids.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import type { Check } from "../cluster/checks/check.ts";
@@ -33,6 +38,7 @@ export type LocalApiOptions = {
   readonly rehearse?:
     | ((moduleId: ModuleId, request: LocalRehearsalRequest) => LocalRehearsal)
     | undefined;
+  readonly grow?: ((order: GrowthOrder) => NodeRun) | undefined;
   command(moduleId: ModuleId, request: CommandRequest): Promise<Omit<CommandResult, "id">>;
   /** A verb of the `safekit` command; null: this agent runs no modules. */
   verb(request: VerbRequest): Promise<VerbResult> | null;
@@ -43,6 +49,7 @@ const BODY_BYTES_MAX = 64 * 1024;
 /** See `verbPath` in modules/lifecycle/safekit-verbs.ts. */
 const VERB = /^\/v1\/local\/modules\/[^/]+\/verbs$/;
 const COMMAND = /^\/v1\/modules\/([^/]+)\/commands$/;
+const GROWTH = /^\/v1\/modules\/[\w-]+\/growth$/;
 const REHEARSAL = /^\/v1\/modules\/([\w-]+)\/rehearsal$/;
 
 /** Listens on the socket, replacing one that a crashed agent left behind. */
@@ -97,6 +104,10 @@ async function handleRequest(
   if (request.method === "POST" && rehearsed !== undefined && options.rehearse) {
     const body = LocalRehearsalRequest.parse(parseJson(await readBody(request)));
     send(response, 200, options.rehearse(rehearsed, body));
+    return;
+  }
+  if (request.method === "POST" && GROWTH.test(path) && options.grow) {
+    send(response, 200, options.grow(GrowthOrder.parse(parseJson(await readBody(request)))));
     return;
   }
   const moduleId = ModuleName.safeParse(COMMAND.exec(path)?.[1]);

@@ -1,11 +1,14 @@
 /** Stands in for the agent inside a rehearsal's copy. Reads the plan, and prints the verdict. */
+
 import { buffer } from "node:stream/consumers";
 import { deserialize } from "node:v8";
+import { specIn } from "#model/machine/machine-spec.ts";
 import { openLocalApi } from "../agent/local-api.ts";
 import { runVerb } from "../modules/lifecycle/run-verb.ts";
 import { serviceVerbs } from "../modules/lifecycle/service-verbs.ts";
 import type { RehearsalPlan } from "../tasks/rehearsal/rehearsal-plan.ts";
 import { awaitBoot, openService, startApplication } from "../tasks/rehearsal/start-application.ts";
+import { tryChange } from "../tasks/rehearsal/try-change.ts";
 
 const ONLY_VERBS = "a rehearsal has no agent";
 
@@ -31,4 +34,8 @@ openLocalApi({
   command: async () => ({ outcome: "refused", text: ONLY_VERBS }),
   verb: async (request) => runVerb(verbs, request),
 });
-console.log(JSON.stringify(await startApplication(service)));
+const started = await startApplication(service);
+const change = started.state === "done" ? plan.change : undefined;
+console.log(
+  JSON.stringify(change ? await tryChange(specIn(plan.moduleId, plan.config), change) : started),
+);

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { readInstallerFiles } from "../../functions/access/nodes/installer-files.ts";
 import { folderForTest } from "../../test/setup/temporary-folder.ts";
 
-const SCRIPT = join(import.meta.dirname, "system/usr/lib/mirrorfarm/patch-node");
+const SCRIPTS = join(import.meta.dirname, "system/usr/lib/mirrorfarm");
 const TOOLS = {
   "apt-get": 'for last; do :; done; echo "apt-get $last" >> calls',
   "apt-mark": 'echo "$HELD"',
@@ -32,7 +32,8 @@ test.each([
     writeFileSync(join(folder, name), text, { mode: 0o755 });
   const read = (name: string): string => readFileSync(join(folder, name), "utf8").trim();
   for (const [name, code] of Object.entries(TOOLS)) write(name, `#!/bin/sh\n${code}\n`);
-  write("patch-node", readFileSync(SCRIPT, "utf8"));
+  for (const name of ["patch-node", "upgrade-functions"])
+    write(name, readFileSync(join(SCRIPTS, name), "utf8"));
   write("package-functions", readInstallerFiles().functions);
   write("calls", "");
   const env = {

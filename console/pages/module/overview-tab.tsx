@@ -39,7 +39,7 @@ export function OverviewTab({ module }: { readonly module: ModuleView }): ReactN
       readiness: isStale || problem !== null ? "unknown" : (preflight ?? "checking"),
       nowMs,
     }),
-    ...machineFacts(module),
+    ...machineFacts(module, nowMs),
   ];
   const servingNode = isStale ? null : servingNodeOf(module);
   const warnings = module.nodes.flatMap(({ nodeId, report }) =>

@@ -39,8 +39,9 @@ export function PatchDialog({ clusterId, onClose }: PatchDialogProps) {
       onClose={onClose}
     >
       <Box variant="p">
-        One node at a time upgrades all of its packages. Mirrors switch over, which disconnects
-        their clients. The patch stops at the first failure.
+        Machines upgrade their packages, after a rehearsal. Then one node at a time upgrades its
+        own. Mirrors switch over, which disconnects their clients. The patch stops at the first
+        failure.
       </Box>
       {isFleet && (
         <ClustersField

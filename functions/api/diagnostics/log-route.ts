@@ -1,5 +1,6 @@
 import {
   ALL_SEVERITIES,
+  JOURNAL_KIND,
   LOG_ENTRIES_DEFAULT,
   type LogEntry,
   NodeLogs,
@@ -11,7 +12,7 @@ import { newestEntries } from "#model/diagnostics/newest-entries.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { askNodes, type NodeAnswer } from "../../operations/diagnostics/ask-nodes.ts";
 import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
-import { type Route, route } from "../http/route.ts";
+import { mayCall, type Route, route } from "../http/route.ts";
 
 /** Well below Lambda's 6 MB per response. */
 const CHARACTERS_MAX = 1_500_000;
@@ -21,9 +22,19 @@ type LogsQuery = QueryOf<typeof diagnosticApi.logs>;
 export const logRoute = (deps: ApiDeps): Route =>
   route(diagnosticApi.logs, {
     role: "viewer",
-    summary: "Fetches the newest log entries and script output from the nodes, oldest first.",
+    summary:
+      "Fetches the newest log entries, script output and journal entries from the nodes, oldest first.",
     isRedacted: true,
-    async handle({ params: { c }, query, signal }) {
+    async handle({ params: { c }, query, signal, caller }) {
+      const wanted = query.unit === undefined ? query.journal : "only";
+      // On a server, only administrators can read the journal.
+      const journal = mayCall(caller, "operator", c) ? wanted : undefined;
+      if (wanted === "only" && journal === undefined)
+        return err(
+          failure("forbidden", "permission denied: a machine's journal requires the role operator"),
+        );
+      if (wanted === "only" && query.module === undefined)
+        return err(failure("badRequest", "the journal needs a machine's module"));
       const nodeIds = await nodesToQuery(deps, c, query);
       if (!nodeIds.ok) return nodeIds;
       const limit = Math.floor(query.limit ?? LOG_ENTRIES_DEFAULT);
@@ -38,13 +49,18 @@ export const logRoute = (deps: ApiDeps): Route =>
           sinceMs: positions.get(nodeId) ?? Math.max(0, Math.floor(oldestMs - offsetMs)),
           limit,
           severity: query.severity ?? ALL_SEVERITIES,
+          journal,
+          unit: query.unit,
         }),
         answer: NodeLogs,
         localCommand: "mirrorfarm logs --local",
         signal,
       });
       for (const { nodeId, value } of answers) positions.set(nodeId, value.nextSinceMs);
-      const newest = newestEntries(answers.flatMap(correctEntries), limit, CHARACTERS_MAX);
+      const entries = answers
+        .flatMap(correctEntries)
+        .filter(({ kind }) => journal !== "only" || kind === JOURNAL_KIND);
+      const newest = newestEntries(entries, limit, CHARACTERS_MAX);
       return ok({
         entries: newest.entries,
         isTruncated: newest.isTruncated || answers.some(({ value }) => value.isTruncated),

@@ -1,10 +1,11 @@
-/** Drills and drains: the jobs of one cluster. */
+/** Drills, drains and disk growths: the jobs of one cluster. */
 
 import { failure } from "#model/contract/errors.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import { jobApi } from "#model/contract/routes/job.ts";
 import { jobListApi } from "#model/contract/routes/job-list.ts";
 import { drillReport } from "#model/jobs/drill-report.ts";
+import { MIB } from "#model/machine/disk-size.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { jobs, listJobs } from "../../operations/jobs/engine/job-store.ts";
 import { advanceJob } from "../../operations/jobs/engine/run-jobs.ts";
@@ -12,6 +13,7 @@ import { startJob } from "../../operations/jobs/engine/start-job.ts";
 import { clusterScope } from "../../operations/jobs/job-kinds.ts";
 import { drainPlan } from "../../operations/jobs/kinds/drain/drain.ts";
 import { drillPlan } from "../../operations/jobs/kinds/drill/drill.ts";
+import { growthPlan } from "../../operations/jobs/kinds/grow/grow.ts";
 import { listAllJobs } from "../../operations/jobs/list-jobs.ts";
 import { newestFirst, pageOf } from "../../state/paging.ts";
 import { type ApiDeps, findCluster } from "../http/api-deps.ts";
@@ -25,6 +27,7 @@ export const jobRoutes = (deps: ApiDeps): readonly Route[] => [
   drillRoute(deps),
   drainRoute(deps, "drain", "Switches the node's mirrors over and drains its farms."),
   drainRoute(deps, "undrain", "Undoes a drain: switches mirrors back and resumes farms."),
+  growRoute(deps),
   ...moveRoutes(deps),
   ...protectRoutes(deps),
   ...updateRoutes(deps),
@@ -53,6 +56,32 @@ const drillRoute = (deps: ApiDeps): Route =>
           dryRun: body.dryRun ?? false,
         },
         () => drillPlan(deps, c, m, body),
+      ),
+  });
+
+const growRoute = (deps: ApiDeps): Route =>
+  route(jobApi.grow, {
+    role: "admin",
+    summary: "Starts enlarging a machine's disk, if both nodes have the room.",
+    change: {
+      command: ({ params: { c, m }, body: { dryRun, sizeBytes, isAlone } }) =>
+        dryRun
+          ? null
+          : line(c, "module", "grow", m, `${sizeBytes / MIB}M`, ...(isAlone ? ["--alone"] : [])),
+      readState: async (_request, job) => job && { job: job.id },
+    },
+    handle: ({ params: { c, m }, body, caller, header, requestId }) =>
+      startJob(
+        deps,
+        {
+          kind: "grow",
+          clusterId: c,
+          subject: m,
+          actor: actorOf(caller),
+          key: header("idempotency-key") ?? requestId,
+          dryRun: body.dryRun ?? false,
+        },
+        () => growthPlan(deps, c, m, body),
       ),
   });
 
@@ -113,7 +142,8 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
   }),
   route(jobApi.get, {
     role: "viewer",
-    summary: "Returns a drill, drain, move, protection, update, backup or restore with its steps.",
+    summary:
+      "Returns a drill, drain, move, protection, update, disk growth, backup or restore with its steps.",
     async handle({ params: { c, id } }) {
       // Advance the job now, because on Lambda the next sweep may be a minute away.
       const job = await advanceJob(deps, clusterScope(c, id.split("_")[0] ?? ""), id);

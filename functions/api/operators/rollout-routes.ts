@@ -1,8 +1,9 @@
 /** Rollouts, patches and upgrades. A caller needs the role in every cluster of the job. */
 
+import { hash } from "node:crypto";
 import type { Role } from "#model/contract/agent/commands.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import type { FleetRequest, Job } from "#model/contract/jobs/jobs.ts";
+import type { FleetRequest, Job, PatchRequest } from "#model/contract/jobs/jobs.ts";
 import type { PageQuery } from "#model/contract/paging.ts";
 import { FLEET_APIS, patchApi, rolloutApi, upgradeApi } from "#model/contract/routes/job.ts";
 import type { FleetKind } from "#model/jobs/job-text.ts";
@@ -28,7 +29,7 @@ const AFTER_CANCEL = {
 } as const;
 
 interface StartRequest {
-  readonly body: FleetRequest & { readonly module?: string };
+  readonly body: FleetRequest & { readonly module?: string | undefined };
   readonly caller: Caller;
   readonly requestId: string;
   header(name: string): string | undefined;
@@ -151,13 +152,31 @@ const startLine = (
         ...(ignoreWindows ? ["--now"] : []),
       );
 
+/** The script may hold secrets, so the audit log has its checksum. */
+const patchOptions = ({
+  reboot,
+  only,
+  module,
+  packages = [],
+  script,
+  rehearse,
+}: PatchRequest): string[] => [
+  ...["--reboot", reboot ?? "auto"],
+  ...(only === undefined ? [] : ["--only", only]),
+  ...(module === undefined ? [] : ["--machine", module]),
+  ...packages.flatMap((name) => ["--package", shellWord(name)]),
+  ...(script === undefined ? [] : ["--script", `sha256:${hash("sha256", script)}`]),
+  ...(rehearse === false ? ["--no-rehearsal"] : []),
+];
+
 const patchRoute = (deps: ApiDeps): Route =>
   route(patchApi.start, {
     role: "admin",
     scope: "anywhere",
-    summary: "Starts upgrading the packages of clusters, one node at a time and the canary first.",
+    summary:
+      "Starts upgrading the packages of clusters and their machines, or delivering software to a machine, the canary first.",
     change: {
-      command: ({ body }) => startLine(body, ["patch"], ["--reboot", body.reboot ?? "auto"]),
+      command: ({ body }) => startLine(body, ["patch"], patchOptions(body)),
       readState: async (_request, job) => job && { job: job.id },
     },
     handle: (request) => start(deps, "patch", request, () => patchPlan(deps, request.body)),

@@ -9,7 +9,7 @@ import { addressDriverOf } from "#model/contract/cluster/configuration.ts";
 import { MODULES_MAX, REMOVED_MAX } from "#model/contract/common.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { parseWindow } from "#model/jobs/maintenance-window.ts";
-import { hasMachineRuntime } from "#model/machine/machine-status.ts";
+import { hasMachineRuntime, isMachine } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import {
   addressesOf,
@@ -40,6 +40,7 @@ import { withNode } from "../machine/vacant-standby.ts";
 import { divergenceRefusal, readProblems } from "../status/reported-problems.ts";
 import { cloudAddressConflict } from "./cloud-address-conflict.ts";
 import { cloudArpRefusal } from "./cloud-arp-refusal.ts";
+import { creationRefusal } from "./creation-refusal.ts";
 import { startedModules } from "./node-configuration.ts";
 import { machineRefusal, publicDriverRefusal, releaseRefusal } from "./release-refusal.ts";
 import { repeatedVersion } from "./repeated-upload.ts";
@@ -287,7 +288,14 @@ export async function checkModule(
     cluster.modules.find(({ id }) => id === moduleId)?.nodes ??
     settings.nodes.map(({ id }) => id);
   const [address] = addressesOf(validated.value.config);
+  const active = isMachine(validated.value.config)
+    ? cluster.modules.find(({ id }) => id === moduleId)
+    : undefined;
+  const before = active && (await storedConfig(cp, validate, active.sha256));
   const refusal =
+    (before?.ok
+      ? await creationRefusal(cp, settings.id, moduleId, before.value, validated.value.config)
+      : null) ??
     (await conflictOf(cp, validate, cluster, { id: moduleId, ...validated.value })) ??
     (await systemRefusal(cp, settings.id, nodes, validated.value.refusals)) ??
     (await cloudArpRefusal(cp, settings, { moduleId, address, nodes })) ??

@@ -1,10 +1,12 @@
 /** The table of job kinds. functions/README.md describes how to add one. */
+
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { JobKind } from "./engine/job-kind.ts";
 import { isFleetScope } from "./engine/job-store.ts";
 import { BACKUP } from "./kinds/backup/backup.ts";
 import { DRAIN, UNDRAIN } from "./kinds/drain/drain.ts";
 import { DRILL } from "./kinds/drill/drill.ts";
+import { GROW } from "./kinds/grow/grow.ts";
 import { MOVE } from "./kinds/move/move.ts";
 import { PATCH } from "./kinds/patch/patch.ts";
 import { PROTECT } from "./kinds/protect/protect.ts";
@@ -27,6 +29,7 @@ export const JOB_KINDS: Readonly<Record<Job["kind"], JobKind>> = {
   move: MOVE,
   protect: PROTECT,
   update: UPDATE,
+  grow: GROW,
 };
 
 /**

@@ -1,4 +1,4 @@
-/** Deletes the blobs that no stored version and no running rollout uses. */
+/** Deletes the blobs that no stored version and no running job uses. */
 
 import { setImmediate } from "node:timers/promises";
 import * as z from "zod/mini";
@@ -60,8 +60,8 @@ async function usedBlobs(cp: ControlPlane): Promise<ReadonlyMap<string, number>>
   const used = new Map(
     (await cp.clusters.list(EVERYWHERE)).flatMap(({ value }) => [...archivesOf(value)]),
   );
-  for (const { rollout } of await runningFleetJobs(cp)) {
-    for (const name of [rollout?.sha256, rollout?.values?.sha256])
+  for (const { rollout, machinePatch } of await runningFleetJobs(cp)) {
+    for (const name of [rollout?.sha256, rollout?.values?.sha256, machinePatch?.script])
       if (name !== undefined) used.set(name, ARCHIVE_BYTES_MAX);
   }
   return used;

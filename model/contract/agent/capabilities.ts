@@ -38,6 +38,8 @@ export type AgentCapability =
   | "patch"
   /** The patch action `package`, and versions that nodes take in turn. */
   | "upgrade"
+  /** Patches a machine, also in a rehearsal. */
+  | "machinePatch"
   | "backups"
   /** Continuous backups, partial restores, undo, and holds on the backups that an undo needs. */
   | "archive"

@@ -6,10 +6,12 @@
  */
 
 import * as z from "zod/mini";
+import { allowing } from "../../shared/validation.ts";
 import { Count, Id, ModuleName, NodeName, Sentence, UnixMs } from "../common.ts";
 import { BackupOrder, ReadQuestion } from "../jobs/backups.ts";
+import { GrowthOrder } from "../jobs/growth.ts";
 import { MovePrepareOrder, MoveQuestion } from "../jobs/moves.ts";
-import { PatchOrder } from "../jobs/patching.ts";
+import { MachinePatchOrder, PatchOrder } from "../jobs/patching.ts";
 import { DiskOrder } from "../jobs/updates.ts";
 import { FilesQuestion } from "../protect/added-paths.ts";
 import { InspectionQuestion, ServicesQuestion, SurveyQuestion } from "../protect/inspection.ts";
@@ -25,6 +27,12 @@ export const ANSWER_BYTES_MAX = 360_000;
 /** The JSON text of an answer. */
 export const ANSWER_TEXT_BYTES_MAX = 16 * 1024 * 1024;
 
+export const JournalChoice = z.enum(["with", "only"]);
+/** A unit's name, or a pattern for `journalctl --unit`. */
+export const JournalUnit = z
+  .string()
+  .check(z.regex(/^[\w:.@\\*?-]{1,255}$/, allowing("a unit's name, such as nginx")));
+
 /** Times are on the node's clock. */
 export const LogsQuestion = z.object({
   kind: z.literal("logs"),
@@ -33,6 +41,9 @@ export const LogsQuestion = z.object({
   limit: Count,
   /** Severity letters. */
   severity: z.string().check(z.maxLength(6)),
+  /** Since 0.7.0. Adds the journal of the machine `moduleId`, or returns only that. */
+  journal: z.optional(JournalChoice),
+  unit: z.optional(JournalUnit),
 });
 export type LogsQuestion = z.infer<typeof LogsQuestion>;
 
@@ -57,6 +68,8 @@ export type Question = z.infer<typeof Question>;
 /** Changes a node on behalf of a job. Every order is safe to repeat. */
 export const NodeOrder = z.discriminatedUnion("kind", [
   PatchOrder,
+  MachinePatchOrder,
+  GrowthOrder,
   BackupOrder,
   MovePrepareOrder,
   ProtectOrder,

@@ -8,6 +8,8 @@ export const LOG_ENTRIES_MAX = 1_000;
 /** Only the end of each run's output is returned. */
 export const OUTPUT_BYTES_MAX = 16 * 1024;
 export const ALL_SEVERITIES = "CEUSID";
+/** The kind of an entry from a machine's journal. */
+export const JOURNAL_KIND = "journal";
 
 /** `offset` is the line's position in the log file: with the text, it identifies the line. */
 const OutputLine = z.object({ offset: Count, text: z.string() });

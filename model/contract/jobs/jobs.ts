@@ -21,7 +21,14 @@ import { PreflightFinding } from "../diagnostics/preflight.ts";
 import { ProtectSettings } from "../protect/protect-job.ts";
 import { ManifestScope } from "../protect/standby.ts";
 import { RestoreSpec } from "./backups.ts";
-import { PatchSettings, RebootPolicy } from "./patching.ts";
+import { GrowthSettings } from "./growth.ts";
+import {
+  MachinePatchSettings,
+  PackageSpecs,
+  PatchSettings,
+  RebootPolicy,
+  Script,
+} from "./patching.ts";
 import { UpdateSettings } from "./updates.ts";
 
 export const StepKind = z.enum([
@@ -98,6 +105,8 @@ export const JobStep = z.object({
   node: z.optional(NodeName),
   /** Patches: the module that the step concerns, if only one. */
   module: z.optional(ModuleName),
+  /** Patches: the step acts in the machine `module`. Since 0.7.0. */
+  isInside: z.optional(z.boolean()),
   /** Patches and moves: a failure runs only the undo steps of its own stage. */
   stage: z.optional(Count),
   /** Restores: the previous epoch, if the restoring node was primary with its peer in sync, or takes over from it first. */
@@ -160,6 +169,7 @@ export const JOB_TITLES = {
   move: "Move",
   protect: "Protection",
   update: "Update",
+  grow: "Disk growth",
 } as const;
 
 export const JobSummary = z.object({
@@ -210,6 +220,9 @@ export const Job = z.extend(JobSummary, {
   ),
   /** Patches and upgrades. */
   patch: z.optional(PatchSettings),
+  /** Absent if a patch leaves the machines alone. */
+  machinePatch: z.optional(MachinePatchSettings),
+  growth: z.optional(GrowthSettings),
   upgrade: z.optional(z.object({ rehearses: z.boolean() })),
   restore: z.optional(RestoreSpec),
   move: z.optional(
@@ -280,8 +293,18 @@ const FleetRequest = z.pick(RolloutRequest, {
 export type FleetRequest = z.infer<typeof FleetRequest>;
 
 export const PatchRequest = z.extend(FleetRequest, {
-  /** `auto`, the default, reboots a node if its packages ask for it. */
+  /** `auto`, the default, reboots a node or a machine if its packages need that. */
   reboot: z.optional(RebootPolicy),
+  /** By default, a patch upgrades both. */
+  only: z.optional(z.enum(["nodes", "machines"])),
+  /** Patches only this machine, which every cluster must have. */
+  module: z.optional(ModuleName),
+  /** With `module`: installs these packages, instead of upgrading all. */
+  packages: z.optional(PackageSpecs),
+  /** With `module`: runs this script as root in the machine, after `packages` and instead of an upgrade. */
+  script: z.optional(Script),
+  /** False: change the machines without a rehearsal. */
+  rehearse: z.optional(z.boolean()),
 });
 export type PatchRequest = z.infer<typeof PatchRequest>;
 

@@ -1,7 +1,8 @@
 /** The work that makes a mirror's other node able to run the application, and that proves it. */
+
 import * as z from "zod/mini";
 import { Count, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
-import { PatchRun } from "../jobs/patching.ts";
+import { MachineChange, PatchRun } from "../jobs/patching.ts";
 import { AbsolutePath, listOf, UnitName } from "./protect-terms.ts";
 
 export const RUN_DETAILS_MAX = 200;
@@ -26,6 +27,8 @@ export type RehearsalRequest = z.infer<typeof RehearsalRequest>;
 
 export const RehearsalOrder = z.extend(RehearsalRequest, {
   kind: z.literal("rehearse"),
+  /** Since 0.7.0. Tries a patch of the machine in the copy. */
+  change: z.optional(MachineChange),
   runId: Id,
   moduleId: ModuleName,
 });

@@ -1,5 +1,6 @@
 import * as z from "zod/mini";
 import { allowing } from "../../shared/validation.ts";
+import { JournalChoice, JournalUnit } from "../agent/node-queries.ts";
 import { ModuleName, NodeName } from "../common.ts";
 import { CheckerHistory } from "../diagnostics/checker-history.ts";
 import { LOG_ENTRIES_MAX, Logs } from "../diagnostics/logs.ts";
@@ -18,6 +19,10 @@ const LogsQuery = z.object({
   module: z.optional(ModuleName),
   node: z.optional(NodeName),
   severity: z.optional(z.string().check(z.regex(/^[CEUSID]{1,6}$/, allowing("letters of CEUSID")))),
+  /** With a machine's `module`, for operators: also return its journal, or only that. */
+  journal: z.optional(JournalChoice),
+  /** Only this unit's entries in that journal. */
+  unit: z.optional(JournalUnit),
   /** Maximum age of the entries. */
   withinMs: z.optional(z.coerce.number().check(z.minimum(0))),
   limit: z.optional(z.coerce.number().check(z.minimum(1), z.maximum(LOG_ENTRIES_MAX))),

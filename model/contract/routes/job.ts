@@ -1,6 +1,7 @@
 /** Drills, drains and moves in one cluster, and rollouts, patches and upgrades across clusters. */
 
 import * as z from "zod/mini";
+import { GrowthRequest } from "../jobs/growth.ts";
 import {
   DrainRequest,
   DrillRequest,
@@ -52,6 +53,10 @@ export const jobApi = {
   move: declareRoute("POST", "/v1/clusters/:c/modules/:m/moves", {
     body: MoveRequest,
     isResumable: true,
+    ...STARTS_JOB,
+  }),
+  grow: declareRoute("POST", "/v1/clusters/:c/modules/:m/growths", {
+    body: GrowthRequest,
     ...STARTS_JOB,
   }),
   listMoves: declareRoute("GET", "/v1/clusters/:c/moves", {

@@ -8,7 +8,8 @@ import {
   machinePlan,
   systemUnit,
 } from "../../testing/machine-plan.ts";
-import { chooseSize, machineNameOf, withVirtualIp } from "./plan-machine.ts";
+import { chooseSize } from "../disk-size.ts";
+import { machineNameOf, withVirtualIp } from "./plan-machine.ts";
 
 test("the machine keeps the node's address, and opens only the ports of what moves", () => {
   const plan = ProtectionPlan.parse(machinePlan());

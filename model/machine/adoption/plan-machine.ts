@@ -1,8 +1,10 @@
 /** Turns the surveys of both nodes into the plan for moving a system into a machine. */
-import type { MachineSurvey, SourceSurvey } from "../../contract/protect/machine.ts";
+
+import type { MachineSurvey } from "../../contract/protect/machine.ts";
 import type { PlannedPort, PlanRequest, ProtectionPlan } from "../../contract/protect/protect.ts";
 import { byImpact, type Finding, finding } from "../../protect/findings.ts";
 import { bytesText } from "../../shared/quantity-text.ts";
+import { chooseSize, GIB, MIB } from "../disk-size.ts";
 import { checkNetwork, deliveryOf, takenVersion6 } from "./check-network.ts";
 import { checkSystem } from "./check-system.ts";
 import { IMAGE, PARTIAL_IMAGE } from "./divide-files.ts";
@@ -11,10 +13,6 @@ import { about, present } from "./findings.ts";
 import { isLoopback } from "./left-behind.ts";
 import { type MachineInput, ROLES } from "./machine-input.ts";
 
-const MIB = 2 ** 20;
-const GIB = 2 ** 30;
-/** The ratio with which the template formats a disk. */
-const BYTES_PER_INODE = 16_384;
 /** The cut-over reads each changed file, which may be a whole database. */
 const LARGE_BYTES = 10 * GIB;
 const SSH_PORT = 2222;
@@ -35,20 +33,6 @@ export const leftOutOf = (request: PlanRequest, name: string, modules: MachineIn
     ...(request.exclude ?? []),
   ]),
 ];
-
-/** The default leaves the nodes a fifth of their free space, for their logs and for a rollback. */
-export function chooseSize(
-  { usedBytes, files }: Pick<SourceSurvey, "usedBytes" | "files">,
-  freeBytes: number,
-  requested?: number,
-): { sizeBytes: number; neededBytes: number } {
-  const needed = Math.max(usedBytes, files * BYTES_PER_INODE) * 1.1 + 256 * MIB;
-  const neededBytes = Math.ceil(needed / MIB) * MIB;
-  const wanted = Math.min(Math.max(2 * neededBytes, neededBytes + 8 * GIB), 0.8 * freeBytes);
-  const unit = wanted > 8 * GIB ? GIB : 128 * MIB;
-  const sizeBytes = requested ?? Math.max(neededBytes, Math.floor(wanted / unit) * unit);
-  return { sizeBytes: Math.ceil(sizeBytes / MIB) * MIB, neededBytes };
-}
 
 /** With `movesSsh`, port 22 belongs to the node. */
 function planPorts({ listeners }: Division, movesSsh: boolean) {

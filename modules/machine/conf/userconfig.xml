@@ -3,7 +3,8 @@
   <parameter name="vip" type="address" default="" description="virtual IP, which is the machine's own address; not needed behind a load balancer"/>
   <parameter name="vip6" type="address" default="" description="the machine's IPv6 address, beside an IPv4 address in vip"/>
   <parameter name="source" type="text" default="" description="for a new machine: root tarball or directory on the first primary"/>
-  <parameter name="size" type="name" default="10G" description="size of a new machine's disk"/>
+  <parameter name="size" type="name" default="" description="initial size of a new machine's disk; empty: chosen from the source"/>
+  <parameter name="size_max" type="name" default="" description="size beyond which the disk does not grow by itself; empty: as far as both nodes have room"/>
   <parameter name="name" type="name" default="%module%" description="names the machine's unit on the nodes, and is a new machine's host name"/>
   <parameter name="data" type="directory" default="/srv/machines/%name%" description="directory of the machine's disk, root.img"/>
   <parameter name="ports" type="port" list="yes" default="" description="TCP ports that clients connect to; without a virtual IP, only these reach the machine"/>
@@ -34,6 +35,7 @@
       <var name="MACHINE_IMAGE" value="%data%/root.img"/>
       <var name="SOURCE" value="%source%"/>
       <var name="SIZE" value="%size%"/>
+      <var name="SIZE_MAX" value="%size_max%"/>
       <var name="NAME" value="%name%"/>
       <var name="VIP" value="%vip%"/>
       <var name="VIP6" value="%vip6%"/>

@@ -1,6 +1,6 @@
 /** The two checkers of a machine. While nothing changes, they read only /sys and /proc. */
 import { statfs } from "node:fs/promises";
-import type { MachineSpec } from "#model/machine/machine-spec.ts";
+import { insidePortsOf, type MachineSpec } from "#model/machine/machine-spec.ts";
 import { MACHINE_STOPPED, machineStatusText } from "#model/machine/machine-status.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
@@ -11,8 +11,6 @@ import { busy, type CheckResult, down, unknown, up } from "../checkers/checker.t
 import { InsideState } from "./inside-state.ts";
 import { pathsOf, RUNTIME } from "./machine-paths.ts";
 import { errorsOf, findRunningMachine } from "./running-machine.ts";
-
-const SSH = 22;
 
 export class MachineCheckers {
   readonly #spec: MachineSpec;
@@ -57,24 +55,26 @@ export class MachineCheckers {
 
   /** Fails if clients are not served. Only the machine's own systemd acts on that. */
   async checkServices(timeout: number): Promise<CheckResult> {
-    const { moduleId, tcpPorts, sshPort, virtualAddresses } = this.#spec;
+    const { moduleId } = this.#spec;
     const machine = findRunningMachine(moduleId);
     if (machine === null) return down("the machine is not running");
     const { state, failedUnits } = await this.#inside.read(machine, timeout);
     if (!["running", "degraded", "starting"].includes(state))
       return down(`the machine's systemd reports: ${state}`);
     // ext4 answers this from memory.
-    const { bsize, blocks, bavail } = await statfs(processLink(machine.initId, "root"));
+    const { bsize, blocks, bavail, files, ffree } = await statfs(
+      processLink(machine.initId, "root"),
+    );
     replaceFile(
       pathsOf(moduleId).status,
-      machineStatusText([bsize, blocks, bavail], failedUnits),
+      machineStatusText([bsize, blocks, bavail, files, ffree], failedUnits),
       {},
     );
     // A connection would fill the servers' logs.
     const listeners = await listenersOf(machine.initId, "tcp");
-    const closed = tcpPorts
-      .map((port) => (port === sshPort && virtualAddresses.length === 0 ? SSH : port))
-      .find((port) => !listeners.some((one) => one.port === port));
+    const closed = insidePortsOf(this.#spec).find(
+      (port) => !listeners.some((one) => one.port === port),
+    );
     return closed === undefined
       ? up(state)
       : down(`nothing listens on port ${closed} in the machine`);

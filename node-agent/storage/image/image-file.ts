@@ -1,7 +1,7 @@
 /** Creates and mounts a machine's disk, which is an ext4 file system in a file. */
 import { closeSync, existsSync, openSync, rmSync, statSync, truncateSync } from "node:fs";
 import { dirname } from "node:path";
-import { BLOCK_BYTES } from "#model/machine/disk-size.ts";
+import { BLOCK_BYTES, BYTES_PER_INODE } from "#model/machine/disk-size.ts";
 import { markOf } from "#model/machine/loop-owner.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
@@ -20,7 +20,7 @@ const FEATURES = [
   "metadata_csum",
 ];
 const FORMAT = [
-  ...["mke2fs", "-qF", "-b", `${BLOCK_BYTES}`, "-I", "256", "-i", "16384", "-m", "1"],
+  ...["mke2fs", "-qF", "-b", `${BLOCK_BYTES}`, "-I", "256", "-i", `${BYTES_PER_INODE}`, "-m", "1"],
   ...["-e", "remount-ro", "-O", FEATURES.join(), "-E", "lazy_itable_init=0,lazy_journal_init=0"],
 ];
 

@@ -1,8 +1,10 @@
-/** Merges a node's event logs and script runs. Reads only files, so it works while the agent is down. */
+/** Merges a node's event logs and script runs, and a machine's journal. It works while the agent is down. */
+
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { LogsQuestion } from "#model/contract/agent/node-queries.ts";
 import {
+  JOURNAL_KIND,
   LOG_ENTRIES_MAX,
   type LogEntry,
   type NodeLogs,
@@ -17,6 +19,7 @@ import { logDirectory, moduleIds } from "../../modules/installed/log-files.ts";
 import { type RunRecord, readRuns } from "../../modules/scripts/run-journal.ts";
 import { nullIfMissing, readTail } from "../../platform/file-tail.ts";
 import { moduleLogFiles } from "../../platform/module-log.ts";
+import { readJournal } from "./read-journal.ts";
 
 export type LogSource = {
   readonly stateDirectory: string;
@@ -42,8 +45,11 @@ export async function readLogs(source: LogSource, request: LogsQuestion): Promis
   const limit = Math.min(request.limit, LOG_ENTRIES_MAX);
   const modules =
     request.moduleId === undefined ? await moduleIds(source.stateDirectory) : [request.moduleId];
-  const candidates: Candidate[] = [];
-  for (const moduleId of modules) {
+  // A boot's messages must not displace the events that have led to it.
+  const share = request.journal === "only" ? limit : Math.ceil(limit / 2);
+  const journal = await journalCandidates(source, request, share + 1);
+  const candidates = journal.slice(-share);
+  for (const moduleId of request.journal === "only" ? [] : modules) {
     const all = await candidatesOf(source, moduleId, request);
     candidates.push(...all.sort((a, b) => a.atMs - b.atMs).slice(-limit - 1));
   }
@@ -58,9 +64,25 @@ export async function readLogs(source: LogSource, request: LogsQuestion): Promis
   const { entries } = newestEntries(completed, limit, CHARACTERS_MAX);
   return {
     entries,
-    isTruncated: entries.length < candidates.length,
+    isTruncated: entries.length < candidates.length || journal.length > share,
     nextSinceMs: Math.max(request.sinceMs, source.nowMs - OVERLAP_MS),
   };
+}
+
+async function journalCandidates(
+  { nodeId, redact, nowMs }: LogSource,
+  request: LogsQuestion,
+  count: number,
+): Promise<Candidate[]> {
+  const { moduleId = "" } = request;
+  return (await readJournal(request, count, nowMs)).map(({ cursor, atMs, severity, text }) => ({
+    atMs,
+    complete: async () => ({
+      ...{ id: `${nodeId}/${moduleId}/${cursor}`, atMs, nodeId, moduleId, severity },
+      kind: JOURNAL_KIND,
+      text: printable(redact(text)),
+    }),
+  }));
 }
 
 async function candidatesOf(

@@ -3,26 +3,26 @@
  * disk, because it may replace the agent or reboot the machine.
  */
 
-import { mkdir, readFile, rm } from "node:fs/promises";
+import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod/mini";
 import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { NodeReport } from "#model/contract/agent/report.ts";
-import type { PatchOrder, PatchRun } from "#model/contract/jobs/patching.ts";
+import type { MachinePatchOrder, PatchOrder, PatchRun } from "#model/contract/jobs/patching.ts";
+import { specIn } from "#model/machine/machine-spec.ts";
+import type { ModuleConfig } from "#model/module/config.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 import { hasReplacedProgram } from "../../platform/proc/process-table.ts";
-import { redact } from "../../platform/redaction.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
 import { systemdRun } from "../../platform/systemd/tools.ts";
 import { readUnitStatus } from "../../platform/systemd/unit-properties.ts";
 import type { Handlers, NodeTask } from "../node-task.ts";
+import { PATCH_NODE, prepareMachineStep, readResult } from "./patch-script.ts";
 
-const SCRIPT = "/usr/lib/mirrorfarm/patch-node";
 const UNIT = "mirrorfarm-patch.service";
 const POLL_MS = 500;
-const ERROR_LINES = 3;
 
 const Started = z.object({ runId: z.string(), bootId: z.string() });
 type Started = z.infer<typeof Started>;
@@ -31,13 +31,17 @@ type PatcherOptions = {
   readonly stateDirectory: string;
   readonly bootId: string;
   controlPlaneUrl(): string;
+  configOf(moduleId: string): ModuleConfig | undefined;
   dataProcessIds(): readonly number[];
   onChanged(): void;
 };
 
 export class NodePatcher implements NodeTask {
-  readonly capabilities = ["patch", "upgrade"] as const;
-  readonly orders: Handlers<NodeOrder> = { patch: (order) => this.#accept(order) };
+  readonly capabilities = ["patch", "upgrade", "machinePatch"] as const;
+  readonly orders: Handlers<NodeOrder> = {
+    patch: (order) => this.#accept(order.runId, async () => this.#nodeArguments(order)),
+    patchMachine: (order) => this.#accept(order.runId, () => this.#machineArguments(order)),
+  };
   readonly #options: PatcherOptions;
   readonly #folder: string;
   /** The latest order. */
@@ -67,8 +71,8 @@ export class NodePatcher implements NodeTask {
     return this.#run?.state === "running" ? "patch" : null;
   }
 
-  async #accept(order: PatchOrder): Promise<void> {
-    const { runId } = order;
+  /** `prepare` returns the rest of systemd-run's arguments. */
+  async #accept(runId: string, prepare: () => Promise<string[]>): Promise<void> {
     if (this.#run?.runId === runId) return;
     // dpkg must not be interrupted, even if the job that started it has given up.
     if (await isUnitRunning()) {
@@ -85,29 +89,35 @@ export class NodePatcher implements NodeTask {
       await mkdir(this.#folder, { recursive: true, mode: 0o700 });
       await rm(join(this.#folder, "result"), { force: true });
       await writeRecordAsync(join(this.#folder, "run.json"), started);
-      await this.#startUnit(order);
+      const unit = [`--unit=${UNIT}`, "--collect", `--working-directory=${this.#folder}`];
+      await systemdRun.output([...unit, ...(await prepare())]);
       void this.#awaitResult(started);
     } catch (error) {
       this.#update({ runId, state: "failed", text: describeError(error) });
     }
   }
 
-  async #startUnit({ action, reboot, version, packages }: PatchOrder): Promise<void> {
+  async #machineArguments(order: MachinePatchOrder): Promise<string[]> {
+    const config = this.#options.configOf(order.moduleId);
+    if (config === undefined) throw new Error(`${order.moduleId} is not installed on this node`);
+    const spec = specIn(order.moduleId, config);
+    return [PATCH_NODE, ...(await prepareMachineStep(this.#folder, spec, order))];
+  }
+
+  #nodeArguments({ action, reboot, version, packages }: PatchOrder): string[] {
     const url = this.#options.controlPlaneUrl().replace(/\/$/, "");
     const packageSpecs = packages.map(
       ({ kind, sha256, path }) => `${kind},${sha256},${url}/${path}`,
     );
-    const args = [
-      `--unit=${UNIT}`,
-      "--collect",
-      `--working-directory=${this.#folder}`,
+    return [
       // For the proxy settings.
       "--property=EnvironmentFile=-/etc/mirrorfarm/agent.conf",
       `--setenv=REBOOT=${reboot}`,
       `--setenv=RELEASE=${version}`,
       `--setenv=PACKAGES=${packageSpecs.join(" ")}`,
+      PATCH_NODE,
+      action,
     ];
-    await systemdRun.output([...args, SCRIPT, action]);
   }
 
   async #awaitResult({ runId, bootId }: Started): Promise<void> {
@@ -118,21 +128,14 @@ export class NodePatcher implements NodeTask {
   }
 
   async #result(hasRebooted: boolean): Promise<Omit<PatchRun, "runId">> {
-    const read = (name: string): Promise<string> =>
-      readFile(join(this.#folder, name), "utf8").catch(() => "");
-    const [state, ...words] = (await read("result")).trim().split(" ");
-    if (state === "done" || state === "skipped" || state === "failed")
-      return { state, text: words.join(" ") };
+    const { state, text } = await readResult(this.#folder);
     if (state === "rebooting") {
       return hasRebooted
         ? { state: "done", text: "Rebooted." }
         : { state: "running", text: "Rebooting." };
     }
-    const lines = (await read("log"))
-      .trim()
-      .split(/\s*\n\s*/)
-      .slice(-ERROR_LINES);
-    const cause = hasRebooted ? "The node went down during this step" : redact(lines.join(" "));
+    if (state !== "crashed") return { state, text };
+    const cause = hasRebooted ? "The node went down during this step" : text;
     return { state: "failed", text: `${cause} (see ${join(this.#folder, "log")} on the node)` };
   }
 

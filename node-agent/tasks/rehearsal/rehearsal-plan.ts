@@ -1,5 +1,7 @@
 /** What the agent, the copy's server and the runner inside the copy pass to each other. */
+
 import * as z from "zod/mini";
+import type { MachineChange } from "#model/contract/jobs/patching.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
 import type { ModuleDirectories } from "../../modules/scripts/script-environment.ts";
 
@@ -8,6 +10,8 @@ export const REHEARSAL_UNIT = "mirrorfarm-rehearsal.service";
 export const RUNTIME_NAME = "mirrorfarm-rehearsal";
 export const PLAN_FILE = `/run/${RUNTIME_NAME}/plan`;
 export const STATUS_FILE = `/run/${RUNTIME_NAME}/status`;
+
+export const CHANGE_MS_MAX = 2 * 3_600_000;
 
 export type RehearsalPlan = {
   readonly agentId: number;
@@ -27,6 +31,8 @@ export type RehearsalPlan = {
   /** The node's own services, which a failover would find running. */
   readonly neighbours: readonly string[];
   readonly diskBytesMax: number;
+  /** The patch to try once the machine has started. */
+  readonly change?: MachineChange | undefined;
 };
 
 /** `skipped` says nothing about the application. `details` are the last lines of its log. */

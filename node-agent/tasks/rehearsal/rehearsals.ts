@@ -1,8 +1,10 @@
 /** Rehearses this node's mirrors on request and on schedule, one at a time, and reports the evidence. */
+
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
+import type { MachineChange } from "#model/contract/jobs/patching.ts";
 import type {
   LocalRehearsal,
   LocalRehearsalRequest,
@@ -58,6 +60,7 @@ type Attempt = RehearsalRequest & {
   readonly moduleId: string;
   readonly onProgress: OnProgress;
   readonly visit?: Visit;
+  readonly change?: MachineChange | undefined;
 };
 
 const modeOf = ({ installed }: HostedMirror): string => settingOf(installed.config, "REHEARSAL");
@@ -65,8 +68,10 @@ const modeOf = ({ installed }: HostedMirror): string => settingOf(installed.conf
 export class Rehearsals implements NodeTask {
   readonly capabilities = ["rehearsal"] as const;
   readonly orders: Handlers<NodeOrder> = {
-    rehearse: ({ runId, moduleId, at }) =>
-      this.#options.runs.run(runId, (onProgress) => this.#rehearse({ moduleId, onProgress, at })),
+    rehearse: ({ runId, moduleId, at, change }) =>
+      this.#options.runs.run(runId, (onProgress) =>
+        this.#rehearse({ moduleId, onProgress, at, change }),
+      ),
   };
   readonly #options: Options;
   readonly #evidence = new WeakMap<HostedMirror, StartEvidence>();
@@ -161,13 +166,13 @@ export class Rehearsals implements NodeTask {
   async #rehearse(attempt: Attempt): Promise<RunResult> {
     const { moduleId } = attempt;
     const verdict = await this.#attempt(attempt);
-    const text = this.#describe(moduleId, verdict);
+    const text = this.#describe(moduleId, verdict, attempt.change ? "failed" : undefined);
     const severity = verdict.state === "failed" ? "E" : "I";
     this.#options.host().log(moduleId, { kind: "decided", severity, text });
     return { state: verdict.state, text, details: verdict.details };
   }
 
-  async #attempt({ moduleId, onProgress, at, visit }: Attempt): Promise<Verdict> {
+  async #attempt({ moduleId, onProgress, at, visit, change }: Attempt): Promise<Verdict> {
     const mirror = this.#options.host().modules.get(moduleId);
     if (!(mirror instanceof HostedMirror))
       return skipped(`${moduleId} is not a mirror of this node`);
@@ -188,29 +193,41 @@ export class Rehearsals implements NodeTask {
     try {
       const backup =
         at && (await this.#backup.restore(this.#options.repositoryOf(moduleId), at, onProgress));
-      onProgress(`Starting the application in a copy of ${this.#options.nodeId}.`);
-      return await (backup ? this.#run(mirror, visit, backup) : this.#prove(mirror, visit));
+      const work = change ? "Changing the machine" : "Starting the application";
+      onProgress(`${work} in a copy of ${this.#options.nodeId}.`);
+      return await (backup || change
+        ? this.#run(mirror, visit, backup, change)
+        : this.#prove(mirror, visit));
     } finally {
       if (at) await this.#backup.remove();
       this.#isBusy = false;
     }
   }
 
-  async #run(mirror: HostedMirror, visit?: Visit, backup?: RestoredBackup): Promise<Verdict> {
+  async #run(
+    mirror: HostedMirror,
+    visit?: Visit,
+    backup?: RestoredBackup,
+    change?: MachineChange,
+  ): Promise<Verdict> {
     const withSource = <T extends Verdict>(verdict: T): T =>
       backup ? { ...verdict, text: `${verdict.text}. Source: ${backup.name}` } : verdict;
-    const verdict = await runRehearsal(mirror, backup?.places ?? new Map(), {
-      whyEnd: () => this.#whyNot(mirror),
-      keeps(status) {
-        if (visit === undefined) return false;
-        visit.status = withSource(status);
-        return status.enter !== undefined && performance.now() < visit.untilMs;
+    const verdict = await runRehearsal(
+      mirror,
+      { restored: backup?.places ?? new Map(), change },
+      {
+        whyEnd: () => this.#whyNot(mirror),
+        keeps(status) {
+          if (visit === undefined) return false;
+          visit.status = withSource(status);
+          return status.enter !== undefined && performance.now() < visit.untilMs;
+        },
       },
-    }).catch((error: Error) => skipped(error.message));
+    ).catch((error: Error) => skipped(error.message));
     return withSource(verdict);
   }
 
-  /** Only a start on the present data is evidence for a failover. */
+  /** Only a start on the present data, without a change, is evidence for a failover. */
   async #prove(mirror: HostedMirror, visit?: Visit): Promise<Verdict> {
     const evidence = this.#evidenceOf(mirror);
     await evidence.noteAttempt();
@@ -222,11 +239,11 @@ export class Rehearsals implements NodeTask {
     return verdict;
   }
 
-  #describe(moduleId: string, { state, text }: Verdict): string {
+  #describe(moduleId: string, { state, text }: Verdict, failure = "did not start"): string {
     const place = `In a rehearsal on ${this.#options.nodeId}, ${moduleId}`;
     const texts = {
       done: `${place} ${text}`,
-      failed: `${place} did not start: ${text}`,
+      failed: `${place} ${failure}: ${text}`,
       skipped: `The rehearsal of ${moduleId} was skipped: ${text}`,
     };
     return sentence(redact(texts[state]));

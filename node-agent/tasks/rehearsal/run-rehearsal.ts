@@ -14,6 +14,7 @@ import type { MountedSnapshot } from "../../storage/engine-port.ts";
 import { type CopyLimits, limitsOf, MEMORY_RESERVE_BYTES, unitProperties } from "./copy-limits.ts";
 import { listeningServices } from "./listening-services.ts";
 import {
+  CHANGE_MS_MAX,
   CopyStatus,
   PLAN_FILE,
   REHEARSAL_UNIT,
@@ -27,6 +28,8 @@ const PROGRAM = join(import.meta.dirname, "copy-main.ts");
 const POLL_MS = 100;
 /** The runner ends a slow start by itself. This covers a copy that hangs. */
 const BOOT_MS_MAX = 15 * 60_000;
+
+type Scenario = Pick<RehearsalPlan, "restored" | "change">;
 
 export type RehearsalWatch = {
   /** Why the rehearsal must end now, or null. */
@@ -42,7 +45,7 @@ const stopCopy = (): Promise<unknown> => systemctl.run(["stop", REHEARSAL_UNIT])
 
 export async function runRehearsal(
   mirror: RehearsedMirror,
-  restored: RehearsalPlan["restored"],
+  scenario: Scenario,
   watch: RehearsalWatch,
 ): Promise<Verdict> {
   if (readOrEmpty("/sys/fs/selinux/enforce") === "1")
@@ -55,8 +58,8 @@ export async function runRehearsal(
   await stopCopy();
   const snapshot = await engine.openSnapshot();
   if (!snapshot.ok) return skipped(snapshot.error);
-  const verdict = await startCopy(mirror, snapshot.value, restored, limits.value)
-    .then(() => awaitVerdict(mirror, watch))
+  const verdict = await startCopy(mirror, snapshot.value, scenario, limits.value)
+    .then(() => awaitVerdict(mirror, scenario, watch))
     .catch((error: Error) => skipped(error.message));
   await stopCopy();
   const closed = await engine.closeSnapshot(snapshot.value.id);
@@ -67,7 +70,7 @@ export async function runRehearsal(
 async function startCopy(
   mirror: RehearsedMirror,
   { directories }: MountedSnapshot,
-  restored: RehearsalPlan["restored"],
+  scenario: Scenario,
   limits: CopyLimits,
 ): Promise<void> {
   const plan: RehearsalPlan = {
@@ -78,7 +81,7 @@ async function startCopy(
       notReplicated,
       snapshot: directories[index]?.mountedAt ?? "",
     })),
-    restored,
+    ...scenario,
     neighbours: await listeningServices(),
     diskBytesMax: limits.diskBytes,
   };
@@ -91,9 +94,16 @@ async function startCopy(
   await systemdRun.output([...unit, "--collect", ...properties, process.execPath, PROGRAM]);
 }
 
-async function awaitVerdict(mirror: RehearsedMirror, watch: RehearsalWatch): Promise<Verdict> {
+async function awaitVerdict(
+  mirror: RehearsedMirror,
+  { change }: Scenario,
+  watch: RehearsalWatch,
+): Promise<Verdict> {
   const endMs =
-    performance.now() + BOOT_MS_MAX + (mirror.installed.config.user?.startTimeoutMs ?? 0);
+    performance.now() +
+    BOOT_MS_MAX +
+    (change ? CHANGE_MS_MAX : 0) +
+    (mirror.installed.config.user?.startTimeoutMs ?? 0);
   let status: CopyStatus | undefined;
   for (; ; await sleep(POLL_MS)) {
     status ??= CopyStatus.safeParse(

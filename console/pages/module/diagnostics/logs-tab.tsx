@@ -17,7 +17,9 @@ import { SeverityText } from "../../../shell/severity-text.tsx";
 import { Table } from "../../../shell/table.tsx";
 import { listText } from "../../../view/format.ts";
 import { filterEntries, LOG_KINDS, type LogFilter } from "../../../view/log-view.ts";
+import { isMachine } from "../../../view/machine-facts.ts";
 import { Empty, Time } from "./cells.tsx";
+import { LogSource } from "./log-source.tsx";
 import { MissingNodes } from "./missing-nodes.tsx";
 import { ScriptRunView } from "./script-run.tsx";
 import { useLogs } from "./use-logs.ts";
@@ -54,10 +56,30 @@ function Message({
 }
 
 export function LogsTab({ module }: { readonly module: ModuleView }) {
+  const { me } = useSession();
+  const { clusterId } = useCluster();
+  const [unit, setUnit] = useState<string>();
+  return (
+    <SpaceBetween size="m">
+      {isMachine(module) && roleIn(me.grants, clusterId) !== "viewer" && (
+        <LogSource unit={unit} onChange={setUnit} />
+      )}
+      <LogTable key={unit === undefined ? "module" : `unit ${unit}`} module={module} unit={unit} />
+    </SpaceBetween>
+  );
+}
+
+function LogTable({
+  module,
+  unit,
+}: {
+  readonly module: ModuleView;
+  readonly unit: string | undefined;
+}) {
   const [isPaused, setIsPaused] = useState(false);
   const [filter, setFilter] = useState(NO_FILTER);
   const [count, setCount] = useState(PAGE);
-  const { entries, missing, problem } = useLogs(module.id, isPaused);
+  const { entries, missing, problem } = useLogs(module.id, isPaused, unit);
   const archive = useSupportArchive();
   const matching = filterEntries(entries ?? [], filter).reverse();
   return (

@@ -17,8 +17,9 @@ export interface LogsState {
   readonly problem: ApiProblem | null;
 }
 
-/** Follows a module's logs, and keeps the entries of a node that becomes unreachable. */
-export function useLogs(moduleId: string, isPaused: boolean): LogsState {
+/** Follows a module's logs, and keeps the entries of a node that becomes unreachable.
+ * With `unit`, it follows the machine's journal instead; an empty name selects all units. */
+export function useLogs(moduleId: string, isPaused: boolean, unit?: string): LogsState {
   const { api } = useSession();
   const { clusterId } = useCluster();
   const [state, setState] = useState<LogsState>({ entries: null, missing: [], problem: null });
@@ -26,7 +27,9 @@ export function useLogs(moduleId: string, isPaused: boolean): LogsState {
     if (isPaused) return undefined;
     let cursor: string | undefined;
     return poll(async (signal) => {
-      const query = { module: moduleId, limit: LOG_ENTRIES_MAX, cursor };
+      const journal =
+        unit === undefined ? {} : { journal: "only" as const, unit: unit || undefined };
+      const query = { module: moduleId, limit: LOG_ENTRIES_MAX, cursor, ...journal };
       const response = await api.call(diagnosticApi.logs, { c: clusterId, query });
       if (signal.aborted) return;
       if (!response.ok) return setState((previous) => ({ ...previous, problem: response.error }));
@@ -38,6 +41,6 @@ export function useLogs(moduleId: string, isPaused: boolean): LogsState {
         problem: null,
       }));
     }, FOLLOW_MS);
-  }, [api, clusterId, moduleId, isPaused]);
+  }, [api, clusterId, moduleId, isPaused, unit]);
   return state;
 }

@@ -30,6 +30,8 @@ export interface JobKind {
   /** Only one exclusive job runs in a cluster at a time. Its plan must check `clusterConflict`. */
   isExclusive(job: Job): boolean;
   readonly steps: Readonly<Partial<Record<StepKind, StepRule | ClusterStep>>>;
+  /** For the steps that have `isInside`. */
+  readonly insideSteps?: JobKind["steps"];
   readonly labels: JobLabels;
   /** Why no further wave begins although no task has failed. */
   stopCause?(job: Job): string | null;

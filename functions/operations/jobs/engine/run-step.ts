@@ -33,8 +33,11 @@ export function positionOf(job: Job, task: JobTask): StepPosition | null {
   return { job, task, step, clusterId, moduleId: step.module ?? task.moduleId, runId };
 }
 
-function ruleOf({ steps }: JobKind, { job, step }: StepPosition): StepRule | ClusterStep {
-  const rule = steps[step.kind];
+function ruleOf(
+  { steps, insideSteps }: JobKind,
+  { job, step }: StepPosition,
+): StepRule | ClusterStep {
+  const rule = (step.isInside ? insideSteps : steps)?.[step.kind];
   assert(rule !== undefined, `a ${job.kind} job has a rule for the step ${step.kind}`);
   return rule;
 }

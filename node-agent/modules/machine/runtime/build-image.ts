@@ -1,4 +1,5 @@
 /** Builds a new machine's disk from a tarball or a directory. It needs a mount namespace of its own. */
+
 import { randomUUID } from "node:crypto";
 import {
   chmodSync,
@@ -6,13 +7,15 @@ import {
   mkdirSync,
   readFileSync,
   rmSync,
+  statfsSync,
   statSync,
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { parseDiskSize } from "#model/machine/disk-size.ts";
+import { BLOCK_BYTES, chooseSize, parseDiskSize } from "#model/machine/disk-size.ts";
 import type { MachineSpec } from "#model/machine/machine-spec.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { bytesText } from "#model/shared/quantity-text.ts";
 import { runProgram, toolOutput } from "../../../platform/exec-file.ts";
 import { createImage, DISK_WORK, mountImage } from "../../../storage/image/image-file.ts";
 import { awaitRelease } from "../../../storage/image/loop-devices.ts";
@@ -24,14 +27,32 @@ const COPY =
 
 const run = (...command: readonly string[]): Promise<string> => toolOutput(command, DISK_WORK);
 
-async function unpack({ source, size }: MachineSpec, root: string): Promise<void> {
+/** Prints the bytes and the number of a directory's or a tarball's files. */
+const MEASURE = `set -o pipefail
+  if [ -d "$0" ]; then find "$0/" -printf '%y %U %s\\n'; else tar --list --verbose --numeric-owner --file="$0"; fi |
+    awk '{ bytes += $3 + ${BLOCK_BYTES / 2} } END { printf "%.0f %d", bytes, NR }'`;
+
+async function initialBytes({ size, source, image }: MachineSpec): Promise<number> {
+  if (size !== "") {
+    const bytes = parseDiskSize(size);
+    if (!bytes.ok) throw new Error(bytes.error);
+    return bytes.value;
+  }
+  const [usedBytes = 0, files = 0] = (await run("bash", "-c", MEASURE, source))
+    .split(" ")
+    .map(Number);
+  const { bavail, bsize } = statfsSync(dirname(image));
+  return chooseSize({ usedBytes, files }, bavail * bsize).sizeBytes;
+}
+
+async function unpack(source: string, bytes: number, root: string): Promise<void> {
   const command = statSync(source).isDirectory()
     ? ["bash", "-c", COPY, source, root, ...TAR_OPTIONS]
     : ["tar", "--extract", ...TAR_OPTIONS, `--file=${source}`, `--directory=${root}`];
   await run(...command).catch((error: unknown) => {
     console.error(describeError(error).slice(0, 500));
     throw new Error(
-      `cannot unpack ${source} into a disk of ${size}: check the file, or choose a larger size`,
+      `cannot unpack ${source} into a disk of ${bytesText(bytes)}: check the file, or choose a larger size`,
     );
   });
   chmodSync(root, 0o755);
@@ -51,8 +72,6 @@ async function unpack({ source, size }: MachineSpec, root: string): Promise<void
 export async function buildImage(spec: MachineSpec): Promise<void> {
   const { image, source, name, moduleId } = spec;
   const [partial, built] = [`${image}.new`, join(dirname(image), ".built")];
-  const bytes = parseDiskSize(spec.size);
-  if (!bytes.ok) throw new Error(bytes.error);
   // An empty machine would serve in place of the lost one, and count as Protected.
   if (existsSync(built))
     throw new Error(
@@ -61,11 +80,12 @@ export async function buildImage(spec: MachineSpec): Promise<void> {
   if (!existsSync(source)) throw new Error(`${source} not found: copy it to this node`);
   await awaitRelease(partial);
   rmSync(partial, { force: true });
-  await createImage(partial, bytes.value);
+  const bytes = await initialBytes(spec);
+  await createImage(partial, bytes);
   const { root } = pathsOf(moduleId);
   mkdirSync(root, { recursive: true });
   await mountImage(partial, root);
-  await unpack(spec, root);
+  await unpack(source, bytes, root);
   const script = readFileSync(join(import.meta.dirname, "new-identity.sh"), "utf8");
   const inRoot = ["unshare", "--mount", "--propagation=slave", "--uts", "chroot", root];
   await run(...inRoot, "/bin/bash", "-c", script, "bash", name, randomUUID().replaceAll("-", ""));

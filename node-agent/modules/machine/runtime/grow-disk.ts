@@ -1,9 +1,8 @@
 /** Enlarges a running machine's disk. Each step is safe to repeat. */
-import { statfsSync, statSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
-import { parseDiskSize } from "#model/machine/disk-size.ts";
-import { bytesText } from "#model/shared/quantity-text.ts";
+
+import { statSync, writeFileSync } from "node:fs";
 import { toolOutput } from "../../../platform/exec-file.ts";
+import { readStatus } from "../../../platform/proc/process-status.ts";
 import { DISK_WORK } from "../../../storage/image/image-file.ts";
 import { backingFileOf } from "../../../storage/image/loop-devices.ts";
 import { guestCgroup, requireMachine } from "../enter-machine.ts";
@@ -18,30 +17,29 @@ const RESIZE = [
   'mount -t ext4 "$0" "$1"; resize2fs "$0"',
 ];
 
-export async function growDisk(moduleId: string, size: string): Promise<void> {
-  const parsed = parseDiskSize(size);
-  if (!parsed.ok) throw new Error(parsed.error);
+const CAP_SYS_RESOURCE = 24n;
+
+/** A node that is itself a container may lack the capability that ext4 requires. */
+const canResize = (): boolean =>
+  ((BigInt(`0x${readStatus(process.pid)?.("CapEff")[0] ?? 0}`) >> CAP_SYS_RESOURCE) & 1n) === 1n;
+
+/** The caller has checked the room on both nodes. A smaller size only completes an earlier growth. */
+export async function growDisk(moduleId: string, bytes: number): Promise<void> {
+  if (!canResize())
+    throw new Error("this node lacks the capability CAP_SYS_RESOURCE, which resizing needs");
   const machine = requireMachine(moduleId);
   const device = `/dev/${machine.device}`;
   const image = backingFileOf(device);
   const present = statSync(image).size;
-  const added = parsed.value - present;
-  if (added < 0) throw new Error(`the disk already has ${bytesText(present)}, and cannot shrink`);
-  const { bavail, bsize } = statfsSync(image);
-  if (added >= bavail * bsize)
-    throw new Error(
-      `${dirname(image)} has no room for a disk of ${size}: enlarge the disk beneath it on both nodes first`,
-    );
   // From here on, a fence must find this process.
   writeFileSync(guestCgroup(machine), "0");
   const steps = [
-    ...(added === 0
-      ? []
-      : [["fallocate", `--offset=${present}`, `--length=${added}`, "--", image]]),
+    ...(bytes > present
+      ? [["fallocate", `--offset=${present}`, `--length=${bytes - present}`, "--", image]]
+      : []),
     ["sync", "--", image],
     ["losetup", "--set-capacity", device],
     [...RESIZE, device, pathsOf(moduleId).root],
   ];
   for (const step of steps) await toolOutput(step, DISK_WORK);
-  console.log(`The disk of ${moduleId} has ${bytesText(parsed.value)}.`);
 }

@@ -27,7 +27,7 @@ const ACTIONS: Record<string, (spec: MachineSpec, args: readonly string[]) => Pr
   "clean-up": cleanUp,
   thaw,
   "remove-network": ({ moduleId }) => removeNetwork(moduleId),
-  grow: ({ moduleId }, [size = ""]) => growDisk(moduleId, size),
+  grow: ({ moduleId }, [bytes]) => growDisk(moduleId, Number(bytes)),
   enter: async ({ moduleId }, command) =>
     replaceProcess(rootCommand(moduleId, command, ownTerminal())),
 };

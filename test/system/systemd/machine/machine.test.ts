@@ -219,7 +219,7 @@ test(
     await eventually(() => site.cli("status box")).toMatch(
       /0 B of \d+ MiB free; failed units: broken.service/,
     );
-    expect((await site.tryCli("doctor box")).stdout).toContain("mirrorfarm module grow box 1G");
+    expect((await site.tryCli("doctor box")).stdout).toContain("delete files in the machine");
     await box.run("rm /fill; systemctl reset-failed");
     await eventually(() => site.cli("status box")).toContain("failed units: none");
     expect(await epoch()).toBe(before);

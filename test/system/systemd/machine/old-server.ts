@@ -81,9 +81,13 @@ export class OldServer {
       `dpkg --purge libatomic1; apt-get install -yqq --no-install-recommends ${packages.join(" ")}
       rm -r /etc/mirrorfarm; touch /srv/orders; systemctl enable -q --now orders; sync -f / /srv`,
     );
-    const client = site.lab.machine("client");
+    this.startClient(address);
+  }
+
+  startClient(address: string): void {
+    const client = this.#site.lab.machine("client");
     copyFileSync(join(import.meta.dirname, "order-client.py"), client.path("/srv/order-client.py"));
-    site.write("client", ACKNOWLEDGED, "");
+    this.#site.write("client", ACKNOWLEDGED, "");
     client.start("orders", ["python3", "/srv/order-client.py", address, ACKNOWLEDGED]);
   }
 

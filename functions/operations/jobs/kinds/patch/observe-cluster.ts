@@ -4,6 +4,7 @@ import {
   unmanagedRemedy,
   unmanagedText,
 } from "#model/contract/agent/capabilities.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { PatchRun } from "#model/contract/jobs/patching.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle, openDrains } from "#model/jobs/job-text.ts";
@@ -37,6 +38,7 @@ export async function patchObstacle(
   deps: JobDeps,
   clusterId: string,
   jobId?: string,
+  machinePatch?: Job["machinePatch"],
 ): Promise<string | null> {
   const { cp } = deps;
   const other = await jobInCluster(cp, clusterId, ({ id }) => id !== jobId);
@@ -51,6 +53,9 @@ export async function patchObstacle(
       return `${unmanagedText(nodeId, agentVersion)}: ${unmanagedRemedy(nodeId)}.`;
     if (!agentSupports(record.report, "patch"))
       return `${nodeId} must run its agent as a systemd service on Linux.`;
+    const hasMachine = record.report.modules.some(({ machine }) => machine !== undefined);
+    if (machinePatch !== undefined && hasMachine && !agentSupports(record.report, "machinePatch"))
+      return `${nodeId} cannot patch a machine before release 0.7.0: run mirrorfarm upgrade first, or add --only nodes.`;
     if (openDrains(earlier, nodeId).length > 0)
       return `${nodeId} is drained: run mirrorfarm node undrain ${nodeId}.`;
   }
@@ -70,6 +75,7 @@ export async function observeCluster(
   return {
     run: null,
     views: await readViews(deps, clusterId),
-    obstacle: stage === undefined ? await patchObstacle(deps, clusterId, job.id) : null,
+    obstacle:
+      stage === undefined ? await patchObstacle(deps, clusterId, job.id, job.machinePatch) : null,
   };
 }

@@ -1,6 +1,6 @@
 /** The steps that upgrade one cluster's packages. An order is a step's request to its node. */
 
-import type { Job, JobStep, JobTask } from "#model/contract/jobs/jobs.ts";
+import type { Job, JobTask } from "#model/contract/jobs/jobs.ts";
 import type { PatchOrder } from "#model/contract/jobs/patching.ts";
 import { endWith } from "../../engine/decide-task.ts";
 import type { JobKind } from "../../engine/job-kind.ts";
@@ -18,7 +18,6 @@ import {
   provisional,
   type StepContext,
   type StepPosition,
-  type StepResult,
   type StepRule,
   type Verdict,
   wait,
@@ -28,16 +27,14 @@ import { REJOIN_STEPS } from "../../steps/rejoin-steps.ts";
 import { ROLE_STEPS } from "../../steps/role-steps.ts";
 import { unsafeSwitchover } from "../../steps/unsafe-switchover.ts";
 import { type ClusterObservation, observeCluster } from "./observe-cluster.ts";
+import { awaitOrder, cancellationVerdict, unfit, windowVerdict } from "./patch-rules.ts";
+import { machineObstacle, machinesOf, withMachineSteps } from "./plan-machines.ts";
 import { cannotStopReason, planNodes, unpatchableReason } from "./plan-patch.ts";
 
 const HOUR_MS = 3_600_000;
-/** For a node to confirm an order. */
-export const ORDER_MS_MAX = 5 * 60_000;
 
 type Action = Exclude<PatchOrder["action"], "package">;
 type NodeStepKind = Action | "plan";
-
-export const unfit = (text: string): StepResult => ({ kind: "unfit", text });
 
 const nodeStep = (kind: NodeStepKind, runMsMax: number): ClusterStep => ({
   async evaluate(deps, position) {
@@ -71,59 +68,36 @@ function checkNodeStep(
     const isPreparing = kind === "download" || kind === "plan";
     // Roles may have moved since the plan was made.
     const reason = isPreparing
-      ? (obstacle ?? unpatchableReason(views))
+      ? (obstacle ?? machineObstacle(views, job.machinePatch) ?? unpatchableReason(views))
       : cannotStopReason(views, step.node);
     if (reason !== null) return provisional(isPreparing ? unfit(reason) : failed(reason));
   }
-  if (kind === "plan") return plan(task, cluster);
-  // A node may go down before it has confirmed a reboot.
-  const limitMs = run === null && kind !== "reboot" ? ORDER_MS_MAX : runMsMax;
-  if (nowMs >= (step.startedAtMs ?? nowMs) + limitMs) {
-    const text = `${step.node} has reported no result within ${limitMs / 60_000} min.`;
-    return provisional({ kind: "unknown", text });
-  }
-  if (run === null) return ACT;
+  if (kind === "plan") return plan(job, task, cluster);
+  const verdict = awaitOrder(step, run, runMsMax, nowMs);
   const isUnreachable = views.some((view) => nodeOf(view, step.node)?.silent === true);
-  return wait(isUnreachable && kind !== "reboot" ? `${step.node} is not reporting.` : run.text);
+  return verdict.kind === "wait" && isUnreachable && kind !== "reboot"
+    ? wait(`${step.node} is not reporting.`)
+    : verdict;
 }
 
-function plan({ steps }: JobTask, { views }: ClusterObservation): Verdict {
+function plan({ machinePatch }: Job, { steps }: JobTask, { views }: ClusterObservation): Verdict {
   const outdated = steps.filter(({ state }) => state === "done").flatMap(({ node }) => node ?? []);
-  if (outdated.length === 0) return done("All nodes are up to date.");
-  const planned = planNodes(views, outdated);
+  const machines = machinesOf(views, machinePatch);
+  const planned = withMachineSteps(
+    machines,
+    machinePatch?.rehearses === true,
+    planNodes(views, outdated),
+  );
   const risk = unsafeSwitchover(views, planned);
   if (risk !== null) return provisional(unfit(risk));
-  const order = planned.filter(({ kind }) => kind === "upgrade").map(({ node }) => node);
-  return { ...done(order.join(", then ")), steps: planned };
-}
-
-/** A cancelled patch completes its current stage, so that it leaves no node stopped. */
-export function cancellationVerdict(
-  { stopReason }: Job,
-  { steps }: JobTask,
-  step: JobStep,
-): Verdict | null {
-  const isFirst =
-    step.stage === undefined || steps.find(({ stage }) => stage === step.stage) === step;
-  if (
-    stopReason === undefined ||
-    !isFirst ||
-    step.claimedUntilMs !== undefined ||
-    step.kind === "protected"
-  )
-    return null;
-  return stoppedBecause(stopReason, steps);
-}
-
-function stoppedBecause(reason: string, steps: readonly JobStep[]): StepResult {
-  const nodesAfter = (...kinds: string[]): string[] =>
-    steps.flatMap(
-      ({ kind, state, node }) => (kinds.includes(kind) && state === "done" && node) || [],
-    );
-  const upgraded = nodesAfter("upgrade", "restart");
-  const reloaded = nodesAfter("package").filter((node) => !upgraded.includes(node));
-  const rest = reloaded.length === 0 ? "" : ` Only the package is new on ${reloaded.join(", ")}.`;
-  return unfit(`Stopped: ${reason}. Upgraded: ${upgraded.join(", ") || "no node"}.${rest}`);
+  const order = planned
+    .filter(({ kind }) => kind === "upgrade")
+    .map(({ node, module }) => node ?? `the machine ${module}`);
+  const notes = machines
+    .filter(({ health }) => health === "Stopped")
+    .map(({ id }) => ` The machine ${id} is stopped, and is not patched.`);
+  const text = `${order.join(", then ") || "All nodes are up to date"}.${notes.join("")}`;
+  return { ...done(text), ...(notes.length > 0 && { isWarning: true }), steps: planned };
 }
 
 /** Adapts a module's step to a patch, during which an operator or a failover may move roles. */
@@ -135,10 +109,8 @@ const patchRule = ({ limitMs, check }: StepRule): StepRule => ({
     if (stopped !== null) return stopped;
     if (step.kind === "switch" && operation === null) {
       if (view.witness?.primary === step.node) return done(`${step.node} is already primary.`);
-      if (
-        nowMs >= Math.max(task.windowEndsAtMs ?? Number.POSITIVE_INFINITY, step.claimedUntilMs ?? 0)
-      )
-        return stoppedBecause("the maintenance window closed before the switchover", task.steps);
+      const closed = windowVerdict(task, step, nowMs, "the switchover");
+      if (closed !== null) return closed;
       if (!isHealthy(view)) return provisional(failed(healthText(view)));
     }
     return check({ ...context, job: { ...job, stopReason: undefined } });

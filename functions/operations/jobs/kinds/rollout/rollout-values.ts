@@ -1,4 +1,4 @@
-/** The values of `rollout --set`. They may be secrets, and every viewer can read a job. */
+/** The values of `rollout --set`, or the script of a patch. They may be secrets, and every viewer can read a job. */
 import * as z from "zod/mini";
 import type { Values } from "#model/module/parameters/values.ts";
 import type { ControlPlane } from "../../../../state/control-plane.ts";

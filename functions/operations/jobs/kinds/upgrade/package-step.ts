@@ -16,7 +16,7 @@ import {
   type Verdict,
   wait,
 } from "../../engine/step-rule.ts";
-import { cancellationVerdict, ORDER_MS_MAX } from "../patch/patch-steps.ts";
+import { cancellationVerdict, ORDER_MS_MAX } from "../patch/patch-rules.ts";
 
 /** Includes the package manager's lock, and a reload that waits for a running script. */
 const INSTALL_MS_MAX = 40 * 60_000;

@@ -19,7 +19,8 @@ import {
 import { pollRun, rehearsalOrder } from "../../steps/node-orders.ts";
 import { unsafeSwitchover } from "../../steps/unsafe-switchover.ts";
 import { patchObstacle } from "../patch/observe-cluster.ts";
-import { cancellationVerdict, PATCH_STEPS, unfit } from "../patch/patch-steps.ts";
+import { cancellationVerdict, unfit } from "../patch/patch-rules.ts";
+import { PATCH_STEPS } from "../patch/patch-steps.ts";
 import { running, unpatchableReason } from "../patch/plan-patch.ts";
 import { PACKAGE_STEP, settingsOf } from "./package-step.ts";
 import { planChanges, planPackages } from "./plan-upgrade.ts";

@@ -1,0 +1,122 @@
+/** The steps of a patch inside a machine. Each goes to the node that has the role when it begins. */
+
+import type { JobStep } from "#model/contract/jobs/jobs.ts";
+import type { MachineChange, MachinePatchOrder, PatchRun } from "#model/contract/jobs/patching.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { endWith, withStep } from "../../engine/decide-task.ts";
+import { type JobDeps, readView } from "../../engine/job-deps.ts";
+import type { JobKind } from "../../engine/job-kind.ts";
+import { sendOrder } from "../../engine/run-step.ts";
+import {
+  ACT,
+  type ClusterStep,
+  failed,
+  healthText,
+  isHealthy,
+  nodeOf,
+  provisional,
+  type StepPosition,
+  type StepResult,
+  skipped,
+  type Verdict,
+  wait,
+} from "../../engine/step-rule.ts";
+import { pollRun } from "../../steps/node-orders.ts";
+import { pairOf } from "../../steps/plan-switchover.ts";
+import { decodeValues } from "../rollout/rollout-values.ts";
+import { awaitOrder, cancellationVerdict, windowVerdict } from "./patch-rules.ts";
+
+const HOUR_MS = 3_600_000;
+const LIMITS_MS: Partial<Record<JobStep["kind"], number>> = {
+  rehearse: 3 * HOUR_MS,
+  upgrade: 3 * HOUR_MS,
+};
+
+type Observed = {
+  readonly view: ModuleView | null;
+  /** The node's progress on the step; null until it has begun. */
+  readonly run: PatchRun | null;
+  readonly nowMs: number;
+};
+
+function checkStep(position: StepPosition, { view, run, nowMs }: Observed): Verdict {
+  const { job, task, step, moduleId } = position;
+  const { kind, node, startedAtMs = nowMs } = step;
+  if (run !== null && run.state !== "running") return { kind: run.state, text: run.text };
+  if (view === null) return failed(`${moduleId} has been removed.`);
+  if (node === undefined) {
+    const download = task.steps.find((one) => one.isInside && one.module === moduleId);
+    if (download?.state === "skipped") return skipped("Not needed.");
+    const stopped =
+      cancellationVerdict(job, task, step) ??
+      (kind === "upgrade" ? windowVerdict(task, step, nowMs, `the change of ${moduleId}`) : null);
+    if (stopped !== null) return stopped;
+    if (kind === "rehearse" && view.nodes.some(({ report }) => report?.rehearsal?.mode === "never"))
+      return skipped("The machine is marked as needing another server.");
+    // The checks of a changed machine have the last word on its health.
+    const isChanged = kind === "confirm" || kind === "reboot";
+    return isChanged || isHealthy(view) ? ACT : provisional(failed(healthText(view)));
+  }
+  const limitMs = LIMITS_MS[kind] ?? HOUR_MS;
+  if (kind === "rehearse")
+    return (
+      cancellationVerdict(job, task, { ...step, claimedUntilMs: undefined }) ??
+      (nowMs < startedAtMs + limitMs ? ACT : failed(`Timed out. ${step.text}`))
+    );
+  if (view.witness?.primary !== node)
+    return provisional(failed(`${moduleId} has left ${node} during this step.`));
+  if (nodeOf(view, node)?.silent === true && nowMs < startedAtMs + limitMs)
+    return wait(`${node} is not reporting.`);
+  return awaitOrder(step, run, limitMs, nowMs);
+}
+
+async function readChange({ cp }: JobDeps, { job }: StepPosition): Promise<MachineChange | null> {
+  const { packages = [], script } = job.machinePatch ?? {};
+  if (script === undefined) return { packages };
+  const blob = await cp.blobs.get(script);
+  return blob && { packages, script: decodeValues(blob).get("script") };
+}
+
+/** A rehearsal that could not run is no evidence. */
+function rehearsalResult(result: StepResult): StepResult {
+  if (result.kind === "done") return result;
+  return failed(
+    `${result.text.slice(0, 500)} The machine is unchanged. If it cannot be changed in a copy without a network, add --no-rehearsal.`,
+  );
+}
+
+const machineStep = (action: MachinePatchOrder["action"] | "rehearse"): ClusterStep => ({
+  async evaluate(deps, position) {
+    const { clusterId, moduleId, step, runId } = position;
+    const report =
+      step.node === undefined ? null : await deps.cp.reports.read(clusterId, step.node);
+    const run = report?.value.report.patch;
+    const view = await readView(deps, clusterId, moduleId);
+    const nowMs = deps.cp.clock.nowMs();
+    return checkStep(position, { view, run: run?.runId === runId ? run : null, nowMs });
+  },
+  async act(deps, position) {
+    const { job, step, clusterId, moduleId, runId } = position;
+    if (step.node === undefined) {
+      const view = await readView(deps, clusterId, moduleId);
+      const node = (view && pairOf(view))?.[action === "rehearse" ? "secondary" : "primary"];
+      if (node === undefined) return endWith(failed(`${moduleId} has no primary.`));
+      return (task) => withStep(task, { ...step, node, claimedUntilMs: undefined });
+    }
+    const change = await readChange(deps, position);
+    if (change === null) return endWith(failed("The script is missing from the store."));
+    const order = { runId, moduleId, change };
+    if (action === "rehearse")
+      return await pollRun(deps, position, { ...order, kind: "rehearse" }, rehearsalResult);
+    const reboot = job.patch?.reboot ?? "auto";
+    return await sendOrder(deps, position, { ...order, kind: "patchMachine", action, reboot });
+  },
+});
+
+export const MACHINE_STEPS: JobKind["steps"] = {
+  download: machineStep("download"),
+  rehearse: machineStep("rehearse"),
+  upgrade: machineStep("upgrade"),
+  confirm: machineStep("confirm"),
+  reboot: machineStep("reboot"),
+};
