@@ -2,6 +2,7 @@
 
 import { assert, expect, test } from "vitest";
 import { observe } from "#model/alerts/conditions.ts";
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { EnableRequest } from "#model/contract/jobs/backups.ts";
 import { newProblem } from "#model/problems/problem.ts";
 import { unwrap } from "#model/testing/unwrap.ts";
@@ -178,6 +179,33 @@ test.each([
   expect((await agents.until(job)).state).toBe("done");
   expect(await discarded()).toEqual(nodes);
 });
+
+const NOT_LISTENING = { readiness: "NotReady" } as const;
+const UNVERIFIED: Partial<ModuleReport> = {
+  replication: {
+    ...{ attached: true, lagMs: 1, backlogBytes: 0, resync: null, trees: ["/data"] },
+    comparison: { running: null, last: null, dueAtMs: null, isUnverified: true },
+  },
+};
+
+test.each([
+  ["in sync", {}, {}, ["node2"]],
+  ["resyncing", {}, { readiness: "Transient" }, []],
+  ["waiting", { state: "ALONE" }, { state: "WAIT" }, []],
+  ["unverified", UNVERIFIED, {}, []],
+] as const)(
+  "if the application is down and the secondary is %s, a restore discards only a covered copy",
+  async (_, primary, secondary, nodes) => {
+    const { agents, site, restore, discarded } = await setUp();
+    site.overrideReport = (_, id) =>
+      id === "node1" ? { ...NOT_LISTENING, ...primary } : secondary;
+    await agents.tick();
+    const job = await agents.until(await restore(), () => site.stopped.size > 0);
+    site.overrideReport = () => ({});
+    expect((await agents.until(job)).state).toBe("done");
+    expect(await discarded()).toEqual(nodes);
+  },
+);
 
 test.each([
   [[], "planned", []],

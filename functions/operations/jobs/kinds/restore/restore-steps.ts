@@ -35,6 +35,14 @@ import {
 
 const HOUR_MS = 3_600_000;
 
+/** Whether the primary's files cover the secondary's. Unlike the health, this ignores the application. */
+function isPeerInSync({ nodes, witness }: ModuleView): boolean {
+  const primary = nodes.find(({ nodeId }) => nodeId === witness?.primary);
+  const peer = nodes.find((node) => node !== primary && witness?.inSync.includes(node.nodeId));
+  const isReplicating = primary?.silent === false && primary.report?.state === "PRIM";
+  return isReplicating && isReady(peer, "SECOND") && copyDoubt(nodes) === null;
+}
+
 /** Planned once the files are on `node`, because roles may change during a long download. */
 export function swapSteps(view: ModuleView, fetch: JobStep, reliesOnArchive = false): JobStep[] {
   const { node = "", isRebuild } = fetch;
@@ -43,7 +51,8 @@ export function swapSteps(view: ModuleView, fetch: JobStep, reliesOnArchive = fa
   // The other disk has no room for its files either. In the same history, they are in the archive too.
   const histories = new Set(view.nodes.map(({ report }) => report?.quorum?.copyHistoryId));
   const isArchived = reliesOnArchive && histories.size === 1;
-  const isCurrent = (isRedundant(view) || isArchived) && view.witness?.primary === node;
+  const isCovered = isRedundant(view) || isPeerInSync(view) || isArchived;
+  const isCurrent = isCovered && view.witness?.primary === node;
   const isStandby = isRedundant(view) && view.witness?.primary !== node;
   const epoch = view.witness?.epoch ?? 0;
   const inSyncEpoch = isStandby ? epoch + 1 : isCurrent ? epoch : undefined;
