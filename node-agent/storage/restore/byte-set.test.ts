@@ -17,7 +17,9 @@ test("random additions around a chunk's end return exactly the missing bytes", (
       const part: Part = [start, start + Math.floor(random() ** 4 * 120)];
       if (part[0] < part[1] && (part[0] >= CHUNK_BYTES || part[1] <= CHUNK_BYTES))
         expect(set.overlaps(...part)).toBe(offsetsOf([part]).some((at) => model.has(at)));
+      const missing = set.missing(...part);
       const added = set.add(...part);
+      expect(missing).toEqual(added);
       expect(offsetsOf(added)).toEqual(offsetsOf([part]).filter((at) => !model.has(at)));
       expect(added.filter(([from, to]) => from < CHUNK_BYTES && to > CHUNK_BYTES)).toEqual([]);
       for (const at of offsetsOf(added)) model.add(at);

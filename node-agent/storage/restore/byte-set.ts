@@ -40,6 +40,14 @@ export class ByteSet {
     return next % 2 === 1 || (bounds[next] ?? CHUNK_BYTES) < start + endBytes - startBytes;
   }
 
+  /** The parts of a range that the set lacks, in ascending order. */
+  missing(startBytes: number, endBytes: number): Part[] {
+    const copy = new ByteSet();
+    for (let at = Math.floor(startBytes / CHUNK_BYTES); at * CHUNK_BYTES < endBytes; at += 1)
+      copy.#chunks.set(at, [...(this.#chunks.get(at) ?? [])]);
+    return copy.add(startBytes, endBytes);
+  }
+
   /** In ascending order. */
   *parts(): Generator<Part> {
     for (const [number, bounds] of [...this.#chunks].sort(([a], [b]) => a - b)) {

@@ -8,11 +8,11 @@ import { RESERVE_TEXT, spareOf } from "../../platform/linux/disk-space.ts";
 import { isWithin } from "../fuse/mount-table.ts";
 import { bytesOf, pathKey, showPath } from "../tree/tree.ts";
 import { exportTree } from "./delta-export.ts";
-import type { ReplayListing } from "./delta-replay.ts";
+import type { ReplayedTrees } from "./delta-replay.ts";
 import { SourceReader } from "./delta-source.ts";
 import type { Entry } from "./tree-list.ts";
 
-export type Extraction = Pick<ReplayListing, "directories" | "bases"> & {
+export type Extraction = ReplayedTrees & {
   /** Absolute. */
   readonly path: string;
   /** Receives the files under their full paths. It is on the working folders' file system. */

@@ -26,6 +26,9 @@ export type ReplayListing = {
   readonly untilMs: number;
 };
 
+/** The directories whose lists a replay has written, and the folders of their content. */
+export type ReplayedTrees = Pick<ReplayListing, "directories" | "bases">;
+
 export async function listReplayed(
   { directories, bases, logs, untilMs, usesReserve }: ReplayListing,
   onSegment: (reachedMs: number) => void,

@@ -17,9 +17,12 @@ import {
   treeAt,
 } from "../tree/tree.ts";
 import { forEachBelow } from "../tree/visit.ts";
+import type { ReplayedTrees } from "./delta-replay.ts";
 
 export type ImageTask = {
   readonly image: string;
+  /** With this, `image` is a path in these trees. */
+  readonly replayed?: ReplayedTrees;
   /** The module's folder in the state directory. */
   readonly folder: string;
   /** Inside the machine, absolute and normalized. */

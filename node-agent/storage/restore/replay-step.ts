@@ -3,7 +3,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { utcText } from "#model/shared/utc-text.ts";
 import type { RunTask } from "./delta-process.ts";
-import type { ReplayListing } from "./delta-replay.ts";
+import type { ReplayedTrees, ReplayListing } from "./delta-replay.ts";
 import { SKELETON } from "./delta-source.ts";
 import type { FurtherChanges, Origin, Progress } from "./origin.ts";
 import { progressText, removeTree, unsupportedText } from "./restore-disk.ts";
@@ -40,14 +40,15 @@ export async function replayOnSkeletons(
 }
 
 /**
- * Writes `path` below `to`, and nothing else of the base. `work` is a new folder on the same file
- * system. Returns a warning to append, or nothing. Rejects with `NEEDS_COPY` before it writes to `to`.
+ * Calls `use` while the base and the logs are mounted. `work` is a new folder. Rejects with
+ * `NEEDS_COPY` before that call.
  */
-export async function extractPath(
+export async function withReplayedTrees<T>(
   runner: Runner,
   { direct, changes, paths }: Origin,
-  { path, to, work }: Readonly<Record<"path" | "to" | "work", string>>,
-): Promise<string> {
+  work: string,
+  use: (trees: ReplayedTrees) => Promise<T>,
+): Promise<T> {
   if (direct?.withBackup === undefined || changes === undefined) throw new Error(NEEDS_COPY);
   const directories: ReplayListing["directories"][number][] = [];
   for (const [index, one] of paths.entries()) {
@@ -57,12 +58,25 @@ export async function extractPath(
     const source = await direct.source({ ...one, work: folder, host, isExact: false });
     directories.push({ path: one.storedAt, work: folder, source });
   }
-  const { unsupported } = await direct.withBackup(async (bases) => {
-    const task = { directories, bases };
-    await replayOnSkeletons(runner, changes, task);
-    return await runner.run({ kind: "extract", ...task, path, to }, (bytes, totalBytes = 0) =>
-      runner.onProgress(progressText("Copying", bytes, totalBytes)),
-    );
+  return await direct.withBackup(async (bases) => {
+    await replayOnSkeletons(runner, changes, { directories, bases });
+    return await use({ directories, bases });
   });
+}
+
+/**
+ * Writes `path` below `to`, and nothing else of the base. `work` is a new folder on the same file
+ * system. Returns a warning to append, or nothing. Rejects with `NEEDS_COPY` before it writes to `to`.
+ */
+export async function extractPath(
+  runner: Runner,
+  origin: Origin,
+  { path, to, work }: Readonly<Record<"path" | "to" | "work", string>>,
+): Promise<string> {
+  const { unsupported } = await withReplayedTrees(runner, origin, work, (trees) =>
+    runner.run({ kind: "extract", ...trees, path, to }, (bytes, totalBytes = 0) =>
+      runner.onProgress(progressText("Copying", bytes, totalBytes)),
+    ),
+  );
   return unsupportedText(unsupported);
 }

@@ -29,6 +29,8 @@ const chunk = Buffer.alloc(CHUNK_BYTES);
  */
 export type Accept = (offsetBytes: number, bytes: Uint8Array, isSparse: boolean) => void;
 export type ContentRequest = { readonly entry: FileEntry; readonly accept: Accept };
+/** The bytes outside `done` are those of the base up to `baseBytes`, and zeros from there on. */
+export type Rest = { readonly done: ByteSet; readonly baseBytes: number };
 
 /** The first name of a file that the archive has changed. */
 export const isReplayed = <T extends Entry>(entry: T): entry is T & FileEntry =>
@@ -69,6 +71,11 @@ class Assembly {
     };
   }
 
+  get rest(): Rest {
+    const baseBytes = Math.min(this.#limitBytes, this.entry.content.original?.sizeBytes ?? 0);
+    return { done: this.#done, baseBytes };
+  }
+
   addUndoLogs(source: SourceReader): void {
     for (const [base, inode] of this.entry.content.logs?.toReversed() ?? []) {
       const log = source.undoLog(base);
@@ -97,7 +104,7 @@ class Assembly {
   addBase(source: SourceReader): void {
     const { meta, content } = this.entry;
     const { base, path, original } = content;
-    const baseBytes = Math.min(this.#limitBytes, original?.sizeBytes ?? 0);
+    const { baseBytes } = this.rest;
     using reader = baseBytes === 0 ? null : source.open({ base, path });
     for (let start = 0; start < baseBytes; start += CHUNK_BYTES) {
       const parts = this.#done.add(start, Math.min(start + CHUNK_BYTES, baseBytes));
@@ -130,6 +137,21 @@ export async function assemble(
   requests: readonly ContentRequest[],
 ): Promise<void> {
   const files = requests.map((request) => new Assembly(request));
+  await addChanges(source, files);
+  for (const one of files) naming(one.entry.path, () => one.addBase(source));
+}
+
+/** Passes only the bytes that have changed since the base, which it does not read. */
+export async function assembleChanges(
+  source: SourceReader,
+  request: ContentRequest,
+): Promise<Rest> {
+  const assembly = new Assembly(request);
+  await addChanges(source, [assembly]);
+  return assembly.rest;
+}
+
+async function addChanges(source: SourceReader, files: readonly Assembly[]): Promise<void> {
   for (const one of files) naming(one.entry.path, () => one.addUndoLogs(source));
   const spans = files.flatMap((assembly) =>
     (assembly.entry.content.spans ?? []).map((span) => ({ ...span, assembly })),
@@ -138,7 +160,6 @@ export async function assemble(
   const newestFirst = spans.sort((a, b) => b.order - a.order);
   for (const ofLog of Map.groupBy(newestFirst, ({ order, log }) => `${order} ${log}`).values())
     await addLog(source, ofLog);
-  for (const one of files) naming(one.entry.path, () => one.addBase(source));
 }
 
 /** Reads only the segments that a span reaches. */

@@ -14,7 +14,7 @@ import { currentTime, isDirectory, markModified, type ScratchInode } from "./scr
 /** For a path of the copy, the path that is shown there instead; null for an empty directory. */
 export type Grafts = ReadonlyMap<string, string | null>;
 export type NewInode = Pick<ScratchInode, "mode" | "uid" | "gid"> &
-  Partial<Pick<ScratchInode, "rdev" | "target">>;
+  Partial<Pick<ScratchInode, "rdev" | "target" | "content">>;
 export type Name = { readonly directory: ScratchInode; readonly name: string };
 
 const S_ISGID = 0o2000;
@@ -183,7 +183,8 @@ export class ScratchTree {
     return inode;
   }
 
-  #add({ mode, uid, gid, rdev = 0, target = "" }: NewInode, path: string | null): ScratchInode {
+  #add(given: NewInode, path: string | null): ScratchInode {
+    const { mode, uid, gid, rdev = 0, target = "" } = given;
     const time = currentTime();
     const inode: ScratchInode = {
       id: this.#nextId++,
@@ -197,7 +198,7 @@ export class ScratchTree {
       ctime: time,
       linkCount: 1,
       xattrs: new Map(),
-      content: new ScratchContent(this.store, target.length),
+      content: given.content ?? new ScratchContent(this.store, target.length),
       entries: new Map(),
       original: null,
       firstPath: path,

@@ -178,7 +178,12 @@ export async function restoreToDirectory(
     const root = pathOf(handles.use(await openSafely(existing, DIRECTORY)));
     if (existing === destination) await requireEmpty(root, path);
     if (inside) {
-      const text = await copyFromMountedImage(repository, source, { ...inside, to: root });
+      const text = await copyFromMountedImage(
+        repository,
+        source,
+        { ...inside, to: root },
+        onProgress,
+      );
       if (text === undefined) await requireRoom(root);
     } else if (only === undefined || source.changes === undefined) await requireRoom(root);
     return result;
@@ -199,7 +204,7 @@ export async function restoreToDirectory(
   const restoreFromImage = async (task: ImageTask): Promise<string> => {
     await mkdir(files);
     const text = await withCopyProgress(files, 0, onProgress, () =>
-      copyFromMountedImage(repository, source, task),
+      copyFromMountedImage(repository, source, task, onProgress),
     );
     if (text !== undefined) return text;
     await requireRoom(to);

@@ -7,6 +7,7 @@ import { applyValues } from "#model/module-file/module-parameters.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { EXTRA } from "#model/testing/length.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
+import { MIB } from "../../storage/engine/testing/disk-changes.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import { restoreToDirectory } from "./fetch-files.ts";
 import { cleanUpKilledRestore } from "./machine-files.ts";
@@ -68,11 +69,20 @@ async function createMachine() {
   return { rig, site, backup, folder, restore };
 }
 
-/** The mounts in any namespace, the loop devices and the files of a restore. */
+/**
+ * The mounts in any namespace, the loop devices and the files of a restore. The namespace of an
+ * unrelated process can keep a test's own disk `small`.
+ */
 const remainsOf = (rig: BackupRig): string =>
-  rig.shell(`grep -hs ${rig.base}/ /proc/[0-9]*/mounts | sort -u
+  rig.shell(`grep -hs ${rig.base}/ /proc/[0-9]*/mounts | grep -v '/small tmpfs' | sort -u
     grep -s -e ${rig.base}/ -e '^/root.img' /sys/block/loop*/loop/backing_file || :
-    ls -d */.mirrorfarm-partial state/{machine-restore.json,image-pages} 2>/dev/null || :`);
+    ls -d */.mirrorfarm-partial state/{machine-restore.json,machine-replay,.mirrorfarm-pages*} 2>/dev/null || :`);
+
+/** What this process and its ended children have read and written, through any descriptor. */
+const ioBytes = (): number[] =>
+  readFileSync("/proc/self/io", "utf8")
+    .match(/(?<=char: )\d+/g)
+    ?.map(Number) ?? [];
 
 const canAttach = canMount && existsSync("/dev/loop-control");
 
@@ -180,12 +190,64 @@ describe.runIf(canAttach)("a path inside a machine (needs root)", { timeout: 240
     await restore("/etc/app/flushed", "out");
     expect(repository.shell("find out -type f -exec cat {} +")).toBe("journal");
     await expect(restore("/none", "none")).rejects.toThrow("is not on the machine's disk");
-    repository.shell("mkdir small; mount -t tmpfs -o size=100M tmpfs small");
-    await expect(
-      restore("/etc", "small").finally(() => repository.shell("umount small")),
-    ).rejects.toThrow(/not enough space.* needs 256/);
     await expect.poll(() => remainsOf(repository)).toBe("");
   });
+
+  test(
+    "a time in the archive needs only the file's blocks and the changes since the base",
+    EXTRA,
+    async () => {
+      const rig = await ArchiveRig.create();
+      const { repository } = rig;
+      const image = `${rig.live()}/root.img`;
+      const write = (from: string, to: string): string =>
+        repository.shell(`debugfs -w -R 'write ${from} ${to}' ${image} 2>&1`);
+      await makeMachine(repository, rig.live());
+      repository.shell(`${IMAGE_SH} create ${image} 256M; echo conf >conf
+      head -c 128M /dev/urandom >large; head -c 3M /dev/urandom >old; head -c 6M /dev/urandom >new`);
+      for (const name of ["large", "old"]) write(name, name);
+      await rig.takeBase();
+      for (const name of ["new", "conf"]) write(name, name);
+      // As a trim of the free space does.
+      repository.shell(`fallocate -z -o 200M -l 56M ${image}`);
+      const { atMs } = await rig.moment();
+      repository.shell(`debugfs -w -R 'rm conf' ${image} 2>&1`);
+      await rig.archiveUpTo((await rig.moment()).atMs);
+      const [backupId] = await repository.ids();
+      const source = await findSource(repository.open(), { backupId, atMs });
+      const restore = (path: string, to: string, isCheck = false) =>
+        restoreToDirectory(repository.open(), source, `${repository.base}/${to}`, "node1", {
+          path,
+          folder: `${repository.base}/state`,
+          isCheck,
+        });
+      const before = ioBytes();
+      await restore("/conf", "out");
+      const [readMib, writtenMib] = ioBytes().map((bytes, at) => (bytes - (before[at] ?? 0)) / MIB);
+      expect(readMib).toBeLessThan(128);
+      expect(writtenMib).toBeLessThan(64);
+      repository.shell("cmp conf out/conf; mkdir small; mount -t tmpfs -o size=24M tmpfs small");
+      try {
+        for (const name of ["old", "new"]) {
+          await restore(`/${name}`, `small/${name}`);
+          repository.shell(`cmp ${name} small/${name}/${name}`);
+        }
+        await expect(restore("/none", "small/dry", true)).rejects.toThrow(
+          "is not on the machine's",
+        );
+        repository.shell("fallocate -l 10M small/filler");
+        await expect(restore("/conf", "small/full")).rejects.toThrow(
+          "not enough space for the changes of the machine's disk",
+        );
+        expect(repository.shell("ls -A small/full; ls -A small | xargs")).toBe(
+          "filler full new old",
+        );
+      } finally {
+        repository.shell("umount small");
+      }
+      await expect.poll(() => remainsOf(repository)).toBe("");
+    },
+  );
 });
 
 describe.runIf(canMount)("a mostly empty image (needs root)", { timeout: 600_000 }, () => {

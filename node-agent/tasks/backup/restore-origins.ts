@@ -37,12 +37,12 @@ export type BackupAccess = {
   /** The backup is from other machines, where the application may have had other ids. */
   readonly isForeign?: boolean;
   readonly hold?: HoldBackup | undefined;
+  readonly mountPoint?: string;
 };
 
-export async function backupOrigin(
-  { repository, folder, isForeign = false, hold }: BackupAccess,
-  source: RestoreSource,
-): Promise<Origin> {
+export async function backupOrigin(access: BackupAccess, source: RestoreSource): Promise<Origin> {
+  const { repository, folder, isForeign = false, hold } = access;
+  const { mountPoint = mountPointIn(folder, "restore") } = access;
   const { backup, changes } = source;
   const stored = backup.paths.map(({ storedAt }) => storedAt);
   const { sizes, tallies, supplement, corrections } = await repository.describe(backup, stored);
@@ -65,12 +65,7 @@ export async function backupOrigin(
     },
     openBases: async () => ({}),
     withBackup: (use) =>
-      withMountedBackup(
-        repository,
-        { backups: [backup], logIds },
-        mountPointIn(folder, "restore"),
-        use,
-      ),
+      withMountedBackup(repository, { backups: [backup], logIds }, mountPoint, use),
     hold: hold && (() => hold(backup.id, logIds)),
     condition: changes ? `backup ${backup.id} and its archive exist` : `backup ${backup.id} exists`,
   };
