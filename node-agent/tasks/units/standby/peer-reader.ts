@@ -6,15 +6,9 @@ import * as z from "zod/mini";
 import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
 import { InventoryChanges } from "#model/units/standby/inventory.ts";
 import { Entry, Manifest } from "#model/units/standby/manifest.ts";
-import { PeerUnavailable } from "../../../cluster/peer/peer-calls.ts";
+import { readStream } from "../../../cluster/peer/open-streams.ts";
 import type { Peering } from "../../../cluster/peer/peering.ts";
-import {
-  Chunk,
-  type Content,
-  GONE_PATHS_MAX,
-  PeerJobs,
-  type PeerRequest,
-} from "./peer-requests.ts";
+import { type Content, GONE_PATHS_MAX, PeerJobs, type PeerRequest } from "./peer-requests.ts";
 
 const READ_MS_MAX = 2 * 60_000;
 /** The paths or names of one request must fit a frame. */
@@ -32,18 +26,16 @@ export class PeerReader {
     this.#moduleId = moduleId;
   }
 
-  async *stream(content: Content): AsyncGenerator<Buffer> {
-    let request: PeerRequest = { kind: "open", moduleId: this.#moduleId, content };
-    for (;;) {
-      const limitMs: number = request.kind === "open" ? WORK_MS_MAX : READ_MS_MAX;
-      const chunk: Chunk = Chunk.parse(
-        await this.peering.calls.call(randomUUID(), request, AbortSignal.timeout(limitMs)),
-      );
-      if (chunk === null) throw new PeerUnavailable("it does not run the application");
-      yield Buffer.from(chunk.data, "base64");
-      if (chunk.streamId === undefined) return;
-      request = { kind: "read", streamId: chunk.streamId };
-    }
+  stream(content: Content): AsyncGenerator<Buffer> {
+    const call = (request: PeerRequest, limitMs: number): Promise<unknown> =>
+      this.peering.calls.call(randomUUID(), request, AbortSignal.timeout(limitMs));
+    return readStream(
+      (streamId) =>
+        streamId === undefined
+          ? call({ kind: "open", moduleId: this.#moduleId, content }, WORK_MS_MAX)
+          : call({ kind: "read", streamId }, READ_MS_MAX),
+      "it does not run the application",
+    );
   }
 
   /** Returns the same object while the manifest is unchanged. `isFresh`: the peer inspects the application again. */

@@ -4,8 +4,6 @@ import { Id, ModuleName } from "#model/contract/common.ts";
 import { AbsolutePath, listOf } from "#model/contract/protect/protect-terms.ts";
 import { JobCopy, SharedJobs } from "#model/units/standby/job-copy.ts";
 
-/** In Base64, this fits one frame of the link. */
-export const CHUNK_BYTES = 45_000;
 export const GONE_PATHS_MAX = 100;
 
 const Content = z.discriminatedUnion("what", [
@@ -34,10 +32,6 @@ export const PeerRequest = z.discriminatedUnion("kind", [
   z.object({ kind: z.literal("read"), streamId: Id }),
 ]);
 export type PeerRequest = z.infer<typeof PeerRequest>;
-
-/** `streamId` is absent from the last chunk. Null: the peer does not offer this content now. */
-export const Chunk = z.nullable(z.object({ data: z.string(), streamId: z.optional(Id) }));
-export type Chunk = z.infer<typeof Chunk>;
 
 /** `machine` changes when the node is replaced. */
 export const PeerJobs = z.object({

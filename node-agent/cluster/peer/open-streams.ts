@@ -1,7 +1,15 @@
 /** The content that a peer is reading, one chunk for each request. */
 import { randomUUID } from "node:crypto";
-import { CHUNK_BYTES, type Chunk } from "./peer-requests.ts";
+import * as z from "zod/mini";
+import { Id } from "#model/contract/common.ts";
+import { PeerUnavailable } from "./peer-calls.ts";
 
+/** `streamId` is absent from the last chunk. Null: the peer does not offer this content now. */
+export const Chunk = z.nullable(z.object({ data: z.string(), streamId: z.optional(Id) }));
+export type Chunk = z.infer<typeof Chunk>;
+
+/** In Base64, this fits one frame of the link. */
+const CHUNK_BYTES = 45_000;
 const STREAMS_MAX = 16;
 const IDLE_MS_MAX = 60_000;
 
@@ -21,6 +29,20 @@ async function* inChunks(source: Source): AsyncGenerator<Buffer> {
       yield rest.subarray(0, CHUNK_BYTES);
   }
   yield rest;
+}
+
+/** `request` opens the stream if it gets no id. `whyAbsent` explains a peer that offers nothing. */
+export async function* readStream(
+  request: (streamId: string | undefined) => Promise<unknown>,
+  whyAbsent: string,
+): AsyncGenerator<Buffer> {
+  let streamId: string | undefined;
+  do {
+    const chunk = Chunk.parse(await request(streamId));
+    if (chunk === null) throw new PeerUnavailable(whyAbsent);
+    yield Buffer.from(chunk.data, "base64");
+    ({ streamId } = chunk);
+  } while (streamId !== undefined);
 }
 
 export class OpenStreams {
