@@ -1,5 +1,6 @@
 /** Applies the retention rules to a repository's snapshots. */
 import { archivedBackups, expiredBackups } from "#model/backup/retention.ts";
+import { awaitedLogs } from "#model/backup/stranded-logs.ts";
 import { newestFirst, type Stamp } from "#model/backup/timeline.ts";
 import type { Catalogue, SavedFiles } from "./backup-repository.ts";
 
@@ -34,7 +35,16 @@ export function expiredSnapshots(
   const usable = all.filter(({ log }) => stored.has(log));
   const archived = archivedBackups(usable, keep);
   const bases = new Set(archived.filter(({ log }) => log !== undefined));
-  const heldLogs = new Set(holds.flatMap(({ logIds }) => logIds));
+  const awaited = awaitedLogs(
+    logs,
+    all.flatMap((one) =>
+      one.log === undefined ? [] : { log: one.log, atMs: one.atMs, keepsArchive: bases.has(one) },
+    ),
+  );
+  const heldLogs = new Set([
+    ...holds.flatMap(({ logIds }) => logIds),
+    ...awaited.map(({ id }) => id),
+  ]);
   const expiredLogs = logs.expired(archived).filter(({ id }) => !heldLogs.has(id));
   return expiredBackups(all, keep)
     .filter((backup) => !bases.has(backup))

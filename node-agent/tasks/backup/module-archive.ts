@@ -3,6 +3,8 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { continues, isReplayTooLong, Logs } from "#model/backup/archive-logs.ts";
+import { isDirectoryUrl } from "#model/backup/repository-url.ts";
+import { offeredLogs, segmentToCopy } from "#model/backup/stranded-logs.ts";
 import type { BackupFacts, BackupSettings } from "#model/contract/jobs/backups.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
@@ -11,6 +13,7 @@ import type { ArchiveState, ReplicationEngine } from "../../storage/engine-port.
 import type { NodeClock } from "./backup-record.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
 import type { ModuleBackups } from "./module-backups.ts";
+import { type LogRequest, LogServer, type PeerLogs } from "./peer-logs.ts";
 import { hasCause } from "./restic-error.ts";
 import type { StoredLog } from "./stored-logs.ts";
 import { BrokenLog, LostSegments, Spool, type SpooledLog } from "./upload-log.ts";
@@ -24,18 +27,22 @@ const RELIST_MS = 1_000;
 const RETRY_MS = 5_000;
 const UPLOAD_WAIT_MS_MAX = 120_000;
 const POLL_MS = 250;
+const OFFER_POLL_MS = 5_000;
+const COPY_RETRY_MS = 30_000;
 const BASE_PAUSE_MS_MAX = 60_000;
 const HOUR_MS = 3_600_000;
 /** On an append-only target, this many make each listing slow. */
 const SUPERSEDED_ALERT = 10_000;
 /** Deleting snapshots locks the repository, so it is done for many at once. */
 const SUPERSEDED_MAX = 60;
+const BROKEN_MAX = 100;
 
 export type ArchiveSource = {
   readonly engine: Pick<ReplicationEngine, "archive"> | null;
   /** This node is a primary whose application is ready. */
   readonly takesBases: boolean;
   readonly hearsPeer: boolean;
+  readonly peer: PeerLogs;
 };
 
 type Options = {
@@ -55,6 +62,8 @@ type Listing = {
   readonly key: string;
   readonly atMs: number;
   readonly base: StoredBackup | undefined;
+  /** The logs that start at an intact base. */
+  readonly baseLogs: readonly string[];
   logs: Logs<StoredLog>;
   superseded: number;
 };
@@ -100,6 +109,11 @@ export class ModuleArchive {
   #scheduledAtMs = -Infinity;
   /** The engine that has been turned off. */
   #idleEngine: ArchiveSource["engine"] | undefined;
+  readonly #server = new LogServer();
+  #copyDueAtMs = -Infinity;
+  #hasCopyFailed = false;
+  /** The offered logs that this repository could not continue. */
+  #brokenCopies: ReadonlySet<string> = new Set();
 
   constructor(options: Options) {
     this.#options = options;
@@ -164,6 +178,47 @@ export class ModuleArchive {
       if (this.#failures > 1)
         await this.#report(settings, `cannot upload the archive: ${describeError(error)}`);
     }
+  }
+
+  /**
+   * Takes the next segment that the peer's own directory cannot restore into the spool. Call it in
+   * turn with `upload`, so that the listing shows what has been copied.
+   */
+  async copyFromPeer(settings: BackupSettings): Promise<void> {
+    if (!isDirectoryUrl(settings.repository.url) || this.#nowMs < this.#copyDueAtMs) return;
+    const { source, backups, open, emit } = this.#options;
+    const { peer } = source();
+    const offer = await peer.offer();
+    this.#copyDueAtMs = this.#nowMs + OFFER_POLL_MS;
+    const isSeparate = (): boolean => offer?.repositoryId !== backups.facts(settings).repositoryId;
+    if (offer?.repositoryId === undefined || !isSeparate()) return;
+    // This node's own offer needs the listing too. Uploads and backups report a failing target.
+    const listing = await this.#list(settings, open(settings)).catch(() => null);
+    if (listing === null) this.#copyDueAtMs = this.#nowMs + COPY_RETRY_MS;
+    if (listing === null || !isSeparate()) return;
+    const offered = offer.logs.filter(({ id }) => !this.#brokenCopies.has(id));
+    const segment = segmentToCopy(listing, offered);
+    if (segment === null || (await this.#spool.pending()).some(({ id }) => id === segment.id))
+      return;
+    try {
+      await this.#spool.receive(segment, peer.read(segment));
+      this.#hasCopyFailed = false;
+      this.#copyDueAtMs = -Infinity;
+    } catch (error) {
+      const text = `the archive has a gap until log ${segment.id} is copied from the peer: ${describeError(error)}`;
+      if (!this.#hasCopyFailed)
+        emit({ kind: "backupChanged", severity: "E", text: sentence(text) });
+      this.#hasCopyFailed = true;
+      this.#copyDueAtMs = this.#nowMs + COPY_RETRY_MS;
+    }
+  }
+
+  answerPeer(settings: BackupSettings, request: LogRequest): Promise<unknown> {
+    const { backups, open } = this.#options;
+    const listing = this.#listing;
+    const logs = listing?.key === this.#listingKey(settings) ? offeredLogs(listing) : [];
+    const { repositoryId } = backups.facts(settings);
+    return this.#server.answer(request, { repositoryId, logs }, open(settings).restic);
   }
 
   /** Waits a while for the timer to upload the spool. */
@@ -263,14 +318,16 @@ export class ModuleArchive {
         if (log.id === this.#state?.log) {
           this.#brokenLog = log.id;
           this.#gapReason ??= error.message;
-        }
+        } else this.#brokenCopies = new Set([...this.#brokenCopies, log.id].slice(-BROKEN_MAX));
         await this.#spool.discard(log);
         const problem = error instanceof LostSegments && (await forgetAfter(repository, stored));
         if (problem) emit({ kind: "backupChanged", severity: "E", text: sentence(problem) });
       }
     }
+    // The peer may offer more of a log that has no end.
+    const unfinished = [...pending, ...listing.logs.all.filter(({ end }) => end === undefined)];
     if (pending.length > 0)
-      await this.#spool.keepOnly([this.#state?.log ?? "", ...pending.map(({ id }) => id)]);
+      await this.#spool.keepOnly([this.#state?.log ?? "", ...unfinished.map(({ id }) => id)]);
     const current = this.#state?.log ?? null;
     if (current !== null && (listing.base?.log === current || this.#chainTo(current) !== null))
       this.#coveredLog = current;
@@ -298,7 +355,8 @@ export class ModuleArchive {
     const base = backups.find(({ log, isDamaged }) => log !== undefined && !isDamaged);
     // A partial list may lack the log, which then ends. Backups report the damage.
     const superseded = warning === null ? logs.superseded.length : 0;
-    this.#listing = { key, atMs, base, logs, superseded };
+    const baseLogs = backups.flatMap(({ log, isDamaged }) => (isDamaged ? [] : (log ?? [])));
+    this.#listing = { key, atMs, base, baseLogs, logs, superseded };
     return this.#listing;
   }
 

@@ -33,6 +33,7 @@ import { cleanUpKilledRestore } from "./machine-files.ts";
 import { ModuleArchive } from "./module-archive.ts";
 import { ModuleBackups } from "./module-backups.ts";
 import { ModuleRestores } from "./module-restores.ts";
+import { LOG_REQUEST, LogRequest, PeerLogs } from "./peer-logs.ts";
 import { RepositoryReads } from "./repository-reads.ts";
 import { Restic } from "./restic.ts";
 import type { RestoreOrder } from "./restore-orders.ts";
@@ -262,13 +263,42 @@ export class NodeBackups implements NodeTask {
     if (archive.hasGapChanged(settings, isServing(mirror.module.service.view.state)))
       this.#host().reportSoon();
     const isContinuous = settings.archiveEveryMs !== undefined;
-    if (isContinuous) this.#startIfIdle(`${moduleId}/upload`, () => archive.upload(settings));
+    if (isContinuous) {
+      const { calls, peerId } = mirror.watched.peering;
+      calls.answers.set(LOG_REQUEST, (body) => this.#answerPeer(peerId, LogRequest.parse(body)));
+      this.#startIfIdle(`${moduleId}/role`, () => this.#pollOnRoleChanges(moduleId, mirror));
+      this.#startIfIdle(`${moduleId}/upload`, async () => {
+        await archive.upload(settings);
+        await archive.copyFromPeer(settings);
+      });
+    }
     const queue = `${moduleId}/${QUEUES.backup}`;
     // A backup's snapshot would end the watch of a restore, and so lengthen its outage.
     if (this.#restores.get(moduleId)?.isWatching) return;
     if (this.#queues.has(queue) || !mirror.module.data.isOpen) return;
     const due = (isContinuous ? [backups, archive] : [backups]).find((one) => one.isDue(settings));
     if (due !== undefined) void this.#enqueue(queue, () => due.runSchedule(settings));
+  }
+
+  /** A node can rejoin and be promoted within one tick, and its engine must have a spool by then. */
+  async #pollOnRoleChanges(moduleId: string, mirror: HostedMirror): Promise<void> {
+    const role = (): string => `${mirror.module.target.state} ${mirror.module.target.isReady}`;
+    for (let known = role(); ;) {
+      const hasChanged = await mirror.until(() => role() !== known, TICK_MS);
+      const [host, settings] = [this.#host(), this.#settingsOf(moduleId)];
+      const isHosted = !host.isStopping && host.modules.get(moduleId) === mirror;
+      if (!isHosted || settings?.archiveEveryMs === undefined) return;
+      known = role();
+      if (hasChanged) await this.#archive(moduleId).poll(settings);
+    }
+  }
+
+  async #answerPeer(peerId: string, request: LogRequest): Promise<unknown> {
+    const { moduleId } = request;
+    const settings = this.#settingsOf(moduleId);
+    const isPeer = this.#mirror(moduleId).watched.peering.peerId === peerId;
+    if (!isPeer || settings?.archiveEveryMs === undefined) return null;
+    return await this.#archive(moduleId).answerPeer(settings, request);
   }
 
   #startIfIdle(queue: string, task: () => Promise<unknown>): void {
@@ -345,9 +375,10 @@ export class NodeBackups implements NodeTask {
         folder: join(this.#stateDirectory, "modules", moduleId),
         backups,
         source: () => {
-          const { data, hearsPeer } = this.#mirror(moduleId).module;
+          const { module, watched } = this.#mirror(moduleId);
+          const peer = new PeerLogs(watched.peering.calls, moduleId);
           const takesBases = this.#source(moduleId).isResponsible;
-          return { engine: data.engine, takesBases, hearsPeer };
+          return { engine: module.data.engine, takesBases, hearsPeer: module.hearsPeer, peer };
         },
         clock: () => readClocks(this.#node),
         open: (settings) => {

@@ -7,6 +7,8 @@ import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
 import * as z from "zod/mini";
 import type { LogSummary } from "#model/backup/archive-logs.ts";
+import type { SegmentId } from "#model/backup/stranded-logs.ts";
+import { spareOf } from "../../platform/linux/disk-space.ts";
 import {
   DamagedSegment,
   LOG_FOLDER,
@@ -20,6 +22,8 @@ import { hasCause } from "./restic-error.ts";
 import { logTags, type StoredLog } from "./stored-logs.ts";
 
 const STALL_MS = 60_000;
+/** A segment ends with the block that takes it beyond 64 MiB. */
+const RECEIVED_BYTES_MAX = 80 * 1024 * 1024;
 
 const Summary = z.object({
   snapshot_id: z.string(),
@@ -101,12 +105,23 @@ export class Spool {
     return result ?? stored;
   }
 
+  /** Adds a segment of the peer's log, which is then uploaded like one of this node's. */
+  async receive({ id, number }: SegmentId, content: AsyncIterable<Buffer>): Promise<void> {
+    await fs.mkdir(this.segmentFolder, { recursive: true, mode: 0o700 });
+    if (spareOf(await fs.statfs(this.segmentFolder)) < RECEIVED_BYTES_MAX)
+      throw new Error("the state disk has no room for a segment");
+    const path = join(this.#folder, "received");
+    await using _partial = { [Symbol.asyncDispose]: () => remove(path) };
+    await fs.writeFile(path, content, { mode: 0o600, flush: true });
+    await fs.rename(path, this.#spooled(id, number));
+  }
+
   async discard({ id, numbers }: SpooledLog): Promise<void> {
     await remove(this.#logFolder(id));
     for (const number of numbers) await remove(this.#spooled(id, number));
   }
 
-  /** Removes the placeholders of all other logs, which must have ended. */
+  /** Removes the placeholders of all other logs, which must not grow again. */
   async keepOnly(ids: readonly string[]): Promise<void> {
     for (const id of await namesIn(this.#logFolder("")))
       if (!ids.includes(id)) await remove(this.#logFolder(id));

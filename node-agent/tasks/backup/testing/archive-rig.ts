@@ -4,19 +4,26 @@ import { mkdirSync, mkdtempSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { onTestFinished } from "vitest";
 import { baseFor, type Period, restorablePeriods } from "#model/backup/restore-point.ts";
+import { mergeLists } from "#model/backup/timeline.ts";
 import type { Backup, BackupSettings } from "#model/contract/jobs/backups.ts";
+import { encodeFrame } from "../../../cluster/peer/message-frames.ts";
+import { PeerUnavailable } from "../../../cluster/peer/peer-calls.ts";
 import { digestAt } from "../../../storage/engine/testing/disk-changes.ts";
 import { TestPair, unwrap } from "../../../storage/engine/testing/pair.ts";
-import type { StoredBackup } from "../backup-repository.ts";
+import type { BackupRepository, StoredBackup } from "../backup-repository.ts";
 import { restoreToDirectory } from "../fetch-files.ts";
 import { ModuleArchive } from "../module-archive.ts";
 import { ModuleBackups } from "../module-backups.ts";
+import { LogRequest, PeerLogs } from "../peer-logs.ts";
 import { findSource } from "../restore-source.ts";
 import { BackupRig } from "./backup-rig.ts";
 
 const WAIT_MS_MAX = 120_000;
 
-type Side = "a" | "b";
+const SIDES = ["a", "b"] as const;
+
+type Side = (typeof SIDES)[number];
+type Listed = StoredBackup & Pick<Backup, "window"> & { readonly side: Side };
 type Agent = { readonly backups: ModuleBackups; readonly archive: ModuleArchive };
 /** The digest of each tree at one time. */
 export type Moment = { readonly atMs: number; readonly digests: readonly string[] };
@@ -24,11 +31,17 @@ export type Moment = { readonly atMs: number; readonly digests: readonly string[
 export class ArchiveRig {
   readonly pair: TestPair = new TestPair();
   readonly repository: BackupRig;
+  /** The repository that each node uses. */
+  readonly targets: Record<Side, BackupRig>;
   readonly settings: BackupSettings;
   readonly events: string[] = [];
   readonly agents: Record<Side, Agent>;
   primary: Side = "a";
   hearsPeer = true;
+  /** This agent neither runs its timer nor answers its peer. */
+  stoppedAgent: Side | null = null;
+  /** May change an agent's answer to its peer, or throw. */
+  onAnswer: (answer: { data?: string }) => unknown = (answer) => answer;
   /** Added to the agents' uptime. */
   passedMs = 0;
   trees: readonly number[] = [0, 1];
@@ -37,6 +50,7 @@ export class ArchiveRig {
 
   private constructor(repository: BackupRig, spoolBytesMax: number | undefined) {
     this.repository = repository;
+    this.targets = { a: repository, b: repository };
     this.settings = repository.settings;
     this.#spoolBytesMax = spoolBytesMax;
     this.agents = { a: this.newAgent("a"), b: this.newAgent("b") };
@@ -64,6 +78,11 @@ export class ArchiveRig {
     return rig;
   }
 
+  /** Gives the secondary a repository of its own, as a directory that is not shared does. */
+  async separateTargets(): Promise<void> {
+    this.targets.b = await BackupRig.create({}, true);
+  }
+
   /** A directory on the primary's mount. */
   live(tree = 0): string {
     return this.pair[this.primary].tree(tree);
@@ -71,9 +90,11 @@ export class ArchiveRig {
 
   /** What the agent's timer does once, on both nodes. */
   async tick(): Promise<void> {
-    for (const { archive } of Object.values(this.agents)) {
+    for (const side of SIDES.filter((one) => one !== this.stoppedAgent)) {
+      const { archive } = this.agents[side];
       await archive.poll(this.settings);
       await archive.upload(this.settings);
+      await archive.copyFromPeer(this.settings);
       if (archive.isDue(this.settings)) await archive.runSchedule(this.settings);
     }
   }
@@ -152,9 +173,11 @@ export class ArchiveRig {
 
   /** Restores to a new directory. Without `backupId`, uses the base that the command would. */
   async restore(atMs: number, backupId?: string): Promise<Moment> {
-    const guard = this.agents[this.primary].backups.guard(this.settings);
-    const [repository, listed] = [this.repository.open(guard), await this.listed()];
-    const id = backupId ?? (baseFor(listed, atMs) ?? listed.at(-1))?.id;
+    const listed = await this.listed();
+    const { id, side = "a" } =
+      listed.find((one) => one.id === backupId) ?? baseFor(listed, atMs) ?? listed.at(-1) ?? {};
+    const node = this.targets.a === this.targets.b ? this.primary : side;
+    const repository = this.targets[node].open(this.agents[node].backups.guard(this.settings));
     const source = await findSource(repository, { backupId: id, atMs });
     const to = mkdtempSync(`${this.pair.folder}/to-`);
     await restoreToDirectory(repository, source, to, "node1");
@@ -174,9 +197,19 @@ export class ArchiveRig {
         uptimeMs: Math.round(performance.now()) + this.passedMs,
       }),
       emit: ({ text }: { readonly text: string }) => this.events.push(text),
-      open: () => this.repository.open(undefined, side),
+      open: (settings: BackupSettings): BackupRepository =>
+        this.targets[side].open({ pin: backups.guard(settings).pin }, side),
     };
-    const backups = new ModuleBackups({
+    const other = side === "a" ? "b" : "a";
+    const call = async (_id: string, body: unknown): Promise<unknown> => {
+      if (other === this.stoppedAgent) throw new PeerUnavailable("the link is down");
+      const answer = await this.agents[other].archive.answerPeer(
+        this.settings,
+        LogRequest.parse(body),
+      );
+      return this.onAnswer(JSON.parse(String(encodeFrame(answer)?.subarray(4))));
+    };
+    const backups: ModuleBackups = new ModuleBackups({
       ...shared,
       source: () => ({
         engine: this.pair[side].engine,
@@ -195,14 +228,21 @@ export class ArchiveRig {
         engine: this.pair[side].engine,
         takesBases: side === this.primary,
         hearsPeer: this.hearsPeer,
+        peer: new PeerLogs({ call }, "app"),
       }),
     });
     return { backups, archive };
   }
 
-  async listed(): Promise<(StoredBackup & Pick<Backup, "window">)[]> {
-    const { backups, logs } = await this.repository.open().list();
-    return backups.map((backup) => ({ ...backup, window: logs.windowOf(backup.log) }));
+  /** Newest first. */
+  async listed(): Promise<Listed[]> {
+    let all: Listed[] = [];
+    for (const side of this.targets.a === this.targets.b ? SIDES.slice(0, 1) : SIDES) {
+      const { backups, logs } = await this.targets[side].open().list();
+      const own = backups.map((backup) => ({ ...backup, side, window: logs.windowOf(backup.log) }));
+      all = mergeLists(all, own);
+    }
+    return all;
   }
 
   async #connect(): Promise<void> {

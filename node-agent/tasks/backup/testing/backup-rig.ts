@@ -74,13 +74,14 @@ export class BackupRig {
     );
   }
 
-  static async create(changes: Partial<BackupSettings> = {}): Promise<BackupRig> {
+  /** `hasOwnId`: the repository is no copy of those of other rigs. */
+  static async create(changes: Partial<BackupSettings> = {}, hasOwnId = false): Promise<BackupRig> {
     const rig = new BackupRig(changes);
-    if (emptyRepository === undefined) {
+    if (emptyRepository === undefined || hasOwnId) {
       const { restic } = rig.open();
       await restic.run(["init"]);
       await installQuickKey(restic, restic.url, KEY);
-      emptyRepository = execSync("tar -c repo", { cwd: rig.base });
+      emptyRepository ??= execSync("tar -c repo", { cwd: rig.base });
     } else execSync("tar -x", { cwd: rig.base, input: emptyRepository });
     return rig;
   }
