@@ -9,9 +9,11 @@ import { ArchiveRig, type Moment } from "./testing/archive-rig.ts";
 
 const TICKS_MAX = 40;
 
-async function createRig(): Promise<ArchiveRig> {
+/** The first base has a window, without which no gap is listed. */
+async function createRig(isShared = false): Promise<ArchiveRig> {
   const rig = await ArchiveRig.create();
-  await rig.separateTargets();
+  if (!isShared) await rig.separateTargets();
+  await rig.archiveUpTo(Date.now());
   return rig;
 }
 
@@ -107,7 +109,7 @@ describe.skipIf(!canMount)("separate directories (needs root)", { timeout: 600_0
 
 describe.skipIf(!canMount)("a shared directory (needs root)", { timeout: 600_000 }, () => {
   test("an old primary that is back closes the gap without a copy", EXTRA, async () => {
-    const rig = await ArchiveRig.create();
+    const rig = await createRig(true);
     const moments = [await switchOver(rig), await write(rig, "before the base")];
     rig.stoppedAgent = "a";
     await rig.archiveUpTo(Date.now());
