@@ -8,6 +8,7 @@ import {
   type Addresses,
   type CloudNode,
   ipsOf,
+  isSameIp,
   type PublicIp,
   publicAddressOf,
 } from "../addresses.ts";
@@ -21,11 +22,6 @@ const APIS = {
 
 const open = async (session: Session, state: Addresses): Promise<PublicIpApi> =>
   (await APIS[state.cloud]()).publicIpApi(session, state);
-
-const isSame = (one: PublicIp, other: PublicIp): boolean =>
-  (["name", "id", "host"] as const).some(
-    (key) => one[key] !== undefined && one[key].toLowerCase() === other[key]?.toLowerCase(),
-  );
 
 const failure =
   (action: string, remedy = "check your sign-in and its permissions, then repeat this command") =>
@@ -59,6 +55,23 @@ export async function attachOwn(
   }
 }
 
+/** The node that has the module's public address now. */
+export async function currentHolder(
+  session: Session,
+  state: Addresses,
+): Promise<string | undefined> {
+  const address = publicAddressOf(state)?.address;
+  if (address === undefined) return undefined;
+  const api = await open(session, state);
+  for (const node of state.nodes) {
+    const current = await api
+      .addressOf(node)
+      .catch(failure(`read the public address of ${node.id}`));
+    if (current && isSameIp(current, address)) return node.id;
+  }
+  return undefined;
+}
+
 /** Each VM of `state` that `next` leaves out gets the address that it had. One that still has it is not touched. */
 export async function giveBack(
   session: Session,
@@ -68,27 +81,59 @@ export async function giveBack(
   const [before, after] = [publicAddressOf(state), next ? publicAddressOf(next) : undefined];
   if (before === undefined) return;
   const kept = after === undefined ? [] : ipsOf(after);
-  const isKept = (ip: PublicIp): boolean => kept.some((one) => isSame(one, ip));
+  const isKept = (ip: PublicIp): boolean => kept.some((one) => isSameIp(one, ip));
   const leaving = state.nodes.filter(({ id, machine }) => after?.nodes[id]?.machine !== machine);
   if (leaving.length === 0) return;
   const api = await open(session, state);
   const lacking: [CloudNode, PublicIp][] = [];
-  const release = async (node: CloudNode): Promise<void> => {
+  const changes: { node: CloudNode; current: PublicIp | null; wanted: PublicIp | undefined }[] = [];
+  const restoring = (node: CloudNode) => failure(`restore the public address of ${node.id}`);
+  for (const node of leaving) {
     const original = before.nodes[node.id]?.before;
     const wanted = original && !isKept(original) ? original : undefined;
-    const current = await api.addressOf(node);
-    if (current === undefined || (current && wanted && isSame(current, wanted))) return;
+    const current = await api.addressOf(node).catch(restoring(node));
+    if (current === undefined || (current && wanted && isSameIp(current, wanted))) continue;
     // The operator has given the VM another address since.
-    if (current && !ipsOf(before).some((ip) => isSame(ip, current))) return;
-    if (current) await api.detach(node);
-    if (wanted) lacking.push([node, wanted]);
-  };
-  for (const node of leaving)
-    await release(node).catch(failure(`restore the public address of ${node.id}`));
+    if (current && !ipsOf(before).some((ip) => isSameIp(ip, current))) continue;
+    changes.push({ node, current, wanted });
+  }
+  // Clients keep their address unless the cloud has just allowed an attachment.
+  const isShared = (ip: PublicIp | null): boolean => ip !== null && isSameIp(ip, before.address);
+  const spare = changes.find(({ current }) => !isShared(current));
+  const spareIp = spare?.current ?? (spare && before.nodes[spare.node.id]?.own);
+  if (spare && spareIp && changes.some(({ current }) => isShared(current))) {
+    if (spare.current) await api.detach(spare.node).catch(restoring(spare.node));
+    const remedy = `${spare.node.id} has no public address until you repeat this command with that permission`;
+    await api
+      .attach(spare.node, spareIp)
+      .catch(failure(`give ${spare.node.id} an address`, remedy));
+    spare.current = spareIp;
+  }
+  const errors: unknown[] = [];
+  try {
+    for (const { node, current, wanted } of changes) {
+      if (current) await api.detach(node).catch(restoring(node));
+      if (wanted) lacking.push([node, wanted]);
+    }
+  } catch (error) {
+    errors.push(error);
+  }
+  // Also after an error, because a VM without an address may have no outbound access.
   for (const [node, ip] of lacking) {
     const remedy = "repeat this command; if that address is gone, first give the VM another";
-    await api.attach(node, ip).catch(failure(`give ${ip.host} back to ${node.id}`, remedy));
+    try {
+      await api.attach(node, ip).catch(failure(`give ${ip.host} back to ${node.id}`, remedy));
+    } catch (error) {
+      errors.push(error);
+      const own = before.nodes[node.id]?.own;
+      if (own === undefined || isKept(own) || isSameIp(own, ip)) continue;
+      await api.attach(node, own).catch((cause: unknown) => {
+        const text = `warning: ${node.id} may have no public address: ${describeError(cause)}`;
+        session.terminal.err(plain(text));
+      });
+    }
   }
+  if (errors.length > 0) throw errors[0];
   for (const ip of Object.values(before.nodes).flatMap((node) => node.before ?? [])) {
     if (!ip.isEphemeral || isKept(ip)) continue;
     await api.unreserve?.(ip).catch((error: unknown) => {
