@@ -39,14 +39,22 @@ type Observed = {
   readonly nowMs: number;
 };
 
+/** The machine has nothing to change, or has not restarted since its last check. */
+function isNeedless({ task, step, moduleId }: StepPosition): boolean {
+  const own = task.steps.filter(({ module }) => module === moduleId);
+  const isSkipped = (kind: JobStep["kind"]): boolean =>
+    own.some((one) => one.isInside && one.kind === kind && one.state === "skipped");
+  const hasSwitched = own.some(({ kind }) => kind === "switch");
+  return isSkipped("download") || (step.kind === "confirm" && isSkipped("reboot") && !hasSwitched);
+}
+
 function checkStep(position: StepPosition, { view, run, nowMs }: Observed): Verdict {
   const { job, task, step, moduleId } = position;
   const { kind, node, startedAtMs = nowMs } = step;
   if (run !== null && run.state !== "running") return { kind: run.state, text: run.text };
   if (view === null) return failed(`${moduleId} has been removed.`);
   if (node === undefined) {
-    const download = task.steps.find((one) => one.isInside && one.module === moduleId);
-    if (download?.state === "skipped") return skipped("Not needed.");
+    if (isNeedless(position)) return skipped("Not needed.");
     const stopped =
       cancellationVerdict(job, task, step) ??
       (kind === "upgrade" ? windowVerdict(task, step, nowMs, `the change of ${moduleId}`) : null);

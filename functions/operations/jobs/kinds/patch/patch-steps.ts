@@ -92,7 +92,7 @@ function plan({ machinePatch }: Job, { steps }: JobTask, { views }: ClusterObser
   if (risk !== null) return provisional(unfit(risk));
   const order = planned
     .filter(({ kind }) => kind === "upgrade")
-    .map(({ node, module }) => node ?? `the machine ${module}`);
+    .map(({ node, module }) => node ?? `machine ${module}`);
   const notes = machines
     .filter(({ health }) => health === "Stopped")
     .map(({ id }) => ` The machine ${id} is stopped, and is not patched.`);
