@@ -5,12 +5,27 @@ import type { MachineSpec } from "./machine-spec.ts";
 export const MOUNT_OPTIONS = ["nodelalloc", "commit=1"];
 /** A hung job delays the end of a boot forever, while the other services answer. */
 export const BOOT_MS_MAX = 120_000;
+/** A machine gets those that its node has. */
+export const DEVICES = ["/dev/fuse", "/dev/kvm", "/dev/autofs"];
+/** The kernel creates no device nodes in a container, and the node's own loop devices come first. */
+export const LOOP_DEVICES = 256;
 /** The exit code of systemd-nspawn when its container reboots. */
 const REBOOT = 133;
 
 /** One word of a unit's setting. Only a command line expands `$`. */
-const unitWord = (word: string): string =>
+export const unitWord = (word: string): string =>
   `"${word.replace(/[\\"]/gu, "\\$&").replaceAll("%", "%%")}"`;
+
+/** The lines of `[Service]` for systemd-nspawn. */
+export const containerSettings = ({ shutdownTimeout }: MachineSpec): string => `Delegate=yes
+KillMode=mixed
+OOMPolicy=continue
+TasksMax=infinity
+RestartForceExitStatus=${REBOOT}
+SuccessExitStatus=${REBOOT}
+TimeoutStartSec=infinity
+TimeoutStopSec=${shutdownTimeout}
+`;
 
 /** `runtime` is the command that takes an action's name. */
 export function unitText(
@@ -31,15 +46,7 @@ Environment=${Object.entries(variables)
 ExecStart=${command} boot
 ExecStopPost=${command} clean-up
 PrivateMounts=yes
-Delegate=yes
-KillMode=mixed
-OOMPolicy=continue
-TasksMax=infinity
-RestartForceExitStatus=${REBOOT}
-SuccessExitStatus=${REBOOT}
-TimeoutStartSec=infinity
-TimeoutStopSec=${spec.shutdownTimeout}
-`;
+${containerSettings(spec)}`;
 }
 
 export type BootFacts = {

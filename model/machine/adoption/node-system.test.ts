@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { DIVERTED_PROGRAMS } from "../boot-programs.ts";
 import { type Change, heldBack, type NodeFacts } from "./node-system.ts";
 
 const PACKAGED = [
@@ -75,4 +76,13 @@ test("a packaged directory gives way to the link that has replaced its parent", 
 
 test("accounts return only if the machine has merely added some", () => {
   expect(held([file("/etc/passwd")], { ...NODE, appended: ["/etc/passwd"] })).toEqual([]);
+});
+
+test("the diversions of a machine's boot stay in it, and are no package transaction", () => {
+  const diversions = [
+    ...DIVERTED_PROGRAMS.flatMap((path) => [path, `${path}.distrib`]),
+    "/var/lib/dpkg/diversions",
+    "/etc/kernel/install.d/00-00-machine.install",
+  ];
+  expect(held([...diversions, "/etc/shop.conf"].map(file))).toEqual(diversions);
 });

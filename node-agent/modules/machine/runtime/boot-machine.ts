@@ -1,7 +1,7 @@
 /** The commands of a machine's unit. */
-import { copyFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
-import { bootCommand, MOUNT_OPTIONS } from "#model/machine/boot-plan.ts";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
+import { bootCommand, DEVICES, LOOP_DEVICES, MOUNT_OPTIONS } from "#model/machine/boot-plan.ts";
 import type { MachineSpec } from "#model/machine/machine-spec.ts";
 import { replaceProcess, runProgram } from "../../../platform/exec-file.ts";
 import { AT_FDCWD, mknodat, S_IFBLK, S_IFCHR } from "../../../platform/linux/file.ts";
@@ -10,19 +10,18 @@ import { cgroupOf } from "../../../platform/proc/cgroups.ts";
 import { ownsKernel } from "../../../platform/proc/network-settings.ts";
 import { mountImage } from "../../../storage/image/image-file.ts";
 import { awaitRelease, loopsOf } from "../../../storage/image/loop-devices.ts";
+import { initFiles } from "../init/init-files.ts";
 import { pathsOf } from "../machine-paths.ts";
 import { connectMachine, disconnectMachine } from "../network/connect-machine.ts";
 
-const DEVICES = ["/dev/fuse", "/dev/kvm", "/dev/autofs"];
-/** The kernel creates no device nodes in a container, and the node's own loop devices come first. */
-const LOOP_DEVICES = 256;
 const LOOP_MAJOR = 7;
 const LOOP_CONTROL = (10 << 8) | 237;
 
 /** init.sh copies the device nodes into the machine's /dev. */
 function shareFiles(shared: string): void {
   mkdirSync(`${shared}/dev`, { recursive: true });
-  copyFileSync(join(import.meta.dirname, "init.sh"), `${shared}/init.sh`);
+  for (const [path, text] of Object.entries(initFiles(shared, { isReplicated: true })))
+    writeFileSync(path, text);
   const add = (name: string, type: number, numbers: number): number =>
     mknodat(AT_FDCWD, cString(`${shared}/dev/${name}`), type | 0o600, numbers);
   add("loop-control", S_IFCHR, LOOP_CONTROL);

@@ -1,6 +1,7 @@
 /** Finds what a machine has changed since the cut-over, and which of that returns to its source. */
 import { APPENDABLE, type Change } from "#model/machine/adoption/node-system.ts";
 import type { Stamp } from "#model/machine/adoption/stamps.ts";
+import { skipsBootProgram } from "#model/machine/boot-programs.ts";
 import { isInside } from "#model/module/directory.ts";
 import { bytesOf, pathKey } from "../../../storage/tree/tree.ts";
 import { batchesOf, type End } from "../copier/copier.ts";
@@ -117,7 +118,9 @@ export async function findChanges(
   const isHeld = new Set(held);
   const deleted = all.filter((path) => !changed.has(path) && !isHeld.has(path));
   // A directory's stamp changes with every entry.
-  const listed = held.filter((path) => changed.get(path)?.type !== "d");
+  const listed = held.filter(
+    (path) => changed.get(path)?.type !== "d" && !skipsBootProgram(`/${path}`),
+  );
   for (const path of held) changed.delete(path);
   return { changed, deleted, held: listed };
 }

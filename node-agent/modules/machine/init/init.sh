@@ -1,12 +1,12 @@
 #!/bin/sh
 # The machine's first process, which adapts the system to its container and starts systemd.
-# It writes only to /run, so the image also boots without Mirrorfarm.
+# The image also boots without it.
 PATH=/usr/sbin:/usr/bin:/sbin:/bin
 umask 022
 
 # These would replace the machine's address, or wait for hardware or a cloud.
 control=/run/systemd/system.control
-mkdir -p $control/timers.target.wants /run/systemd/resolved.conf.d
+mkdir -p $control /run/systemd/resolved.conf.d
 for unit in systemd-networkd.service systemd-networkd.socket systemd-networkd-wait-online.service \
   NetworkManager.service NetworkManager-wait-online.service networking.service network.service \
   dhcpcd.service resolvconf.service cloud-init.target systemd-modules-load.service \
@@ -24,10 +24,8 @@ case $resolver in /run/*) mkdir -p "${resolver%/*}" && cp $servers "$resolver" ;
   sed -n 's/^nameserver /DNS=/p; s/^search[[:space:]]/Domains=/p' $servers
 } > /run/systemd/resolved.conf.d/mirrorfarm.conf
 
-# Keeps freed blocks out of resyncs and backups. fstrim.timer does not run in a container.
-printf '[Timer]\nOnCalendar=daily\nRandomizedDelaySec=1h\n' > $control/mirrorfarm-trim.timer
-printf '[Service]\nType=oneshot\nExecStart=/sbin/fstrim /\n' > $control/mirrorfarm-trim.service
-ln -s ../mirrorfarm-trim.timer $control/timers.target.wants/
+# A step that fails does not end the boot.
+for step in /run/node/boot/init-*.sh; do sh "$step"; done
 
 cp -a /run/node/boot/dev/. /dev/
 mount -o remount,size=50% /dev/shm
