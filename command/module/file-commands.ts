@@ -26,7 +26,12 @@ import {
   withSampleValues,
   withValueOptions,
 } from "./module-values.ts";
-import { asideWarnings, removeModule, warnOfHostName } from "./remove-module.ts";
+import {
+  asideWarnings,
+  removeModule,
+  warnOfFormerAddress,
+  warnOfHostName,
+} from "./remove-module.ts";
 import {
   applyCommand,
   type StartOptions,
@@ -209,11 +214,12 @@ async function uninstall(
   ];
   const confirmation = { yes: yes ?? false, confirm: confirm ?? null };
   await warnOfHostName(session, view);
+  await warnOfFormerAddress(session, view);
   for (const warning of asideWarnings(view, confirmation.yes && confirm === moduleId))
     terminal.err(warning);
   await confirmDanger(terminal, moduleId, consequence, confirmation);
   await (wait
-    ? removeModule(session, view)
+    ? removeModule(session, view, { leavesUnit: true })
     : session.api().call(moduleApi.remove, { m: moduleId }));
   terminal.out(session.json ? JSON.stringify({ removed: moduleId }) : `${moduleId} uninstalled`);
   await noteRemainingAddress(session, moduleId);

@@ -2,11 +2,13 @@ import { roleIn } from "#model/contract/access/grants.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { hasMachineRuntime } from "#model/machine/machine-status.ts";
+import { formerAddressLoss } from "#model/machine/standalone/standalone-unit.ts";
 import { hostNameLoss } from "#model/module/host-name-loss.ts";
 import type { LoadedModule } from "#model/module-file/load-module.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { shellWord } from "#model/shared/shell-word.ts";
 import { retiredPath } from "#model/states/retirement.ts";
+import { wayOutNote } from "../machine/way-out.ts";
 import type { Api } from "../shared/api.ts";
 import { followOperation } from "../shared/follow-operation.ts";
 import { pause } from "../shared/pause.ts";
@@ -22,7 +24,11 @@ const WAIT_MS_MAX = 240_000;
  * Returns when every reachable node has released the application's units and directories.
  * Only the removal itself can fail the command: once it is recorded, the nodes will follow.
  */
-export async function removeModule(session: Session, view: ModuleView): Promise<void> {
+export async function removeModule(
+  session: Session,
+  view: ModuleView,
+  { leavesUnit }: { readonly leavesUnit: boolean },
+): Promise<void> {
   const { terminal } = session;
   const warn = (cause: unknown): void => {
     if (terminal.signal.aborted) throw cause;
@@ -30,20 +36,28 @@ export async function removeModule(session: Session, view: ModuleView): Promise<
   };
   const hasUnits = view.witness?.primary != null && (await mayHaveUnits(session, view.id));
   await stopSecondary(session, view).catch(warn);
-  await session.api().call(moduleApi.remove, { m: view.id });
+  const image = view.nodes.find(({ report }) => report?.machine)?.report?.machine?.image;
+  const expectsUnit = image !== undefined && leavesUnit && (await mayLeaveUnit(session, view.id));
+  const lastSeq = expectsUnit ? (await session.api().snapshot()).lastSeq : null;
+  const query = leavesUnit ? {} : ({ leaveUnit: "false" } as const);
+  await session.api().call(moduleApi.remove, { m: view.id, query });
   await waitForNodes(session, view.id).catch(warn);
   const primary = view.witness?.primary;
   if (primary == null) return;
   terminal.err(`${primary} was the last primary: use its copy of the data`);
-  const image = view.nodes.find(({ report }) => report?.machine)?.report?.machine?.image;
-  if (image !== undefined) return terminal.err(bootNote(image));
+  if (image !== undefined) {
+    const machine = { moduleId: view.id, primary, image, lastSeq };
+    if (leavesUnit) await wayOutNote(session, machine).then((note) => terminal.err(note), warn);
+    return;
+  }
   for (const { nodeId } of view.nodes)
     if (hasUnits && nodeId !== primary) terminal.err(retiredNote(view.id, nodeId));
 }
 
-const bootNote = (image: string): string =>
-  `To boot the machine without Mirrorfarm, on the node's own network, run there:
-  mount -o loop ${plain(shellWord(image))} /mnt && (SYSTEMD_NSPAWN_TMPFS_TMP=0 systemd-nspawn -bD /mnt --timezone=off --resolv-conf=copy-host; umount /mnt)`;
+async function mayLeaveUnit(session: Session, id: string): Promise<boolean> {
+  const module = await readModule(session.api(), id);
+  return module === null || hasMachineRuntime(module.config);
+}
 
 export const retiredNote = (moduleId: string, nodeId: string): string =>
   `The copy on ${nodeId} is retired, so its units will not start. To use it anyway, run there: rm -f ${retiredPath(moduleId)}`;
@@ -64,6 +78,17 @@ export async function warnOfHostName(session: Session, view: ModuleView): Promis
   const name = (await readModule(session.api(), view.id))?.config.vhost?.hostnames[0]?.name;
   const loss = hostNameLoss(view, name ?? "");
   if (loss !== null) session.terminal.err(`warning: without ${view.id}, ${loss}`);
+}
+
+export async function warnOfFormerAddress(session: Session, view: ModuleView): Promise<void> {
+  const primary = view.witness?.primary;
+  if (primary == null || !view.nodes.some(({ report }) => report?.machine)) return;
+  const module = await readModule(session.api(), view.id);
+  const address = module?.config.user?.vars.find(({ name }) => name === "ADDRESS")?.value;
+  if (!address) return;
+  const { nodes } = (await session.api().snapshot()).cluster.settings;
+  const loss = formerAddressLoss(view.id, address, primary, nodes);
+  if (loss !== null) session.terminal.err(`warning: ${loss}`);
 }
 
 /** An application can trip over that folder once no mount hides it: MariaDB takes it for a database. */

@@ -9,7 +9,9 @@ export type RemovalFacts = {
   /** Null if the mirror's quorum state is missing or damaged. */
   readonly durable: DurableState | null;
   /** The witness's record at the uninstall. Absent if the control plane has not reported one. */
-  readonly recorded?: { readonly epoch: Epoch; readonly primary: NodeId } | undefined;
+  readonly recorded?:
+    | { readonly epoch: Epoch; readonly primary: NodeId; readonly leavesUnit?: boolean | undefined }
+    | undefined;
   readonly bootId: string;
 };
 

@@ -10,7 +10,7 @@ import { ReplicationSlots } from "../cluster/configuration/replication-slots.ts"
 import { HealthWatch } from "../modules/health/health-watch.ts";
 import { JobNotice } from "../modules/health/job-notice.ts";
 import type { HostedModule } from "../modules/lifecycle/hosted-module.ts";
-import { unblockedCopyWarning } from "../modules/retirement/retire-copy.ts";
+import { keepsServing, unblockedCopyWarning } from "../modules/retirement/retire-copy.ts";
 import type { Outcome } from "../platform/reports/outcome.ts";
 import type { AgentContext } from "./agent-parts.ts";
 import { notHosted } from "./command-poller.ts";
@@ -143,6 +143,7 @@ export class HostedModules {
       (await this.#retire(id)) ?? (await this.#context.scripts.run(module.installed, "deconfig"));
     if (text !== null)
       this.#context.emit(id, { kind: "configurationRemoved", severity: "E", text });
+    await this.#leaveUnit(id, module);
     for (const task of this.#context.parts.tasks ?? [])
       await task.uninstall?.(id).catch((error: unknown) => {
         const text = describeError(error);
@@ -169,6 +170,22 @@ export class HostedModules {
     } catch (error) {
       const remedy = `to release its units, remove /etc/systemd/system/*.d/mirrorfarm-${id}.conf and run systemctl daemon-reload`;
       return `deconfig was skipped, because this copy cannot be retired: ${describeError(error)}; ${remedy}`;
+    }
+  }
+
+  async #leaveUnit(id: ModuleId, module: HostedModule): Promise<void> {
+    const { parts, emit } = this.#context;
+    const kind = "configurationRemoved";
+    try {
+      if (parts.retireCopy === undefined || module.leaveUnit === undefined) return;
+      if (!(await keepsServing(parts.modules, parts.nodeId, id, this.#configuration ?? {}))) return;
+      const unit = await module.leaveUnit();
+      if (unit === null) return;
+      const text = `${unit} is enabled, and starts ${id} without Mirrorfarm at each boot`;
+      emit(id, { kind, severity: "S", text, data: { unit } });
+    } catch (error) {
+      const text = `cannot leave a unit that starts ${id}: ${describeError(error)}`;
+      emit(id, { kind, severity: "E", text });
     }
   }
 

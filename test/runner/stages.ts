@@ -30,7 +30,7 @@ const AGENT = [
   "node-agent/storage/{offline-changes/repair,repair/repair,resync/resync,verify/comparison}.test.ts",
   "node-agent/{storage/fuse/mounting,tasks/units/{accounts/account-ids,standby/install-entries}}.test.ts",
   "node-agent/tasks/{backup/*,machine/adoption/image-passes,units/standby/module-jobs}.test.ts",
-  "node-agent/modules/{machine/flusher,machine/network/machine-network,mirror/data/data-gate}.test.ts",
+  "node-agent/modules/{machine/flusher,machine/network/machine-network,machine/standalone/run,mirror/data/data-gate}.test.ts",
   "node-agent/modules/lifecycle/application{,-evidence,-processes}.test.ts",
   "node-agent/{cluster/checks/port-check,guard/guard,platform/compiled-code/compiled-code}.test.ts",
   "{command/safekit/safekit,functions/local}.test.ts",

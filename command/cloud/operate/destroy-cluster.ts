@@ -31,7 +31,7 @@ const consequences = (name: string, { data, backups }: Deletion): string[] => [
 
 /** The applications stop gracefully first, so that the disks that stay are consistent. */
 async function unregister(session: Session, { modules }: ClusterSnapshot): Promise<void> {
-  for (const view of modules) await removeModule(session, view);
+  for (const view of modules) await removeModule(session, view, { leavesUnit: false });
   // The deletion is refused while a node's last report lists a module.
   await waitWhile(session, UNINSTALL_MS_MAX, () =>
     session

@@ -135,7 +135,8 @@ const removeRoute = (deps: ApiDeps): Route =>
       readState: ({ params: { c, m } }) => entryOf(deps, c, m),
     },
     async handle({ params: { c, m }, query, caller }) {
-      const removed = await removeModule(deps.cp, c, m, actorOf(caller));
+      const leavesUnit = query.leaveUnit !== "false";
+      const removed = await removeModule(deps.cp, c, m, actorOf(caller), { leavesUnit });
       if (!removed.ok) return removed;
       if (query.forgetRecord === "true") await deps.arbiter.remove(c, m);
       return ok({});

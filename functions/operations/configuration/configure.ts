@@ -505,6 +505,7 @@ export async function removeModule(
   clusterId: string,
   moduleId: string,
   actor: string,
+  options: { readonly leavesUnit?: boolean } = {},
 ): Promise<Result<ClusterRecord, ApiFailure>> {
   const { epoch = 0, primary = null } =
     (await witnessRows(cp.records).read(clusterId, moduleId))?.value ?? {};
@@ -519,7 +520,7 @@ export async function removeModule(
     const backups = current.backups?.filter((settings) => settings.moduleId !== moduleId);
     const lastPrimaries = [
       ...(current.lastPrimaries ?? []).filter((last) => last.moduleId !== moduleId),
-      ...(primary === null ? [] : [{ moduleId, epoch, primary }]),
+      ...(primary === null ? [] : [{ moduleId, epoch, primary, ...options }]),
     ].slice(-REMOVED_MAX);
     return ok({ ...current, modules, versions, backups, removed, lastPrimaries });
   });

@@ -216,7 +216,15 @@ export const ConfigurationQuery = z.object({
 
 /** The witness's record of each uninstalled mirror, for a node that missed the last failover. */
 export const LastPrimaries = z
-  .array(z.object({ moduleId: ModuleName, epoch: Count, primary: NodeName }))
+  .array(
+    z.object({
+      moduleId: ModuleName,
+      epoch: Count,
+      primary: NodeName,
+      /** Since 0.7.0. If the module is a machine, `primary` gets a unit that boots it. */
+      leavesUnit: z.optional(z.boolean()),
+    }),
+  )
   .check(z.maxLength(REMOVED_MAX));
 
 /** Includes only the modules assigned to the node. */

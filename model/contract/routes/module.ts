@@ -23,7 +23,11 @@ import { PathChange } from "../protect/added-paths.ts";
 import { ModuleView } from "../status/snapshot.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
-const RemoveQuery = z.object({ forgetRecord: z.optional(z.enum(["true", "false"])) });
+const RemoveQuery = z.object({
+  forgetRecord: z.optional(z.enum(["true", "false"])),
+  /** Unless it is false, a machine's last primary gets a unit that boots it. */
+  leaveUnit: z.optional(z.enum(["true", "false"])),
+});
 
 export const moduleApi = {
   get: declareRoute("GET", "/v1/clusters/:c/modules/:m", { response: ModuleView }),

@@ -87,6 +87,7 @@ export const EVENT_KINDS = {
   /** The cloud scheduled an event for the machine [event, cloud]. */
   machineAnnounced: "machineAnnounced",
   configurationChanged: "configurationChanged",
+  /** Part of an uninstall [unit: the enabled unit that boots a machine from now on]. */
   configurationRemoved: "configurationRemoved",
   commandAsked: "commandAsked",
   commandFinished: "commandFinished",

@@ -50,7 +50,7 @@ export const legacyExceptions = (hook: Hook): string[] =>
     : [`INPUT -d 127.0.0.0/8 -i ${LINK_PREFIX}+ -j ACCEPT`];
 
 /** firewalld owns its table, so it gets a zone for the links and a policy for the traffic to them. */
-export const FIREWALLD_FILES = {
-  "/etc/firewalld/zones/mirrorfarm.xml": `<zone target="ACCEPT"><short>Mirrorfarm's machines</short><interface name="${LINK_PREFIX}+"/></zone>\n`,
-  "/etc/firewalld/policies/mirrorfarm-in.xml": `<policy target="ACCEPT"><ingress-zone name="ANY"/><egress-zone name="mirrorfarm"/></policy>\n`,
-};
+export const firewalldFiles = (zone: string, links: string): Record<string, string> => ({
+  [`/etc/firewalld/zones/${zone}.xml`]: `<zone target="ACCEPT"><short>Mirrorfarm's machines</short><interface name="${links}"/></zone>\n`,
+  [`/etc/firewalld/policies/${zone}-in.xml`]: `<policy target="ACCEPT"><ingress-zone name="ANY"/><egress-zone name="${zone}"/></policy>\n`,
+});

@@ -115,7 +115,8 @@ export const isVersion6 = (address: string): boolean => address.includes(":");
 export const withoutLength = (prefix: string): string => prefix.replace(/\/.*/u, "");
 export const isLoopback = (address: string): boolean => address.startsWith("127.");
 export const lengthOf = (prefix: string): number => Number(prefix.replace(/.*\//u, ""));
-const hostRoute = (address: string): string => `${address}/${isVersion6(address) ? 128 : 32}`;
+export const hostRoute = (address: string): string =>
+  `${address}/${isVersion6(address) ? 128 : 32}`;
 
 export const isWithin = (address: string, prefix: string): boolean =>
   isVersion6(address) === isVersion6(prefix) &&

@@ -106,7 +106,7 @@ function portRules(plan: NetworkPlan, state: ModuleState): Lines {
   ];
 }
 
-function noRouting({ interfaces, isVersion6 }: Forwarding): Lines {
+export function noRouting({ interfaces, isVersion6 }: Forwarding): Lines {
   const drop = `oifname != "${LINK_PREFIX}*" ct state new ct status & dnat == 0 drop`;
   const fromOutside = CONTAINER_PREFIXES.map((prefix) => `iifname != "${prefix}*"`).join(" ");
   return when(

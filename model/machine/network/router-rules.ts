@@ -15,12 +15,22 @@ import {
   targetOf,
   usesNodeAddress,
 } from "./network-plan.ts";
-import { chain, DNS, hopRules, type Lines, TRANSPORT, table, when } from "./rule-text.ts";
+import {
+  chain,
+  DNS,
+  hopRules,
+  type Lines,
+  linesText,
+  TRANSPORT,
+  table,
+  when,
+} from "./rule-text.ts";
 
 export const ROUTER_MAC = "02:6d:66:00:00:01";
 export const NODE_MAC = "02:6d:66:00:00:02";
 /** The ports on which a server has bound only the former address. The agent keeps the set current. */
-export const FORMER_PORTS = "ip router former_ports";
+const FORMER_PORTS = "ip router former_ports";
+export type FormerPorts = Record<"tcp" | "udp", readonly number[]>;
 /** A reply with this mark returns through the routing table of the same number. */
 export const MARKS = { node: 2, peer: 3 };
 /** Above the ephemeral ports, so that the replies can be told from those to the machine itself. */
@@ -227,6 +237,16 @@ function version6Table({ vip6, slot }: NetworkPlan): string {
       "filter hook postrouting priority 150",
       `oifname "${TO_NODE}" ip6 saddr ${vip6} ip6 saddr set ${alias6}`,
     ),
+  );
+}
+
+export function formerPortRules(ports: FormerPorts): string {
+  const elements = Object.entries(ports).flatMap(([protocol, all]) =>
+    all.map((port) => `${protocol} . ${port}`),
+  );
+  return linesText(
+    `flush set ${FORMER_PORTS}`,
+    when(elements.length > 0, `add element ${FORMER_PORTS} { ${elements.join(", ")} }`),
   );
 }
 

@@ -67,5 +67,7 @@ export interface HostedModule {
    * it does not after an operator's stop or an uninstall.
    */
   leave(cause: "agentEnds" | "uninstalled"): Promise<void>;
+  /** After an uninstall. Returns the unit that then runs the application, unless it has its own. */
+  leaveUnit?(): Promise<string | null>;
   close(): Promise<void>;
 }

@@ -297,6 +297,10 @@ export class Service {
     await this.#identity?.enter("STOP");
   }
 
+  async leaveUnit(): Promise<string | null> {
+    return (await this.#parts.runtime?.leaveUnit?.()) ?? null;
+  }
+
   /** Serialises fence steps: a thaw that overtook a freeze would leave processes frozen forever. */
   #enqueue(step: () => Promise<void>): Promise<void> {
     this.#fenceQueue = this.#fenceQueue.then(step, step);

@@ -23,6 +23,19 @@ export function requirePackages(): void {
     throw new Error(`install these packages on this node: ${missing.join(" ")}`);
 }
 
+/** They may be installed only as Mirrorfarm's dependencies, which its removal would take along. */
+export async function keepNetworkPackages(): Promise<void> {
+  if (has("apt-mark")) await runProgram("apt-mark", ["manual", "nftables", "iproute2"]);
+  else if (has("dnf"))
+    await runProgram("dnf", [
+      "-y",
+      "mark",
+      has("dnf5") ? "user" : "install",
+      "nftables",
+      "iproute",
+    ]);
+}
+
 /** A new or replaced node needs nothing else. */
 export async function installMissingPackages(): Promise<void> {
   const missing = missingPackages();

@@ -435,6 +435,10 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     await this.#mirror.files?.uninstall();
   }
 
+  leaveUnit(): Promise<string | null> {
+    return this.module.service.leaveUnit();
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     const filesClosed = this.#mirror.files?.close();

@@ -5,11 +5,12 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
+import { getsStandaloneUnit } from "#model/machine/standalone/standalone-unit.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import { isInside } from "#model/module/directory.ts";
 import { settingOf } from "#model/module/variables.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
-import { retiredPath, whyRetired } from "#model/states/retirement.ts";
+import { type RemovalFacts, retiredPath, whyRetired } from "#model/states/retirement.ts";
 import { type InstalledModule, ModuleStore } from "../../cluster/configuration/module-store.ts";
 import { loadIdentity } from "../../cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
@@ -32,21 +33,36 @@ const OUTDATED_FILE = "the last writes to a mounted file could not be copied bac
 
 type Removals = Pick<NodeConfiguration, "elsewhere" | "lastPrimaries">;
 
-function reasonFor(
+function factsOf(
   store: ModuleStore,
   nodeId: NodeId,
   moduleId: ModuleId,
   isMirror: boolean,
   { elsewhere = [], lastPrimaries = [] }: Removals,
-): string | null {
+): RemovalFacts {
   const path = join(store.folder(moduleId), "quorum.json");
-  return whyRetired({
+  return {
     isMoved: elsewhere.includes(moduleId),
     isMirror,
     durable: isMirror ? new QuorumStore(path, moduleId, nodeId).read().durable : null,
     recorded: lastPrimaries.find((last) => last.moduleId === moduleId),
     bootId: host.bootId(),
-  });
+  };
+}
+
+const reasonFor = (...removal: Parameters<typeof factsOf>): string | null =>
+  whyRetired(factsOf(...removal));
+
+/** Whether this node is to run the machine of an uninstalled mirror from its next boot on. */
+export async function keepsServing(
+  store: ModuleStore,
+  nodeId: NodeId,
+  moduleId: ModuleId,
+  removals: Removals,
+): Promise<boolean> {
+  // The records are then those of an earlier module of this name.
+  if ((await store.read(moduleId))?.recordFirstStart !== undefined) return false;
+  return getsStandaloneUnit(factsOf(store, nodeId, moduleId, true, removals));
 }
 
 function noticeOf(

@@ -42,6 +42,14 @@ export class RetiredUnits {
     );
   }
 
+  /** The units that the module's marker keeps from starting. */
+  unitsOf(moduleId: ModuleId): string[] {
+    if (!existsSync(join(this.#root, retiredPath(moduleId)))) return [];
+    return this.#dropIns(PREFIX, moduleId).flatMap(({ path, unit }) =>
+      readOrEmpty(path) === SKIP_CONTAINERS ? [] : unit,
+    );
+  }
+
   /** Durable when it returns. Adds to a retirement that is still in force. `directories` are for `reinstateCopy`. */
   retire(
     moduleId: ModuleId,

@@ -32,6 +32,8 @@ export interface Runtime {
   close?(): void;
   /** At an uninstall. */
   remove?(): Promise<void>;
+  /** After `remove`. Enables a unit that runs the application without Mirrorfarm, and returns its name. */
+  leaveUnit?(): Promise<string | null>;
 }
 
 export const unitsRuntime = (ports: AddressPorts): Runtime => ({

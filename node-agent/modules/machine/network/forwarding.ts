@@ -46,11 +46,27 @@ export function machinesForwarding(): Forwarding {
   };
 }
 
+const withoutForwarding = (): string[] =>
+  configuredInterfaces("ipv4").filter(
+    (name) => name !== "lo" && networkSetting(`ipv4/conf/${name}/forwarding`) === "0",
+  );
+
+const isVersion6Off = (): boolean => networkSetting("ipv6/conf/all/forwarding") === "0";
+
+/** What a machine needs to forward, and would not forward without machines. */
+export function forwardingForMachines(hasVersion6: boolean): Forwarding {
+  const { interfaces, isVersion6 } = machinesForwarding();
+  const off = withoutForwarding().filter((name) => !name.startsWith(LINK_PREFIX));
+  return {
+    interfaces: [...new Set([...interfaces, ...off])],
+    isVersion6: hasVersion6 && (isVersion6 || isVersion6Off()),
+  };
+}
+
 /** Call it regularly, because interfaces come and go. */
 export function enableForwarding(hasVersion6: boolean): void {
-  const isOff = (name: string): boolean => networkSetting(`ipv4/conf/${name}/forwarding`) === "0";
-  const off = configuredInterfaces("ipv4").filter((name) => name !== "lo" && isOff(name));
-  const addsVersion6 = hasVersion6 && networkSetting("ipv6/conf/all/forwarding") === "0";
+  const off = withoutForwarding();
+  const addsVersion6 = hasVersion6 && isVersion6Off();
   const added = [
     ...off.filter((name) => !name.startsWith(LINK_PREFIX)),
     ...(addsVersion6 ? [VERSION_6] : []),

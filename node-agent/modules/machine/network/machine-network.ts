@@ -11,7 +11,8 @@ import {
   TO_PEER,
   withRoutesOf,
 } from "#model/machine/network/network-plan.ts";
-import { FORMER_PORTS } from "#model/machine/network/router-rules.ts";
+import { type FormerPorts, formerPortRules } from "#model/machine/network/router-rules.ts";
+import type { LastNetwork } from "#model/machine/standalone/standalone-files.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { isServing, type ModuleState } from "#model/states/lifecycle.ts";
@@ -68,7 +69,7 @@ export class MachineNetwork {
   #routingStamp = "";
   #boot = { initId: 0, atMs: 0 };
   /** Null until they have been written to this router. */
-  #formerPorts: Record<"tcp" | "udp", readonly number[]> | null = null;
+  #formerPorts: FormerPorts | null = null;
 
   constructor(spec: MachineSpec, ports: NetworkPorts) {
     this.#spec = spec;
@@ -132,6 +133,15 @@ export class MachineNetwork {
     this.close();
     await this.#queue;
     await removeNetwork(this.#spec.moduleId);
+  }
+
+  /** Needs no router, which a node lacks if the module has not started since its boot. */
+  async describe(): Promise<LastNetwork> {
+    return {
+      plan: await this.#findPlan(false, false),
+      interfaceName: interfaceOf(this.#spec, this.#ports.isAddressRouted()),
+      formerPorts: this.#formerPorts ?? { tcp: [], udp: [] },
+    };
   }
 
   async #findPlan(isStart: boolean, hasRole: boolean): Promise<NetworkPlan> {
@@ -238,12 +248,7 @@ export class MachineNetwork {
       );
     const ports = { tcp: await portsOf("tcp"), udp: await portsOf("udp") };
     if (areEqual(ports, this.#formerPorts)) return;
-    const elements = Object.entries(ports).flatMap(([protocol, all]) =>
-      all.map((port) => `${protocol} . ${port}`),
-    );
-    const addition =
-      elements.length === 0 ? "" : `add element ${FORMER_PORTS} { ${elements.join(", ")} }`;
-    await runIn(pathsOf(moduleId).router, "nft", `flush set ${FORMER_PORTS}\n${addition}`);
+    await runIn(pathsOf(moduleId).router, "nft", formerPortRules(ports));
     this.#formerPorts = ports;
   }
 

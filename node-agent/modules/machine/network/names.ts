@@ -12,6 +12,9 @@ export const macBytes = (mac: string): Uint8Array => Buffer.from(mac.replaceAll(
 
 export const linkOf = (moduleId: string): string => LINK_PREFIX + digest(moduleId);
 
+/** No module's name has a space. */
+export const standaloneLinkOf = (moduleId: string): string => linkOf(`standalone ${moduleId}`);
+
 export const namesOf = ({
   moduleId,
   mac,

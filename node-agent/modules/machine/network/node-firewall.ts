@@ -2,15 +2,17 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import {
+  type Chain,
   ChainListing,
   FIREWALLD,
-  FIREWALLD_FILES,
   filtersAt,
+  firewalldFiles,
   type Hook,
   LINKS,
   legacyExceptions,
   nftExceptions,
 } from "#model/machine/network/firewall-exceptions.ts";
+import { LINK_PREFIX } from "#model/machine/network/network-plan.ts";
 import { replaceFile } from "../../../platform/files/replace-file.ts";
 import { hasLegacyFilter } from "../../../platform/proc/network-settings.ts";
 import { NftNotifications } from "../../vip/nft-notifications.ts";
@@ -19,6 +21,17 @@ import { runIn } from "./namespaces.ts";
 /** The kernel reports no change of iptables-legacy. */
 const LEGACY_POLL_MS = 60_000;
 const LEGACY_PROGRAM = "/usr/sbin/iptables-legacy";
+
+export const hasLegacyFirewall = (): boolean => hasLegacyFilter("ip") && existsSync(LEGACY_PROGRAM);
+
+export async function filterChains(hooks: readonly Hook[]): Promise<Chain[]> {
+  const { nftables } = ChainListing.parse(
+    JSON.parse(await runIn(null, "nft", "--json", "list chains")),
+  );
+  return nftables.flatMap(({ chain }) =>
+    chain !== undefined && filtersAt(hooks, chain) ? chain : [],
+  );
+}
 
 export class NodeFirewall {
   readonly #changes = new NftNotifications();
@@ -39,12 +52,7 @@ export class NodeFirewall {
       this.#passed = hooks.join();
       if (refusals.length > 0) throw refusals[0];
     }
-    if (
-      performance.now() < this.#legacyDueMs ||
-      !hasLegacyFilter("ip") ||
-      !existsSync(LEGACY_PROGRAM)
-    )
-      return;
+    if (performance.now() < this.#legacyDueMs || !hasLegacyFirewall()) return;
     const present = (await runIn(null, LEGACY_PROGRAM, "-w", "-S")).split("\n");
     for (const rule of hooks.flatMap(legacyExceptions))
       if (!present.includes(`-A ${rule}`))
@@ -56,12 +64,7 @@ export class NodeFirewall {
 /** Returns the errors of the chains that have refused a rule, as those of a table with an owner do. */
 async function passNftables(hooks: readonly Hook[]): Promise<unknown[]> {
   const refusals: unknown[] = [];
-  const { nftables } = ChainListing.parse(
-    JSON.parse(await runIn(null, "nft", "--json", "list chains")),
-  );
-  const chains = nftables.flatMap(({ chain }) =>
-    chain !== undefined && filtersAt(hooks, chain) ? chain : [],
-  );
+  const chains = await filterChains(hooks);
   for (const chain of chains.filter(({ table }) => table !== FIREWALLD)) {
     const listing = await runIn(
       null,
@@ -79,7 +82,9 @@ async function passNftables(hooks: readonly Hook[]): Promise<unknown[]> {
 
 /** A reload discards the settings that are not permanent, so it is needed only once. */
 async function passFirewalld(): Promise<void> {
-  const missing = Object.entries(FIREWALLD_FILES).filter(([path]) => !existsSync(path));
+  const missing = Object.entries(firewalldFiles("mirrorfarm", `${LINK_PREFIX}+`)).filter(
+    ([path]) => !existsSync(path),
+  );
   for (const [path, text] of missing) {
     mkdirSync(dirname(path), { recursive: true });
     replaceFile(path, text, { flush: true });

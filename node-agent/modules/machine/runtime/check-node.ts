@@ -5,6 +5,7 @@ import { toolOutput } from "../../../platform/exec-file.ts";
 import { showUnit } from "../../../platform/systemd/unit-properties.ts";
 import { requireUnused } from "../../../storage/image/loop-devices.ts";
 import { requirePackages } from "../machine-packages.ts";
+import { requireNoStandalone } from "../standalone/remove-standalone.ts";
 
 /** Whoever can replace the image is root in the machine, and so on the node. */
 export async function requireSafePath(image: string): Promise<void> {
@@ -25,6 +26,7 @@ export async function checkNode(spec: MachineSpec): Promise<void> {
     );
   const invalid = whyInvalid(spec);
   if (invalid !== null) throw new Error(invalid);
+  await requireNoStandalone(spec);
   if (
     (virtualAddresses.length === 0 || spec.link === "translated") &&
     (await toolOutput(["ss", "-Hltn", `sport = :${sshPort}`])) !== ""

@@ -1,6 +1,6 @@
 /** The agent's side of running a machine. runtime-main.ts has the steps that may wait for its disk. */
 import { statSync } from "node:fs";
-import { specOf, type Variables } from "#model/machine/machine-spec.ts";
+import { type MachineSpec, specOf, type Variables } from "#model/machine/machine-spec.ts";
 import { MACHINE_CHECKER } from "#model/machine/machine-status.ts";
 import type { KernelLease } from "#model/machine/network/kernel-lease.ts";
 import { TO_LAN, TO_MACHINE, TO_PEER, withoutLength } from "#model/machine/network/network-plan.ts";
@@ -23,10 +23,12 @@ import { isConnected } from "../network/connect-machine.ts";
 import { MachineNetwork, type NetworkPorts } from "../network/machine-network.ts";
 import { readPlan } from "../network/namespaces.ts";
 import { removeNetwork } from "../network/router.ts";
+import { writeStandalone } from "../standalone/write-standalone.ts";
 
 export class MachineRuntime implements Runtime {
   readonly environment = compiledCodeVariables();
   readonly router: string;
+  readonly #spec: MachineSpec;
   readonly #ports: NetworkPorts;
   readonly #network: MachineNetwork;
   readonly #checkers: MachineCheckers;
@@ -35,6 +37,7 @@ export class MachineRuntime implements Runtime {
   constructor(moduleId: string, variables: Variables, ports: NetworkPorts) {
     const spec = specOf(moduleId, variables);
     this.router = pathsOf(moduleId).router;
+    this.#spec = spec;
     this.#ports = ports;
     this.#network = new MachineNetwork(spec, ports);
     // A change of state can rebuild the router before the checker has seen the cause.
@@ -98,6 +101,10 @@ export class MachineRuntime implements Runtime {
 
   remove(): Promise<void> {
     return this.#network.remove();
+  }
+
+  async leaveUnit(): Promise<string | null> {
+    return await writeStandalone(this.#spec, await this.#network.describe());
   }
 }
 

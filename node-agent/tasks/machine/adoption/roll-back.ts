@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { REPLACED_FOLDER } from "#model/machine/adoption/divide-files.ts";
 import { listText } from "#model/protect/findings.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { removeStandalone } from "../../../modules/machine/standalone/remove-standalone.ts";
 import { syncDirectory } from "../../../platform/atomic-file.ts";
 import {
   type Adoption,
@@ -82,6 +83,8 @@ export async function rollBack(
   adoption.releaseReserve();
   if (hasBooted(record)) {
     record = adoption.saveIfPossible({ ...record, phase: "returning" });
+    // An operator's uninstall precedes a rollback by hand.
+    await removeStandalone({ moduleId: record.moduleId, image: imageOf(record) });
     report("Copying the machine's changes back.");
     const result = await withSource(record, (source) => copyBack(record, source)).catch(
       (cause: unknown) => {

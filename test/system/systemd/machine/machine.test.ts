@@ -5,7 +5,6 @@ import { serveRepository } from "../../../site/apt-repository.ts";
 import { Guide } from "../../../site/guide.ts";
 import { connectionError, connectionsDuring } from "../../../site/new-connections.ts";
 import { replaceAgent } from "../../../site/package-upgrade.ts";
-import { LOOP_DEVICES } from "../../../site/site.ts";
 import { programsInMinute } from "../../../site/started-programs.ts";
 import { eventually, useSite } from "../../../site/use-site.ts";
 import { debianRoot } from "../../platforms/debian-root.ts";
@@ -340,15 +339,3 @@ test(
     expect(await box.run("tail -n 1 /srv/orders")).toBe("from-the-node");
   },
 );
-
-test("after an uninstall, the printed command boots the machine", EXTRA, async () => {
-  const node = await other.primary();
-  const { stderr } = await site.tryCli("module uninstall other --yes --confirm other");
-  await site.on(node, `set +e; ${LOOP_DEVICES}; true`);
-  site.write(node, "/srv/boot.sh", /^ {2}(mount .*)$/m.exec(stderr)?.[1] ?? "false");
-  await site.on(node, "systemd-run -q -p Delegate=yes -p PrivateMounts=yes sh /srv/boot.sh");
-  const address = site.lab.network.address(node);
-  await eventually(() => other.order("plain", "client", address)).toBe(CLIENT);
-  const again = await site.tryCli(`module create other --template machine --data-from ${node}`);
-  expect(again.stdout + again.stderr).toContain("root.img is in use by a loop device");
-});

@@ -2,21 +2,25 @@
  * node-main.ts OPTIONS STEP...: acts as the agent and the machine's unit on one node of two-nodes.ts.
  * The kernel keeps the result.
  */
-import { mkdirSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { NO_PORTS } from "#model/checking/expected-ports.ts";
+import { specOf } from "#model/machine/machine-spec.ts";
 import type { ModuleState } from "#model/states/lifecycle.ts";
 import { renewKernelLease } from "../../../../cluster/peer/renew-kernel-lease.ts";
 import { WaitTable } from "../../../vip/wait-table.ts";
 import { pathsOf } from "../../machine-paths.ts";
 import { MachineRuntime } from "../../runtime/machine-runtime.ts";
+import { observeFiles } from "../../standalone/write-standalone.ts";
 import { connectMachine, disconnectMachine } from "../connect-machine.ts";
+import { MachineNetwork, type NetworkPorts } from "../machine-network.ts";
 import type { NodeOptions } from "./two-nodes.ts";
 
 const MODULE = "box";
 
 const [argument = "", ...steps] = process.argv.slice(2);
 const { variables, peer, driver = "arp" }: NodeOptions & { peer: string } = JSON.parse(argument);
-const runtime = new MachineRuntime(MODULE, variables, {
+const ports: NetworkPorts = {
   folder: "/run",
   isOnNetwork: true,
   hasLease: () => true,
@@ -24,7 +28,8 @@ const runtime = new MachineRuntime(MODULE, variables, {
   isAddressUsableAsSource: () => driver !== "balancer",
   nodeAddresses: () => [peer],
   peerAddresses: () => [peer],
-});
+};
+const runtime = new MachineRuntime(MODULE, variables, ports);
 const addresses = [variables["VIP"], variables["VIP6"]].flatMap((address) => {
   const prefixLength = address?.includes(":") ? 128 : 32;
   const plan = { prefixLength, interfaceName: null, tcpReset: false, reroute: null };
@@ -73,6 +78,15 @@ const STEPS: Record<string, () => unknown> = {
     await new WaitTable(MODULE, () => 0, fail, runtime.router).set(rules ?? fail("no router"));
   },
   remove: () => runtime.remove(),
+  /** Writes the files of the standalone unit below /run/root. */
+  async standalone() {
+    const spec = specOf(MODULE, variables);
+    const files = await observeFiles(spec, await new MachineNetwork(spec, ports).describe());
+    for (const [path, text] of Object.entries(files)) {
+      mkdirSync(dirname(`/run/root${path}`), { recursive: true });
+      writeFileSync(`/run/root${path}`, text);
+    }
+  },
 };
 
 for (const step of steps) await (STEPS[step] ?? fail(`no step ${step}`))();
