@@ -65,11 +65,9 @@ test("a rollback returns the machine's settings, but none of its diversions, and
 test("an update of the cloud image's GRUB succeeds, and writes to no device", async () => {
   await site.cli(PROTECT);
   expect(await devicesWrittenBy("echo >/dev/zero")).toBe("/dev/zero");
-  expect(
-    await devicesWrittenBy(
-      `${INSTALL} --reinstall grub-pc-bin grub-efi-amd64-bin grub2-common grub-cloud-amd64`,
-    ),
-  ).toBe("");
+  // They trigger grub-cloud-amd64, which runs grub-install unless it is upgraded with them.
+  const update = `${INSTALL} --reinstall grub2-common grub-pc-bin grub-efi-amd64-bin`;
+  expect(await devicesWrittenBy(update)).toBe("");
   expect(await box.run("dpkg --audit; grub-install.distrib --version")).toMatch(
     /^grub-install.distrib \(GRUB\)/,
   );

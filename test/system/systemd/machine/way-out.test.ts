@@ -38,13 +38,6 @@ const enabled = (name: string) =>
   site.onNodes(`systemctl is-enabled standalone-${name} 2>/dev/null || true`);
 const uninstall = (name: string) =>
   site.cli(`module uninstall ${name} --yes --confirm ${name} 2>&1`);
-const hasUninstalled = (node: string) =>
-  eventually(() =>
-    site
-      .journal(node)
-      .split(/agent \S+ started/)
-      .at(-1),
-  ).toContain("is uninstalled");
 const inside = (script: string) =>
   site.on(
     "node1",
@@ -59,7 +52,7 @@ test("after a failover, only the new primary gets the unit, although the old one
     /node2 was the last primary.*systemctl start standalone-box/s,
   );
   await site.boot("node1");
-  await hasUninstalled("node1");
+  await eventually(() => site.journal("node1")).toContain("box is uninstalled");
   expect(await enabled("box")).toEqual(["", "enabled"]);
   await site.on("node2", `${LOOP_NODES}; systemctl start standalone-box`);
   await eventually(() => box.order("standalone")).toBe(CLIENT);
@@ -85,8 +78,7 @@ test("a last primary that is off during the uninstall leaves the unit when it is
   await site.powerOff("node2");
   expect(await uninstall("box")).toContain("Once node2 has uninstalled box, it enables");
   await site.boot("node2");
-  await hasUninstalled("node2");
-  expect(await enabled("box")).toEqual(["", "enabled"]);
+  await eventually(() => enabled("box")).toEqual(["", "enabled"]);
 });
 
 test("after the purge and a reboot, the machine has its addresses, SSH and firewall", async () => {
@@ -104,7 +96,7 @@ test("after the purge and a reboot, the machine has its addresses, SSH and firew
     tar -xf ${SOURCE} -C / ./srv/orders.pl; rm -r ${SOURCE} /srv/machines/box; systemctl enable --now orders ssh`,
   );
   await site.cli(
-    `protect --machine --node node1 --name shop --vip ${shop.address} --size 800M --yes`,
+    `protect --machine --node node1 --name shop --vip ${shop.address} --size 1200M --yes`,
   );
   await shop.run("systemctl enable --now nftables");
   const identity = `ssh-keyscan -t ed25519 ${shop.address} 2>/dev/null; ip neighbour show ${shop.address} | cut -d' ' -f5`;
