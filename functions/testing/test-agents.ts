@@ -8,7 +8,12 @@ import { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport, NodeReport } from "#model/contract/agent/report.ts";
 import type { BackupOrder } from "#model/contract/jobs/backups.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
-import type { MachineChange, NodePackage, PatchRun } from "#model/contract/jobs/patching.ts";
+import type {
+  MachineChange,
+  NodePackage,
+  PatchRun,
+  RebootPolicy,
+} from "#model/contract/jobs/patching.ts";
 import { applyValues } from "#model/module-file/module-parameters.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { decideVote } from "#model/quorum/decide-vote.ts";
@@ -85,6 +90,8 @@ export interface Site {
   readonly backupOrders: BackupOrder[];
   /** The change in each order that has patched a machine. */
   readonly changes: MachineChange[];
+  /** The policy in each order to restart a machine. */
+  readonly restarts: RebootPolicy[];
   /** Overrides the fields of a node's report that belong to no module. */
   overrideNodeReport: (node: NodeReport, nodeId: string) => Partial<NodeReport>;
   /** Overrides fields of a node's report. */
@@ -164,6 +171,7 @@ export class TestAgents {
       orderResults: {},
       backupOrders: [],
       changes: [],
+      restarts: [],
       overrideNodeReport: () => ({}),
       overrideReport: () => ({}),
     };
@@ -252,6 +260,8 @@ export class TestAgents {
         site.commands.push(text);
       if (order.kind === "backup") site.backupOrders.push(order);
       if (order.kind === "patchMachine") site.changes.push(order.change);
+      if (order.kind === "patchMachine" && order.action === "reboot")
+        site.restarts.push(order.reboot);
       const run = { runId: order.runId, state: site.orderResults[text] ?? "done", text };
       if (order.kind !== "rehearse") site.patchRuns?.set(nodeId, run);
       const content = gzipSync(JSON.stringify(run)).toString("base64");

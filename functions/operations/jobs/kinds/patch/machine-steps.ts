@@ -104,19 +104,21 @@ const machineStep = (action: MachinePatchOrder["action"] | "rehearse"): ClusterS
     return checkStep(position, { view, run: run?.runId === runId ? run : null, nowMs });
   },
   async act(deps, position) {
-    const { job, step, clusterId, moduleId, runId } = position;
+    const { job, task, step, clusterId, moduleId, runId } = position;
     if (step.node === undefined) {
       const view = await readView(deps, clusterId, moduleId);
       const node = (view && pairOf(view))?.[action === "rehearse" ? "secondary" : "primary"];
       if (node === undefined) return endWith(failed(`${moduleId} has no primary.`));
-      return (task) => withStep(task, { ...step, node, claimedUntilMs: undefined });
+      return (current) => withStep(current, { ...step, node, claimedUntilMs: undefined });
     }
     const change = await readChange(deps, position);
     if (change === null) return endWith(failed("The script is missing from the store."));
     const order = { runId, moduleId, change };
     if (action === "rehearse")
       return await pollRun(deps, position, { ...order, kind: "rehearse" }, rehearsalResult);
-    const reboot = job.patch?.reboot ?? "auto";
+    // The step still runs after the window, because a machine that has switched over needs its check.
+    const isWindowClosed = deps.cp.clock.nowMs() >= (task.windowEndsAtMs ?? Infinity);
+    const reboot = action === "reboot" && isWindowClosed ? "never" : (job.patch?.reboot ?? "auto");
     return await sendOrder(deps, position, { ...order, kind: "patchMachine", action, reboot });
   },
 });

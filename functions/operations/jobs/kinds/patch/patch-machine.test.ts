@@ -1,11 +1,12 @@
 /** Tests the patch of a machine with fake agents. test/system/systemd/machine uses real packages. */
-import { expect, test } from "vitest";
+import { assert, expect, test } from "vitest";
 import type { Job, PatchRequest } from "#model/contract/jobs/jobs.ts";
 import { ok } from "#model/shared/result.ts";
 import { TestAgents } from "../../../../testing/test-agents.ts";
 import { jobs } from "../../engine/job-store.ts";
 import { startJob } from "../../engine/start-job.ts";
 import { PATCHES, patchPlan } from "./patch.ts";
+import { wayBack } from "./plan-machines.ts";
 
 const JOB_REQUEST = {
   kind: "patch",
@@ -53,6 +54,7 @@ test("the machine changes before the nodes, and restarts after their switchover"
     site.commands.indexOf("upgrade node2"),
   );
   expect(other.commands).toEqual(site.commands);
+  expect(site.restarts).toEqual(["auto"]);
 });
 
 test("a machine that is up to date is left alone", async () => {
@@ -101,6 +103,30 @@ test("a cancelled job still checks the change that it has begun", async () => {
   );
   expect((await until(job)).tasks[0]?.text).toContain("Upgraded: the machine shop");
   expect(inside()).toEqual(CHANGE);
+});
+
+test("a window that closes during the change prevents the machine's restart", async () => {
+  const { agents, site, start, until } = await setUp();
+  const started = await start({ only: "machines" });
+  const job = await until(started, () => site.commands.includes("upgrade shop node1"));
+  await jobs(agents.cp).change(PATCHES, job.id, (now) =>
+    ok({
+      ...(now ?? job),
+      tasks: (now ?? job).tasks.map((task) => ({ ...task, windowEndsAtMs: 1 })),
+    }),
+  );
+  await until(job);
+  expect(site.restarts).toEqual(["never"]);
+});
+
+test("a change that no node has begun prints no way back", async () => {
+  const job = await (await setUp()).run();
+  const [task] = job.tasks;
+  assert(task !== undefined);
+  const steps = task.steps.map((step) =>
+    step.kind === "upgrade" ? { ...step, state: "failed" as const, node: undefined } : step,
+  );
+  expect(wayBack(job, { ...task, state: "failed", steps })).toBe("");
 });
 
 test("a delivery reaches only the machine, and its script stays out of the job", async () => {

@@ -59,9 +59,9 @@ export function withMachineSteps(
 
 /** Empty unless the task has failed after it began to change a machine. */
 export function wayBack({ machinePatch }: Job, { clusterId, state, steps }: JobTask): string {
+  // A step has a node only once it has begun. Before that, `undo` belongs to an earlier patch.
   const changes = steps.filter(
-    ({ kind, isInside, state }) =>
-      isInside && kind === "upgrade" && !["skipped", "waiting"].includes(state),
+    ({ kind, isInside, node }) => isInside && kind === "upgrade" && node !== undefined,
   );
   const failedModule = steps.find(({ state }) => state === "failed" || state === "unknown")?.module;
   const change = changes.find(({ module }) => module === failedModule);
