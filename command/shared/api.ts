@@ -87,7 +87,7 @@ export class Api {
     ...rest: [...InputArgument<CliInput<R>>, timeoutMs?: number]
   ): Promise<ResponseOf<R>>;
   async call(route: JsonRoute, input?: object, timeoutMs = REQUEST_MS_MAX): Promise<unknown> {
-    const request = this.#jsonRequest(await this.#build(route, input));
+    const request = this.#jsonRequest(await this.#build(route, input), route.isStrict);
     if (!route.isResumable) return this.#receive(route, { ...request, timeoutMs });
     const headers = { ...request.headers, [RESUME_HEADER]: randomBytes(16).toString("hex") };
     for (const startMs = performance.now(); ; await pause(RESUME_PAUSE_MS, this.#signal)) {
@@ -187,8 +187,9 @@ export class Api {
     return buildRequest(route, { ...input, c });
   }
 
-  #jsonRequest({ method, path, body: json }: ApiRequest): HttpRequest {
+  #jsonRequest({ method, path, body: json }: ApiRequest, isStrict = false): HttpRequest {
     const headers = {
+      ...(isStrict ? { prefer: "handling=strict" } : {}),
       ...(method === "POST" ? { "idempotency-key": randomBytes(16).toString("hex") } : {}),
       ...(json === undefined ? {} : { "content-type": "application/json" }),
     };

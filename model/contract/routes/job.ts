@@ -108,6 +108,7 @@ export const patchApi = {
   }),
   start: declareRoute("POST", "/v1/patches", {
     body: PatchRequest,
+    isStrict: true,
     ...STARTS_JOB,
   }),
   get: declareRoute("GET", "/v1/patches/:id", RETURNS_JOB),
