@@ -26,6 +26,12 @@ export const insideCommand = (machine: RunningMachine, command: readonly string[
   ...["env", "-i", PATH, "sh", "-c", 'env "$@"; exit', "sh", ...command],
 ];
 
+/** A caller's timeout kills only the `sh` of `insideCommand`, so this ends the program a second later. */
+export const withTimeout = (timeoutMs: number, command: readonly string[]): string[] => [
+  ...["timeout", "-s", "KILL", `${Math.ceil(timeoutMs / 1_000) + 1}`],
+  ...command,
+];
+
 type Terminal = { readonly name: string | undefined; readonly isInput: boolean };
 
 export const ownTerminal = (): Terminal => ({ name: process.env["TERM"], isInput: isatty(0) });

@@ -7,7 +7,7 @@ import {
   parseJournal,
 } from "#model/diagnostics/journal-entries.ts";
 import { describeError } from "#model/shared/describe-error.ts";
-import { insideCommand } from "../../modules/machine/enter-machine.ts";
+import { insideCommand, withTimeout } from "../../modules/machine/enter-machine.ts";
 import { findRunningMachine } from "../../modules/machine/running-machine.ts";
 import { toolOutput } from "../../platform/exec-file.ts";
 
@@ -29,7 +29,8 @@ export async function readJournal(
   const args = journalArguments(request, count);
   if (machine === null || args === null) return [];
   try {
-    const output = await toolOutput(insideCommand(machine, ["journalctl", ...args]), LIMITS);
+    const command = withTimeout(LIMITS.timeout, ["journalctl", ...args]);
+    const output = await toolOutput(insideCommand(machine, command), LIMITS);
     return parseJournal(output)
       .filter(({ atMs }) => atMs >= request.sinceMs)
       .map((entry) => ({ ...entry, cursor: hash("sha256", entry.cursor).slice(0, 16) }));

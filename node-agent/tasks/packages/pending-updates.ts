@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { SecurityUpdates } from "#model/contract/status/machine.ts";
-import { insideCommand } from "../../modules/machine/enter-machine.ts";
+import { insideCommand, withTimeout } from "../../modules/machine/enter-machine.ts";
 import { findRunningMachine, type RunningMachine } from "../../modules/machine/running-machine.ts";
 import { toolOutput } from "../../platform/exec-file.ts";
 import { processLink } from "../../platform/proc/links.ts";
@@ -27,13 +27,8 @@ async function stampOf({ initId }: RunningMachine): Promise<string> {
 }
 
 async function count(machine: RunningMachine): Promise<SecurityUpdates | undefined> {
-  const command = insideCommand(machine, [
-    "nice",
-    "-n19",
-    "sh",
-    "-c",
-    readFileSync(SCRIPT, "utf8"),
-  ]);
+  const program = ["nice", "-n19", "sh", "-c", readFileSync(SCRIPT, "utf8")];
+  const command = insideCommand(machine, withTimeout(COUNT.timeout, program));
   const [, updates, seconds] =
     /^(\d{1,6}) (\d{1,11})$/mu.exec(await toolOutput(command, COUNT)) ?? [];
   return updates === undefined
