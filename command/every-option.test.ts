@@ -272,10 +272,12 @@ const CASES: readonly Case[] = [
     '"rehearse":false',
   ],
   ["patch --package a", 2, "need --machine"],
-  ...operation(
-    "module grow shop 1G --alone --dry-run",
+  [
+    "module grow shop 1G --alone --dry-run --no-wait --timeout 1s",
+    4,
     '"sizeBytes":1073741824,"isAlone":true,"dryRun":true',
-  ),
+    "shop is not a machine",
+  ],
   ["patch --now --no-wait", 0, '"ignoreWindows":true'],
   ...operation(
     "upgrade --clusters prod --batch 2 --no-rehearsal --dry-run --now",

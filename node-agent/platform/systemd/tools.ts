@@ -22,6 +22,11 @@ export class SystemdTool {
     this.#program = program;
   }
 
+  /** For a caller that runs the tool in another system. */
+  command(args: readonly string[]): string[] {
+    return [this.#program, ...args];
+  }
+
   /** Never rejects. */
   run(args: readonly string[], limits: ToolLimits = {}): ReturnType<typeof runProgram> {
     // The tools would give up on a busy systemd after 25 s, with an ordinary exit code.

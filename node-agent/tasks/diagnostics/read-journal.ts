@@ -1,4 +1,5 @@
 /** Reads the journal of a machine that runs on this node, with the machine's own journalctl. */
+
 import { hash } from "node:crypto";
 import type { LogsQuestion } from "#model/contract/agent/node-queries.ts";
 import {
@@ -10,6 +11,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { insideCommand, withTimeout } from "../../modules/machine/enter-machine.ts";
 import { findRunningMachine } from "../../modules/machine/running-machine.ts";
 import { toolOutput } from "../../platform/exec-file.ts";
+import { journalctl } from "../../platform/systemd/tools.ts";
 
 /** The control plane waits only a few seconds for the whole answer. */
 const LIMITS = {
@@ -29,7 +31,7 @@ export async function readJournal(
   const args = journalArguments(request, count);
   if (machine === null || args === null) return [];
   try {
-    const command = withTimeout(LIMITS.timeout, ["journalctl", ...args]);
+    const command = withTimeout(LIMITS.timeout, [...journalctl.command(args)]);
     const output = await toolOutput(insideCommand(machine, command), LIMITS);
     return parseJournal(output)
       .filter(({ atMs }) => atMs >= request.sinceMs)
