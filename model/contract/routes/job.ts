@@ -1,6 +1,7 @@
 /** Drills, drains and moves in one cluster, and rollouts, patches and upgrades across clusters. */
 
 import * as z from "zod/mini";
+import { GrowthRequest } from "../jobs/growth.ts";
 import {
   DrainRequest,
   DrillRequest,
@@ -54,6 +55,10 @@ export const jobApi = {
     isResumable: true,
     ...STARTS_JOB,
   }),
+  grow: declareRoute("POST", "/v1/clusters/:c/modules/:m/growths", {
+    body: GrowthRequest,
+    ...STARTS_JOB,
+  }),
   listMoves: declareRoute("GET", "/v1/clusters/:c/moves", {
     query: z.extend(PageQuery, { module: JobQuery.shape.module }),
     ...LISTS_JOBS,
@@ -103,6 +108,7 @@ export const patchApi = {
   }),
   start: declareRoute("POST", "/v1/patches", {
     body: PatchRequest,
+    isStrict: true,
     ...STARTS_JOB,
   }),
   get: declareRoute("GET", "/v1/patches/:id", RETURNS_JOB),
