@@ -20,7 +20,8 @@ import {
 const COPY_VALID_MS = 2 * 3_600_000;
 
 const [action = "", ...flags] = process.argv.slice(2);
-const adoption = new Adoption(process.env["SAFEVAR"] ?? "/var/lib/mirrorfarm");
+const stateDirectory = process.env["SAFEVAR"] ?? "/var/lib/mirrorfarm";
+const adoption = new Adoption(stateDirectory);
 
 function isCutOverDue(record: AdoptionRecord): boolean {
   const { moduleId, phase, atMs, error } = record;
@@ -47,6 +48,19 @@ function readRecord(): AdoptionRecord | undefined {
 const isInstalled = ({ moduleId }: AdoptionRecord): boolean =>
   existsSync(`/etc/profile.d/mirrorfarm-machine-${moduleId}.sh`);
 
+async function requireNewestDisk(record: AdoptionRecord): Promise<void> {
+  const { moduleId, phase } = record;
+  const remedy = `run mirrorfarm module uninstall ${moduleId}, while this node is its primary`;
+  if (isInstalled(record)) throw new Error(`first ${remedy}`);
+  if (phase !== "returning") return;
+  const { otherLastPrimary } = await import("../modules/retirement/retire-copy.ts");
+  const other = await otherLastPrimary(stateDirectory, moduleId);
+  if (other !== null)
+    throw new Error(
+      `${other} was the last primary, so this node's disk is old: create ${moduleId} again with --data-from ${other}, and then ${remedy}`,
+    );
+}
+
 async function run(): Promise<string> {
   const record = readRecord();
   const isSupervised = flags.includes("--supervised");
@@ -60,10 +74,8 @@ async function run(): Promise<string> {
   ) {
     // Only the job knows whether this node has the newest data.
     throw new Error("no rollback is incomplete on this node");
-  } else if (!isSupervised && isInstalled(record)) {
-    throw new Error(
-      `first run mirrorfarm module uninstall ${record.moduleId}, while this node is its primary`,
-    );
+  } else if (!isSupervised) {
+    await requireNewestDisk(record);
   }
   if (!flags.includes("--isolated")) {
     const command = [

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
 import { ok } from "#model/shared/result.ts";
-import { removeModule } from "../../operations/configuration/configure.ts";
+import { removeModule } from "../../operations/configuration/remove-module.ts";
 import { changeCluster } from "../../state/change-cluster.ts";
 import { moduleEntry } from "../../testing/put-cluster.ts";
 import { TestProtect } from "../../testing/test-protect.ts";

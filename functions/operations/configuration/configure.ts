@@ -6,7 +6,7 @@ import type {
   ModuleUploadAnswer,
 } from "#model/contract/cluster/configuration.ts";
 import { addressDriverOf } from "#model/contract/cluster/configuration.ts";
-import { MODULES_MAX, REMOVED_MAX } from "#model/contract/common.ts";
+import { MODULES_MAX } from "#model/contract/common.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { parseWindow } from "#model/jobs/maintenance-window.ts";
 import { hasMachineRuntime, isMachine } from "#model/machine/machine-status.ts";
@@ -34,8 +34,6 @@ import { type ClusterRecord, EVERYWHERE } from "../../state/records.ts";
 import { storeArchive } from "../../state/uploads/admit-upload.ts";
 import { withinVersionQuota } from "../../state/uploads/quota.ts";
 import { historyOf, newestOf, withUpload } from "../../state/versions/version-history.ts";
-import { witnessRows } from "../../witness/arbiter/outbox.ts";
-import { deleteOutages } from "../../witness/outages/outage-records.ts";
 import { withNode } from "../machine/vacant-standby.ts";
 import { divergenceRefusal, readProblems } from "../status/reported-problems.ts";
 import { cloudAddressConflict } from "./cloud-address-conflict.ts";
@@ -505,46 +503,6 @@ export function nodesProblem(
     text,
     "select the nodes with --nodes node1,node2 (API: ?nodes=node1,node2)",
   );
-}
-
-/** Takes a module out of the configuration. Its nodes stop and uninstall it when they pull. */
-export async function removeModule(
-  cp: ControlPlane,
-  clusterId: string,
-  moduleId: string,
-  actor: string,
-  options: { readonly leavesUnit?: boolean } = {},
-): Promise<Result<ClusterRecord, ApiFailure>> {
-  const { epoch = 0, primary = null } =
-    (await witnessRows(cp.records).read(clusterId, moduleId))?.value ?? {};
-  const changed = await changeCluster(cp, clusterId, (current) => {
-    const isInstalled = current?.modules.some((module) => module.id === moduleId) ?? false;
-    if (current === null || !isInstalled) {
-      return err(failure("notFound", `module ${moduleId} not found in cluster ${clusterId}`));
-    }
-    const modules = current.modules.filter((module) => module.id !== moduleId);
-    const removed = [...without(current.removed, moduleId), moduleId].slice(-REMOVED_MAX);
-    const versions = current.versions?.filter((history) => history.moduleId !== moduleId);
-    const backups = current.backups?.filter((settings) => settings.moduleId !== moduleId);
-    const lastPrimaries = [
-      ...(current.lastPrimaries ?? []).filter((last) => last.moduleId !== moduleId),
-      ...(primary === null ? [] : [{ moduleId, epoch, primary, ...options }]),
-    ].slice(-REMOVED_MAX);
-    return ok({ ...current, modules, versions, backups, removed, lastPrimaries });
-  });
-  if (!changed.ok) return changed;
-  await deleteOutages(cp, clusterId, moduleId);
-  // A later installation under this name begins stopped.
-  const wanted = await cp.wanted.read(clusterId, moduleId);
-  if (wanted !== null) await cp.wanted.remove(clusterId, moduleId, wanted.version);
-  await cp.events.emit(clusterId, {
-    kind: "configurationRemoved",
-    severity: "U",
-    moduleId,
-    text: `module ${moduleId} removed`,
-    actor,
-  });
-  return changed;
 }
 
 const without = (names: readonly string[] = [], name: string): string[] =>

@@ -15,10 +15,10 @@ import { shopArchive, TestAgents } from "../../testing/test-agents.ts";
 import {
   putCluster,
   putModule,
-  removeModule,
   type Upload,
   type ValidateModule,
 } from "../configuration/configure.ts";
+import { removeModule } from "../configuration/remove-module.ts";
 import { startJob } from "../jobs/engine/start-job.ts";
 import { rolloutPlan } from "../jobs/kinds/rollout/rollout.ts";
 import { collectBlobs } from "./collect-blobs.ts";

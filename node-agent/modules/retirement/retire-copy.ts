@@ -65,6 +65,19 @@ export async function keepsServing(
   return getsStandaloneUnit(factsOf(store, nodeId, moduleId, true, removals));
 }
 
+/** The other node that was an uninstalled mirror's primary, as far as this node has learned. */
+export async function otherLastPrimary(
+  stateDirectory: string,
+  moduleId: ModuleId,
+): Promise<NodeId | null> {
+  const identity = await loadIdentity(stateDirectory);
+  if (!identity.ok) return null;
+  const { nodeId } = identity.value;
+  const store = new ModuleStore(stateDirectory, new Map());
+  const primary = factsOf(store, nodeId, moduleId, true, {}).durable?.primary ?? null;
+  return primary === nodeId ? null : primary;
+}
+
 function noticeOf(
   names: readonly string[],
   moduleId: ModuleId,

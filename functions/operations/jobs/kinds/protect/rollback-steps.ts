@@ -8,7 +8,7 @@ import type { Job, JobStep } from "#model/contract/jobs/jobs.ts";
 import type { ProtectProgress } from "#model/contract/protect/protect-job.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { WORK_MS_MAX } from "#model/shared/time-limits.ts";
-import { removeModule } from "../../../configuration/configure.ts";
+import { removeModule } from "../../../configuration/remove-module.ts";
 import { removeVacantNode } from "../../../machine/vacant-standby.ts";
 import { afterRejectedAction, releaseClaim } from "../../engine/decide-task.ts";
 import { type JobDeps, readView } from "../../engine/job-deps.ts";
