@@ -234,16 +234,17 @@ for (const [version, release] of KERNELS)
     test("the disk grows by itself, before a writer runs out of space or inodes", async () => {
       const { bootId } = await ask();
       const figure = async (name: string) => Number(await inside(`stat -f -c %${name} /`));
-      const [blocks, freeBlocks] = [await figure("b"), await figure("a")];
-      await inside(`fallocate -l $((${freeBlocks} * 4 - 20 * 1024))K /srv/large`);
-      await eventually(() => figure("b")).toBeGreaterThan(1.5 * blocks);
-      await inside("fallocate -l 100M /srv/more; rm /srv/large /srv/more");
       const inodes = await figure("c");
       await inside(
         `mkdir /srv/sessions; cd /srv/sessions; seq ${(await figure("d")) - Math.floor(inodes / 5)} | xargs touch`,
       );
       await eventually(() => figure("c")).toBeGreaterThan(inodes);
-      await inside("rm -r /srv/sessions; sync -f /");
+      const [blocks, freeBlocks] = [await figure("b"), await figure("a")];
+      await inside(`fallocate -l $((${freeBlocks} * 4 - 20 * 1024))K /srv/large`);
+      await eventually(() => figure("b")).toBeGreaterThan(1.5 * blocks);
+      await inside(
+        "fallocate -l 100M /srv/more; rm -r /srv/large /srv/more /srv/sessions; sync -f /",
+      );
       await waitUntilProtected(site, "box");
       const size = (node: string) => on(node, "stat -c %s /srv/machines/box/root.img");
       expect([await size("node1"), (await ask()).bootId]).toEqual([await size(GUEST), bootId]);

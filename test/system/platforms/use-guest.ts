@@ -22,7 +22,7 @@ export function useGuest(
   beforeAll(async () => {
     root.node1 = await debianRoot(release, "full");
   });
-  const site = useSite({ nodes: 1, root, commandMsMax: EMULATED_MS_MAX }, (site) =>
+  const site = useSite({ nodes: 1, root, diskMiB: 6144, commandMsMax: EMULATED_MS_MAX }, (site) =>
     site.bootMachines(),
   );
   beforeAll(async () => {
