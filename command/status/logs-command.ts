@@ -66,11 +66,9 @@ function journalChoice(
 ): LogFilter["journal"] {
   if (unit === undefined && journal !== true)
     return moduleId !== undefined && journal !== false ? "with" : undefined;
-  if (moduleId !== undefined && journal !== false) return "only";
-  throw new CliError(
-    EXIT.usage,
-    "--unit and --journal need a machine's module, and exclude --no-journal",
-  );
+  if (journal === false) throw new CliError(EXIT.usage, "--unit excludes --no-journal");
+  if (moduleId !== undefined) return "only";
+  throw new CliError(EXIT.usage, "--unit and --journal need the name of a machine's module");
 }
 
 function severityOption(text: string): string {
@@ -132,8 +130,15 @@ async function show(session: Session, read: LogReader, options: LogsOptions): Pr
   }
   if (logs.entries.length > 0) return;
   if (logs.missing.length > 0) session.setStatus(EXIT.unreachable);
-  else if (options.unit === undefined && options.journal !== true) terminal.err("no log entries");
-  else terminal.err("no journal entries; only a machine has a journal, and only while it runs");
+  else terminal.err(emptyText(options));
+}
+
+function emptyText({ unit, journal, node }: LogsOptions): string {
+  if (unit === undefined && journal !== true) return "no log entries";
+  const entries = unit === undefined ? "journal entries" : `journal entries of the unit ${unit}`;
+  return node === undefined
+    ? `no ${entries} in a running machine`
+    : `no ${entries} on ${node}; only the node that runs a machine has its journal`;
 }
 
 /** Turns an unreachable control plane into a warning, so that `--follow` survives its restart. */

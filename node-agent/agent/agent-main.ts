@@ -303,6 +303,7 @@ function nodeTasks(
   const node = { nodeId: runtime.identity.nodeId, bootId: BOOT_ID };
   const patcher = (): NodeTask =>
     new NodePatcher({
+      nodeId: runtime.identity.nodeId,
       stateDirectory: resolve(stateDirectory),
       bootId: BOOT_ID,
       controlPlaneUrl: () => runtime.identity.controlPlaneUrl,

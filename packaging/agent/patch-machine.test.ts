@@ -12,6 +12,7 @@ const REAL_TOOLS =
 const TOOLS = {
   sync: "",
   sleep: "",
+  journalctl: "echo unknown directive",
   systemctl: `case $1 in
     list-units) [ "$(cat ~/version)" != "$BROKEN" ] || echo shop.service ;;
     is-system-running) echo running ;;
@@ -43,7 +44,7 @@ const MANAGERS = {
       esac`,
   },
 };
-const WAY_BACK = { apt: "packages/shop.deb", dnf: "history rollback 1 " };
+const WAY_BACK = { apt: "packages/shop.deb", dnf: "history rollback 1\n" };
 const BOTH = ["apt", "dnf"] as const;
 
 type Variables = Readonly<Record<string, string>>;
@@ -96,7 +97,9 @@ test("after an interrupted dpkg, the machine does not count as up to date", () =
 test.for(BOTH)("with %s, a repetition of an unhealthy change keeps the way back", (manager) => {
   const { run, undo } = setUp(manager, { BROKEN: "2" });
   for (const _attempt of [1, 2]) {
-    expect([run("upgrade"), run("confirm")].join()).toMatch(/^done .*,failed .*shop.service/);
+    expect([run("upgrade"), run("confirm")].join()).toMatch(
+      /^done .*,failed .*shop.service has failed. Its last output: unknown directive$/,
+    );
     expect(undo()).toContain(WAY_BACK[manager]);
   }
 });

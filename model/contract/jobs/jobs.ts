@@ -107,6 +107,8 @@ export const JobStep = z.object({
   module: z.optional(ModuleName),
   /** Patches: the step acts in the machine `module`. Since 0.7.0. */
   isInside: z.optional(z.boolean()),
+  /** `upgrade` in a machine: its last backup before the step, and whether an archive leads on from it. */
+  backup: z.optional(z.object({ id: z.string(), isArchived: z.boolean() })),
   /** Patches and moves: a failure runs only the undo steps of its own stage. */
   stage: z.optional(Count),
   /** Restores: the previous epoch, if the restoring node was primary with its peer in sync, or takes over from it first. */

@@ -28,6 +28,7 @@ const Started = z.object({ runId: z.string(), bootId: z.string() });
 type Started = z.infer<typeof Started>;
 
 type PatcherOptions = {
+  readonly nodeId: string;
   readonly stateDirectory: string;
   readonly bootId: string;
   controlPlaneUrl(): string;
@@ -136,7 +137,8 @@ export class NodePatcher implements NodeTask {
     }
     if (state !== "crashed") return { state, text };
     const cause = hasRebooted ? "The node went down during this step" : text;
-    return { state: "failed", text: `${cause} (see ${join(this.#folder, "log")} on the node)` };
+    const log = `${join(this.#folder, "log")} on ${this.#options.nodeId}`;
+    return { state: "failed", text: `${cause} (see ${log})` };
   }
 
   #update(run: PatchRun): void {

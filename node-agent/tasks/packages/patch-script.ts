@@ -15,6 +15,7 @@ const SCRIPTS = "/usr/lib/mirrorfarm";
 export const PATCH_NODE = `${SCRIPTS}/patch-node`;
 const INSIDE = ["package-functions", "upgrade-functions", "patch-machine"];
 const ERROR_LINES = 3;
+const APT_PROGRESS = /^(Reading|Building) .*\.\.\.$/;
 
 export type MachineStep = Pick<MachinePatchOrder, "action" | "reboot" | "change"> & {
   readonly isTrial?: boolean;
@@ -51,7 +52,7 @@ export async function readResult(folder: string): Promise<{
     (await readFile(join(folder, name), "utf8").catch(() => "")).trim();
   const [state, ...words] = (await read("result")).split(" ");
   if (state === "done" || state === "skipped" || state === "failed" || state === "rebooting")
-    return { state, text: words.join(" ") };
-  const lines = (await read("log")).split(/\s*\n\s*/).slice(-ERROR_LINES);
-  return { state: "crashed", text: redact(lines.join(" ")) };
+    return { state, text: redact(words.join(" ")) };
+  const lines = (await read("log")).split(/\s*\n\s*/).filter((line) => !APT_PROGRESS.test(line));
+  return { state: "crashed", text: redact(lines.slice(-ERROR_LINES).join(" ")) };
 }

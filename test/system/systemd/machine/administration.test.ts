@@ -69,7 +69,9 @@ test(
 
 test("a version that fails in the rehearsal never reaches the machine", STEP, async () => {
   await publish(site, 3, "broken");
-  expect(await attempt("patch")).toMatch(/shop.service has failed.*is unchanged.*exit 1/);
+  expect(await attempt("patch")).toMatch(
+    /shop.service has failed.*last output: bad setting.*is unchanged.*exit 1/,
+  );
   expect(await box.run("dpkg-query -W shop; systemctl is-active shop")).toBe("shop\t2\nactive");
   expect((await site.module("box").view()).health).toBe("Protected");
 });

@@ -9,7 +9,7 @@ const KINDS = {
   good: { check: "true", restarts: true },
   /** As a library does, it leaves the old program running. */
   withoutRestart: { check: "true", restarts: false },
-  broken: { check: "false", restarts: true },
+  broken: { check: "echo bad setting; sleep 0.2; false", restarts: true },
   /** A rehearsal has no network. */
   brokenOnline: { check: `! ${REACHES_NETWORK}`, restarts: true },
 };

@@ -85,11 +85,17 @@ async function readChange({ cp }: JobDeps, { job }: StepPosition): Promise<Machi
   return blob && { packages, script: decodeValues(blob).get("script") };
 }
 
+function backupOf(status: ModuleView["backup"]): JobStep["backup"] {
+  if (status?.last == null) return undefined;
+  const isArchived = status.archived !== undefined && status.state === "current";
+  return { id: status.last.id, isArchived };
+}
+
 /** A rehearsal that could not run is no evidence. */
 function rehearsalResult(result: StepResult): StepResult {
   if (result.kind === "done") return result;
   return failed(
-    `${result.text.slice(0, 500)} The machine is unchanged. If it cannot be changed in a copy without a network, add --no-rehearsal.`,
+    `${result.text.slice(0, 500)} The machine is unchanged. Correct the cause, and repeat the command. Add --no-rehearsal only if the change needs a network, which the copy lacks, or if no copy can run.`,
   );
 }
 
@@ -109,7 +115,8 @@ const machineStep = (action: MachinePatchOrder["action"] | "rehearse"): ClusterS
       const view = await readView(deps, clusterId, moduleId);
       const node = (view && pairOf(view))?.[action === "rehearse" ? "secondary" : "primary"];
       if (node === undefined) return endWith(failed(`${moduleId} has no primary.`));
-      return (current) => withStep(current, { ...step, node, claimedUntilMs: undefined });
+      const backup = action === "upgrade" ? backupOf(view?.backup) : undefined;
+      return (current) => withStep(current, { ...step, node, backup, claimedUntilMs: undefined });
     }
     const change = await readChange(deps, position);
     if (change === null) return endWith(failed("The script is missing from the store."));

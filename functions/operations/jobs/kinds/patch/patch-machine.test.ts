@@ -1,7 +1,9 @@
 /** Tests the patch of a machine with fake agents. test/system/systemd/machine uses real packages. */
+
 import { assert, expect, test } from "vitest";
 import type { Job, PatchRequest } from "#model/contract/jobs/jobs.ts";
 import { ok } from "#model/shared/result.ts";
+import { changeCluster } from "../../../../state/change-cluster.ts";
 import { TestAgents } from "../../../../testing/test-agents.ts";
 import { jobs } from "../../engine/job-store.ts";
 import { startJob } from "../../engine/start-job.ts";
@@ -83,9 +85,41 @@ test.for(["upgrade shop node1", "confirm shop node1", "confirm shop node2"])(
     site.orderResults[order] = "failed";
     const { state, text } = await run();
     expect([state, site.commands.at(-1), other.commands]).toEqual(["failed", order, []]);
-    expect(text).toMatch(/mirrorfarm shell shop -- \S+undo.*backup restore shop --at 20/);
+    expect(text).toMatch(/mirrorfarm shell shop -- \S+undo on the serving node.$/);
   },
 );
+
+test.for([
+  [undefined, /backup restore shop --id 0123abcd$/],
+  [10_000, /backup restore shop --at 20\S+Z$/],
+] as const)("the way back names a backup from before the change (%s)", async ([every, advice]) => {
+  const { agents, site, run } = await setUp();
+  const atMs = agents.cp.clock.nowMs();
+  const settings = {
+    moduleId: "shop",
+    repository: { url: "/backups", key: "key" },
+    everyMs: 86_400_000,
+  };
+  const backups = [
+    { ...settings, keep: "last=1", isAppendOnly: false, enabledAtMs: atMs, archiveEveryMs: every },
+  ];
+  await changeCluster(agents.cp, "prod", (cluster) => ok({ ...cluster, backups } as never));
+  const last = { id: "0123abcd", atMs, takenOn: "node1", bytes: 1, addedBytes: 1 };
+  const facts = { enabledAtMs: atMs, last, attempt: null, verification: null };
+  site.overrideReport = ({ state }) => ({
+    machine: { image: "/root.img", isRunning: state === "PRIM" },
+    backup: { ...facts, archived: { atMs: agents.cp.clock.nowMs() } },
+  });
+  site.orderResults["confirm shop node1"] = "failed";
+  expect((await run()).text).toMatch(advice);
+});
+
+test("the way back says that an interrupted script may have run in part", async () => {
+  const { site, run } = await setUp();
+  site.orderResults["upgrade shop node1"] = "failed";
+  const { text } = await run({ module: "shop", packages: ["shop"], script: "migrate" });
+  expect(text).toMatch(/may have run in part: repeat the command.*undo/);
+});
 
 test("a failover during the change fails the job", async () => {
   const { site, start, until } = await setUp();

@@ -66,11 +66,21 @@ export function wayBack({ machinePatch }: Job, { clusterId, state, steps }: JobT
   const failedModule = steps.find(({ state }) => state === "failed" || state === "unknown")?.module;
   const change = changes.find(({ module }) => module === failedModule);
   if (change === undefined || (state !== "failed" && state !== "unknown")) return "";
-  const { module, startedAtMs = 0 } = change;
+  const { module, startedAtMs = 0, backup } = change;
   const { packages = [], script } = machinePatch ?? {};
-  const restore = `mirrorfarm --cluster ${clusterId} backup restore ${module} --at ${new Date(startedAtMs).toISOString().slice(0, 19)}Z`;
-  const backup = `If ${module} has backups, ${restore} takes the whole machine back, with its data.`;
-  if (script !== undefined && packages.length === 0)
-    return `Deliver a script that corrects the machine. ${backup}`;
-  return `To bring back the previous packages, run mirrorfarm shell ${module} -- ${MACHINE_PATCH_FOLDER}/undo on the serving node. ${backup}`;
+  const point = backup?.isArchived
+    ? `--at ${new Date(startedAtMs).toISOString().slice(0, 19)}Z`
+    : `--id ${backup?.id}`;
+  return [
+    script !== undefined &&
+      (change.state === "done"
+        ? "Deliver another script to revert this one."
+        : "The script may have run in part: repeat the command, or deliver a script that corrects the machine."),
+    (script === undefined || packages.length > 0) &&
+      `To bring back the previous packages, run mirrorfarm shell ${module} -- ${MACHINE_PATCH_FOLDER}/undo on the serving node.`,
+    backup &&
+      `To take the whole machine back, with its data, run mirrorfarm --cluster ${clusterId} backup restore ${module} ${point}`,
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
