@@ -44,7 +44,9 @@ export async function wayOutNote(session: Session, machine: Uninstalled): Promis
   const query = { after, module: moduleId, kind: "configurationRemoved" };
   for (const endMs = terminal.nowMs() + EVENT_MS_MAX; ; await pause(POLL_MS, terminal.signal)) {
     const { events } = await session.api().call(statusApi.events, { query });
-    const { nodeId } = events.find(({ data }) => data?.["unit"] !== undefined) ?? {};
+    const { nodeId, data } = events.find((event) => event.data?.["unit"] !== undefined) ?? {};
+    if (data?.["isKept"] === true)
+      return unitNote(moduleId, `${nodeId} keeps the unit of the earlier uninstall, unchanged.`);
     if (nodeId !== undefined)
       return unitNote(
         moduleId,

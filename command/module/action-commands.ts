@@ -195,6 +195,11 @@ export async function act(
     : operation;
   terminal.out(session.json ? JSON.stringify(last) : plain(last.text));
   if (options.wait && kind === "switchover") await awaitAddress(session, moduleId, view.address);
+  const { dataFrom } = options;
+  if (!options.wait || kind !== "start" || dataFrom === undefined) return;
+  const primary = (await api.module(moduleId)).witness?.primary ?? dataFrom;
+  if (primary !== dataFrom)
+    terminal.err(`warning: --data-from had no effect, because ${primary} has the current copy`);
 }
 
 /** Prints the possible loss even if the command was confirmed in advance. */

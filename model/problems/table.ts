@@ -112,7 +112,7 @@ export const PROBLEMS = {
     "failsDoctor",
   ),
   machineDiskLow: none(
-    "delete files in the machine, or make room beneath its disk on both nodes; it then grows by itself",
+    "delete files in the machine, or remove the limit of its growth, such as a full disk on either node; it then grows by itself",
     "failsDoctor",
   ),
   machineUpdatesPending: none("install them with `mirrorfarm patch`"),

@@ -173,16 +173,23 @@ export class HostedModules {
     }
   }
 
-  async #leaveUnit(id: ModuleId, module: HostedModule): Promise<void> {
+  async #leaveUnit(id: ModuleId, { exitUnit }: HostedModule): Promise<void> {
     const { parts, emit } = this.#context;
     const kind = "configurationRemoved";
     try {
-      if (parts.retireCopy === undefined || module.leaveUnit === undefined) return;
-      if (!(await keepsServing(parts.modules, parts.nodeId, id, this.#configuration ?? {}))) return;
-      const unit = await module.leaveUnit();
+      if (parts.retireCopy === undefined || exitUnit === undefined) return;
+      const isKept = !(await keepsServing(
+        parts.modules,
+        parts.nodeId,
+        id,
+        this.#configuration ?? {},
+      ));
+      const unit = isKept ? exitUnit.find() : await exitUnit.write();
       if (unit === null) return;
-      const text = `${unit} is enabled, and starts ${id} without Mirrorfarm at each boot`;
-      emit(id, { kind, severity: "S", text, data: { unit } });
+      const text = isKept
+        ? `${unit} of the earlier uninstall is unchanged`
+        : `${unit} is enabled, and starts ${id} without Mirrorfarm at each boot`;
+      emit(id, { kind, severity: "S", text, data: { unit, isKept } });
     } catch (error) {
       const text = `cannot leave a unit that starts ${id}: ${describeError(error)}`;
       emit(id, { kind, severity: "E", text });

@@ -134,3 +134,8 @@ test("the way back of a completed patch is no part of the next one", () => {
   expect(run("upgrade", { SCRIPT: "true" })).toMatch(/^done/);
   expect(undo()).not.toContain(WAY_BACK.apt);
 });
+
+test("a script that fills the disk passes its check", () => {
+  const { run } = setUp("apt", { SCRIPT: "rm ~/bin/touch" });
+  expect([run("upgrade"), run("confirm")].join()).toMatch(/^done .*,done /);
+});

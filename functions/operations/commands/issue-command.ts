@@ -132,6 +132,9 @@ async function observeNodes(
       listed.some(({ id, value }) => id === nodeId && agentSupports(value.report, "repair")),
     reportsCheckers: (nodeId) =>
       nodes.some((node) => node.nodeId === nodeId && node.report?.checkers !== undefined),
+    isPatching: (nodeId) =>
+      reports.get(nodeId)?.report.patch?.state === "running" &&
+      nodes.some((node) => node.nodeId === nodeId && node.report?.machine?.isRunning === true),
     problemsOf: (nodeId) =>
       nodes
         .filter((node) => node.nodeId === nodeId)

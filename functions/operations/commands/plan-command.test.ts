@@ -51,6 +51,13 @@ describe("a command", () => {
     expect(phases(request)).toEqual(expected);
   });
 
+  test("a switchover during a machine's patch needs a confirmation", () => {
+    const observed = { ...HEALTHY, isPatching: (id: string) => id === "node1" };
+    const isPlanned = (confirm?: string) =>
+      planCommand(shop, record, { kind: "switchover", confirm }, observed).ok;
+    expect([isPlanned(), isPlanned("shop")]).toEqual([false, true]);
+  });
+
   test("names the new primary of a switchover", () => {
     const planned = plan({ kind: "switchover" });
     expect(planned.ok && planned.value.node).toBe("node2");

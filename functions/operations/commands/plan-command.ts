@@ -33,6 +33,8 @@ export interface NodeObservations {
   reportsAside?(nodeId: string): boolean;
   /** False for an agent that is too old to know the `repair` command. */
   canRepair?(nodeId: string): boolean;
+  /** The node runs this module as a machine, and a step of a patch. */
+  isPatching?(nodeId: string): boolean;
   problemsOf?(nodeId: string): readonly NodeProblem[];
   /** The possible data loss of forcing this node to be primary. */
   lossOf(nodeId: string): PossibleLoss | null;
@@ -329,6 +331,11 @@ function planSwitchover(
   if (obstacle !== undefined && !isDown && confirm !== module.id) {
     const remedy = `${obstacle.remedy ?? "fix that"}; or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;
     return err(failure("refused", obstacle.text, remedy));
+  }
+  if (observed.isPatching?.(primary) && confirm !== module.id) {
+    const remedy = `wait until the patch ends, or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;
+    const text = `a switchover would interrupt the patch that is running on ${primary}`;
+    return err(failure("refused", text, remedy));
   }
   if (observed.doubt === "unverified" && !isDown && confirm !== module.id) {
     const remedy = `run ${doubtRemedy("unverified", module.id)}, or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;

@@ -7,7 +7,9 @@ import { withoutLength } from "../network/network-plan.ts";
 export const UNIT_FOLDER = "/etc/systemd/system";
 const PREFIX = "standalone-";
 /** The unit's exceptions must follow the rules that these load. */
-const FIREWALLS = ["nftables", "netfilter-persistent", "iptables", "ufw", "firewalld", "docker"];
+const FIREWALLS = "nftables netfilter-persistent iptables ufw firewalld docker"
+  .split(" ")
+  .map((name) => `${name}.service`);
 
 /** The unit's name differs from the module's own, which it would otherwise override. */
 export function standaloneOf(
@@ -42,8 +44,8 @@ export function standaloneUnitText(spec: MachineSpec): string {
   return `[Unit]
 Description=Machine ${spec.moduleId}
 Wants=network-online.target
-After=network-online.target ${FIREWALLS.map((name) => `${name}.service`).join(" ")}
-ReloadPropagatedFrom=nftables.service
+After=network-online.target ${FIREWALLS.join(" ")}
+ReloadPropagatedFrom=${FIREWALLS.join(" ")}
 RequiresMountsFor=${unitWord(spec.image)}
 ${imageLine(spec.image)}
 StartLimitIntervalSec=0
@@ -58,6 +60,20 @@ ${containerSettings(spec)}
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+/** Drop-ins by absolute path, because a firewall's start or stop may delete all rules. */
+export function firewallDropIns(moduleId: string): Record<string, string> {
+  const { name, unit } = standaloneOf(moduleId);
+  const reload = `-sh -c '! systemctl --quiet is-active ${unit} || systemctl --no-block reload ${unit}'`;
+  const text = `# Restores the rules of the machine ${moduleId}.
+[Service]
+ExecStartPost=${reload}
+ExecStopPost=${reload}
+`;
+  return Object.fromEntries(
+    FIREWALLS.map((firewall) => [`${UNIT_FOLDER}/${firewall}.d/${name}.rules.conf`, text]),
+  );
 }
 
 /** A drop-in for the services from which the machine came. Unlike their marker, it is not in /etc/mirrorfarm. */

@@ -4,6 +4,7 @@ import type { InstalledModule } from "../../cluster/configuration/module-store.t
 import type { VersionAgreement } from "../../cluster/configuration/version-agreement.ts";
 import type { Outcome } from "../../platform/reports/outcome.ts";
 import type { ProbeStatus } from "../probe/probe-server.ts";
+import type { ExitUnit } from "../runtime/runtime.ts";
 import type { VerbRequest, VerbResult } from "./safekit-verbs.ts";
 import type { Service } from "./service.ts";
 import type { SwitchableMirror } from "./switchable-mirror.ts";
@@ -67,7 +68,6 @@ export interface HostedModule {
    * it does not after an operator's stop or an uninstall.
    */
   leave(cause: "agentEnds" | "uninstalled"): Promise<void>;
-  /** After an uninstall. Returns the unit that then runs the application, unless it has its own. */
-  leaveUnit?(): Promise<string | null>;
+  readonly exitUnit?: ExitUnit | undefined;
   close(): Promise<void>;
 }

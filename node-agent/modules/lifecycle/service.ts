@@ -8,6 +8,7 @@ import {
 } from "#model/states/lifecycle.ts";
 import { up } from "../checkers/checker.ts";
 import type { FenceReport } from "../processes/fence.ts";
+import type { ExitUnit } from "../runtime/runtime.ts";
 import { ApplicationMonitor } from "./application-monitor.ts";
 import type { ApplicationStore } from "./application-store.ts";
 import { AutomaticActions } from "./automatic-actions.ts";
@@ -297,8 +298,8 @@ export class Service {
     await this.#identity?.enter("STOP");
   }
 
-  async leaveUnit(): Promise<string | null> {
-    return (await this.#parts.runtime?.leaveUnit?.()) ?? null;
+  get exitUnit(): ExitUnit | undefined {
+    return this.#parts.runtime?.exit;
   }
 
   /** Serialises fence steps: a thaw that overtook a freeze would leave processes frozen forever. */

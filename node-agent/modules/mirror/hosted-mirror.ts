@@ -26,6 +26,7 @@ import { runVerb } from "../lifecycle/run-verb.ts";
 import type { VerbRequest, VerbResult } from "../lifecycle/safekit-verbs.ts";
 import type { HostParts } from "../lifecycle/service-parts.ts";
 import type { SwitchableMirror } from "../lifecycle/switchable-mirror.ts";
+import type { ExitUnit } from "../runtime/runtime.ts";
 import { repairFiles } from "./commands/repair-command.ts";
 import { hasCurrentCopy, runCommand } from "./commands/run-command.ts";
 import { switchable } from "./commands/switchable-mirror.ts";
@@ -435,8 +436,8 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     await this.#mirror.files?.uninstall();
   }
 
-  leaveUnit(): Promise<string | null> {
-    return this.module.service.leaveUnit();
+  get exitUnit(): ExitUnit | undefined {
+    return this.module.service.exitUnit;
   }
 
   async close(): Promise<void> {

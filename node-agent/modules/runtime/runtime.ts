@@ -32,9 +32,18 @@ export interface Runtime {
   close?(): void;
   /** At an uninstall. */
   remove?(): Promise<void>;
-  /** After `remove`. Enables a unit that runs the application without Mirrorfarm, and returns its name. */
-  leaveUnit?(): Promise<string | null>;
+  readonly exit?: ExitUnit;
 }
+
+/** The unit that runs an application without Mirrorfarm, unless the application has its own. */
+export type ExitUnit = {
+  /** The unit of an earlier uninstall. */
+  find(): string | null;
+  /** After `remove`. Enables the unit, and returns its name. */
+  write(): Promise<string | null>;
+  /** Removes the unit before a start with this node's copy. Rejects while it is in use. */
+  replace(): Promise<void>;
+};
 
 export const unitsRuntime = (ports: AddressPorts): Runtime => ({
   newAddress: (plan) => new VirtualAddress(plan, ports),

@@ -1,4 +1,5 @@
 /** The agent's side of running a machine. runtime-main.ts has the steps that may wait for its disk. */
+
 import { statSync } from "node:fs";
 import { type MachineSpec, specOf, type Variables } from "#model/machine/machine-spec.ts";
 import { MACHINE_CHECKER } from "#model/machine/machine-status.ts";
@@ -10,7 +11,7 @@ import type { ModuleState } from "#model/states/lifecycle.ts";
 import { compiledCodeVariables } from "../../../platform/compiled-code/compiled-code.ts";
 import { down, type PolledChecker, up } from "../../checkers/checker.ts";
 import { tolerateGaps } from "../../checkers/tolerate-gaps.ts";
-import type { Runtime } from "../../runtime/runtime.ts";
+import type { ExitUnit, Runtime } from "../../runtime/runtime.ts";
 import {
   type DirectLink,
   VirtualAddress,
@@ -23,6 +24,7 @@ import { isConnected } from "../network/connect-machine.ts";
 import { MachineNetwork, type NetworkPorts } from "../network/machine-network.ts";
 import { readPlan } from "../network/namespaces.ts";
 import { removeNetwork } from "../network/router.ts";
+import { existingStandalone, replaceStandalone } from "../standalone/remove-standalone.ts";
 import { writeStandalone } from "../standalone/write-standalone.ts";
 
 export class MachineRuntime implements Runtime {
@@ -103,9 +105,11 @@ export class MachineRuntime implements Runtime {
     return this.#network.remove();
   }
 
-  async leaveUnit(): Promise<string | null> {
-    return await writeStandalone(this.#spec, await this.#network.describe());
-  }
+  readonly exit: ExitUnit = {
+    find: () => existingStandalone(this.#spec),
+    write: async () => await writeStandalone(this.#spec, await this.#network.describe()),
+    replace: () => replaceStandalone(this.#spec),
+  };
 }
 
 /** A failed upgrade returns to the template of release 0.6.0, whose scripts build a network of their own. */

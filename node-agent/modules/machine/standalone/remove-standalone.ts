@@ -1,5 +1,5 @@
 /** Keeps the unit that an uninstall has left from booting a disk that Mirrorfarm uses again. */
-import { globSync, readdirSync, rmdirSync, rmSync } from "node:fs";
+import { existsSync, globSync, readdirSync, rmdirSync, rmSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import type { MachineSpec } from "#model/machine/machine-spec.ts";
 import { firewalldFiles } from "#model/machine/network/firewall-exceptions.ts";
@@ -35,13 +35,36 @@ export async function requireNoStandalone(machine: Machine): Promise<void> {
   }
 }
 
+/** The unit that an earlier uninstall has left for this machine. */
+export function existingStandalone(machine: Machine): string | null {
+  const [moduleId] = conflictingModules(machine);
+  return moduleId === undefined ? null : standaloneOf(moduleId).unit;
+}
+
+/** An operator has named this node's disk as the good copy. */
+export async function replaceStandalone(machine: Machine): Promise<void> {
+  await requireNoStandalone(machine);
+  await removeStandalone(machine);
+}
+
+/** Any other start could replace the newest disk with the copy from before the uninstall. */
+export async function removeUnusedStandalone(machine: Machine): Promise<void> {
+  await requireNoStandalone(machine);
+  const unit = existingStandalone(machine);
+  if (unit !== null && existsSync(machine.image))
+    throw new Error(
+      `this node has the machine's newest data, because the uninstall left ${unit} here: use this node for --data-from. To give up that data, run here: rm ${UNIT_FOLDER}/${unit}`,
+    );
+  await removeStandalone(machine);
+}
+
 /** Also shuts its machine down. */
 export async function removeStandalone(machine: Machine): Promise<void> {
   for (const moduleId of conflictingModules(machine)) {
     const { name, unit, unitPath, folder } = standaloneOf(moduleId);
     const link = standaloneLinkOf(moduleId);
     await systemctl.output(["disable", "--now", unit], DISK_WORK);
-    for (const path of globSync(`${UNIT_FOLDER}/*.d/${name}.conf`)) {
+    for (const path of globSync(`${UNIT_FOLDER}/*.d/${name}{,.rules}.conf`)) {
       rmSync(path);
       if (readdirSync(dirname(path)).length === 0) rmdirSync(dirname(path));
     }

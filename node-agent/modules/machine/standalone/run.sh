@@ -69,12 +69,21 @@ rules() {
   for port in "${udp_ports[@]}"; do conntrack --delete --proto udp --orig-port-dst "$port" &> /dev/null || true; done
 }
 
+# If the host is a container, the kernel creates no device nodes.
+add_loop_node() {
+  [ -e /dev/loop-control ] || mknod -m 600 /dev/loop-control c 10 237
+  read -r free _ < <(losetup --find)
+  IFS=: read -r major minor < "/sys/block/${free##*/}/dev"
+  [ -e "$free" ] || mknod -m 600 "$free" b "$major" "$minor"
+}
+
 # Needs a mount namespace of its own, whose end unmounts the disk.
 boot() {
   mkdir -p "$run/root" "$run/shared/dev"
   cp -r boot/. "$run/shared"
   mknod -m 600 "$run/shared/dev/loop-control" c 10 237
   for ((n = 0; n < loop_devices; n++)); do mknod -m 600 "$run/shared/dev/loop$n" b 7 $n; done
+  add_loop_node
   e2fsck -p "$image" || [ $? -lt 4 ] || fail "to repair the disk, run: e2fsck -f $image"
   mount -n -t ext4 -o loop,errors=remount-ro "$image" "$run/root"
   # The host would cache each block a second time.

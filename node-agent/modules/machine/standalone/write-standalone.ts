@@ -5,6 +5,7 @@ import type { MachineSpec } from "#model/machine/machine-spec.ts";
 import { hooksToPass } from "#model/machine/network/firewall-exceptions.ts";
 import { type LastNetwork, standaloneFiles } from "#model/machine/standalone/standalone-files.ts";
 import {
+  firewallDropIns,
   originalServiceText,
   standaloneOf,
   standaloneUnitText,
@@ -51,6 +52,7 @@ export async function observeFiles(
         originalServiceText(moduleId),
       ]),
     ),
+    ...firewallDropIns(moduleId),
     [unitPath]: standaloneUnitText(spec),
   };
 }

@@ -41,7 +41,7 @@ export type Adaptations = Record<"links" | "texts", Map<string, string>>;
 export type Room = Record<"bytes" | "inodes" | "freedBytes", number> & { readonly disk: string };
 
 const noticeOf = (record: AdoptionRecord): string =>
-  `This node's services have moved into the machine ${record.moduleId}, whose disk is ${imageOf(record)} on the node that mirrorfarm status shows as primary.
+  `This node's services have moved into the machine ${record.moduleId}, whose disk is ${imageOf(record)} on its primary, which mirrorfarm status shows. After an uninstall, that node has the unit standalone-${record.moduleId}.
 Their files on this node date from ${new Date().toISOString()}, and lack all later changes.
 To start the services on those old files anyway, stop the machine and run: rm ${retiredPath(markerOf(record.moduleId))}`;
 

@@ -114,6 +114,15 @@ test("a script that fails stops the job, with its last output", STEP, async () =
   );
 });
 
+test("a switchover during a script needs a confirmation, and the job names it", STEP, async () => {
+  await site.on("control", "echo 'touch /run/migrating; sleep 300' > slow.sh");
+  const patch = attempt("patch --machine box --script slow.sh --no-rehearsal");
+  await eventually(() => box.run("ls /run/migrating").catch(() => "")).not.toBe("");
+  expect(await attempt("module switch box")).toContain("would interrupt the patch");
+  await site.cli("module switch box --confirm box");
+  expect(await patch).toMatch(/switchover.*may have run in part.*exit 1/);
+});
+
 test("logs shows the machine's journal, also for one unit", STEP, async () => {
   await box.run(
     "systemd-run -q --wait -u note sh -c 'echo from the unit; sleep 0.2'; logger from a user; journalctl --sync",

@@ -3,23 +3,11 @@
 import { beforeAll, expect, test } from "vitest";
 import { serveRepository } from "../../../site/apt-repository.ts";
 import { Guide } from "../../../site/guide.ts";
-import { LOOP_DEVICES } from "../../../site/site.ts";
 import { eventually, useSite } from "../../../site/use-site.ts";
 import { debianRoot } from "../../platforms/debian-root.ts";
 import { prepareNodes, SOURCE, TestMachine } from "./test-machine.ts";
 
 const [CLIENT, FORMER] = ["10.77.0.20", "10.77.0.11"];
-/** The nodes are containers, in which the kernel creates no device nodes. */
-const LOOP_NODES = `cat >/etc/systemd/system/loop-nodes.service <<'END'
-[Unit]
-Before=standalone-box.service standalone-shop.service
-[Service]
-Type=oneshot
-ExecStart=-bash -c '${LOOP_DEVICES.replaceAll("$", () => "$$")}'
-[Install]
-WantedBy=multi-user.target
-END
-  systemctl enable --now loop-nodes; sync -f /srv`;
 const BOOT_ID = "cat /proc/sys/kernel/random/boot_id";
 const FIREWALL = `flush ruleset
 table inet site { chain input { type filter hook input priority 0; ip saddr 10.77.0.10 tcp dport 8080 drop; }; }
@@ -54,7 +42,7 @@ test("after a failover, only the new primary gets the unit, although the old one
   await site.boot("node1");
   await eventually(() => site.journal("node1")).toContain("box is uninstalled");
   expect(await enabled("box")).toEqual(["", "enabled"]);
-  await site.on("node2", `${LOOP_NODES}; systemctl start standalone-box`);
+  await site.on("node2", "systemctl start standalone-box");
   await eventually(() => box.order("standalone")).toBe(CLIENT);
 });
 
@@ -67,10 +55,18 @@ test("a new module starts on neither node until the unit is disabled, and then r
     expect.stringContaining("systemctl disable --now standalone-box.service"),
   ]);
   expect(await box.order("")).toBe("");
+  expect(await uninstall("box")).toContain("node2 keeps the unit of the earlier uninstall");
   await site.on("node2", "systemctl disable --now standalone-box");
+  const outdated = await site.tryCli(`${create} --data-from node1`);
+  expect([outdated.code, (outdated.stdout + outdated.stderr).replace(/\s+/g, " ")]).toEqual([
+    1,
+    expect.stringContaining("this node has the machine's newest data"),
+  ]);
+  expect(await box.order("")).toBe("");
   await site.cli(`${create} --data-from node2`);
   expect(await box.run("tail -n 1 /srv/orders")).toBe("standalone");
   expect(await site.on("node2", "find /etc -path '*standalone*box*'")).toBe("");
+  expect(await site.cli("module start box --data-from node1 2>&1")).toContain("had no effect");
 });
 
 test("a last primary that is off during the uninstall leaves the unit when it is back", async () => {
@@ -102,7 +98,6 @@ test("after the purge and a reboot, the machine has its addresses, SSH and firew
   const identity = `ssh-keyscan -t ed25519 ${shop.address} 2>/dev/null; ip neighbour show ${shop.address} | cut -d' ' -f5`;
   const before = await site.on("client", identity);
   expect(before).toMatch(/ssh-ed25519 \S+\n02:/);
-  await site.on("node1", LOOP_NODES);
   const output = await new Guide(site, "machine").follow("Run the machine without Mirrorfarm");
   expect(output).toContain("/etc/systemd/system/standalone-shop.service");
   await eventually(() => shop.order("before-the-purge")).toBe(CLIENT);
@@ -124,6 +119,11 @@ test("after the purge and a reboot, the machine has its addresses, SSH and firew
   expect(await inside("cat /srv/stopped")).toBe(bootId);
   await eventually(() => box.order("")).toBe(CLIENT);
 }, 600_000);
+
+test("the former address survives a restart of the node's firewall", async () => {
+  await site.on("node1", "systemctl restart nftables");
+  await eventually(() => shop.order("", "client", FORMER)).toBe(CLIENT);
+});
 
 test("a reboot inside boots the machine again, and a stop leaves its disk clean", async () => {
   const bootId = () => inside(BOOT_ID);

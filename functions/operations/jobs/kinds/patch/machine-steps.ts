@@ -72,7 +72,9 @@ function checkStep(position: StepPosition, { view, run, nowMs }: Observed): Verd
       (nowMs < startedAtMs + limitMs ? ACT : failed(`Timed out. ${step.text}`))
     );
   if (view.witness?.primary !== node)
-    return provisional(failed(`${moduleId} has left ${node} during this step.`));
+    return provisional(
+      failed(`${moduleId} has left ${node} during this step, in a switchover or failover.`),
+    );
   if (nodeOf(view, node)?.silent === true && nowMs < startedAtMs + limitMs)
     return wait(`${node} is not reporting.`);
   return awaitOrder(step, run, limitMs, nowMs);
