@@ -16,6 +16,8 @@ export type Uninstalled = {
   readonly image: string;
   /** The last event before the uninstall. Null if the module's template leaves no unit. */
   readonly lastSeq: number | null;
+  /** A node refuses the module while the unit of an earlier uninstall is enabled there. */
+  readonly wasInstalled: boolean;
 };
 
 const bootNote = (image: string): string =>
@@ -34,6 +36,8 @@ function unitNote(moduleId: string, introduction: string): string {
 export async function wayOutNote(session: Session, machine: Uninstalled): Promise<string> {
   const { moduleId, primary, image, lastSeq: after } = machine;
   const { terminal } = session;
+  if (!machine.wasInstalled)
+    return `${primary} had not installed ${moduleId}, so its disk and any unit of an earlier uninstall are unchanged.`;
   if (after === null) return bootNote(image);
   const { nodes } = await session.api().snapshot();
   if (nodes.some(({ id, modules }) => id === primary && modules?.includes(moduleId)))

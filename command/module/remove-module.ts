@@ -46,7 +46,8 @@ export async function removeModule(
   if (primary == null) return;
   terminal.err(`${primary} was the last primary: use its copy of the data`);
   if (image !== undefined) {
-    const machine = { moduleId: view.id, primary, image, lastSeq };
+    const wasInstalled = view.nodes.some(({ nodeId, report }) => nodeId === primary && report);
+    const machine = { moduleId: view.id, primary, image, lastSeq, wasInstalled };
     if (leavesUnit) await wayOutNote(session, machine).then((note) => terminal.err(note), warn);
     return;
   }

@@ -55,7 +55,7 @@ test("a new module starts on neither node until the unit is disabled, and then r
     expect.stringContaining("systemctl disable --now standalone-box.service"),
   ]);
   expect(await box.order("")).toBe("");
-  expect(await uninstall("box")).toContain("node2 keeps the unit of the earlier uninstall");
+  expect(await uninstall("box")).toContain("any unit of an earlier uninstall are unchanged");
   await site.on("node2", "systemctl disable --now standalone-box");
   const outdated = await site.tryCli(`${create} --data-from node1`);
   expect([outdated.code, (outdated.stdout + outdated.stderr).replace(/\s+/g, " ")]).toEqual([
@@ -63,6 +63,7 @@ test("a new module starts on neither node until the unit is disabled, and then r
     expect.stringContaining("this node has the machine's newest data"),
   ]);
   expect(await box.order("")).toBe("");
+  expect(await uninstall("box")).toContain("node2 keeps the unit of the earlier uninstall");
   await site.cli(`${create} --data-from node2`);
   expect(await box.run("tail -n 1 /srv/orders")).toBe("standalone");
   expect(await site.on("node2", "find /etc -path '*standalone*box*'")).toBe("");
