@@ -183,8 +183,9 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     }
     this.#announceVersion();
     try {
+      const awaitsOperator = installed.isNew || this.exitUnit?.whyOnlySource() != null;
       const adopted = await this.module.start(
-        installed.isNew ? "asBefore" : BOOT[this.module.service.boot],
+        awaitsOperator ? "asBefore" : BOOT[this.module.service.boot],
       );
       const isAttached =
         adopted?.role === "primary" ? adopted.attached.length > 0 : adopted?.isAttached === true;

@@ -41,8 +41,8 @@ export type ExitUnit = {
   find(): string | null;
   /** After `remove`. Enables the unit, and returns its name. */
   write(): Promise<string | null>;
-  /** Removes the unit before a start with this node's copy. Rejects while it is in use. */
-  replace(): Promise<void>;
+  /** Why a start must name this node's copy; null if no unit has run on it. */
+  whyOnlySource(): string | null;
 };
 
 export const unitsRuntime = (ports: AddressPorts): Runtime => ({

@@ -24,7 +24,7 @@ import { isConnected } from "../network/connect-machine.ts";
 import { MachineNetwork, type NetworkPorts } from "../network/machine-network.ts";
 import { readPlan } from "../network/namespaces.ts";
 import { removeNetwork } from "../network/router.ts";
-import { existingStandalone, replaceStandalone } from "../standalone/remove-standalone.ts";
+import { existingStandalone, newestDiskRefusal } from "../standalone/remove-standalone.ts";
 import { writeStandalone } from "../standalone/write-standalone.ts";
 
 export class MachineRuntime implements Runtime {
@@ -108,7 +108,7 @@ export class MachineRuntime implements Runtime {
   readonly exit: ExitUnit = {
     find: () => existingStandalone(this.#spec),
     write: async () => await writeStandalone(this.#spec, await this.#network.describe()),
-    replace: () => replaceStandalone(this.#spec),
+    whyOnlySource: () => newestDiskRefusal(this.#spec),
   };
 }
 

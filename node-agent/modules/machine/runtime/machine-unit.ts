@@ -13,7 +13,7 @@ import { requireUnused } from "../../../storage/image/loop-devices.ts";
 import { permitPath } from "../../processes/unit-list.ts";
 import { installMissingPackages } from "../machine-packages.ts";
 import { RUNTIME } from "../machine-paths.ts";
-import { removeUnusedStandalone } from "../standalone/remove-standalone.ts";
+import { removeStandalone, requireNoStandalone } from "../standalone/remove-standalone.ts";
 
 const filesOf = ({
   moduleId,
@@ -34,7 +34,8 @@ export async function installUnit(spec: MachineSpec): Promise<void> {
   const { moduleId, image } = spec;
   // Completes `protect --machine`, if that is in progress on this node.
   process.stdout.write(await toolOutput(["mirrorfarm-machine", "cut-over"], DISK_WORK));
-  await removeUnusedStandalone(spec);
+  await requireNoStandalone(spec);
+  await removeStandalone(spec);
   await requireUnused(image, { isBeneathMount: true });
   const [files, permit] = [filesOf(spec), permitPath(moduleId)];
   update(files.unit, unitText(spec, [process.execPath, RUNTIME], compiledCodeVariables()));

@@ -41,21 +41,11 @@ export function existingStandalone(machine: Machine): string | null {
   return moduleId === undefined ? null : standaloneOf(moduleId).unit;
 }
 
-/** An operator has named this node's disk as the good copy. */
-export async function replaceStandalone(machine: Machine): Promise<void> {
-  await requireNoStandalone(machine);
-  await removeStandalone(machine);
-}
-
-/** Any other start could replace the newest disk with the copy from before the uninstall. */
-export async function removeUnusedStandalone(machine: Machine): Promise<void> {
-  await requireNoStandalone(machine);
+/** Why this node must be the source of the first start, even if its unit is disabled. */
+export function newestDiskRefusal(machine: Machine): string | null {
   const unit = existingStandalone(machine);
-  if (unit !== null && existsSync(machine.image))
-    throw new Error(
-      `this node has the machine's newest data, because the uninstall left ${unit} here: use this node for --data-from. To give up that data, run here: rm ${UNIT_FOLDER}/${unit}`,
-    );
-  await removeStandalone(machine);
+  if (unit === null || !existsSync(machine.image)) return null;
+  return `this node has the machine's newest data, because the uninstall left ${unit} here: use this node for --data-from. To give up that data, run here: rm ${UNIT_FOLDER}/${unit}`;
 }
 
 /** Also shuts its machine down. */

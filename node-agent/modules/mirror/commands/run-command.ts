@@ -1,7 +1,6 @@
 import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import { MAINTENANCE_MS_DEFAULT } from "#model/quorum/maintenance.ts";
 import { untilText } from "#model/quorum/node/maintenance.ts";
-import { describeError } from "#model/shared/describe-error.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { jobOfReason } from "#model/states/safe-advice.ts";
 import { done, failed, type Outcome, refused, unknown } from "../../../platform/reports/outcome.ts";
@@ -118,10 +117,8 @@ async function startWithChoice(
   limitMs: number,
 ): Promise<Outcome> {
   const { module, aside } = mirror;
-  if (command.dataFrom === module.durable.nodeId) {
-    const error = await module.service.exitUnit?.replace().catch(describeError);
-    if (typeof error === "string") return failed(error);
-  }
+  const onlySource = module.service.exitUnit?.whyOnlySource() ?? null;
+  if (onlySource !== null && command.dataFrom !== module.durable.nodeId) return refused(onlySource);
   const discardsLocalCopy = command.aside?.discard === module.durable.nodeId;
   if (discardsLocalCopy && !hasCurrentCopy(module)) aside?.startDiscarding();
   else aside?.stopDiscarding();

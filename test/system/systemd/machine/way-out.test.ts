@@ -62,6 +62,7 @@ test("a new module starts on neither node until the unit is disabled, and then r
     1,
     expect.stringContaining("this node has the machine's newest data"),
   ]);
+  await site.on("node2", "systemctl restart mirrorfarm; sleep 10");
   expect(await box.order("")).toBe("");
   expect(await uninstall("box")).toContain("node2 keeps the unit of the earlier uninstall");
   await site.cli(`${create} --data-from node2`);
