@@ -41,7 +41,7 @@ export type ExitUnit = {
   find(): string | null;
   /** After `remove`. Enables the unit, and returns its name. */
   write(): Promise<string | null>;
-  /** Why a start must name this node's copy; null if no unit has run on it. */
+  /** Why a start must name this node's copy, to follow its name; null if no unit has run on it. */
   whyOnlySource(): string | null;
 };
 

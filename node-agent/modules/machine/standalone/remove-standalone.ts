@@ -45,7 +45,7 @@ export function existingStandalone(machine: Machine): string | null {
 export function newestDiskRefusal(machine: Machine): string | null {
   const unit = existingStandalone(machine);
   if (unit === null || !existsSync(machine.image)) return null;
-  return `this node has the machine's newest data, because the uninstall left ${unit} here: use this node for --data-from. To give up that data, run here: rm ${UNIT_FOLDER}/${unit}`;
+  return `has the machine's newest data, because the uninstall left ${unit} there: name that node with --data-from. To give up that data, run there: rm ${UNIT_FOLDER}/${unit}`;
 }
 
 /** Also shuts its machine down. */

@@ -118,7 +118,8 @@ async function startWithChoice(
 ): Promise<Outcome> {
   const { module, aside } = mirror;
   const onlySource = module.service.exitUnit?.whyOnlySource() ?? null;
-  if (onlySource !== null && command.dataFrom !== module.durable.nodeId) return refused(onlySource);
+  const { nodeId } = module.durable;
+  if (onlySource !== null && command.dataFrom !== nodeId) return refused(`${nodeId} ${onlySource}`);
   const discardsLocalCopy = command.aside?.discard === module.durable.nodeId;
   if (discardsLocalCopy && !hasCurrentCopy(module)) aside?.startDiscarding();
   else aside?.stopDiscarding();

@@ -59,8 +59,8 @@ test("a new module starts on neither node until the unit is disabled, and then r
   await site.on("node2", "systemctl disable --now standalone-box");
   const outdated = await site.tryCli(`${create} --data-from node1`);
   expect([outdated.code, (outdated.stdout + outdated.stderr).replace(/\s+/g, " ")]).toEqual([
-    1,
-    expect.stringContaining("this node has the machine's newest data"),
+    4,
+    expect.stringContaining("node2 has the machine's newest data"),
   ]);
   await site.on("node2", "systemctl restart mirrorfarm; sleep 10");
   expect(await box.order("")).toBe("");
