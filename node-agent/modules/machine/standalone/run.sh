@@ -69,12 +69,16 @@ rules() {
   for port in "${udp_ports[@]}"; do conntrack --delete --proto udp --orig-port-dst "$port" &> /dev/null || true; done
 }
 
-# If the host is a container, the kernel creates no device nodes.
-add_loop_node() {
+# If the host is a container, the kernel creates no device nodes, and a neighbour may take the free device first.
+mount_disk() {
   [ -e /dev/loop-control ] || mknod -m 600 /dev/loop-control c 10 237
-  read -r free _ < <(losetup --find)
-  IFS=: read -r major minor < "/sys/block/${free##*/}/dev"
-  [ -e "$free" ] || mknod -m 600 "$free" b "$major" "$minor"
+  for _ in {1..10}; do
+    read -r free _ < <(losetup --find)
+    IFS=: read -r major minor < "/sys/block/${free##*/}/dev"
+    [ -e "$free" ] || mknod -m 600 "$free" b "$major" "$minor"
+    ! mount -n -t ext4 -o loop,errors=remount-ro "$image" "$run/root" || return 0
+  done
+  return 1
 }
 
 # Needs a mount namespace of its own, whose end unmounts the disk.
@@ -83,9 +87,8 @@ boot() {
   cp -r boot/. "$run/shared"
   mknod -m 600 "$run/shared/dev/loop-control" c 10 237
   for ((n = 0; n < loop_devices; n++)); do mknod -m 600 "$run/shared/dev/loop$n" b 7 $n; done
-  add_loop_node
   e2fsck -p "$image" || [ $? -lt 4 ] || fail "to repair the disk, run: e2fsck -f $image"
-  mount -n -t ext4 -o loop,errors=remount-ro "$image" "$run/root"
+  mount_disk
   # The host would cache each block a second time.
   losetup --direct-io=on "$(findmnt --noheadings --output=SOURCE "$run/root")" || true
   binds=()
