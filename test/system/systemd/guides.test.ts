@@ -141,7 +141,7 @@ describe("the guides", () => {
     );
     await site.on("node2", "chmod +x /usr/local/bin/notes");
     await site.cli("module wait notes --node node1 --state PRIM");
-    await site.cli("module restart notes");
+    await site.cli("module start notes");
     await expectProtected("node1");
   });
 
