@@ -60,7 +60,8 @@ export async function bundle(name: FunctionName, folder: string): Promise<Metafi
     splitting: true,
     chunkNames: "chunks/[name]-[hash]",
     // Only the SDK's browser code imports bowser. That code is dropped, but its chunk would remain.
-    external: ["bowser"],
+    // No operation of the vote function has an event stream, so that chunk would never be loaded.
+    external: ["bowser", ...(name === "vote" ? ["@smithy/core/event-streams"] : [])],
     mainFields: ["module", "main"],
     plugins: [GOOGLE_SDK, ENV_CREDENTIALS, DATA_FILES],
     banner: { js: REQUIRE },
