@@ -54,7 +54,11 @@ async function requireNewestDisk(record: AdoptionRecord): Promise<void> {
   if (isInstalled(record)) throw new Error(`first ${remedy}`);
   if (phase !== "returning") return;
   const { otherLastPrimary } = await import("../modules/retirement/retire-copy.ts");
-  const other = await otherLastPrimary(stateDirectory, moduleId);
+  const { loadIdentity } = await import("../cluster/identity/identity-store.ts");
+  const identity = await loadIdentity(stateDirectory);
+  const other = identity.ok
+    ? otherLastPrimary(stateDirectory, identity.value.nodeId, moduleId)
+    : null;
   if (other !== null)
     throw new Error(
       `${other} was the last primary, so this node's disk is old: create ${moduleId} again with --data-from ${other}, and then ${remedy}`,

@@ -4,7 +4,6 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { freshDurableState } from "#model/quorum/durable-state.ts";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { ModuleStore } from "../../cluster/configuration/module-store.ts";
-import { loadIdentity } from "../../cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { systemctl } from "../../platform/systemd/tools.ts";
 import { copyBack } from "../../storage/files/copy-back.ts";
@@ -12,19 +11,16 @@ import { MountedFile } from "../../storage/files/mounted-file.ts";
 import { otherLastPrimary, retireCopy, unblockedCopyWarning } from "./retire-copy.ts";
 import { RetiredUnits } from "./retired-units.ts";
 
-vi.mock("../../cluster/identity/identity-store.ts");
-
-test("a former secondary names the last primary of an uninstalled mirror", async () => {
-  vi.mocked(loadIdentity).mockResolvedValue({ ok: true, value: { nodeId: "node1" } } as never);
+test("a former secondary names the last primary of an uninstalled mirror", () => {
   const state = folderForTest("retired-");
   const folder = new ModuleStore(state, new Map()).folder("shop");
   mkdirSync(folder, { recursive: true });
   const store = new QuorumStore(join(folder, "quorum.json"), "shop", "node1");
   const fresh = freshDurableState("shop", "node1", "boot", false);
   store.write({ ...fresh, epoch: 1, primary: "node1" });
-  expect(await otherLastPrimary(state, "shop")).toBeNull();
+  expect(otherLastPrimary(state, "node1", "shop")).toBeNull();
   store.write({ ...fresh, epoch: 2, primary: "node2" });
-  expect(await otherLastPrimary(state, "shop")).toBe("node2");
+  expect(otherLastPrimary(state, "node1", "shop")).toBe("node2");
 });
 
 test("only a node that had a moved mirror warns of its copy, and only once", () => {

@@ -66,13 +66,11 @@ export async function keepsServing(
 }
 
 /** The other node that was an uninstalled mirror's primary, as far as this node has learned. */
-export async function otherLastPrimary(
+export function otherLastPrimary(
   stateDirectory: string,
+  nodeId: NodeId,
   moduleId: ModuleId,
-): Promise<NodeId | null> {
-  const identity = await loadIdentity(stateDirectory);
-  if (!identity.ok) return null;
-  const { nodeId } = identity.value;
+): NodeId | null {
   const store = new ModuleStore(stateDirectory, new Map());
   const primary = factsOf(store, nodeId, moduleId, true, {}).durable?.primary ?? null;
   return primary === nodeId ? null : primary;
