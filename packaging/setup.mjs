@@ -90,7 +90,7 @@ const STAGES = {
   check: ["shellcheck"],
   unit: [
     ...["iproute2", "nftables", "conntrack", "e2fsprogs", "xfsprogs", "procps"],
-    ...["python3", "openssl", "rsync", "rpm", "binutils", "systemd"],
+    ...["python3", "openssl", "rsync", "rpm", "binutils", "systemd", "attr"],
   ],
   smoke: ["fuse3", "iproute2", "procps", "python3", ...BROWSER],
   sim: [],
