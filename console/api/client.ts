@@ -4,7 +4,7 @@
  */
 
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
-import { ApiError } from "#model/contract/errors.ts";
+import { ApiError, type FieldError } from "#model/contract/errors.ts";
 import { operationApi } from "#model/contract/routes/operation.ts";
 import {
   type ApiRequest,
@@ -19,6 +19,7 @@ import type { JsonRoute } from "#model/contract/routes/route.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { REQUEST_MS_MAX, RESUME_MS_MAX } from "#model/shared/time-limits.ts";
+import { withoutOptions } from "./advice.ts";
 
 export type ApiProblem =
   /** No complete response arrived. Without a `cause`, the control plane or the network is down. */
@@ -32,6 +33,7 @@ export type ApiProblem =
       readonly message: string;
       readonly remedy: string;
       readonly requestId: string;
+      readonly fields: readonly FieldError[];
     }
   /** The response violates the contract: it comes from another version, or from a proxy. */
   | { readonly kind: "malformed" };
@@ -161,8 +163,21 @@ async function problemOf(response: Response, isRead = true): Promise<ApiProblem>
   if (response.status === 401 && isRead) return { kind: "signedOut" };
   const body = ApiError.safeParse(parseJson(await response.text()));
   if (!body.success) return gatewayProblem(response.status);
-  const { code, message, remedy, requestId } = body.data;
-  return { kind: "refused", status: response.status, code, message, remedy, requestId };
+  const { code, message, remedy, requestId, fields = [] } = body.data;
+  const [first] = fields;
+  const isOfSchema = first !== undefined && /^(body|query): /.test(message);
+  return {
+    kind: "refused",
+    status: response.status,
+    code,
+    message: isOfSchema ? `the value of ${first.field} was refused: ${first.message}` : message,
+    remedy: withoutOptions(remedy),
+    requestId,
+    fields: fields.map((error) => ({
+      ...error,
+      message: withoutOptions(error.message) || message,
+    })),
+  };
 }
 
 export function describeProblem(problem: ApiProblem): string {
@@ -182,5 +197,5 @@ export function describeProblem(problem: ApiProblem): string {
   }
 }
 
-const sentence = (text: string): string =>
+export const sentence = (text: string): string =>
   `${text.slice(0, 1).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? "" : "."}`;

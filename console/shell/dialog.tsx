@@ -3,7 +3,7 @@ import Button from "@cloudscape-design/components/button";
 import Modal from "@cloudscape-design/components/modal";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
-import { ProblemAlert } from "./problem-alert.tsx";
+import { RequestForm } from "./form.tsx";
 import type { Request } from "./use-request.ts";
 
 export interface DialogProps {
@@ -53,10 +53,7 @@ export function Dialog(props: DialogProps) {
           send();
         }}
       >
-        <SpaceBetween size="m">
-          {children}
-          <ProblemAlert problem={request.problem} />
-        </SpaceBetween>
+        <RequestForm problem={request.problem}>{children}</RequestForm>
       </form>
     </Modal>
   );

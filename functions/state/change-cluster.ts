@@ -4,7 +4,7 @@
  */
 
 import type { ClusterSettings, ModuleEntry } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { isSameRecord, type Versioned } from "./collection.ts";
 import type { ControlPlane } from "./control-plane.ts";
@@ -98,17 +98,17 @@ export function settingsProblem(
 ): ApiFailure | null {
   const names = settings.nodes.map((node) => node.id);
   if (new Set(names).size !== names.length)
-    return failure("badRequest", `duplicate node name in ${names.join(", ")}: list each node once`);
+    return invalidField("nodes", `duplicate node name in ${names.join(", ")}: list each node once`);
   if (new Set(settings.networks).size !== settings.networks.length) {
-    return failure(
-      "badRequest",
+    return invalidField(
+      "networks",
       `duplicate network name in ${settings.networks.join(", ")}: list each network once`,
     );
   }
   for (const { id, addresses } of settings.nodes) {
     const unknownNetwork = Object.keys(addresses).find((name) => !settings.networks.includes(name));
     if (unknownNetwork !== undefined) {
-      return failure("badRequest", `${id} has an address on unknown network ${unknownNetwork}`);
+      return invalidField("nodes", `${id} has an address on unknown network ${unknownNetwork}`);
     }
   }
   const orphan = modules.find((module) => module.nodes.some((node) => !names.includes(node)));

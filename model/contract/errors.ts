@@ -43,6 +43,12 @@ export const ERROR_STATUS = {
 
 export type ErrorCode = keyof typeof ERROR_STATUS;
 
+const FIELDS_MAX = 60;
+
+/** A rejected value. `field` is its path in the request's body or query, such as `nodes.0.id`. */
+export const FieldError = z.object({ field: Sentence, message: Sentence });
+export type FieldError = z.infer<typeof FieldError>;
+
 /** The body of an error response. Clients must treat unknown codes as `internal`. */
 export const ApiError = z.object({
   code: z.string().check(z.maxLength(40)),
@@ -54,6 +60,8 @@ export const ApiError = z.object({
   serverTimeMs: z.optional(UnixMs),
   /** With `badModule`: every problem found, as `file:line:column: text`. */
   details: z.optional(z.array(z.string().check(z.maxLength(4000))).check(z.maxLength(60))),
+  /** The values that caused the error. */
+  fields: z.optional(z.array(FieldError).check(z.maxLength(FIELDS_MAX))),
 });
 export type ApiError = z.infer<typeof ApiError>;
 
@@ -64,14 +72,39 @@ export interface ApiFailure {
   readonly remedy?: string;
   readonly serverTimeMs?: number;
   readonly details?: readonly string[];
+  readonly fields?: readonly FieldError[];
   /** With `tooMany`: when a retry can succeed, if known. Sent as `Retry-After`. */
   readonly retryAfterMs?: number;
   /** Describes a failed sign-in in the log; never sent to the caller. */
   readonly logNote?: string;
 }
 
-export const failure = (code: ErrorCode, message: string, remedy = ""): ApiFailure => ({
-  code,
+/** A `badRequest` must name its field: use `invalidField`, or else `malformedRequest`. */
+export const failure = (
+  code: Exclude<ErrorCode, "badRequest">,
+  message: string,
+  remedy = "",
+): ApiFailure => ({ code, message, remedy });
+
+/** For a request that no form can produce, such as one with a broken header. */
+export const malformedRequest = (message: string, remedy = ""): ApiFailure => ({
+  code: "badRequest",
   message,
   remedy,
+});
+
+export const invalidField = (field: string, message: string, remedy = ""): ApiFailure =>
+  inField(field, malformedRequest(message, remedy));
+
+/** Attributes a failure of any code to one value of the request. */
+export function inField(field: string, refusal: ApiFailure): ApiFailure {
+  const { message, remedy } = refusal;
+  return inFields([{ field, message: remedy ? `${message}; ${remedy}` : message }], refusal);
+}
+
+export const inFields = (fields: readonly FieldError[], refusal: ApiFailure): ApiFailure => ({
+  ...refusal,
+  fields: fields
+    .slice(0, FIELDS_MAX)
+    .map(({ field, message }) => ({ field: field.slice(0, 200), message: message.slice(0, 1000) })),
 });

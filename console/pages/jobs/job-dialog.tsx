@@ -9,7 +9,6 @@ import type { Result } from "#model/shared/result.ts";
 import type { ApiProblem } from "../../api/client.ts";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { JobSteps } from "./job-steps.tsx";
@@ -60,20 +59,19 @@ export function JobDialog<R extends StartRoute>(props: JobDialogProps<R>) {
     onStarted(job);
     onClose();
   };
+  const refusal = body !== null && plan?.ok === false ? plan.error : null;
   return (
     <Dialog
       title={title}
       button={button}
-      request={request}
+      request={{ ...request, problem: refusal ?? request.problem }}
       isIncomplete={body === null || plan?.ok !== true}
       onSend={() => void start()}
       onClose={onClose}
     >
       {children}
       {plan === null && body !== null && <Spinner />}
-      {plan !== null &&
-        body !== null &&
-        (plan.ok ? <JobSteps job={plan.value} /> : <ProblemAlert problem={plan.error} />)}
+      {body !== null && plan?.ok && <JobSteps job={plan.value} />}
       <CommandLine line={commandLine} />
     </Dialog>
   );

@@ -12,7 +12,7 @@ import {
   type TokenAnswer,
   type TokenRequest,
 } from "#model/contract/access/enrolment.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { declareNode } from "../../state/change-cluster.ts";
 import type { Versioned } from "../../state/collection.ts";
@@ -101,7 +101,7 @@ export async function enrol(
   if (!found.ok) return found;
   const token = found.value;
   const key = await proveKey(request.csr);
-  if (!key.ok) return err(failure("badRequest", `certificate request: ${key.error}`));
+  if (!key.ok) return err(invalidField("csr", `certificate request: ${key.error}`));
   const used = { ...token.value, usedAtMs: cp.clock.nowMs() };
   if (!(await cp.tokens.write(EVERYWHERE, token.id, token.version, used))) return err(BAD_TOKEN);
   const { clusterId, node: nodeId } = token.value;
@@ -164,7 +164,7 @@ export async function renew(
   csr: string,
 ): Promise<Result<EnrolAnswer, ApiFailure>> {
   const key = await proveKey(csr);
-  if (!key.ok) return err(failure("badRequest", `certificate request: ${key.error}`));
+  if (!key.ok) return err(invalidField("csr", `certificate request: ${key.error}`));
   const known = await cp.nodes.read(clusterId, nodeId);
   if (known?.value.publicKey !== key.value.publicKey) {
     return err(

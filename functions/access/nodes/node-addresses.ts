@@ -2,7 +2,7 @@
 
 import type { NodeAddresses } from "#model/contract/access/enrolment.ts";
 import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { parseIpv4, parseIpv6 } from "#model/module/address.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -24,7 +24,7 @@ export async function setNodeAddresses(
 ): Promise<Result<NodeAddresses, ApiFailure>> {
   const entries = Object.entries(changes);
   if (entries.length === 0)
-    return err(failure("badRequest", "addresses: at least one is required"));
+    return err(invalidField("addresses", "addresses: at least one is required"));
   const changed = await changeClusterIfDifferent(cp, clusterId, (cluster) => {
     if (cluster === null) return err(failure("notFound", `cluster ${clusterId} not found`));
     const { settings } = cluster;
@@ -62,12 +62,12 @@ function validate(
 ): ApiFailure | null {
   if (!networks.includes(network)) {
     const remedy = `use one of: ${networks.join(", ")}`.slice(0, 900);
-    return failure("badRequest", `unknown network "${network}"`, remedy);
+    return invalidField(`addresses.${network}`, `unknown network "${network}"`, remedy);
   }
   const bytes = parseIp(address);
   if (bytes === null || !isUnicast(bytes)) {
     const remedy = "use the node's own IPv4 or IPv6 address";
-    return failure("badRequest", `invalid node address "${address}"`, remedy);
+    return invalidField(`addresses.${network}`, `invalid node address "${address}"`, remedy);
   }
   const owner = nodes.find(
     ({ id, addresses }) => id !== nodeId && areEqual(parseIp(addresses[network] ?? ""), bytes),

@@ -2,7 +2,7 @@
 
 import { type Grants, roleIn } from "#model/contract/access/grants.ts";
 import type { PersonView } from "#model/contract/access/users.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { unlessSame } from "../../state/collection.ts";
 import { EVERYWHERE } from "../../state/records.ts";
@@ -160,7 +160,7 @@ export class Accounts {
     if (!matches.ok) return matches;
     if (!matches.value) return err(failure("forbidden", "the current password is incorrect"));
     if (change.next === change.current)
-      return err(failure("badRequest", "the new password must differ from the current one"));
+      return err(invalidField("next", "the new password must differ from the current one"));
     const hash = await passwords.hash(change.next);
     if (!hash.ok) return hash;
     const sessionStamp = random.id("stamp");

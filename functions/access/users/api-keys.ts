@@ -5,7 +5,7 @@
 
 import { areWithin, commonGrants, type Grants, roleIn } from "#model/contract/access/grants.ts";
 import type { KeyView } from "#model/contract/access/users.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Versioned } from "../../state/collection.ts";
 import { StoreError } from "../../state/ports.ts";
@@ -79,7 +79,7 @@ export class ApiKeys {
     const { records, clock, random } = this.#deps;
     const { name, grants, expiresInMs } = request;
     if (Object.keys(grants).length === 0)
-      return err(failure("badRequest", "grants: at least one role is required"));
+      return err(invalidField("grants", "at least one role is required"));
     if (!areWithin(grants, creator.grants)) {
       return err(failure("forbidden", "an API key cannot have more permissions than its creator"));
     }

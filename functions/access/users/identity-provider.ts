@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto";
 import type { ClientAuth, Configuration, ServerMetadata } from "openid-client";
 import type { ProviderSettings } from "#model/contract/access/users.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { unlessSame, type Versioned } from "../../state/collection.ts";
 import { EVERYWHERE } from "../../state/records.ts";
@@ -73,7 +73,7 @@ export class IdentityProvider {
   /** An omitted client secret is retained, unless the issuer or client id changes. */
   async configure(settings: ProviderSettings): Promise<Result<ProviderSettings, ApiFailure>> {
     if (settings.issuer.startsWith("http:") && !isLoopback(settings.issuer)) {
-      return err(failure("badRequest", `invalid issuer ${settings.issuer}: use an https:// URL`));
+      return err(invalidField("issuer", `invalid issuer ${settings.issuer}: use an https:// URL`));
     }
     return this.#deps.records.provider.change(EVERYWHERE, ID, (current) => {
       const isSame = current?.issuer === settings.issuer && current.clientId === settings.clientId;

@@ -6,7 +6,7 @@
 import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from "node:crypto";
 import * as z from "zod/mini";
 import { PASSWORD_LENGTH_MIN } from "#model/contract/access/users.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 
 export const PasswordHash = z.object({
@@ -101,12 +101,16 @@ export function validatePassword(password: string, name: string): ApiFailure | n
   const text = password.normalize("NFKC").toLowerCase();
   const letters = [...text];
   if (letters.length < PASSWORD_LENGTH_MIN) {
-    return failure(
-      "badRequest",
+    return invalidField(
+      "password",
       `the password must have at least ${PASSWORD_LENGTH_MIN} characters`,
     );
   }
   const rest = text.replaceAll(name.toLowerCase(), "").replaceAll("mirrorfarm", "");
   if (new Set(rest).size >= 5) return null;
-  return failure("badRequest", "this password is too easy to guess", "use several unrelated words");
+  return invalidField(
+    "password",
+    "this password is too easy to guess",
+    "use several unrelated words",
+  );
 }

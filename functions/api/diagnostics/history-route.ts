@@ -4,7 +4,7 @@ import {
   HistoryPoints,
 } from "#model/contract/diagnostics/replication-history.ts";
 import { UsagePoints } from "#model/contract/diagnostics/usage-history.ts";
-import { failure } from "#model/contract/errors.ts";
+import { malformedRequest } from "#model/contract/errors.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { History, Interval } from "#model/diagnostics/history-points.ts";
 import { err, ok } from "#model/shared/result.ts";
@@ -21,7 +21,7 @@ export const historyRoute = (deps: ApiDeps): Route =>
       if (!found.ok) return found;
       const { mode, nodes } = found.value.module;
       if (mode !== "mirror") {
-        return err(failure("badRequest", `${m} is a ${mode} module: only mirrors replicate`));
+        return err(malformedRequest(`${m} is a ${mode} module: only mirrors replicate`));
       }
       const request = { kind: "history", clusterId: c, moduleId: m, nodeIds: nodes } as const;
       return ok(await fetchHistory(deps, { ...request, ...query, signal }, HistoryPoints));

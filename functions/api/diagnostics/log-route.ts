@@ -5,7 +5,7 @@ import {
   type LogEntry,
   NodeLogs,
 } from "#model/contract/diagnostics/logs.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { QueryOf } from "#model/contract/routes/route.ts";
 import { newestEntries } from "#model/diagnostics/newest-entries.ts";
@@ -34,7 +34,7 @@ export const logRoute = (deps: ApiDeps): Route =>
           failure("forbidden", "permission denied: a machine's journal requires the role operator"),
         );
       if (wanted === "only" && query.module === undefined)
-        return err(failure("badRequest", "the journal needs a machine's module"));
+        return err(invalidField("module", "the journal needs a machine's module"));
       const nodeIds = await nodesToQuery(deps, c, query);
       if (!nodeIds.ok) return nodeIds;
       const limit = Math.floor(query.limit ?? LOG_ENTRIES_DEFAULT);

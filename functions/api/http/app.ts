@@ -193,7 +193,7 @@ function headOf(c: Context): Omit<IncomingCall, "body"> {
 }
 
 function errorResponse(refusal: ApiFailure, requestId: string): Response {
-  const { code, message, remedy = "", serverTimeMs, details } = refusal;
+  const { code, message, remedy = "", serverTimeMs, details, fields = [] } = refusal;
   const body: ApiError = {
     code,
     message,
@@ -201,6 +201,7 @@ function errorResponse(refusal: ApiFailure, requestId: string): Response {
     requestId,
     ...(serverTimeMs === undefined ? {} : { serverTimeMs }),
     ...(details === undefined ? {} : { details: [...details] }),
+    ...(fields.length === 0 ? {} : { fields: [...fields] }),
   };
   const status = ERROR_STATUS[code];
   const headers = new Headers({ "content-type": "application/json", "cache-control": "no-store" });

@@ -13,7 +13,7 @@ import {
   parseProtocolRange,
   protocolRangeText,
 } from "#model/contract/agent/protocol.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, malformedRequest } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Incumbents } from "../../access/nodes/incumbents.ts";
 import type { SignatureVerifier } from "../../access/nodes/request-signature.ts";
@@ -102,7 +102,7 @@ export const authenticateNodes =
     const text = header(RUN_HEADER);
     if (text === undefined) return ok({ kind: "node", ...signer.value });
     const run = parseRun(text);
-    if (run === null) return err(failure("badRequest", `the header ${RUN_HEADER} is malformed`));
+    if (run === null) return err(malformedRequest(`the header ${RUN_HEADER} is malformed`));
     const { clusterId, nodeId } = signer.value;
     const admitted = await incumbents.admit(clusterId, nodeId, run);
     return admitted.ok ? ok({ kind: "node", ...signer.value }) : admitted;

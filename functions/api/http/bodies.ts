@@ -1,7 +1,8 @@
 /** Parses, serializes and documents the bodies that a route declares. */
 import type * as z from "zod/mini";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, malformedRequest } from "#model/contract/errors.ts";
 import type { RouteDeclaration } from "#model/contract/routes/route.ts";
+import { schemaFailure } from "#model/contract/schema-failure.ts";
 import { assert } from "#model/shared/assert.ts";
 import { isNestedTooDeeply, JSON_DEPTH_MAX } from "#model/shared/json-depth.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -56,13 +57,11 @@ export function parseBody(
   const parsed = parseJson(bytes);
   if (!parsed.ok) return parsed;
   if (isNestedTooDeeply(parsed.value)) {
-    return err(
-      failure("badRequest", `body: JSON is nested more than ${JSON_DEPTH_MAX} levels deep`),
-    );
+    return err(malformedRequest(`body: JSON is nested more than ${JSON_DEPTH_MAX} levels deep`));
   }
   const checked = body.safeParse(parsed.value);
   if (checked.success) return ok({ value: checked.data, sent: parsed.value });
-  return err(failure("badRequest", `body: ${firstIssue(checked.error)}`));
+  return err(schemaFailure("body", checked.error));
 }
 
 /** JSON is serialized through the schema, so undeclared fields cannot leak. */
@@ -87,15 +86,9 @@ function parseJson(bytes: Uint8Array): Result<unknown, ApiFailure> {
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
     return ok(JSON.parse(text));
   } catch {
-    return err(failure("badRequest", "the request body is not valid UTF-8 JSON"));
+    return err(malformedRequest("the request body is not valid UTF-8 JSON"));
   }
 }
 
 const mediaType = (contentType: string): string =>
   contentType.split(";", 1)[0]?.trim().toLowerCase() ?? "";
-
-/** Omits the value, which may be a secret. */
-export function firstIssue(error: z.core.$ZodError): string {
-  const [issue] = error.issues;
-  return `${issue?.path.join(".") || "value"}: ${issue?.message ?? "invalid"}`.slice(0, 300);
-}

@@ -1,4 +1,4 @@
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, malformedRequest } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 
 const EMPTY = new Uint8Array(0);
@@ -20,7 +20,7 @@ export async function readBody(
         : Buffer.from(await request.arrayBuffer());
     return body.length > bytesMax ? err(tooLarge) : ok(body);
   } catch {
-    return err(failure("badRequest", "the request body is incomplete"));
+    return err(malformedRequest("the request body is incomplete"));
   }
 }
 

@@ -5,7 +5,7 @@
 
 import * as z from "zod/mini";
 import { ClusterName, Id, ModuleName, NodeName } from "#model/contract/common.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, malformedRequest } from "#model/contract/errors.ts";
 import { RESUME_HEADER } from "#model/contract/routes/resume.ts";
 import {
   type Method,
@@ -14,6 +14,7 @@ import {
   type QueryOf,
   type RouteDeclaration,
 } from "#model/contract/routes/route.ts";
+import { schemaFailure } from "#model/contract/schema-failure.ts";
 import { assert } from "#model/shared/assert.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { type Audit, audited, type ChangeContract, clusterOf } from "./audited.ts";
@@ -22,7 +23,6 @@ import {
   bodyBytesMax,
   describeBody,
   describeResponse,
-  firstIssue,
   parseBody,
   type ResultOf,
   type ToJsonSchema,
@@ -165,7 +165,7 @@ function buildRoute<R extends RouteDeclaration, A>(
       if (!checkedParams.success) return err(invalidPath(checkedParams.error, call.params));
       const checkedQuery = query.safeParse(call.query);
       if (!checkedQuery.success) {
-        return err(failure("badRequest", `query: ${firstIssue(checkedQuery.error)}`));
+        return err(schemaFailure("query", checkedQuery.error));
       }
       const parsedBody = parseBody(declaration, bytes, contentType);
       if (!parsedBody.ok) return parsedBody;
@@ -183,7 +183,7 @@ function buildRoute<R extends RouteDeclaration, A>(
       }
       const resumeKey = declaration.isResumable && call.header(RESUME_HEADER);
       if (!z.optional(Id).safeParse(resumeKey).success)
-        return err(failure("badRequest", "invalid Resume-Key: use 1 to 80 letters and digits"));
+        return err(malformedRequest("invalid Resume-Key: use 1 to 80 letters and digits"));
       // The declaration's schemas have just validated the types that the handler expects.
       const checked = {
         ...call,

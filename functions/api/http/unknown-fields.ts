@@ -3,7 +3,7 @@
  * more, but a misspelt option must not pass unnoticed: the response names them in `Warning`
  * headers, as the Kubernetes API does, and `Prefer: handling=strict` (RFC 7240) refuses the request.
  */
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, malformedRequest } from "#model/contract/errors.ts";
 
 const FIELDS_MAX = 10;
 const PATH_LENGTH_MAX = 100;
@@ -31,8 +31,7 @@ export const isStrict = (prefer: string | undefined): boolean =>
   /(?:^|,)\s*handling\s*=\s*"?strict\b/i.test(prefer ?? "");
 
 export const unknownFieldsFailure = (paths: readonly string[]): ApiFailure =>
-  failure(
-    "badRequest",
+  malformedRequest(
     `unknown fields: ${paths.map(printable).join(", ")}`,
     "correct or remove them; GET /openapi.json lists the allowed fields",
   );

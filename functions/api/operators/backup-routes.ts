@@ -1,7 +1,7 @@
 /** Backups and restores. Keys and credentials are write-only, except for a new recovery key. */
 
 import { normalizeUrl } from "#model/backup/repository-url.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import {
@@ -85,7 +85,7 @@ const targetRoute = (deps: ApiDeps): Route =>
     },
     async handle({ params: { c }, body }) {
       const url = normalizeUrl(body.url);
-      if (!url.ok) return err(failure("badRequest", url.error));
+      if (!url.ok) return err(invalidField("url", url.error));
       const backupTarget = { ...body, url: url.value };
       const changed = await changeClusterIfDifferent(deps.cp, c, (current) =>
         current === null

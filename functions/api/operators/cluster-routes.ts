@@ -1,7 +1,7 @@
 /** Clusters: the list, the snapshot, the settings and the tokens for their nodes. */
 
 import type { ClusterRequest } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { exportApi } from "#model/contract/routes/export.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
@@ -90,7 +90,7 @@ async function requestRefusal(
 ): Promise<ApiFailure | null> {
   if (JSON.stringify(addressSettings).includes(PLACEHOLDER)) {
     const text = `addressSettings has ${PLACEHOLDER} instead of a secret`;
-    return failure("badRequest", text, "read the settings again as an admin");
+    return invalidField("addressSettings", text, "read the settings again as an admin");
   }
   return virtualIpConflict(deps, clusterId, nodes);
 }

@@ -5,7 +5,7 @@
 
 import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import { ClusterSettings as ClusterSettingsSchema } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, malformedRequest } from "#model/contract/errors.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { parseClusterXml, writeClusterXml } from "#model/module/cluster-xml.ts";
 import type { ClusterConfig } from "#model/module/config.ts";
@@ -40,7 +40,7 @@ export const clusterXmlRoutes = (deps: ApiDeps): readonly Route[] => [
       if (!parsed.ok) {
         const details = parsed.error.map(formatProblem);
         return err({
-          ...failure("badRequest", details[0]?.slice(0, 900) ?? "unreadable"),
+          ...malformedRequest(details[0]?.slice(0, 900) ?? "unreadable"),
           details,
         });
       }
@@ -102,5 +102,5 @@ function fromXmlForm(id: string, { lans }: ClusterConfig): Result<ClusterSetting
   const checked = ClusterSettingsSchema.safeParse(settings);
   if (checked.success) return ok(checked.data);
   const issue = checked.error.issues[0];
-  return err(failure("badRequest", `${issue?.path.join(".")}: ${issue?.message}`));
+  return err(malformedRequest(`${issue?.path.join(".")}: ${issue?.message}`));
 }

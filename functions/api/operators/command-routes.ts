@@ -5,7 +5,7 @@ import {
   ROLE_OF_COMMAND,
 } from "#model/contract/agent/commands.ts";
 import { Id } from "#model/contract/common.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, malformedRequest } from "#model/contract/errors.ts";
 import { operationApi } from "#model/contract/routes/operation.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { issueCommand } from "../../operations/commands/issue-command.ts";
@@ -33,7 +33,7 @@ export const commandRoutes = (deps: ApiDeps): readonly Route[] => [
     async handle({ params: { c, m }, body, caller, header }) {
       const key = Id.safeParse(header("idempotency-key"));
       if (!key.success) {
-        return err(failure("badRequest", "the Idempotency-Key header is missing or malformed"));
+        return err(malformedRequest("the Idempotency-Key header is missing or malformed"));
       }
       return command(deps, { clusterId: c, moduleId: m, key: key.data, caller }, body);
     },

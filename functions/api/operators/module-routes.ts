@@ -1,5 +1,5 @@
 import { NodeNames } from "#model/contract/common.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
@@ -98,7 +98,7 @@ const uploadRoute = (deps: ApiDeps): Route =>
       const nodes = query.nodes === undefined ? null : NodeNames.safeParse(query.nodes.split(","));
       if (nodes !== null && !nodes.success) {
         return err(
-          failure("badRequest", "query: nodes must be a comma-separated list of node names"),
+          invalidField("nodes", "query: nodes must be a comma-separated list of node names"),
         );
       }
       const pieces = query.pieces?.split(",") ?? [];

@@ -2,7 +2,7 @@
 
 import { posix } from "node:path";
 import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import type { PathChange } from "#model/contract/protect/added-paths.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { whyNotLiteralPath } from "#model/module/directory.ts";
@@ -29,7 +29,7 @@ async function refusalOf(
   for (const path of paths) {
     const reason = whyNotListable(path) ?? whyNotLiteralPath(path);
     if (reason !== null)
-      return failure("badRequest", `invalid path ${JSON.stringify(path.slice(0, 100))}: ${reason}`);
+      return invalidField("paths", `invalid path ${JSON.stringify(path.slice(0, 100))}: ${reason}`);
   }
   const view = await readView(deps, c, m);
   if (view?.configuration.mode !== "mirror")

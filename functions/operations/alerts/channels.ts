@@ -1,7 +1,7 @@
 /** Manages the channels of a cluster, or those of all clusters if the cluster's name is `FLEET`. */
 import { isIP } from "node:net";
 import { newDelivery } from "#model/alerts/delivery.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
 import {
   CHANNELS_MAX,
   type ChannelSettings,
@@ -150,23 +150,23 @@ export function checkChannel(
   if (channel.kind === "sns") return null;
   if (channel.kind !== "smtp") {
     const url = URL.parse(channelUrlOf(channel));
-    if (url !== null) return checkHost(hostOf(url), allowed);
-    return failure("badRequest", "invalid URL", "use https://HOST/PATH");
+    if (url !== null) return checkHost("url", hostOf(url), allowed);
+    return invalidField("url", "invalid URL", "use https://HOST/PATH");
   }
   if ((channel.username === undefined) !== (channel.password === undefined)) {
-    return failure("badRequest", "SMTP authentication needs both a username and a password");
+    return invalidField("password", "SMTP authentication needs both a username and a password");
   }
   if (channel.password !== undefined && channel.security === "none") {
-    return failure("badRequest", "a password is never sent unencrypted", "use starttls or tls");
+    return invalidField("security", "a password is never sent unencrypted", "use starttls or tls");
   }
-  return checkHost(channel.host, allowed);
+  return checkHost("host", channel.host, allowed);
 }
 
-function checkHost(host: string, allowed: readonly string[]): ApiFailure | null {
+function checkHost(field: string, host: string, allowed: readonly string[]): ApiFailure | null {
   const refused = isIP(host) === 0 ? null : refusedClass(host, allowed);
   return refused === null
     ? null
-    : failure("refused", `${host} is a ${refused} address`, ALLOW_REMEDY);
+    : inField(field, failure("refused", `${host} is a ${refused} address`, ALLOW_REMEDY));
 }
 
 /** Omits the path of a URL, which is often a secret token. */

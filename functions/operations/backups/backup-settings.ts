@@ -3,7 +3,7 @@ import * as z from "zod/mini";
 import { credentialsProblem } from "#model/backup/credentials.ts";
 import { normalizeUrl } from "#model/backup/repository-url.ts";
 import { parseRetention, plainRetention } from "#model/backup/retention.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import {
   ARCHIVE_EVERY_MS,
   BACKUP_EVERY_MS,
@@ -51,13 +51,13 @@ export const draftKey = (
 
 export function checkRepository(repository: Repository): Result<Repository, ApiFailure> {
   const url = normalizeUrl(repository.url);
-  if (!url.ok) return err(failure("badRequest", url.error));
-  const problem = /\p{Cc}/u.test(repository.key)
-    ? "invalid recovery key: expected one line of text"
-    : credentialsProblem(repository.credentials ?? {});
+  if (!url.ok) return err(invalidField("url", url.error));
+  if (/\p{Cc}/u.test(repository.key))
+    return err(invalidField("key", "invalid recovery key: expected one line of text"));
+  const problem = credentialsProblem(repository.credentials ?? {});
   return problem === null
     ? ok({ ...repository, url: url.value })
-    : err(failure("badRequest", problem));
+    : err(invalidField("credentials", problem));
 }
 
 /** Merges a request into the module's current backup settings. Pure. */
@@ -73,8 +73,7 @@ export function requestedSettings(
     request.url ??
     current?.repository.url ??
     (target && `${target.url.replace(/\/$/, "")}/${moduleId}`);
-  if (url === undefined)
-    return err(failure("badRequest", "no repository is named", "add --to URL"));
+  if (url === undefined) return err(invalidField("url", "no repository is named", "add --to URL"));
   const checked = checkRepository({ url, key: request.key, credentials: request.credentials });
   if (!checked.ok) return checked;
   const existing = cluster.backups?.find(({ repository }) => repository.url === checked.value.url);
@@ -89,18 +88,18 @@ export function requestedSettings(
   }
   const keep = plainRetention(request.keep ?? current?.keep ?? BACKUP_KEEP);
   const rules = parseRetention(keep);
-  if (!rules.ok) return err(failure("badRequest", rules.error));
+  if (!rules.ok) return err(invalidField("keep", rules.error));
   const isAppendOnly = request.isAppendOnly ?? (current ?? target)?.isAppendOnly ?? false;
   if (isAppendOnly && request.keep !== undefined) {
     return err(
-      failure("badRequest", "nodes delete nothing from an append-only repository", "omit --keep"),
+      invalidField("keep", "nodes delete nothing from an append-only repository", "omit --keep"),
     );
   }
   const wasContinuous = current?.archiveEveryMs !== undefined;
   const isContinuous = request.isContinuous ?? wasContinuous;
   if (!isContinuous && request.archiveEveryMs !== undefined)
     return err(
-      failure("badRequest", "only continuous backups have an archive", "add --continuous"),
+      invalidField("archiveEveryMs", "only continuous backups have an archive", "add --continuous"),
     );
   // An interval that suits plain backups is far too short for bases, and the reverse.
   const keptEveryMs = isContinuous === wasContinuous ? current?.everyMs : undefined;

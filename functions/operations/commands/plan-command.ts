@@ -5,7 +5,7 @@
 import { unmanagedRemedy } from "#model/contract/agent/capabilities.ts";
 import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import { hasTrait } from "#model/problems/problem.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
@@ -64,12 +64,12 @@ export function planCommand(
   }
   for (const named of [node, dataFrom, request.aside?.discard]) {
     if (named !== undefined && !module.nodes.includes(named)) {
-      return err(failure("badRequest", `${named} is not a node of module ${module.id}`));
+      return err(invalidField("node", `${named} is not a node of module ${module.id}`));
     }
   }
   const primary = record?.primary ?? null;
   const discardProblem = invalidDiscardReason(module, primary, request);
-  if (discardProblem !== null) return err(failure("badRequest", discardProblem));
+  if (discardProblem !== null) return err(invalidField("aside.discard", discardProblem));
   if (kind === "start") return ok({ phases: [node === undefined ? module.nodes : [node]] });
   if (kind === "stop") {
     const refusal = node === primary ? handoverRefusal(module, node, observed) : null;
@@ -106,7 +106,7 @@ export function planCommand(
   if (request.withoutWitness === true) {
     const text =
       "forcing without the witness is allowed only when the control plane is unreachable";
-    return err(failure("badRequest", text, "omit withoutWitness"));
+    return err(invalidField("withoutWitness", text, "omit withoutWitness"));
   }
   const loss = kind === "force-primary" ? observed.lossOf(node ?? dataFrom ?? "") : null;
   if (request.confirm !== module.id) {
@@ -116,7 +116,7 @@ export function planCommand(
     return err(failure("refused", text.slice(0, 900), remedy));
   }
   const chosen = node ?? dataFrom;
-  if (chosen === undefined) return err(failure("badRequest", `${kind} needs a node`));
+  if (chosen === undefined) return err(invalidField("node", `${kind} needs a node`));
   if (kind === "full-resync" && chosen === primary) {
     return err(
       failure(
@@ -154,7 +154,7 @@ function planFarm(
       return ok({ phases: node === undefined ? module.nodes.map((id) => [id]) : [[node]] });
     case "drain":
       if (node !== undefined) return ok({ phases: [[node]], node });
-      return err(failure("badRequest", "drain needs a node: specify one with --node"));
+      return err(invalidField("node", "drain needs a node", "specify one with --node"));
     case "maintenance-on":
     case "maintenance-off":
       return planMaintenance(module, request, observed);
@@ -170,7 +170,7 @@ function planChecker(
   { kind, node, checker }: CommandRequest,
   observed: NodeObservations,
 ): Result<CommandPlan, ApiFailure> {
-  if (checker === undefined) return err(failure("badRequest", `${kind} needs a checker`));
+  if (checker === undefined) return err(invalidField("checker", `${kind} needs a checker`));
   const nodes = node === undefined ? module.nodes : [node];
   const unable = nodes.find(
     (id) => observed.isUnreachable(id) || observed.reportsCheckers?.(id) === false,
@@ -185,7 +185,7 @@ function planAside(
   { kind, node, confirm }: CommandRequest,
   observed: NodeObservations,
 ): Result<CommandPlan, ApiFailure> {
-  if (node === undefined) return err(failure("badRequest", `${kind} needs a node`));
+  if (node === undefined) return err(invalidField("node", `${kind} needs a node`));
   if (observed.isUnreachable(node) || observed.reportsAside?.(node) === false) {
     const text = `${node} does not report its set-aside files`;
     return err(failure("refused", text, "start or upgrade its agent"));
@@ -206,8 +206,8 @@ function planRepair(
 ): Result<CommandPlan, ApiFailure> {
   if (dataFrom === undefined || paths === undefined) {
     return err(
-      failure(
-        "badRequest",
+      invalidField(
+        "paths",
         "repair needs paths, and the node with the correct version",
         "set paths and dataFrom",
       ),
@@ -234,7 +234,7 @@ function planHold(
   { node, forMs }: CommandRequest,
 ): Result<CommandPlan, ApiFailure> {
   if (node === undefined || forMs === undefined) {
-    return err(failure("badRequest", "hold needs a node and a duration", "set node and forMs"));
+    return err(invalidField("forMs", "hold needs a node and a duration", "set node and forMs"));
   }
   if (node !== primary) return ok({ phases: [[node]], node });
   return err(failure("refused", `${node} is the primary: only a secondary can be held`));
@@ -247,7 +247,7 @@ function planComparison(
   node: string | undefined,
 ): Result<CommandPlan, ApiFailure> {
   if (node !== undefined) {
-    return err(failure("badRequest", "a comparison always covers both nodes", "omit the node"));
+    return err(invalidField("node", "a comparison always covers both nodes", "omit the node"));
   }
   if (primary !== null) return ok({ phases: [[primary]] });
   return err(
@@ -262,11 +262,11 @@ function planMaintenance(
   observed: NodeObservations,
 ): Result<CommandPlan, ApiFailure> {
   if (node !== undefined) {
-    return err(failure("badRequest", `${kind} applies to the whole module`, "omit the node"));
+    return err(invalidField("node", `${kind} applies to the whole module`, "omit the node"));
   }
   if (kind === "maintenance-on" && forMs === undefined) {
     return err(
-      failure("badRequest", "maintenance needs a duration", "set forMs to at most one week"),
+      invalidField("forMs", "maintenance needs a duration", "set forMs to at most one week"),
     );
   }
   const reachable = module.nodes.filter((id) => !observed.isUnreachable(id));

@@ -7,7 +7,7 @@ import type {
 } from "#model/contract/cluster/configuration.ts";
 import { addressDriverOf } from "#model/contract/cluster/configuration.ts";
 import { MODULES_MAX } from "#model/contract/common.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { parseWindow } from "#model/jobs/maintenance-window.ts";
 import { hasMachineRuntime, isMachine } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
@@ -149,7 +149,7 @@ function requestedSettings(
   if (tieBreaker !== undefined) settings.tieBreaker = tieBreaker;
   const window = request.maintenanceWindow == null ? null : parseWindow(request.maintenanceWindow);
   if (window?.ok === false)
-    return err(failure("badRequest", `invalid maintenance window: ${window.error}`));
+    return err(invalidField("maintenanceWindow", `invalid maintenance window: ${window.error}`));
   const windowText =
     request.maintenanceWindow === undefined ? before.maintenanceWindow : window?.value.text;
   if (windowText !== undefined) settings.maintenanceWindow = windowText;
@@ -229,7 +229,7 @@ function addressProblem({
   if (first === undefined) return null;
   const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
   return {
-    ...failure("badRequest", `${first.text}${more}`.slice(0, 900), first.remedy),
+    ...invalidField("addressSettings", `${first.text}${more}`.slice(0, 900), first.remedy),
     details: problems.map(({ text }) => text).slice(0, 60),
   };
 }
@@ -480,9 +480,9 @@ export function nodesProblem(
 ): ApiFailure | null {
   const unknownNode = nodes.find((node) => !all.includes(node));
   if (unknownNode !== undefined)
-    return failure("badRequest", `${unknownNode} is not a node of the cluster`);
+    return invalidField("nodes", `${unknownNode} is not a node of the cluster`);
   if (new Set(nodes).size !== nodes.length)
-    return failure("badRequest", `duplicate node name in ${nodes.join(", ")}: list each node once`);
+    return invalidField("nodes", `duplicate node name in ${nodes.join(", ")}: list each node once`);
   const wanted = { mirror: "exactly two nodes", farm: "at least two nodes", light: "one node" };
   const isValidCount =
     (mode === "mirror" && nodes.length === 2) ||
@@ -495,11 +495,11 @@ export function nodesProblem(
       `have ${nodes.length}: ${nodes.join(", ")}`;
     const pair = nodes.slice(0, 2).join(",");
     const remedy = `choose two: --nodes ${pair} (API: ?nodes=${pair}); the remaining nodes can run other modules`;
-    return failure("badRequest", text, remedy);
+    return invalidField("nodes", text, remedy);
   }
   const text = `a ${mode} module needs ${wanted[mode]}, not ${nodes.length}`;
-  return failure(
-    "badRequest",
+  return invalidField(
+    "nodes",
     text,
     "select the nodes with --nodes node1,node2 (API: ?nodes=node1,node2)",
   );

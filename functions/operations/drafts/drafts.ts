@@ -9,7 +9,7 @@ import type {
   ModuleDraft,
   StoredVersions,
 } from "#model/contract/cluster/drafts.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import type { Discovery } from "#model/contract/protect/installations.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
 import type { Values } from "#model/module/parameters/values.ts";
@@ -130,7 +130,7 @@ function malformedValue(files: ModuleFiles, { values = {} }: ModuleDraft): ApiFa
     const isSecret = parametersOf(files).some(
       (entry) => entry.name === name && entry.type === "secret",
     );
-    if (!isSecret) return failure("badRequest", `parameter ${name}: use one line of text`);
+    if (!isSecret) return invalidField(`values.${name}`, `parameter ${name}: use one line of text`);
   }
   return null;
 }

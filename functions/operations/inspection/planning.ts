@@ -1,5 +1,5 @@
 /** The steps that the plans of a machine and of units share. */
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, invalidField } from "#model/contract/errors.ts";
 import type { PlanFinding, PlanRequest, ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { parametersOf } from "#model/module-file/module-parameters.ts";
 import { byImpact, finding } from "#model/protect/findings.ts";
@@ -52,13 +52,13 @@ export function pairOf(
   if (first === undefined || second === undefined || third !== undefined) {
     const remedy =
       all.length < 2 ? "add a node to the cluster" : `choose two of ${all.join(", ")} with --nodes`;
-    return err(failure("badRequest", "a mirror needs exactly two nodes", remedy.slice(0, 900)));
+    return err(invalidField("nodes", "a mirror needs exactly two nodes", remedy.slice(0, 900)));
   }
   if (dataFrom === undefined || dataFrom === first) return ok([first, second]);
   if (dataFrom === second) return ok([second, first]);
   return err(
-    failure(
-      "badRequest",
+    invalidField(
+      "dataFrom",
       `${dataFrom} is not one of the module's nodes`,
       `use ${first} or ${second}`,
     ),

@@ -1,6 +1,6 @@
 /** Computes the plan for moving a whole system into a machine. */
 import { machineDeliveryOf } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { type MachineQuestion, MachineSurvey } from "#model/contract/protect/machine.ts";
 import type { PlanRequest, ProtectionPlan } from "#model/contract/protect/protect.ts";
 import {
@@ -27,15 +27,15 @@ export async function computeMachinePlan(
   const { from, vip6 } = given.machine ?? {};
   if (given.dataFrom === undefined && from === undefined)
     return err(
-      failure("badRequest", "name the system that moves", "add --from ADDRESS or --node NODE"),
+      invalidField(
+        "machine.from",
+        "name the system that moves",
+        "add --from ADDRESS or --node NODE",
+      ),
     );
   if (from !== undefined && (given.vip ?? vip6) !== undefined)
     return err(
-      failure(
-        "badRequest",
-        `the machine takes the addresses of ${from}`,
-        "remove --vip and --vip6",
-      ),
+      invalidField("vip", `the machine takes the addresses of ${from}`, "remove --vip and --vip6"),
     );
   const request = {
     ...given,

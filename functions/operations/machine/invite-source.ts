@@ -1,7 +1,7 @@
 /** Connects a server that is not a node to the node into which it is to move. */
 import * as z from "zod/mini";
 import { machineDeliveryOf } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import {
   SourceInvitation,
   type SourceRequest,
@@ -26,8 +26,8 @@ export function sourceRefusal(
 ): ApiFailure | null {
   const owner = settings.nodes.find(({ addresses }) => Object.values(addresses).includes(address));
   if (owner !== undefined)
-    return failure(
-      "badRequest",
+    return invalidField(
+      "from",
       `${address} is the address of ${owner.id}`,
       `use --node ${owner.id} instead of --from`,
     );

@@ -1,6 +1,6 @@
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { differenceNames, versionText } from "#model/module-file/difference-text.ts";
 import { differenceOf } from "#model/module-file/version-difference.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -120,7 +120,7 @@ export async function beginVersionChange(
   const { cp, validateModule } = deps;
   const { kind, node } = request;
   if (request.version !== undefined && (kind !== "restart" || node !== undefined)) {
-    return err(failure("badRequest", "version is valid only for a restart of the whole module"));
+    return err(invalidField("version", "version is valid only for a restart of the whole module"));
   }
   if (node !== undefined || (kind !== "start" && kind !== "restart")) return ok(null);
   const newest = newestOf(found.cluster, found.module);

@@ -12,7 +12,7 @@ import {
   matchesRule,
 } from "#model/contract/access/attested-join.ts";
 import type { EnrolAnswer } from "#model/contract/access/enrolment.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { declareNode } from "../../../state/change-cluster.ts";
@@ -71,7 +71,7 @@ export class Attestation {
   async join(request: AttestedJoinRequest): Promise<Result<EnrolAnswer, ApiFailure>> {
     if (!(await this.#challenges.isValid(request.challenge))) return err(BAD_CHALLENGE);
     const key = await proveKey(request.csr);
-    if (!key.ok) return err(failure("badRequest", `certificate request: ${key.error}`));
+    if (!key.ok) return err(invalidField("csr", `certificate request: ${key.error}`));
     if (this.#running >= CONCURRENT_JOINS_MAX) {
       return err(failure("tooMany", "too many concurrent join requests", "try again"));
     }

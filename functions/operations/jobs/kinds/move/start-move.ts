@@ -1,5 +1,5 @@
 import type { Move } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
@@ -93,12 +93,11 @@ function requestProblem({ cluster, module, from, to }: Request): ApiFailure | nu
     return failure("notFound", text, `its nodes: ${names.join(", ")}`.slice(0, 900));
   }
   const members = `${id} is installed on ${nodes.join(", ")}`.slice(0, 900);
-  if (!nodes.includes(from))
-    return failure("badRequest", `${from} is not a node of ${id}`, members);
+  if (!nodes.includes(from)) return invalidField("from", `${from} is not a node of ${id}`, members);
   if (nodes.includes(to)) {
     const remedy = `choose another node, or change the primary with mirrorfarm module switch ${id}`;
     const text = `${to} is already a node of ${id}`;
-    return failure("badRequest", text, mode === "mirror" ? remedy : members);
+    return invalidField("to", text, mode === "mirror" ? remedy : members);
   }
   if (mode === "mirror") return null;
   const after = [...nodes.filter((node) => node !== from), to].join(",");

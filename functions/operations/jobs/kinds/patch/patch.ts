@@ -1,6 +1,6 @@
 /** A patch upgrades the packages of clusters: in their machines, and on one node at a time. */
 import { hash } from "node:crypto";
-import { failure } from "#model/contract/errors.ts";
+import { failure, invalidField } from "#model/contract/errors.ts";
 import { type JobTask, type PatchRequest, ROLLOUT_BATCH } from "#model/contract/jobs/jobs.ts";
 import type { PatchSettings, RebootPolicy } from "#model/contract/jobs/patching.ts";
 import { err, ok } from "#model/shared/result.ts";
@@ -55,7 +55,10 @@ export async function patchPlan(deps: PatchDeps, request: PatchRequest): Promise
   const { module, packages = [], script, only, rehearse: rehearses = true } = request;
   if (module === undefined ? packages.length > 0 || script !== undefined : only === "nodes")
     return err(
-      failure("badRequest", "packages and a script need a machine's module, and exclude the nodes"),
+      invalidField(
+        "packages",
+        "packages and a script need a machine's module, and exclude the nodes",
+      ),
     );
   const blob = script === undefined ? null : encodeValues(deps.cp, new Map([["script", script]]));
   const sha256 = blob === null ? undefined : hash("sha256", blob);

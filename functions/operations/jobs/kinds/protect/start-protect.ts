@@ -2,6 +2,7 @@ import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import { type ProtectRequest, ProtectSettings } from "#model/contract/protect/protect-job.ts";
+import { schemaFailure } from "#model/contract/schema-failure.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ClusterRecord } from "../../../../state/records.ts";
@@ -73,10 +74,7 @@ async function planProtect(
     baseEpoch,
     timeoutMs,
   });
-  if (!parsed.success) {
-    const [issue] = parsed.error.issues;
-    return err(failure("badRequest", `invalid plan: ${issue?.path.join(".")}: ${issue?.message}`));
-  }
+  if (!parsed.success) return err(schemaFailure("invalid plan", parsed.error));
   const protect = parsed.data;
   const isAlone = protect.machine?.isAlone === true;
   if (isAlone && (await hasJoined(deps.cp, clusterId, protect.standby)))

@@ -1,6 +1,6 @@
 /** A restore copies a backup to a directory, or replaces a mirror's data with it. */
 
-import { failure } from "#model/contract/errors.ts";
+import { invalidField } from "#model/contract/errors.ts";
 import type { RestoreRequest } from "#model/contract/jobs/backups.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok } from "#model/shared/result.ts";
@@ -33,19 +33,19 @@ export function planRestore(
 ): PlannedSteps {
   const { backupId, fromDirectory, to, from, confirm, dryRun } = request;
   if ([backupId, fromDirectory, request.undo].filter((one) => one !== undefined).length !== 1) {
-    return err(failure("badRequest", "set either backupId, fromDirectory or undo"));
+    return err(invalidField("backupId", "set either backupId, fromDirectory or undo"));
   }
   if (request.undo !== undefined && (to ?? from) !== undefined)
-    return err(failure("badRequest", "undo cannot be combined with to or from"));
+    return err(invalidField("undo", "undo cannot be combined with to or from"));
   if (request.path !== undefined && to === undefined)
-    return err(failure("badRequest", "path needs to: a restore in place replaces all files"));
+    return err(invalidField("path", "path needs to: a restore in place replaces all files"));
   if (fromDirectory !== undefined && (to ?? from) !== undefined) {
-    return err(failure("badRequest", "fromDirectory cannot be combined with to or from"));
+    return err(invalidField("fromDirectory", "fromDirectory cannot be combined with to or from"));
   }
   if (request.discard && to !== undefined)
-    return err(failure("badRequest", "discard cannot be combined with to"));
+    return err(invalidField("discard", "discard cannot be combined with to"));
   if (backupId === undefined && request.atMs !== undefined)
-    return err(failure("badRequest", "atMs needs the backupId of a base"));
+    return err(invalidField("atMs", "atMs needs the backupId of a base"));
   const nodes = reportingNodes(view);
   const node = request.node ?? nodes.find((id) => id === view.witness?.primary) ?? nodes[0] ?? "";
   if (!nodes.includes(node)) {

@@ -1,5 +1,5 @@
 import { agentSupports } from "#model/contract/agent/capabilities.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import type { RestoreRequest } from "#model/contract/jobs/backups.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import { err, type Result } from "#model/shared/result.ts";
@@ -30,7 +30,7 @@ export async function startRestore(
     const text = `agent ${older.value.report.agentVersion} on ${older.id} does not support --discard`;
     return err(failure("refused", text, "upgrade that agent to 0.5.0 or later"));
   }
-  if (request.isCheck && !dryRun) return err(failure("badRequest", "isCheck needs dryRun"));
+  if (request.isCheck && !dryRun) return err(invalidField("isCheck", "isCheck needs dryRun"));
   const isCheck = (request.isCheck && older === undefined) || undefined;
   const isNew = (await deps.cp.wanted.read(call.cluster.settings.id, call.moduleId)) === null;
   return startBackupJob(deps, call, {

@@ -2,7 +2,7 @@
 
 import { hash } from "node:crypto";
 import type { BaseVersion } from "#model/contract/cluster/versions.ts";
-import { failure } from "#model/contract/errors.ts";
+import { failure, invalidField } from "#model/contract/errors.ts";
 import { ROLLOUT_BATCH, ROLLOUT_WATCH_MS, type RolloutRequest } from "#model/contract/jobs/jobs.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { type ClusterRecord, EVERYWHERE } from "../../../../state/records.ts";
@@ -48,7 +48,7 @@ export async function rolloutPlan(
   const values = new Map(Object.entries(request.values ?? {}));
   const { pending: appliesPending = false } = request;
   if (appliesPending !== (request.pieces === undefined && values.size === 0))
-    return err(failure("badRequest", "a rollout needs pieces or values, or else pending"));
+    return err(invalidField("values", "a rollout needs pieces or values, or else pending"));
   const clusterIds = [...new Set(request.clusters)];
   const [canary = ""] = clusterIds;
   const clusters = await Promise.all(clusterIds.map((id) => cp.clusters.read(EVERYWHERE, id)));
