@@ -4,15 +4,16 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
 import { type ReactNode, Suspense, useState } from "react";
 import { Outlet, useParams } from "react-router";
+import { accessApi } from "#model/contract/routes/access.ts";
 import { ActionProvider, useActions } from "../actions/action-provider.tsx";
 import { operationItems } from "../actions/operation-items.ts";
 import { describeProblem } from "../api/client.ts";
 import { clockText, momentText } from "../view/format.ts";
-import { useWhyNotAdmin } from "./admin-button.tsx";
 import { Announcer } from "./announcer.tsx";
 import { ClusterProvider, useCluster } from "./cluster-context.tsx";
 import { type Crumb, Frame } from "./frame.tsx";
 import { modulePage } from "./paths.ts";
+import { useDenial } from "./permissions.tsx";
 
 export function ClusterLayout() {
   const { cluster = "" } = useParams();
@@ -28,7 +29,7 @@ export function ClusterLayout() {
 function ClusterFrame() {
   const { clusterId, state, liveness } = useCluster();
   const { module } = useParams();
-  const isAdmin = useWhyNotAdmin() === null;
+  const mayAudit = useDenial()(accessApi.clusterAudit) === null;
   const home = `/c/${clusterId}`;
   const modules = state?.modules ?? [];
   const crumbs: Crumb[] = [
@@ -51,7 +52,7 @@ function ClusterFrame() {
           { text: "Notifications", href: `${home}/notifications` },
           { text: "Join tokens", href: `${home}/tokens` },
           { text: "Certificates", href: `${home}/certificates` },
-          ...(isAdmin ? [{ text: "Audit log", href: `${home}/audit` }] : []),
+          ...(mayAudit ? [{ text: "Audit log", href: `${home}/audit` }] : []),
           { text: "Settings", href: `${home}/settings` },
         ],
       }}

@@ -17,11 +17,10 @@ import {
   type NodeCertificate,
 } from "#model/contract/access/credentials.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
 import { EmptyTable } from "../../shell/empty-table.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { Table } from "../../shell/table.tsx";
 import { usePage } from "../../shell/use-page.ts";
@@ -63,13 +62,14 @@ const columnsOf = (
     id: "actions",
     header: "Actions",
     cell: ({ node }) => (
-      <AdminButton
+      <GatedButton
+        requires={nodeApi.revoke}
         variant="inline-link"
         ariaLabel={`Revoke ${node}`}
         onClick={() => onRevoke(node)}
       >
         Revoke
-      </AdminButton>
+      </GatedButton>
     ),
   },
 ];
@@ -86,7 +86,7 @@ export function CertificatesPage() {
         <Table
           items={certificates}
           trackBy="node"
-          loading={value === null && problem === null}
+          source={{ value, problem }}
           loadingText="Loading"
           columnDefinitions={columnsOf(nowMs, setRevoked)}
           enableKeyboardNavigation
@@ -100,7 +100,6 @@ export function CertificatesPage() {
               Node certificates
             </Header>
           }
-          footer={problem === null ? undefined : <ProblemAlert problem={problem} />}
           empty={
             <EmptyTable title="No certificates">
               A node gets its certificate when it joins.

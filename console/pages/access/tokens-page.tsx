@@ -6,11 +6,10 @@ import type { TableProps } from "@cloudscape-design/components/table";
 import { useState } from "react";
 import type { JoinTokenView } from "#model/contract/access/credentials.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
 import { EmptyTable } from "../../shell/empty-table.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { SecretDialog, type ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { Table } from "../../shell/table.tsx";
@@ -35,13 +34,14 @@ const columnsOf = (
     id: "actions",
     header: "Actions",
     cell: (token) => (
-      <AdminButton
+      <GatedButton
+        requires={nodeApi.revokeToken}
         variant="inline-link"
         ariaLabel={`Revoke the token for ${token.node}`}
         onClick={() => onRevoke(token)}
       >
         Revoke
-      </AdminButton>
+      </GatedButton>
     ),
   },
 ];
@@ -59,7 +59,7 @@ export function TokensPage() {
       <Table
         items={tokens}
         trackBy="id"
-        loading={value === null && problem === null}
+        source={{ value, problem }}
         loadingText="Loading"
         columnDefinitions={columnsOf(setRevoked)}
         enableKeyboardNavigation
@@ -70,15 +70,18 @@ export function TokensPage() {
             counter={`(${tokens.length})`}
             description="A token lets one machine join, once, as the named node."
             actions={
-              <AdminButton variant="primary" onClick={() => setIsCreating(true)}>
+              <GatedButton
+                requires={nodeApi.createToken}
+                variant="primary"
+                onClick={() => setIsCreating(true)}
+              >
                 Create token
-              </AdminButton>
+              </GatedButton>
             }
           >
             Unused tokens
           </Header>
         }
-        footer={problem === null ? undefined : <ProblemAlert problem={problem} />}
         empty={
           <EmptyTable title="No unused tokens">Create one to join or rejoin a node.</EmptyTable>
         }

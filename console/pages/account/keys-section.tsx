@@ -9,7 +9,6 @@ import { grantsText } from "#model/contract/access/grants.ts";
 import type { KeyView } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import { Dialog } from "../../shell/dialog.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { SecretDialog, type ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { Table } from "../../shell/table.tsx";
@@ -48,7 +47,7 @@ export function KeysSection({ owner }: { readonly owner: string | null }) {
     <>
       <Table
         trackBy="id"
-        loading={value === null && problem === null}
+        source={{ value, problem }}
         loadingText="Loading"
         columnDefinitions={[...COLUMNS, revokeColumn(setRevoked)]}
         wrapLines
@@ -64,7 +63,6 @@ export function KeysSection({ owner }: { readonly owner: string | null }) {
             API keys
           </Header>
         }
-        footer={problem === null ? undefined : <ProblemAlert problem={problem} />}
         empty={
           <Box textAlign="center" padding="m" color="text-body-secondary">
             No API keys. Create one to use the CLI.

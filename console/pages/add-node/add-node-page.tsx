@@ -6,9 +6,10 @@ import Spinner from "@cloudscape-design/components/spinner";
 import { useState } from "react";
 import type { TokenAnswer, TokenRequest } from "#model/contract/access/enrolment.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
+import { moduleApi } from "#model/contract/routes/module.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { usePage } from "../../shell/use-page.ts";
@@ -44,7 +45,9 @@ export function AddNodePage() {
           description="A node is a Linux machine with systemd and curl; its join line installs the agent. A mirror needs two nodes."
           actions={
             isReady && (
-              <AdminButton href={`/c/${clusterId}/create-module`}>Create module</AdminButton>
+              <GatedButton requires={moduleApi.installDraft} href={`/c/${clusterId}/create-module`}>
+                Create module
+              </GatedButton>
             )
           }
         >

@@ -5,10 +5,12 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TokenAnswer } from "#model/contract/access/enrolment.ts";
+import { clusterApi } from "#model/contract/routes/cluster.ts";
+import { nodeApi } from "#model/contract/routes/node.ts";
 import type { NodeView } from "#model/contract/status/snapshot.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { CodeBlock } from "../../shell/code-block.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { momentText } from "../../view/format.ts";
 import { joinChecks, joinLine } from "../../view/join-checks.ts";
 
@@ -32,8 +34,12 @@ export function JoiningNode({ node, token, onCreateToken, onRemove }: JoiningNod
             actions={
               !node.enrolled && (
                 <SpaceBetween direction="horizontal" size="xs">
-                  <AdminButton onClick={onRemove}>Remove</AdminButton>
-                  <AdminButton onClick={onCreateToken}>New join line</AdminButton>
+                  <GatedButton requires={clusterApi.configure} onClick={onRemove}>
+                    Remove
+                  </GatedButton>
+                  <GatedButton requires={nodeApi.createToken} onClick={onCreateToken}>
+                    New join line
+                  </GatedButton>
                 </SpaceBetween>
               )
             }

@@ -4,8 +4,9 @@ import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { type FormEvent, useState } from "react";
 import type { TokenRequest } from "#model/contract/access/enrolment.ts";
+import { nodeApi } from "#model/contract/routes/node.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { addressError, nextNodeName, nodeNameError } from "../../view/join-checks.ts";
 
 interface NodeFormProps {
@@ -62,9 +63,14 @@ export function NodeForm({ state, isSending, onSubmit }: NodeFormProps) {
             </FormField>
           ))}
         </ColumnLayout>
-        <AdminButton variant="primary" loading={isSending} loadingText="Creating">
+        <GatedButton
+          requires={nodeApi.createToken}
+          variant="primary"
+          loading={isSending}
+          loadingText="Creating"
+        >
           Create join line
-        </AdminButton>
+        </GatedButton>
       </SpaceBetween>
     </form>
   );

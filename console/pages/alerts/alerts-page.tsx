@@ -10,7 +10,6 @@ import { Age } from "../../shell/badges.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { EmptyTable } from "../../shell/empty-table.tsx";
 import { modulePage } from "../../shell/paths.ts";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";
 import { Table } from "../../shell/table.tsx";
 import { usePage } from "../../shell/use-page.ts";
@@ -76,7 +75,7 @@ export function AlertsPage() {
     <Table
       items={alerts}
       trackBy={({ id, status }) => `${id}/${status}`}
-      loading={value === null}
+      source={{ value, problem }}
       loadingText="Loading"
       columnDefinitions={columnsOf(clusterId)}
       wrapLines
@@ -93,7 +92,6 @@ export function AlertsPage() {
   return (
     <ContentLayout header={<Header variant="h1">Alerts</Header>}>
       <SpaceBetween size="l">
-        {problem !== null && <ProblemAlert problem={problem} />}
         {value?.isEnabled === false ? (
           <Notice type="warning" header="Alerts are off">
             This cluster has no channel, so a failover or an outage notifies no one.{" "}

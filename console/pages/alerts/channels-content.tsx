@@ -6,9 +6,9 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { type ReactNode, useState } from "react";
 import { type ChannelView, channelKindOf } from "#model/contract/status/alerts.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
 import { EmptyTable } from "../../shell/empty-table.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { SecretDialog, type ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
@@ -90,33 +90,34 @@ export function ChannelsContent({
     minWidth: 190,
     cell: ({ id }) => (
       <SpaceBetween direction="horizontal" size="s">
-        <AdminButton
+        <GatedButton
+          requires={channelApiOf(clusterId).testChannel}
           variant="inline-link"
           ariaLabel={`Send test to ${id}`}
           loading={test.isSending && tested === id}
           onClick={() => void sendTest(id)}
         >
           Send test
-        </AdminButton>
-        <AdminButton
+        </GatedButton>
+        <GatedButton
+          requires={channelApiOf(clusterId).removeChannel}
           variant="inline-link"
           ariaLabel={`Remove ${id}`}
           onClick={() => setRemoved(id)}
         >
           Remove
-        </AdminButton>
+        </GatedButton>
       </SpaceBetween>
     ),
   };
-  const shownProblem = problem ?? test.problem;
   return (
     <ContentLayout header={<Header variant="h1">Notifications</Header>}>
       <SpaceBetween size="l">
-        {shownProblem !== null && <ProblemAlert problem={shownProblem} />}
+        {test.problem !== null && <ProblemAlert problem={test.problem} />}
         <Table
           items={channels}
           trackBy="id"
-          loading={value === null && problem === null}
+          source={{ value, problem }}
           loadingText="Loading"
           columnDefinitions={[...COLUMNS, actions]}
           wrapLines
@@ -128,9 +129,13 @@ export function ChannelsContent({
               counter={`(${channels.length})`}
               description={description}
               actions={
-                <AdminButton variant="primary" onClick={() => setIsAdding(true)}>
+                <GatedButton
+                  requires={channelApiOf(clusterId).saveChannel}
+                  variant="primary"
+                  onClick={() => setIsAdding(true)}
+                >
                   Add channel
-                </AdminButton>
+                </GatedButton>
               }
             >
               Channels

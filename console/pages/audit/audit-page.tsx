@@ -44,7 +44,7 @@ function AuditTable({ cluster }: { readonly cluster: string | undefined }) {
       <Table
         items={pages.flatMap(({ entries }) => entries)}
         trackBy={({ seq }) => `${seq}`}
-        loading={value === null && problem === null}
+        source={{ value, problem }}
         loadingText="Loading"
         columnDefinitions={COLUMNS}
         wrapLines
@@ -58,7 +58,7 @@ function AuditTable({ cluster }: { readonly cluster: string | undefined }) {
         }
         footer={
           <Box textAlign="center">
-            <ProblemAlert problem={problem ?? olderProblem} />
+            <ProblemAlert problem={olderProblem} />
             {before !== null && (
               <Button onClick={() => void loadOlder()}>Load older entries</Button>
             )}

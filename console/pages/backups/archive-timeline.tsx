@@ -11,7 +11,8 @@ import { useState } from "react";
 import { baseFor, type Period, restorablePeriods } from "#model/backup/restore-point.ts";
 import { parseTypedTime, type Zone, zonedText } from "#model/backup/typed-time.ts";
 import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
+import { backupApi } from "#model/contract/routes/backup.ts";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { momentText } from "../../view/format.ts";
 import { COLOR_OF_TONE } from "../module/tone-colors.ts";
 
@@ -88,7 +89,9 @@ export function ArchiveTimeline({
           errorText={base === undefined ? problem : ""}
           secondaryControl={
             base && (
-              <AdminButton onClick={() => onChosen(base, atMs)}>Restore to this time</AdminButton>
+              <GatedButton requires={backupApi.restore} onClick={() => onChosen(base, atMs)}>
+                Restore to this time
+              </GatedButton>
             )
           }
         >

@@ -15,10 +15,10 @@ import { backupApi } from "#model/contract/routes/backup.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { useForbidden } from "../../actions/action-button.tsx";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { Age } from "../../shell/badges.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { DeleteDialog } from "../../shell/delete-dialog.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
@@ -84,10 +84,14 @@ function ScheduleSection({
     <SpaceBetween direction="horizontal" size="xs">
       {backup && startButton("Back up now", backupApi.start)}
       {backup && startButton("Verify", backupApi.verify)}
-      <AdminButton onClick={() => setDialog("schedule")}>
+      <GatedButton requires={backupApi.enable} onClick={() => setDialog("schedule")}>
         {backup ? "Edit" : "Enable backups"}
-      </AdminButton>
-      {backup && <AdminButton onClick={() => setDialog("disable")}>Disable</AdminButton>}
+      </GatedButton>
+      {backup && (
+        <GatedButton requires={backupApi.disable} onClick={() => setDialog("disable")}>
+          Disable
+        </GatedButton>
+      )}
     </SpaceBetween>
   );
   return (

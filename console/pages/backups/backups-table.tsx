@@ -3,8 +3,9 @@ import Pagination from "@cloudscape-design/components/pagination";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
 import type { ListedBackup } from "#model/contract/jobs/backup-lists.ts";
+import { backupApi } from "#model/contract/routes/backup.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { Table } from "../../shell/table.tsx";
 import { bytesText, momentText } from "../../view/format.ts";
@@ -32,13 +33,14 @@ export function BackupsTable({
   if (list?.ok === false) return <ProblemAlert problem={list.error} />;
   const { backups = [], warnings = [] } = list?.value ?? {};
   const restoreButton = (backup: ListedBackup) => (
-    <AdminButton
+    <GatedButton
+      requires={backupApi.restore}
       variant="inline-link"
       ariaLabel={`Restore ${backup.id}`}
       onClick={() => setChosen({ backup })}
     >
       Restore
-    </AdminButton>
+    </GatedButton>
   );
   return (
     <SpaceBetween size="l">
@@ -59,7 +61,7 @@ export function BackupsTable({
           </Header>
         }
         ariaLabels={{ tableLabel: "Backups" }}
-        loading={list === null}
+        source={{ value: list, problem: null }}
         loadingText="Reading the repository"
         empty="No backups yet"
         items={backups.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE)}

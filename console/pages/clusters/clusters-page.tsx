@@ -6,8 +6,9 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
 import { lazy, Suspense } from "react";
 import { Navigate, useLocation } from "react-router";
+import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { describeProblem } from "../../api/client.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { momentText } from "../../view/format.ts";
 import { CLUSTERS, FleetFrame } from "./fleet-frame.tsx";
@@ -39,9 +40,13 @@ export function ClustersPage() {
             variant="h1"
             actions={
               count > 0 && (
-                <AdminButton variant="primary" href="/clusters/create">
+                <GatedButton
+                  requires={clusterApi.configure}
+                  variant="primary"
+                  href="/clusters/create"
+                >
                   Create cluster
-                </AdminButton>
+                </GatedButton>
               )
             }
           >

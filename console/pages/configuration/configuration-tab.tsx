@@ -2,11 +2,12 @@ import Alert from "@cloudscape-design/components/alert";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
 import { useNavigate } from "react-router";
+import { commandPermission } from "#model/contract/access/permissions.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { DeleteDialog } from "../../shell/delete-dialog.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { isMachine } from "../../view/machine-facts.ts";
 import { HostNameWarning } from "./host-name-warning.tsx";
 import { ModuleEditor } from "./module-editor.tsx";
@@ -28,7 +29,12 @@ export function ConfigurationTab({ module }: { readonly module: ModuleView }) {
         <Alert
           header={`Version ${pending} is pending`}
           action={
-            <AdminButton onClick={() => setTarget(active)}>Discard version {pending}</AdminButton>
+            <GatedButton
+              requires={commandPermission({ kind: "restart", version: active })}
+              onClick={() => setTarget(active)}
+            >
+              Discard version {pending}
+            </GatedButton>
           }
         >
           Version {active} stays active until you apply it or restart the module.
@@ -37,7 +43,11 @@ export function ConfigurationTab({ module }: { readonly module: ModuleView }) {
       <VersionsTable
         module={module}
         onSelect={setTarget}
-        actions={<AdminButton onClick={() => setUninstalling(true)}>Uninstall module</AdminButton>}
+        actions={
+          <GatedButton requires={moduleApi.remove} onClick={() => setUninstalling(true)}>
+            Uninstall module
+          </GatedButton>
+        }
       />
       <ModuleEditor key={module.configuration.version} module={module} onPending={setTarget} />
       {target !== null && (

@@ -8,10 +8,11 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
 import { useState } from "react";
 import type { ModuleSource } from "#model/contract/cluster/drafts.ts";
+import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { FilesEditor } from "../../editor/files-editor.tsx";
 import { ParameterFields } from "../../editor/parameter-fields.tsx";
-import { AdminButton, useWhyNotAdmin } from "../../shell/admin-button.tsx";
+import { GatedButton, useDenial } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { ReviewDialog } from "./review-dialog.tsx";
 import { useModuleDraft } from "./use-module-draft.ts";
@@ -36,7 +37,7 @@ function Editor({
   source,
   onPending,
 }: ModuleEditorProps & { readonly source: ModuleSource }) {
-  const isAdmin = useWhyNotAdmin() === null;
+  const isAdmin = useDenial()(moduleApi.installDraft) === null;
   const editing = useModuleDraft(module, source);
   const { draft, validation, isEdited } = editing;
   const [isReviewing, setReviewing] = useState(false);
@@ -54,9 +55,13 @@ function Editor({
         </FileInput>
       )}
       {isEdited && <Button onClick={editing.discard}>Discard changes</Button>}
-      <AdminButton disabled={!isEdited} onClick={() => setReviewing(true)}>
+      <GatedButton
+        requires={moduleApi.installDraft}
+        disabled={!isEdited}
+        onClick={() => setReviewing(true)}
+      >
         Review changes
-      </AdminButton>
+      </GatedButton>
     </SpaceBetween>
   );
   const origin = "version" in draft.base ? `version ${draft.base.version}` : "the uploaded file";

@@ -3,12 +3,12 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { type ReactNode, useState } from "react";
+import { commandPermission } from "#model/contract/access/permissions.ts";
 import type { StoredVersions } from "#model/contract/cluster/drafts.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { Table } from "../../shell/table.tsx";
 import { useLoaded } from "../../shell/use-loaded.ts";
 import { momentText } from "../../view/format.ts";
@@ -53,13 +53,14 @@ function Versions(props: VersionsTableProps & { readonly onCompare: (version: nu
     const verb = version > (module.versions?.active ?? 0) ? "Apply" : "Roll back";
     return (
       <SpaceBetween direction="horizontal" size="m">
-        <AdminButton
+        <GatedButton
+          requires={commandPermission({ kind: "restart", version })}
           variant="inline-link"
           ariaLabel={`${verb === "Apply" ? verb : "Roll back to"} version ${version}`}
           onClick={() => onSelect(version)}
         >
           {verb}
-        </AdminButton>
+        </GatedButton>
         <Button
           variant="inline-link"
           ariaLabel={`Compare ${status} version ${version}`}
@@ -74,9 +75,8 @@ function Versions(props: VersionsTableProps & { readonly onCompare: (version: nu
     <Table
       items={value?.versions ?? []}
       trackBy="version"
-      loading={value === null && problem === null}
+      source={{ value, problem }}
       loadingText="Loading"
-      empty={<ProblemAlert problem={problem} />}
       ariaLabels={{ tableLabel: "Versions" }}
       header={
         <Header variant="h2" actions={actions}>

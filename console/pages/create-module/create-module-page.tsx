@@ -1,14 +1,14 @@
-import Alert from "@cloudscape-design/components/alert";
 import Container from "@cloudscape-design/components/container";
 import ContentLayout from "@cloudscape-design/components/content-layout";
 import Header from "@cloudscape-design/components/header";
 import Spinner from "@cloudscape-design/components/spinner";
 import Wizard, { type WizardProps } from "@cloudscape-design/components/wizard";
 import { useNavigate } from "react-router";
+import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
 import { FilesEditor } from "../../editor/files-editor.tsx";
-import { useWhyNotAdmin } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { gatedPage } from "../../shell/permissions.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { ReviewStep } from "./review-step.tsx";
 import { SettingsStep } from "./settings-step.tsx";
@@ -27,14 +27,15 @@ const LABELS: WizardProps.I18nStrings = {
   submitButtonLoadingAnnouncement: "Creating",
 };
 
-export function CreateModulePage() {
+export const CreateModulePage = gatedPage("Create module", moduleApi.installDraft, CreateModule);
+
+function CreateModule() {
   const { clusterId, state } = useCluster();
   usePage(`Create module · ${clusterId}`);
-  const reason = useWhyNotAdmin();
-  if (state !== null && reason === null) return <ModuleWizard state={state} />;
+  if (state !== null) return <ModuleWizard state={state} />;
   return (
     <ContentLayout header={<Header variant="h1">Create module</Header>}>
-      {reason === null ? <Spinner /> : <Alert>{reason}</Alert>}
+      <Spinner />
     </ContentLayout>
   );
 }

@@ -9,8 +9,8 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { type ReactNode, useState } from "react";
 import { jobApi } from "#model/contract/routes/job.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { momentText } from "../../view/format.ts";
 import { JobDialog } from "./job-dialog.tsx";
@@ -22,13 +22,14 @@ export function MoveSection({ module }: { readonly module: ModuleView }): ReactN
   const [isOpen, setIsOpen] = useState(false);
   const latest = jobs?.[0];
   const button = (
-    <AdminButton
+    <GatedButton
+      requires={jobApi.move}
       disabled={latest?.state === "running"}
       disabledReason="A move is running."
       onClick={() => setIsOpen(true)}
     >
       Move to another node
-    </AdminButton>
+    </GatedButton>
   );
   const description = latest && `The last move started ${momentText(latest.createdAtMs)}.`;
   return (

@@ -6,10 +6,11 @@ import ProgressBar from "@cloudscape-design/components/progress-bar";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
+import { commandPermission } from "#model/contract/access/permissions.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { ActionButton } from "../../actions/action-button.tsx";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { comparisonOf } from "../../view/comparison-view.ts";
 import { INDICATOR_OF_TONE } from "../../view/node-appearance.ts";
 import { RepairDialog } from "./repair-dialog.tsx";
@@ -30,7 +31,12 @@ export function ComparisonSection({ module }: { readonly module: ModuleView }) {
           actions={
             <SpaceBetween direction="horizontal" size="xs">
               {last.tone === "error" && (
-                <AdminButton onClick={() => setIsRepairing(true)}>Repair files…</AdminButton>
+                <GatedButton
+                  requires={commandPermission({ kind: "repair" })}
+                  onClick={() => setIsRepairing(true)}
+                >
+                  Repair files…
+                </GatedButton>
               )}
               <ActionButton intent={{ moduleId: module.id, kind, node: null }}>
                 {running === null ? "Verify now…" : "Cancel verification"}

@@ -4,8 +4,11 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
-import { AdminButton } from "../../shell/admin-button.tsx";
+import { inEachCluster } from "#model/contract/access/permissions.ts";
+import { patchApi } from "#model/contract/routes/job.ts";
+import { nodeApi } from "#model/contract/routes/node.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { Table } from "../../shell/table.tsx";
 import { UsageTable } from "../../shell/usage-table.tsx";
 import { usePage } from "../../shell/use-page.ts";
@@ -29,7 +32,7 @@ export function NodesPage() {
       <Table
         items={nodes}
         trackBy="id"
-        loading={state === null}
+        source={{ value: state, problem: null }}
         loadingText="Loading"
         columnDefinitions={[
           {
@@ -49,8 +52,15 @@ export function NodesPage() {
             counter={`(${nodes.length})`}
             actions={
               <SpaceBetween direction="horizontal" size="xs">
-                <AdminButton onClick={() => setIsPatching(true)}>Patch nodes</AdminButton>
-                <AdminButton href={`/c/${clusterId}/add-node`}>Add node</AdminButton>
+                <GatedButton
+                  requires={inEachCluster(patchApi.start)}
+                  onClick={() => setIsPatching(true)}
+                >
+                  Patch nodes
+                </GatedButton>
+                <GatedButton requires={nodeApi.createToken} href={`/c/${clusterId}/add-node`}>
+                  Add node
+                </GatedButton>
               </SpaceBetween>
             }
           >

@@ -2,12 +2,14 @@ import Box from "@cloudscape-design/components/box";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { TableProps } from "@cloudscape-design/components/table";
+import { protectApi } from "#model/contract/routes/job.ts";
+import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { HealthBadge, MaintenanceBadge, NodeStateBadge } from "../../shell/badges.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { modulePage } from "../../shell/paths.ts";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";
 import { Table } from "../../shell/table.tsx";
 import { NodeName } from "../jobs/node-name.tsx";
@@ -61,8 +63,12 @@ export function ModuleMatrix({ state }: { readonly state: ClusterState }) {
           counter={`(${modules.length})`}
           actions={
             <SpaceBetween direction="horizontal" size="xs">
-              <AdminButton href={`/c/${clusterId}/protect`}>Protect a server</AdminButton>
-              <AdminButton href={`/c/${clusterId}/create-module`}>Create module</AdminButton>
+              <GatedButton requires={protectApi.start} href={`/c/${clusterId}/protect`}>
+                Protect a server
+              </GatedButton>
+              <GatedButton requires={moduleApi.installDraft} href={`/c/${clusterId}/create-module`}>
+                Create module
+              </GatedButton>
             </SpaceBetween>
           }
         >

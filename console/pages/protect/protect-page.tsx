@@ -9,8 +9,8 @@ import type { SourceInvitation } from "#model/contract/protect/machine.ts";
 import type { ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { protectApi } from "#model/contract/routes/job.ts";
-import { useWhyNotAdmin } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { gatedPage } from "../../shell/permissions.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { useRequest } from "../../shell/use-request.ts";
@@ -26,11 +26,12 @@ import { PlanReview } from "./plan-review.tsx";
 import { ProtectProgress } from "./protect-progress.tsx";
 import { ServicesForm } from "./services-form.tsx";
 
-export function ProtectPage(): ReactNode {
+export const ProtectPage = gatedPage("Protect a server", protectApi.start, Protect);
+
+function Protect(): ReactNode {
   const { clusterId, state } = useCluster();
   usePage(`Protect a server · ${clusterId}`);
   const nodes = (state?.nodes ?? []).filter(({ enrolled }) => enrolled).map(({ id }) => id);
-  const obstacle = useWhyNotAdmin() ?? (nodes.length === 0 ? "Add a node first." : null);
   const header = (
     <Header
       variant="h1"
@@ -39,7 +40,7 @@ export function ProtectPage(): ReactNode {
       Protect a server
     </Header>
   );
-  const content = obstacle === null ? <Flow nodes={nodes} /> : <Alert>{obstacle}</Alert>;
+  const content = nodes.length > 0 ? <Flow nodes={nodes} /> : <Alert>Add a node first.</Alert>;
   return <ContentLayout header={header}>{state === null ? <Spinner /> : content}</ContentLayout>;
 }
 

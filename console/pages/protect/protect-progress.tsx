@@ -5,10 +5,11 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
 import type { ReactNode } from "react";
 import { jobApi, protectApi } from "#model/contract/routes/job.ts";
+import { moduleApi } from "#model/contract/routes/module.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { modulePage } from "../../shell/paths.ts";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { usePolledRoute } from "../../shell/use-polled-route.ts";
@@ -29,7 +30,11 @@ export function ProtectProgress({ jobId: id, onBack }: ProtectProgressProps): Re
   if (job === null) return problem === null ? <Spinner /> : <ProblemAlert problem={problem} />;
   let action = <Button onClick={onBack}>Try again</Button>;
   if (job.state === "done") {
-    action = <AdminButton href={modulePage(c, job.subject)}>Open {job.subject}</AdminButton>;
+    action = (
+      <GatedButton requires={moduleApi.get} href={modulePage(c, job.subject)}>
+        Open {job.subject}
+      </GatedButton>
+    );
   } else if (job.state === "running") {
     action = (
       <Button

@@ -13,9 +13,10 @@ import Textarea from "@cloudscape-design/components/textarea";
 import Tiles from "@cloudscape-design/components/tiles";
 import type { ReactNode } from "react";
 import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
+import { jobApi } from "#model/contract/routes/job.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { isSyncMode, SYNC_MODE_TEXTS, SYNC_MODES } from "#model/replication/sync-modes.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import type { Request } from "../../shell/use-request.ts";
 import { obstacleOf, type ProtectForm, sizeError, withNode } from "../../view/protect-form.ts";
@@ -89,7 +90,13 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
     <Form actions={submit}>
       <SpaceBetween size="l">
         {runningJob && (
-          <Alert action={<AdminButton href={`?job=${runningJob.id}`}>Show</AdminButton>}>
+          <Alert
+            action={
+              <GatedButton requires={jobApi.get} href={`?job=${runningJob.id}`}>
+                Show
+              </GatedButton>
+            }
+          >
             {jobTitle(runningJob)} is running.
           </Alert>
         )}

@@ -4,7 +4,6 @@ import type { ServiceList } from "#model/contract/protect/protect.ts";
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { EmptyTable } from "../../shell/empty-table.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { Table } from "../../shell/table.tsx";
 import { useLoaded } from "../../shell/use-loaded.ts";
 
@@ -36,7 +35,6 @@ export function ServicesTable({ node, selected, onSelect }: ServicesTableProps):
     c: useCluster().clusterId,
     n: node,
   });
-  if (problem !== null) return <ProblemAlert problem={problem} />;
   const services = (value?.services ?? []).toSorted((a, b) => rankOf(a) - rankOf(b));
   const select = (items: readonly Service[]): void => {
     const units = items.map(({ unit }) => unit);
@@ -52,7 +50,7 @@ export function ServicesTable({ node, selected, onSelect }: ServicesTableProps):
       items={services}
       trackBy="unit"
       wrapLines
-      loading={value === null}
+      source={{ value, problem }}
       loadingText="Reading the services"
       selectionType="multi"
       selectedItems={services.filter(({ unit }) => selected.includes(unit))}

@@ -6,11 +6,12 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useState } from "react";
 import { useParams } from "react-router";
-import { roleIn } from "#model/contract/access/grants.ts";
+import { inEachCluster } from "#model/contract/access/permissions.ts";
 import type { ReceivedTask } from "#model/contract/jobs/received-jobs.ts";
 import { FLEET_APIS } from "#model/contract/routes/job.ts";
 import { type FleetKind, jobTitle } from "#model/jobs/job-text.ts";
 import { modulePage } from "../../shell/paths.ts";
+import { useDenial } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";
 import { useSession } from "../../shell/session.tsx";
@@ -71,7 +72,7 @@ const columnsOf = (kind: FleetKind): readonly TableProps.ColumnDefinition<Receiv
 export function RolloutPage({ kind }: { readonly kind: FleetKind }) {
   const { crumb, name, stop } = PAGES[kind];
   const { id = "" } = useParams();
-  const { api, me } = useSession();
+  const { api } = useSession();
   const routes = FLEET_APIS[kind];
   const [hasEnded, setHasEnded] = useState(false);
   const polled = usePolledRoute(routes.get, { id }, hasEnded ? ENDED_POLL_MS : RUNNING_POLL_MS);
@@ -80,12 +81,14 @@ export function RolloutPage({ kind }: { readonly kind: FleetKind }) {
   const cancel = useRequest(api);
   const title = job === null ? name : jobTitle(job);
   usePage(title);
-  const problem = polled.problem ?? cancel.problem;
-  const isAdmin = job?.tasks.every(({ clusterId }) => roleIn(me.grants, clusterId) === "admin");
+  const denial = useDenial();
+  const denied = job?.tasks
+    .map(({ clusterId }) => denial(inEachCluster(routes.cancel), clusterId))
+    .find((reason) => reason !== null);
   return (
     <FleetFrame
       crumbs={[crumb, { text: title, href: `${crumb.href}/${id}` }]}
-      notifications={problem && <ProblemAlert problem={problem} />}
+      notifications={cancel.problem && <ProblemAlert problem={cancel.problem} />}
     >
       <ContentLayout
         header={
@@ -100,8 +103,8 @@ export function RolloutPage({ kind }: { readonly kind: FleetKind }) {
                 <Button
                   loading={cancel.isSending}
                   loadingText="Sending request"
-                  disabled={!isAdmin || job.stopReason !== undefined}
-                  disabledReason={isAdmin ? "Already stopping." : "Requires the admin role."}
+                  disabled={denied !== undefined || job.stopReason !== undefined}
+                  disabledReason={denied ?? "Already stopping."}
                   onClick={() => void cancel.send(routes.cancel, { id }).then(polled.reload)}
                 >
                   {stop}
@@ -122,7 +125,7 @@ export function RolloutPage({ kind }: { readonly kind: FleetKind }) {
           <Table
             items={job?.tasks ?? []}
             trackBy="clusterId"
-            loading={job === null && problem === null}
+            source={polled}
             loadingText="Loading"
             columnDefinitions={columnsOf(kind).filter(
               (column) => kind === "rollout" || column.id !== "version",

@@ -1,16 +1,13 @@
 import Box from "@cloudscape-design/components/box";
-import Button from "@cloudscape-design/components/button";
 import ContentLayout from "@cloudscape-design/components/content-layout";
 import Header from "@cloudscape-design/components/header";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useState } from "react";
-import { strongestRole } from "#model/contract/access/grants.ts";
 import type { ReceivedJobSummary } from "#model/contract/jobs/received-jobs.ts";
 import { FLEET_APIS } from "#model/contract/routes/job.ts";
 import type { FleetKind } from "#model/jobs/job-text.ts";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";
-import { useSession } from "../../shell/session.tsx";
 import { Table } from "../../shell/table.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { usePolledRoute } from "../../shell/use-polled-route.ts";
@@ -72,22 +69,20 @@ export function RolloutsPage({ kind }: { readonly kind: FleetKind }) {
     value ?? {};
   const jobs = lists.rollouts ?? lists.patches ?? lists.upgrades;
   const [isOpen, setIsOpen] = useState(false);
-  const isAdmin = strongestRole(useSession().me.grants) === "admin";
   return (
-    <FleetFrame crumbs={[crumb]} notifications={problem && <ProblemAlert problem={problem} />}>
+    <FleetFrame crumbs={[crumb]} notifications={null}>
       <ContentLayout
         header={
           <Header
             variant="h1"
             actions={
-              <Button
+              <GatedButton
                 variant="primary"
-                disabled={!isAdmin}
-                disabledReason="Requires the admin role."
+                requires={FLEET_APIS[kind].start}
                 onClick={() => setIsOpen(true)}
               >
                 Start {kind === "upgrade" ? "an" : "a"} {kind}
-              </Button>
+              </GatedButton>
             }
           >
             {crumb.text}
@@ -97,7 +92,7 @@ export function RolloutsPage({ kind }: { readonly kind: FleetKind }) {
         <Table
           items={jobs ?? []}
           trackBy="id"
-          loading={value === null}
+          source={{ value, problem }}
           loadingText="Loading"
           columnDefinitions={columnsOf(kind)}
           wrapLines

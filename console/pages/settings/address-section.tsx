@@ -13,10 +13,10 @@ import { ModuleName } from "#model/contract/common.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { CodeBlock } from "../../shell/code-block.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
@@ -34,10 +34,10 @@ interface AddressSectionProps {
 export function AddressSection({ state, drivers }: AddressSectionProps) {
   const form = useDriverForm(state, drivers);
   const [isSaving, setSaving] = useState(false);
-  const { preflight, isGlobal, request } = form;
+  const { preflight, request } = form;
   const groups = driverOptions(drivers.map(({ name }) => name));
   const options = groups.flatMap((group): SelectProps.Option[] => [...group.options]);
-  const button = { isGlobal, loading: request.isSending, loadingText: "Checking" };
+  const button = { loading: request.isSending, loadingText: "Checking" };
   const selected = options.find(({ value }) => value === form.driver) ?? null;
   return (
     <Container
@@ -69,17 +69,18 @@ export function AddressSection({ state, drivers }: AddressSectionProps) {
         {request.problem !== null && <ProblemAlert problem={request.problem} />}
         <SpaceBetween direction="horizontal" size="xs">
           {form.hasSettings && (
-            <AdminButton {...button} onClick={() => void form.check()}>
+            <GatedButton requires={form.permission} {...button} onClick={() => void form.check()}>
               Run preflight
-            </AdminButton>
+            </GatedButton>
           )}
-          <AdminButton
+          <GatedButton
+            requires={form.permission}
             {...button}
             variant="primary"
             onClick={() => void form.check().then(setSaving)}
           >
             Save
-          </AdminButton>
+          </GatedButton>
         </SpaceBetween>
       </SpaceBetween>
       {isSaving && <SaveDialog state={state} form={form} onClose={() => setSaving(false)} />}

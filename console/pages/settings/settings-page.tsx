@@ -8,9 +8,9 @@ import { useNavigate } from "react-router";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { DeleteDialog } from "../../shell/delete-dialog.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useLoaded } from "../../shell/use-loaded.ts";
 import { usePage } from "../../shell/use-page.ts";
@@ -45,9 +45,13 @@ function DeleteSection({ state: { clusterId, nodes, modules } }: { readonly stat
   const navigate = useNavigate();
   const [isDeleting, setDeleting] = useState(false);
   const button = (
-    <AdminButton disabled={modules.length > 0} onClick={() => setDeleting(true)}>
+    <GatedButton
+      requires={clusterApi.remove}
+      disabled={modules.length > 0}
+      onClick={() => setDeleting(true)}
+    >
       Delete cluster
-    </AdminButton>
+    </GatedButton>
   );
   return (
     <Container

@@ -10,9 +10,9 @@ import { unchecked } from "#model/contract/routes/request.ts";
 import { TIE_BREAKER_EFFECT, tieBreakerText } from "#model/states/tie-breaker.ts";
 import { timersInUse } from "#model/states/timers-in-use.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
-import { AdminButton } from "../../shell/admin-button.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { TIMER_CHOICES } from "../../view/timer-profiles.ts";
@@ -21,7 +21,11 @@ export function TimersSection({ state }: { readonly state: ClusterState }) {
   const [isChanging, setChanging] = useState(false);
   const { timers } = state.cluster.settings;
   const pending = timersInUse(state.modules).filter(({ profile }) => profile !== timers);
-  const button = <AdminButton onClick={() => setChanging(true)}>Change profile</AdminButton>;
+  const button = (
+    <GatedButton requires={clusterApi.configure} onClick={() => setChanging(true)}>
+      Change profile
+    </GatedButton>
+  );
   return (
     <Container
       header={

@@ -1,12 +1,14 @@
 import { useRef, useState } from "react";
+import { ADMIN_OF_ALL_CLUSTERS } from "#model/contract/access/permissions.ts";
 import type {
   AddressDrivers,
   AddressPreflight,
   AddressProposal,
 } from "#model/contract/cluster/address-drivers.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
+import { clusterApi } from "#model/contract/routes/cluster.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
-import { useWhyNotAdmin } from "../../shell/admin-button.tsx";
+import { useDenial } from "../../shell/permissions.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import {
@@ -59,7 +61,7 @@ export function useDriverForm(state: ClusterState, drivers: AddressDrivers["driv
     return preflight?.problems.length === 0 && currentKey.current === key;
   };
   // Cloud drivers can reach other clusters' addresses, so they need an admin of all clusters.
-  const isGlobal = schema !== null;
+  const permission = schema === null ? clusterApi.configure : ADMIN_OF_ALL_CLUSTERS;
   return {
     driver,
     setDriver,
@@ -73,8 +75,8 @@ export function useDriverForm(state: ClusterState, drivers: AddressDrivers["driv
     preflight: checked?.key === key ? checked.preflight : null,
     check,
     request,
-    isGlobal,
-    isReadOnly: useWhyNotAdmin(isGlobal) !== null,
+    permission,
+    isReadOnly: useDenial()(permission) !== null,
   };
 }
 

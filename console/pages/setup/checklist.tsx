@@ -5,15 +5,16 @@ import Header from "@cloudscape-design/components/header";
 import List from "@cloudscape-design/components/list";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
+import { clusterApi } from "#model/contract/routes/cluster.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
-import { AdminButton, useWhyNotAdmin } from "../../shell/admin-button.tsx";
+import { GatedButton, useDenial } from "../../shell/permissions.tsx";
 import { setupSteps } from "../../view/setup-steps.ts";
 
 /** The first-run checklist; `state` is null before the first cluster exists. */
 export function Checklist({ state }: { readonly state: ClusterState | null }) {
   const clusterId = state?.clusterId ?? null;
   const [isDismissed, dismiss] = useDismissed(`mirrorfarm-checklist/${clusterId}`);
-  const isAdmin = useWhyNotAdmin() === null;
+  const isAdmin = useDenial()(clusterApi.configure) === null;
   if (state !== null && (isDismissed || !isAdmin)) return null;
   const steps = setupSteps(state);
   const next = steps.find(({ isDone }) => !isDone);
@@ -46,9 +47,9 @@ export function Checklist({ state }: { readonly state: ClusterState | null }) {
           ),
           secondaryContent: !step.isDone && <Box color="text-body-secondary">{step.text}</Box>,
           actions: step === next && step.link !== null && (
-            <AdminButton variant="primary" href={step.link.href}>
+            <GatedButton requires={clusterApi.configure} variant="primary" href={step.link.href}>
               {step.link.text}
-            </AdminButton>
+            </GatedButton>
           ),
         })}
       />

@@ -9,7 +9,7 @@ import { useState } from "react";
 import { grantsText } from "#model/contract/access/grants.ts";
 import type { PersonView } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { gatedPage } from "../../shell/permissions.tsx";
 import { SecretDialog, type ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { Table } from "../../shell/table.tsx";
@@ -26,7 +26,9 @@ interface OpenDialog {
   readonly user: PersonView | null;
 }
 
-export function UsersPage() {
+export const UsersPage = gatedPage("Users and API keys", accessApi.listUsers, Users);
+
+function Users() {
   usePage("Users");
   const { value, problem, reload } = useLoaded(accessApi.listUsers);
   const [dialog, setDialog] = useState<OpenDialog | null>(null);
@@ -43,7 +45,7 @@ export function UsersPage() {
       <SpaceBetween size="l">
         <Table
           trackBy="id"
-          loading={value === null && problem === null}
+          source={{ value, problem }}
           loadingText="Loading"
           columnDefinitions={[...COLUMNS, actionsColumn(setDialog)]}
           wrapLines
@@ -62,7 +64,6 @@ export function UsersPage() {
               Users
             </Header>
           }
-          footer={problem === null ? undefined : <ProblemAlert problem={problem} />}
           empty={
             <Box textAlign="center" padding="m" color="text-body-secondary">
               No users.

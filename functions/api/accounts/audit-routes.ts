@@ -8,13 +8,11 @@ const DEFAULT_LIMIT = 50;
 
 export const auditRoutes = ({ audit, cp }: ApiDeps): readonly Route[] => [
   route(accessApi.audit, {
-    role: "admin",
     summary: "Lists audit entries, newest first. Pass the response's `before` for the next page.",
     handle: async ({ query: { before, limit = DEFAULT_LIMIT } }) =>
       ok(await audit.page(before, Math.floor(limit))),
   }),
   route(accessApi.clusterAudit, {
-    role: "admin",
     summary: "Lists the audit entries of one cluster, newest first.",
     async handle({ params: { c }, query: { before, limit = DEFAULT_LIMIT } }) {
       const found = await findCluster({ cp }, c);

@@ -16,8 +16,6 @@ import { type Route, route } from "../http/route.ts";
 
 export const keyRoutes = ({ users }: ApiDeps): readonly Route[] => [
   route(accessApi.listKeys, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Lists the caller's API keys with their last use. Global admins see all keys.",
     async handle({ caller, query }) {
       const keys = await users.keys.managedBy(asUser(caller));
@@ -26,8 +24,6 @@ export const keyRoutes = ({ users }: ApiDeps): readonly Route[] => [
     },
   }),
   route(accessApi.createKey, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Creates an API key with at most the caller's permissions. The secret is shown once.",
     change: {
       command: ({ body: { name, grants, expiresInMs } }) => {
@@ -39,8 +35,6 @@ export const keyRoutes = ({ users }: ApiDeps): readonly Route[] => [
     handle: ({ body, caller }) => users.keys.make(asUser(caller), body),
   }),
   route(accessApi.revokeKey, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Revokes an API key immediately, and names or also revokes the keys that it created.",
     change: {
       command: ({ params, query }) =>
@@ -67,8 +61,6 @@ export const keyRoutes = ({ users }: ApiDeps): readonly Route[] => [
     },
   }),
   route(accessApi.keyDescendants, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Returns the keys and users that an API key created, directly or indirectly.",
     handle: ({ params, caller }) => findDescendants(users, asUser(caller), params.id),
   }),

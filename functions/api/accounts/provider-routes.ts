@@ -25,7 +25,6 @@ export const providerRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const beginRoute = ({ users, cookies }: ApiDeps): Route =>
   routeWithHeaders(sessionApi.startProviderSignIn, {
-    role: "none",
     summary: "Returns the identity provider's sign-in URL.",
     change: null,
     async handle({ header }) {
@@ -41,7 +40,6 @@ const beginRoute = ({ users, cookies }: ApiDeps): Route =>
 
 const finishRoute = (deps: ApiDeps): Route =>
   routeWithHeaders(sessionApi.finishProviderSignIn, {
-    role: "none",
     summary: "Completes single sign-on and creates a session in the browser that started it.",
     change: null,
     async handle({ header, body, address, requestId }) {
@@ -74,12 +72,10 @@ const settingsRoutes = ({ users }: ApiDeps): readonly Route[] => {
   };
   return [
     route(accessApi.getProvider, {
-      role: "admin",
       summary: "Returns the identity provider settings, without the client secret.",
       handle: async () => ok({ provider: await readSettings() }),
     }),
     route(accessApi.setProvider, {
-      role: "admin",
       summary: "Configures the identity provider and maps its groups to roles.",
       change: {
         command: ({ body }) => providerCommandLine(body),
@@ -89,7 +85,6 @@ const settingsRoutes = ({ users }: ApiDeps): readonly Route[] => {
       handle: ({ body }) => users.provider.configure(body),
     }),
     route(accessApi.removeProvider, {
-      role: "admin",
       summary: "Removes the identity provider and disables single sign-on.",
       change: { command: () => line(null, "provider", "remove"), readState: readSettings },
       async handle() {

@@ -43,14 +43,12 @@ export const sessionRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const healthRoute = ({ cp, version }: ApiDeps): Route =>
   route(sessionApi.health, {
-    role: "none",
     summary: "Checks the health of the control plane.",
     handle: async () => ok({ status: "ok" as const, version, storeId: cp.storeId }),
   });
 
 const signInMethodsRoute = ({ users }: ApiDeps): Route =>
   route(sessionApi.signInWays, {
-    role: "none",
     summary: "Lists the available sign-in methods.",
     async handle() {
       const provider = await users.provider.settings();
@@ -61,7 +59,6 @@ const signInMethodsRoute = ({ users }: ApiDeps): Route =>
 
 const firstAdminRoute = (deps: ApiDeps): Route =>
   routeWithHeaders(sessionApi.createFirstAdmin, {
-    role: "none",
     summary: "Creates the first admin account with the one-time setup token.",
     change: {
       command: ({ body }) => `first admin: ${body.name}`,
@@ -76,7 +73,6 @@ const firstAdminRoute = (deps: ApiDeps): Route =>
 
 const signInRoute = (deps: ApiDeps): Route =>
   routeWithHeaders(sessionApi.signIn, {
-    role: "none",
     summary: "Signs in with user name and password, and sets the session cookie.",
     change: {
       command: () => "sign in",
@@ -99,7 +95,6 @@ const signInRoute = (deps: ApiDeps): Route =>
 
 const signOutRoute = ({ users, cookies }: ApiDeps): Route =>
   routeWithHeaders(sessionApi.signOut, {
-    role: "person",
     summary: "Signs out and invalidates the session on the server.",
     change: null,
     async handle({ caller, header }) {
@@ -114,7 +109,6 @@ const signOutRoute = ({ users, cookies }: ApiDeps): Route =>
 
 const meRoute = ({ cp, users, version }: ApiDeps): Route =>
   route(sessionApi.me, {
-    role: "person",
     summary: "Returns the caller's identity and roles.",
     async handle({ caller }) {
       const { id, name, grants } = asUser(caller);
@@ -133,7 +127,6 @@ const meRoute = ({ cp, users, version }: ApiDeps): Route =>
 
 const passwordRoute = (deps: ApiDeps): Route =>
   routeWithHeaders(sessionApi.changePassword, {
-    role: "person",
     summary: "Changes the caller's password and ends their other sessions.",
     change: { command: () => "change own password" },
     async handle({ caller, body, header, address }) {

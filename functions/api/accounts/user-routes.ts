@@ -36,7 +36,6 @@ export const userRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const listRoute = ({ users }: ApiDeps): Route =>
   route(accessApi.listUsers, {
-    role: "admin",
     summary: "Lists users.",
     async handle({ query }) {
       // Two users of an identity provider can have the same name.
@@ -48,7 +47,6 @@ const listRoute = ({ users }: ApiDeps): Route =>
 
 const inviteRoute = ({ users }: ApiDeps): Route =>
   route(accessApi.createUser, {
-    role: "admin",
     summary: "Creates a user. The temporary password is shown once.",
     change: {
       command: ({ body }) => line(null, "user", "create", body.name, ...roleOption(body.grants)),
@@ -63,7 +61,6 @@ const inviteRoute = ({ users }: ApiDeps): Route =>
 
 const grantsRoute = ({ users }: ApiDeps): Route =>
   route(accessApi.setGrants, {
-    role: "admin",
     summary: "Sets a user's roles, which also limit their API keys.",
     change: {
       command: ({ params, body }) =>
@@ -81,7 +78,6 @@ const grantsRoute = ({ users }: ApiDeps): Route =>
 
 const resetRoute = ({ users }: ApiDeps): Route =>
   route(accessApi.resetPassword, {
-    role: "admin",
     summary: "Issues a new temporary password, shown once, and ends the user's sessions.",
     change: { command: ({ params }) => line(null, "user", "reset-password", nameOf(params.id)) },
     async handle({ params, caller }) {
@@ -93,7 +89,6 @@ const resetRoute = ({ users }: ApiDeps): Route =>
 
 const removeRoute = ({ users }: ApiDeps): Route =>
   route(accessApi.removeUser, {
-    role: "admin",
     summary: "Removes a user and revokes their sessions and API keys immediately.",
     change: {
       command: ({ params }) => line(null, "user", "remove", nameOf(params.id)),
@@ -112,7 +107,6 @@ const removeRoute = ({ users }: ApiDeps): Route =>
 
 const descendantsRoute = ({ users }: ApiDeps): Route =>
   route(accessApi.userDescendants, {
-    role: "admin",
     summary: "Returns the users that a user created, directly or indirectly, and their API keys.",
     handle: ({ params, caller }) => findDescendants(users, caller, params.id),
   });

@@ -6,7 +6,6 @@ import { type Route, route } from "../http/route.ts";
 
 export const installerRoute = ({ packages = [] }: ApiDeps): Route =>
   route(enrolmentApi.installer, {
-    role: "none",
     summary: "Returns the shell script that a token's join command downloads and verifies.",
     handle: async () => ok(new TextEncoder().encode(installerScript(packages))),
   });

@@ -13,13 +13,11 @@ import { actorOf, type Route, route } from "../http/route.ts";
 /** Called by agents. */
 export const joinRoutes = ({ attestation }: Pick<ApiDeps, "attestation">): readonly Route[] => [
   route(enrolmentApi.challenge, {
-    role: "none",
     change: null,
     summary: "Creates a single-use challenge for joining with a cloud instance identity.",
     handle: async () => ok(await attestation.challenge()),
   }),
   route(enrolmentApi.attest, {
-    role: "none",
     change: null,
     summary: "Issues a node certificate for a cloud instance identity and a signing request.",
     handle: ({ body }) => attestation.join(body),
@@ -29,7 +27,6 @@ export const joinRoutes = ({ attestation }: Pick<ApiDeps, "attestation">): reado
 /** Called by operators. */
 export const machineRoutes = (deps: ApiDeps): readonly Route[] => [
   route(nodeApi.getMachines, {
-    role: "viewer",
     summary: "Lists the machines allowed to join as this node without a token.",
     async handle({ params }) {
       const cluster = await findCluster(deps, params.c);
@@ -38,7 +35,6 @@ export const machineRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(nodeApi.allowMachines, {
-    role: "admin",
     summary: "Sets the machines allowed to join without a token. The node need not exist yet.",
     change: {
       command: ({ params: { c, n }, body: { machines, replaces } }) => {

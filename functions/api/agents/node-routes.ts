@@ -25,18 +25,15 @@ export const nodeRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const identityRoutes = (deps: ApiDeps): readonly Route[] => [
   route(enrolmentApi.enrol, {
-    role: "none",
     change: null,
     summary: "Issues a node certificate for a one-time join token and a signing request.",
     handle: ({ body }) => enrol(deps.cp, deps.ca, deps.incumbents, body),
   }),
   route(agentApi.renewCertificate, {
-    role: "node",
     summary: "Renews the node's certificate for the same key.",
     handle: ({ body, caller }) => renew(deps.cp, deps.ca, asNode(caller), body.csr),
   }),
   route(agentApi.takeover, {
-    role: "node",
     summary: "Transfers this node's identity to the calling machine.",
     async handle({ body, caller }) {
       const { clusterId, nodeId } = asNode(caller);
@@ -54,7 +51,6 @@ async function isMoveTarget({ cp }: ApiDeps, node: NodeKey, moduleId: string): P
 
 const configurationRoutes = (deps: ApiDeps): readonly Route[] => [
   route(agentApi.configuration, {
-    role: "node",
     summary: "Returns the node's configuration. Long-polls while `known` is the current version.",
     async handle({ query, caller, signal }) {
       const { clusterId, nodeId } = asNode(caller);
@@ -79,7 +75,6 @@ const configurationRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(agentApi.moduleArchive, {
-    role: "node",
     summary: "Downloads all or part of the .safe file of a module assigned to this node.",
     async handle({ params, query, caller }) {
       const { clusterId, nodeId } = asNode(caller);

@@ -27,7 +27,6 @@ export const nodeWorkRoutes = (deps: WorkDeps): readonly Route[] => [
 
 const reportRoute = (deps: WorkDeps): Route =>
   route(agentApi.report, {
-    role: "node",
     summary: "Reports the node's current state and the events since its last report.",
     async handle({ body, caller }) {
       const { clusterId, nodeId } = asNode(caller);
@@ -55,7 +54,6 @@ const reportRoute = (deps: WorkDeps): Route =>
 
 const nodeCommandRoutes = (deps: WorkDeps): readonly Route[] => [
   route(agentApi.pollCommands, {
-    role: "node",
     summary: "Returns the node's commands. Long-polls until there is one not listed in `known`.",
     async handle({ query, caller, signal }) {
       const { clusterId, nodeId } = asNode(caller);
@@ -82,7 +80,6 @@ const nodeCommandRoutes = (deps: WorkDeps): readonly Route[] => [
     },
   }),
   route(agentApi.sendResults, {
-    role: "node",
     summary: "Reports command results.",
     async handle({ body, caller }) {
       const { clusterId, nodeId } = asNode(caller);

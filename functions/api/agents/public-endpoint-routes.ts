@@ -8,7 +8,6 @@ import { type Route, route } from "../http/route.ts";
 
 export const publicEndpointRoutes = ({ publicEndpoints, agentUrl }: ApiDeps): readonly Route[] => [
   route(agentApi.publicEndpoint, {
-    role: "none",
     summary: "Returns the control plane's public endpoint, signed by the cluster CA.",
     async handle() {
       const endpoint = (await publicEndpoints?.find(agentUrl())) ?? null;

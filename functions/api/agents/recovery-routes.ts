@@ -6,13 +6,11 @@ import { type Route, route } from "../http/route.ts";
 
 export const recoveryRoutes = (deps: ApiDeps): readonly Route[] => [
   route(enrolmentApi.uploadRecoveryPiece, {
-    role: "none",
     change: null,
     summary: "Stores part of a module archive for the holder of a recovery token.",
     handle: ({ body }) => storeRecoveryPiece(deps.cp, deps.ca, body),
   }),
   route(enrolmentApi.recover, {
-    role: "none",
     change: null,
     summary: "Rebuilds a cluster's settings and modules from the holder of a recovery token.",
     handle: ({ body }) => recoverFromNode(deps.cp, deps.ca, body),

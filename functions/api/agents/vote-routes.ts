@@ -10,7 +10,6 @@ import { asNode, type Route, route } from "../http/route.ts";
 /** Separate from the other routes, because the vote bundle must stay small and fast. */
 export const voteRoutes = (deps: Pick<ApiDeps, "cp" | "arbiter">): readonly Route[] => [
   route(voteApi.request, {
-    role: "node",
     summary: "Reads or changes the witness's record of a module.",
     async handle({ params, body, caller }) {
       const { clusterId, nodeId } = asNode(caller);

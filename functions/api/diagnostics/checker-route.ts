@@ -20,7 +20,6 @@ const KINDS: ReadonlyMap<string, CheckerChange["kind"]> = new Map([
 /** Reads only the event log and the stored module, so it covers unreachable nodes and older agents. */
 export const checkerRoute = (deps: ApiDeps): Route =>
   route(diagnosticApi.checkerHistory, {
-    role: "viewer",
     summary: "Returns the module's rules, and its recent checker results and automatic actions.",
     async handle({ params: { c, m }, query }) {
       const found = await findModule(deps, c, m);

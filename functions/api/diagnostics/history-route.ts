@@ -14,7 +14,6 @@ import { type Route, route } from "../http/route.ts";
 
 export const historyRoute = (deps: ApiDeps): Route =>
   route(diagnosticApi.replicationHistory, {
-    role: "viewer",
     summary: "Fetches up to 7 days of throughput, latency and resync history from the nodes.",
     async handle({ params: { c, m }, query, signal }) {
       const found = await findModule(deps, c, m);
@@ -30,7 +29,6 @@ export const historyRoute = (deps: ApiDeps): Route =>
 
 export const usageHistoryRoute = (deps: ApiDeps): Route =>
   route(diagnosticApi.usageHistory, {
-    role: "viewer",
     summary: "Fetches up to 7 days of CPU, memory and disk history from the module's nodes.",
     async handle({ params: { c, m }, query, signal }) {
       const found = await findModule(deps, c, m);

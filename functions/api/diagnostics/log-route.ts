@@ -21,7 +21,6 @@ type LogsQuery = QueryOf<typeof diagnosticApi.logs>;
 
 export const logRoute = (deps: ApiDeps): Route =>
   route(diagnosticApi.logs, {
-    role: "viewer",
     summary:
       "Fetches the newest log entries, script output and journal entries from the nodes, oldest first.",
     isRedacted: true,

@@ -18,7 +18,6 @@ export const diagnosticRoutes = (deps: ApiDeps): readonly Route[] => [
 
 export const queryAnswerRoute = (deps: ApiDeps): Route =>
   route(agentApi.sendQueryAnswer, {
-    role: "node",
     summary: "Answers a query that the command poll delivered.",
     async handle({ body, caller }) {
       await storeAnswer(deps.cp, asNode(caller), body);

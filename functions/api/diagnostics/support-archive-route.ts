@@ -27,7 +27,6 @@ const FAILOVERS_MAX = 10;
 
 export const supportArchiveRoute = (deps: ApiDeps): Route =>
   routeWithHeaders(diagnosticApi.supportArchive, {
-    role: "operator",
     summary: "Collects status, configuration and logs from all nodes into a zip, without secrets.",
     change: { command: ({ params }) => line(params.c, "snapshot") },
     async handle({ params: { c }, signal }) {

@@ -147,7 +147,8 @@ async function authorizeAndRun(
   if (!caller.ok) return caller;
   if (caller.value.kind !== "nobody") trace.actor = actorOf(caller.value);
   const params = c.req.param();
-  if (!mayUse(caller.value, route, params)) return err(notAllowed(caller.value, route));
+  if (!mayUse(caller.value, route, params["c"] ?? null))
+    return err(notAllowed(caller.value, route));
   const body = await read();
   if (!body.ok) return body;
   const response = await route.run({

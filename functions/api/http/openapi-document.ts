@@ -1,6 +1,7 @@
 /** `GET /openapi.json`: the route table, as OpenAPI 3.1 (which takes JSON Schema as it is). */
 
 import * as z from "zod/mini";
+import { type RouteRole, type RouteScope } from "#model/contract/access/permissions.ts";
 import { Id } from "#model/contract/common.ts";
 import { ApiError, ERROR_STATUS } from "#model/contract/errors.ts";
 import { declareRoute } from "#model/contract/routes/route.ts";
@@ -8,7 +9,7 @@ import { ok } from "#model/shared/result.ts";
 import type { ApiDeps } from "./api-deps.ts";
 import type { ToJsonSchema } from "./bodies.ts";
 import { NamedSchemas } from "./named-schemas.ts";
-import { type Route, type RouteRole, type RouteScope, route } from "./route.ts";
+import { type Route, route } from "./route.ts";
 
 interface Operation {
   readonly operationId: string;
@@ -115,7 +116,10 @@ function parameters(schema: object, location: "path" | "query"): object[] {
   }));
 }
 
-const DOCUMENT = declareRoute("GET", "/openapi.json", { response: z.looseObject({}) });
+const DOCUMENT = declareRoute("GET", "/openapi.json", {
+  role: "none",
+  response: z.looseObject({}),
+});
 
 /** `allRoutes` is lazy because it includes this route. */
 export function openapiRoute(
@@ -123,7 +127,6 @@ export function openapiRoute(
   { version, cookies }: Pick<ApiDeps, "version" | "cookies">,
 ): Route {
   return route(DOCUMENT, {
-    role: "none",
     summary: "Returns this OpenAPI document.",
     handle: async ({ header }) =>
       ok({ ...describeRoutes(allRoutes(), version, cookies.name(header, "session")) }),

@@ -1,9 +1,10 @@
 /**
- * Joins a route's declaration (model/contract/routes) with its role, audit entry and handler.
+ * Joins a route's declaration (model/contract/routes) with its audit entry and handler.
  * Every endpoint is therefore documented, validated and authorized.
  */
 
 import * as z from "zod/mini";
+import type { Permission } from "#model/contract/access/permissions.ts";
 import { ClusterName, Id, ModuleName, NodeName } from "#model/contract/common.ts";
 import { type ApiFailure, malformedRequest } from "#model/contract/errors.ts";
 import { RESUME_HEADER } from "#model/contract/routes/resume.ts";
@@ -28,7 +29,7 @@ import {
   type ToJsonSchema,
   writeResponse,
 } from "./bodies.ts";
-import { type Caller, mayCall, type RouteRole, type RouteScope } from "./caller.ts";
+import { type Caller, mayCall } from "./caller.ts";
 import { invalidPath } from "./invalid-path.ts";
 import { redactedResponse } from "./redacted-response.ts";
 import {
@@ -38,14 +39,7 @@ import {
   warnOfUnknownFields,
 } from "./unknown-fields.ts";
 
-export {
-  actorOf,
-  asNode,
-  type Caller,
-  mayCall,
-  type RouteRole,
-  type RouteScope,
-} from "./caller.ts";
+export { actorOf, asNode, type Caller, mayCall } from "./caller.ts";
 
 /** A handler's validated input. The path's `c`, `m` and `n` name a cluster, module and node. */
 interface Call<P, Q, B> {
@@ -63,9 +57,6 @@ interface Call<P, Q, B> {
 }
 
 interface Handler<P, Q, B, A> {
-  readonly role: RouteRole;
-  /** By default, the scope is derived from the path. */
-  readonly scope?: "anywhere";
   readonly summary: string;
   /** Defines the audit entry; null if the route is not audited. */
   readonly change?: ChangeContract<P, Q, B, A> | null;
@@ -89,11 +80,9 @@ interface RawCall extends Omit<Call<unknown, unknown, unknown>, "body"> {
   readonly audit: Audit | null;
 }
 /** A type-erased route, as used by the application and the OpenAPI document. */
-export interface Route {
+export interface Route extends Permission {
   readonly method: Method;
   readonly path: string;
-  readonly role: RouteRole;
-  readonly scope: RouteScope;
   readonly summary: string;
   readonly bytesMax: number;
   readonly describe: (toJson: ToJsonSchema) => RouteDescription;
@@ -132,8 +121,8 @@ function buildRoute<R extends RouteDeclaration, A>(
   handler: HandlerOf<R, A>,
   withHeaders: (result: A) => WithHeaders<unknown>,
 ): Route {
-  const { method, path, query = Nothing, status = 200 } = declaration;
-  const { role, summary, change } = handler;
+  const { method, path, role, scope, query = Nothing, status = 200 } = declaration;
+  const { summary, change } = handler;
   const params = paramsSchema(declaration);
   const isAuditOptional = method === "GET" || role === "node";
   assert(
@@ -148,7 +137,7 @@ function buildRoute<R extends RouteDeclaration, A>(
     method,
     path,
     role,
-    scope: handler.scope ?? (path.includes("/:c") ? "cluster" : "everywhere"),
+    scope,
     summary,
     bytesMax: bodyBytesMax(declaration),
     describe: (toJson) => ({

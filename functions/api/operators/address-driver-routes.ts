@@ -27,8 +27,6 @@ const describe = (schema: z.ZodMiniType): Record<string, unknown> => ({
 
 export const addressDriverRoutes = (deps: ApiDeps): readonly Route[] => [
   route(cloudApi.addressDrivers, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Lists the address drivers, each with the JSON Schema of its settings.",
     async handle({ query }) {
       const { items, next } = pageOf(driverSchemas(), query, ({ name }) => name);
@@ -40,7 +38,6 @@ export const addressDriverRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(cloudApi.addressPreflight, {
-    role: "admin",
     summary: "Checks address settings against the cloud with reads and dry runs. Stores nothing.",
     change: null,
     async handle({ params, body: { addressDriver, addressSettings }, caller }) {

@@ -6,7 +6,6 @@ import { type Route, route } from "../http/route.ts";
 
 export const addressRoutes = (deps: ApiDeps): readonly Route[] => [
   route(cloudApi.addressPermissions, {
-    role: "viewer",
     summary: "Returns the minimum cloud permissions needed to move the cluster's virtual IPs.",
     async handle({ params }) {
       const cluster = await findCluster(deps, params.c);

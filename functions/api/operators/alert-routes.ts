@@ -1,5 +1,6 @@
 /** Alerts and their channels. No response and no audit entry holds a channel's secret. */
 
+import { ADMIN_OF_ALL_CLUSTERS } from "#model/contract/access/permissions.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { alertApi, fleetChannelApi } from "#model/contract/routes/alert.ts";
 import { type ChannelSettings, FLEET } from "#model/contract/status/alerts.ts";
@@ -22,7 +23,7 @@ import { alertSettings, readFleetAlerts } from "../../operations/alerts/records.
 import { newestFirst, pageOf } from "../../state/paging.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import type { ApiDeps } from "../http/api-deps.ts";
-import { asUser, type Caller } from "../http/caller.ts";
+import { asUser, type Caller, mayUse } from "../http/caller.ts";
 import { line, time } from "../http/command-lines.ts";
 import { mayCall, type Route, route } from "../http/route.ts";
 
@@ -50,7 +51,6 @@ export const alertRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const listRoutes = ({ cp }: ApiDeps): readonly Route[] => [
   route(alertApi.list, {
-    role: "viewer",
     summary: "Lists the open alerts and the latest 100 notifications. Paging applies to `history`.",
     async handle({ params, query }) {
       const alerting = await readAlerting(cp, params.c);
@@ -71,7 +71,6 @@ const listRoutes = ({ cp }: ApiDeps): readonly Route[] => [
     },
   }),
   route(alertApi.listChannels, {
-    role: "viewer",
     summary: "Lists the alert channels with their last delivery, without secrets.",
     async handle({ params, query, caller }) {
       const alerting = await readAlerting(cp, params.c);
@@ -86,7 +85,6 @@ const listRoutes = ({ cp }: ApiDeps): readonly Route[] => [
     },
   }),
   route(fleetChannelApi.listChannels, {
-    role: "viewer",
     summary: "Lists the channels that receive the alerts of all clusters, without secrets.",
     async handle({ query, caller }) {
       const alerting = await readAlerting(cp, FLEET);
@@ -136,7 +134,7 @@ function channelRefusal(
 ): ApiFailure | null {
   // The control plane publishes with its own identity, which the topics of other clusters also
   // trust.
-  if (settings.kind === "sns" && !mayCall(caller, "admin", null)) {
+  if (settings.kind === "sns" && !mayUse(caller, ADMIN_OF_ALL_CLUSTERS, null)) {
     const text = `an SNS channel requires the admin role in all clusters, not only in ${c}`;
     return failure("forbidden", text, "ask an admin of all clusters to add it");
   }
@@ -145,7 +143,6 @@ function channelRefusal(
 
 const validationRoute = (deps: ApiDeps, api: ChannelApi): Route =>
   route(api.validateChannel, {
-    role: "admin",
     summary: "Validates a channel, and compares it with the stored one. Stores nothing.",
     change: null,
     async handle({ params, body: settings, caller }) {
@@ -160,7 +157,6 @@ const validationRoute = (deps: ApiDeps, api: ChannelApi): Route =>
 
 const saveRoute = (deps: ApiDeps, api: ChannelApi): Route =>
   route(api.saveChannel, {
-    role: "admin",
     summary: "Adds or replaces an alert channel. SNS requires the admin role in all clusters.",
     change: {
       command: ({ params, body }) => channelLine(params, "set", ...optionsOf(body)),
@@ -183,7 +179,6 @@ const saveRoute = (deps: ApiDeps, api: ChannelApi): Route =>
 
 const channelRoutes = (deps: ApiDeps, api: ChannelApi): readonly Route[] => [
   route(api.removeChannel, {
-    role: "admin",
     summary: "Removes an alert channel and discards its pending alerts.",
     change: {
       command: ({ params }) => channelLine(params, "remove"),
@@ -202,7 +197,6 @@ const channelRoutes = (deps: ApiDeps, api: ChannelApi): readonly Route[] => [
     },
   }),
   route(api.testChannel, {
-    role: "admin",
     summary: "Sends a test alert. `error` is null if the receiver accepted it.",
     change: { command: ({ params }) => channelLine(params, "test") },
     handle: ({ params, caller }) =>
@@ -212,7 +206,6 @@ const channelRoutes = (deps: ApiDeps, api: ChannelApi): readonly Route[] => [
 
 const timingsRoute = ({ cp }: ApiDeps): Route =>
   route(alertApi.setTimings, {
-    role: "admin",
     summary: "Sets how long a module may be Unprotected, and the grouping window.",
     change: {
       command: ({ params, body }) =>

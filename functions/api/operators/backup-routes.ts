@@ -76,7 +76,6 @@ const loggedUrl = (url = ""): string | undefined => (normalizeUrl(url).ok ? url 
 
 const targetRoute = (deps: ApiDeps): Route =>
   route(backupApi.setTarget, {
-    role: "admin",
     summary: "Sets the URL below which modules get their repositories by default.",
     change: {
       command: ({ params, body }) =>
@@ -98,7 +97,6 @@ const targetRoute = (deps: ApiDeps): Route =>
 
 const removeTargetRoute = (deps: ApiDeps): Route =>
   route(backupApi.removeTarget, {
-    role: "admin",
     summary: "Removes the default URL. Enabled backups continue.",
     change: {
       command: ({ params }) =>
@@ -117,7 +115,6 @@ const removeTargetRoute = (deps: ApiDeps): Route =>
 
 const comparisonRoutes = (deps: ApiDeps): readonly Route[] => [
   route(backupApi.getTarget, {
-    role: "admin",
     summary: "Returns the URL below which modules get their repositories by default.",
     async handle({ params: { c } }) {
       const cluster = await findCluster(deps, c);
@@ -125,7 +122,6 @@ const comparisonRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(backupApi.validate, {
-    role: "admin",
     summary: "Validates backup settings, and names the secrets that they change. Stores nothing.",
     change: null,
     async handle({ params: { c, m }, body }) {
@@ -145,7 +141,6 @@ const comparisonRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const settingsRoutes = (deps: ApiDeps): readonly Route[] => [
   route(backupApi.enable, {
-    role: "admin",
     summary: "Starts a job that opens or creates the repository, and then schedules backups.",
     change: {
       command: ({ params: { c, m }, body }) => {
@@ -165,7 +160,6 @@ const settingsRoutes = (deps: ApiDeps): readonly Route[] => [
     handle: (request) => withCall(deps, request, (call) => startEnable(deps, call, request.body)),
   }),
   route(backupApi.disable, {
-    role: "admin",
     summary: "Ends the schedule and deletes the stored key and credentials. The repository stays.",
     change: {
       command: ({ params: { c, m } }) => line(c, "backup", "disable", m),
@@ -189,7 +183,6 @@ const settingsRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const readingRoutes = (deps: ApiDeps): readonly Route[] => [
   route(backupApi.list, {
-    role: "viewer",
     summary: "Lists the complete backups in the module's repository, newest first.",
     async handle({ params: { c, m }, query, signal }) {
       const found = await findModule(deps, c, m);
@@ -200,7 +193,6 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(backupApi.readRepository, {
-    role: "admin",
     summary:
       "Reads the backups or a module archive from any repository. The module need not exist.",
     change: null,
@@ -210,7 +202,6 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(backupApi.listJobs, {
-    role: "viewer",
     summary: "Lists the backups, verifications and restores that users have started, newest first.",
     async handle({ params: { c }, query: { module, ...page } }) {
       const cluster = await findCluster(deps, c);
@@ -225,7 +216,6 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const startRoute = (deps: ApiDeps, kind: "backup" | "verify", summary: string): Route =>
   route(kind === "backup" ? backupApi.start : backupApi.verify, {
-    role: "operator",
     summary,
     change: {
       command: ({ params: { c, m } }) => line(c, "backup", kind === "backup" ? "now" : kind, m),
@@ -235,7 +225,6 @@ const startRoute = (deps: ApiDeps, kind: "backup" | "verify", summary: string): 
 
 const restoreRoute = (deps: ApiDeps): Route =>
   route(backupApi.restore, {
-    role: "admin",
     summary: "Starts a restore, to a directory or in place.",
     change: {
       command: ({ params: { c, m }, body }) => {

@@ -23,7 +23,6 @@ export function changeRoutes(deps: ApiDeps): readonly Route[] {
 
 const changesRoute = (deps: ApiDeps): Route =>
   route(statusApi.changes, {
-    role: "viewer",
     summary: "Returns changes since an event number and revision, or a snapshot if too old.",
     async handle({ params: { c }, query }) {
       const { live, cp } = deps;
@@ -52,7 +51,6 @@ const changesRoute = (deps: ApiDeps): Route =>
 
 const streamRoute = (deps: ApiDeps, openStreams: Map<string, number>): Route =>
   route(statusApi.stream, {
-    role: "viewer",
     summary: "Server-sent events: snapshot, then event and change; resumes after Last-Event-ID.",
     responseHeaders: { "cache-control": "no-store", "x-accel-buffering": "no" },
     async handle({ params: { c }, query, header, signal, caller }) {

@@ -8,7 +8,6 @@ import { actorOf, type Route, route } from "../http/route.ts";
 
 export const cloudEventRoutes = (deps: ApiDeps): readonly Route[] => [
   route(cloudApi.reportEvent, {
-    role: "viewer",
     summary: "Accepts an Amazon EventBridge event and returns the affected nodes.",
     // Each affected cluster's event log records the hint instead.
     change: null,

@@ -7,7 +7,6 @@ import { settingsOf } from "./cluster-routes.ts";
 
 export const clusterDeleteRoute = (deps: ApiDeps): Route =>
   route(clusterApi.remove, {
-    role: "admin",
     summary: "Deletes a cluster that has no modules, and revokes its nodes, join tokens and roles.",
     change: {
       command: ({ params: { c } }) => line(null, "cluster", "delete", c, "--yes", "--confirm", c),

@@ -28,8 +28,6 @@ export const settingsOf = async ({ cp }: Pick<ApiDeps, "cp">, clusterId: string)
 
 export const clusterRoutes = (deps: ApiDeps): readonly Route[] => [
   route(clusterApi.list, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Lists the clusters visible to the caller, each with a status summary.",
     async handle({ caller, query }) {
       const visible = await visibleClusters(deps.cp, asUser(caller).grants);
@@ -38,14 +36,11 @@ export const clusterRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(exportApi.page, {
-    role: "admin",
-    scope: "anywhere",
     summary: "Returns one page of the caller's clusters, with their modules' files and channels.",
     handle: async ({ caller, query }) =>
       ok(await exportPage(deps.cp, asUser(caller).grants, query)),
   }),
   route(clusterApi.get, {
-    role: "viewer",
     summary: "Returns the cluster's settings, nodes, modules, operations and recent events.",
     async handle({ params }) {
       const snapshot = await deps.live.snapshot(params.c);
@@ -54,7 +49,6 @@ export const clusterRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(clusterApi.configure, {
-    role: "admin",
     summary: "Creates the cluster, or updates the given settings.",
     change: {
       command: ({ params, body }) =>
@@ -97,7 +91,6 @@ async function requestRefusal(
 
 const validationRoute = (deps: ApiDeps): Route =>
   route(clusterApi.validate, {
-    role: "admin",
     summary: "Validates a cluster's creation or update, and returns its settings. Stores nothing.",
     change: null,
     async handle({ params: { c }, body, caller }) {
@@ -109,7 +102,6 @@ const validationRoute = (deps: ApiDeps): Route =>
 
 const tokenRoute = (deps: ApiDeps): Route =>
   route(nodeApi.createToken, {
-    role: "admin",
     summary: "Creates a one-time join token for a node. The token is shown once.",
     change: {
       command: ({ params, body }) =>

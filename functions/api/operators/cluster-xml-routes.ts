@@ -20,7 +20,6 @@ import { settingsOf } from "./cluster-routes.ts";
 
 export const clusterXmlRoutes = (deps: ApiDeps): readonly Route[] => [
   route(clusterApi.exportXml, {
-    role: "viewer",
     summary: "Exports the cluster's networks and nodes as cluster.xml.",
     async handle({ params }) {
       const cluster = await findCluster(deps, params.c);
@@ -28,7 +27,6 @@ export const clusterXmlRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(clusterApi.importXml, {
-    role: "admin",
     summary: "Creates the cluster, or updates its networks and nodes, from cluster.xml.",
     change: {
       command: ({ params: { c }, body }) => apiLine("PUT", `/v1/clusters/${c}/cluster.xml`, body),

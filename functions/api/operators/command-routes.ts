@@ -1,9 +1,6 @@
 import type * as z from "zod/mini";
-import {
-  type CommandRequest,
-  type Operation,
-  ROLE_OF_COMMAND,
-} from "#model/contract/agent/commands.ts";
+import { commandPermission } from "#model/contract/access/permissions.ts";
+import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import { Id } from "#model/contract/common.ts";
 import { type ApiFailure, failure, malformedRequest } from "#model/contract/errors.ts";
 import { operationApi } from "#model/contract/routes/operation.ts";
@@ -22,7 +19,6 @@ const SEARCH_WIDTH = 50;
 
 export const commandRoutes = (deps: ApiDeps): readonly Route[] => [
   route(operationApi.start, {
-    role: "operator",
     summary:
       "Starts an operation. Requires an Idempotency-Key; a retry returns the same operation.",
     change: {
@@ -39,8 +35,6 @@ export const commandRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(operationApi.get, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Returns the status of an operation. Without `cluster`, all clusters are searched.",
     async handle({ params: { id }, query: { cluster }, caller }) {
       const candidates =
@@ -69,13 +63,12 @@ async function command(
   { clusterId, moduleId, key, caller }: CommandContext,
   request: CommandRequest,
 ): Promise<Result<z.infer<typeof Operation>, ApiFailure>> {
-  const role = request.version === undefined ? ROLE_OF_COMMAND[request.kind] : "admin";
+  const { role } = commandPermission(request);
   if (!mayCall(caller, role, clusterId)) {
-    const name = request.version === undefined ? request.kind : "rollback";
+    const isDiscard = request.aside?.discard !== undefined;
+    const name =
+      request.version !== undefined ? "rollback" : isDiscard ? "--discard" : request.kind;
     return err(failure("forbidden", `permission denied: ${name} requires the role ${role}`));
-  }
-  if (request.aside?.discard !== undefined && !mayCall(caller, "admin", clusterId)) {
-    return err(failure("forbidden", "permission denied: --discard requires the role admin"));
   }
   const found = await findModule(deps, clusterId, moduleId);
   if (!found.ok) return found;

@@ -26,7 +26,6 @@ async function usableTokens({ cp }: ApiDeps, clusterId: string) {
 
 const tokenRoutes = (deps: ApiDeps): readonly Route[] => [
   route(nodeApi.listTokens, {
-    role: "viewer",
     summary: "Lists the join tokens that are neither used nor expired, without their secrets.",
     async handle({ params: { c }, query }) {
       const cluster = await findCluster(deps, c);
@@ -44,7 +43,6 @@ const tokenRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(nodeApi.revokeToken, {
-    role: "admin",
     summary: "Revokes an unused join token.",
     change: { command: ({ params: { c, id } }) => line(c, "token", "revoke", id) },
     async handle({ params: { c, id } }) {
@@ -60,7 +58,6 @@ const tokenRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const certificatesRoute = (deps: ApiDeps): Route =>
   route(nodeApi.listCertificates, {
-    role: "viewer",
     summary: "Returns the CA certificate, and the certificate expiry of each node that has joined.",
     async handle({ params: { c }, query }) {
       const cluster = await findCluster(deps, c);

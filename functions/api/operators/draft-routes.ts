@@ -36,8 +36,6 @@ export const draftRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const templatesRoute = (): Route =>
   route(moduleApi.listTemplates, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Lists the ready modules and their parameters.",
     isRedacted: true,
     async handle({ query }) {
@@ -52,7 +50,6 @@ const templatesRoute = (): Route =>
 
 const versionsRoute = (deps: ApiDeps): Route =>
   route(moduleApi.listVersions, {
-    role: "viewer",
     summary: "Lists the module's pending and active versions and up to 10 earlier ones.",
     async handle({ params: { c, m }, query }) {
       const found = await findModule(deps, c, m);
@@ -65,7 +62,6 @@ const versionsRoute = (deps: ApiDeps): Route =>
 
 const sourceRoute = (deps: ApiDeps): Route =>
   route(moduleApi.source, {
-    role: "viewer",
     summary: "Returns the files and parameter values of a version; by default the newest.",
     isRedacted: true,
     async handle({ params: { c, m }, query, caller }) {
@@ -80,7 +76,6 @@ const sourceRoute = (deps: ApiDeps): Route =>
 
 const validationRoute = (deps: ApiDeps): Route =>
   route(moduleApi.validateDraft, {
-    role: "admin",
     summary: "Validates a draft and returns its problems with line and column. Stores nothing.",
     change: null,
     async handle({ params: { c, m }, body, resumeKey }) {
@@ -104,7 +99,6 @@ function commandOf(clusterId: string, moduleId: string, draft: ModuleDraft): str
 
 const installRoute = (deps: ApiDeps): Route =>
   route(moduleApi.installDraft, {
-    role: "admin",
     summary: "Installs a draft as a new module or as the module's next version.",
     change: {
       command: ({ params: { c, m }, body }) => commandOf(c, m, body),

@@ -11,7 +11,6 @@ const SCANNED_MAX = 5_000;
 
 export const eventRoutes = (deps: ApiDeps): readonly Route[] => [
   route(statusApi.events, {
-    role: "viewer",
     summary: "Lists events, oldest first. Without `after`, returns the most recent events.",
     async handle({ params: { c }, query }) {
       const cluster = await findCluster(deps, c);

@@ -7,8 +7,6 @@ import { type Route, route } from "../http/route.ts";
 
 export const fleetRoute = ({ cp }: ApiDeps): Route =>
   route(statusApi.fleet, {
-    role: "viewer",
-    scope: "anywhere",
     summary:
       "Lists one page of the caller's clusters, worst first, with totals by health and risk.",
     handle: async ({ query, caller }) => ok(await fleetPage(cp, asUser(caller).grants, query)),

@@ -14,7 +14,6 @@ export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
   const { cp, validateModule } = deps;
   return [
     route(inspectionApi.services, {
-      role: "viewer",
       summary: "Lists the systemd services that run on a node, with their ports.",
       async handle({ params: { c, n }, query, signal, resumeKey }) {
         const cluster = await findCluster(deps, c);
@@ -29,7 +28,6 @@ export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
       },
     }),
     route(inspectionApi.invite, {
-      role: "admin",
       summary: "Returns the line that connects a server to the node into which it is to move.",
       change: {
         command: ({ params: { c }, body }) =>
@@ -42,7 +40,6 @@ export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
       },
     }),
     route(inspectionApi.source, {
-      role: "admin",
       summary: "Reports whether a server that is to move into a machine has connected.",
       async handle({ params: { c }, query, signal }) {
         const cluster = await findCluster(deps, c);
@@ -51,7 +48,6 @@ export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
       },
     }),
     route(inspectionApi.plan, {
-      role: "admin",
       summary:
         "Inspects running units and plans a mirror module for them. One request takes up to 28 s.",
       change: null,
@@ -62,7 +58,6 @@ export function inspectionRoutes(deps: ApiDeps): readonly Route[] {
       },
     }),
     route(inspectionApi.pathPlan, {
-      role: "admin",
       summary: "Checks further paths of a mirror on its nodes, and lists the files to mount.",
       change: null,
       async handle({ params: { c, m }, body, signal, resumeKey }) {

@@ -36,7 +36,6 @@ export const jobRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const drillRoute = (deps: ApiDeps): Route =>
   route(jobApi.drill, {
-    role: "operator",
     summary:
       "Starts a failover test: switches over and back, and checks the address and the copies.",
     change: {
@@ -61,7 +60,6 @@ const drillRoute = (deps: ApiDeps): Route =>
 
 const growRoute = (deps: ApiDeps): Route =>
   route(jobApi.grow, {
-    role: "admin",
     summary: "Starts enlarging a machine's disk, if both nodes have the room.",
     change: {
       command: ({ params: { c, m }, body: { dryRun, sizeBytes, isAlone } }) =>
@@ -87,7 +85,6 @@ const growRoute = (deps: ApiDeps): Route =>
 
 const drainRoute = (deps: ApiDeps, kind: "drain" | "undrain", summary: string): Route =>
   route(jobApi[kind], {
-    role: "operator",
     summary,
     change: {
       command: ({ params: { c, n }, body }) => (body.dryRun ? null : line(c, "node", kind, n)),
@@ -110,8 +107,6 @@ const drainRoute = (deps: ApiDeps, kind: "drain" | "undrain", summary: string): 
 
 const readingRoutes = (deps: ApiDeps): readonly Route[] => [
   route(jobListApi.list, {
-    role: "viewer",
-    scope: "anywhere",
     summary:
       "Lists the jobs of every kind, newest first. Finished jobs of one cluster need cluster.",
     async handle({ caller, query: { cluster: clusterId, running, ...page } }) {
@@ -128,7 +123,6 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(jobApi.list, {
-    role: "viewer",
     summary: "Lists the cluster's drills and drains, newest first.",
     async handle({ params: { c }, query: { module, node, ...page } }) {
       const cluster = await findCluster(deps, c);
@@ -141,7 +135,6 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(jobApi.get, {
-    role: "viewer",
     summary:
       "Returns a drill, drain, move, protection, update, disk growth, backup or restore with its steps.",
     async handle({ params: { c, id } }) {
@@ -151,7 +144,6 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(jobApi.drillReport, {
-    role: "viewer",
     summary: "Downloads a drill's report as Markdown.",
     responseHeaders: { "content-disposition": "attachment" },
     async handle({ params: { c, id } }) {

@@ -38,8 +38,6 @@ function isInShard(clusterId: string, shard: string): boolean {
 
 export const metricsRoute = ({ cp, version }: ApiDeps): Route =>
   route(metricsApi.get, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Prometheus metrics of the visible clusters, or of those in a `prefix` or `shard`.",
     async handle({ caller, query: { prefix = "", shard = "1/1" }, signal }) {
       const deadlineMs = cp.clock.nowMs() + SCRAPE_MS_MAX;

@@ -40,7 +40,6 @@ async function rolloutWarnings({ cp }: ApiDeps, c: string, m: string): Promise<s
 
 export const moduleChangeRoute = (deps: ApiDeps): Route =>
   route(moduleChangeApi.submit, {
-    role: "admin",
     summary: "Changes a module's files or values, unless that undoes a change after its base.",
     change: {
       command: ({ params: { c, m }, body }) => (body.dryRun ? null : commandOf(c, m, body)),

@@ -33,7 +33,6 @@ export const moduleRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const viewRoute = (deps: ApiDeps): Route =>
   route(moduleApi.get, {
-    role: "viewer",
     summary: "Returns the module's status.",
     handle: ({ params: { c, m } }) => findModuleView(deps, c, m),
   });
@@ -51,7 +50,6 @@ async function findModuleView(
 
 const downloadRoute = (deps: ApiDeps): Route =>
   route(moduleApi.download, {
-    role: "viewer",
     summary: "Downloads all or part of the module's .safe file.",
     responseHeaders: { "content-disposition": "attachment" },
     async handle({ params: { c, m }, query, caller }) {
@@ -70,7 +68,6 @@ const downloadRoute = (deps: ApiDeps): Route =>
 
 const pieceRoute = (deps: ApiDeps): Route =>
   route(moduleApi.uploadPiece, {
-    role: "admin",
     summary: "Uploads a leading part of a .safe file that is too large for one request.",
     // The upload that references the piece is audited instead.
     change: null,
@@ -83,7 +80,6 @@ const pieceRoute = (deps: ApiDeps): Route =>
 
 const uploadRoute = (deps: ApiDeps): Route =>
   route(moduleApi.upload, {
-    role: "admin",
     summary: "Installs a .safe file as the module's next version. With dryRun, only validates it.",
     change: {
       command: ({ params: { c, m }, query }) => {
@@ -128,7 +124,6 @@ const uploadRoute = (deps: ApiDeps): Route =>
 
 const removeRoute = (deps: ApiDeps): Route =>
   route(moduleApi.remove, {
-    role: "admin",
     summary: "Removes the module. Its epoch record is kept by default.",
     change: {
       command: ({ params: { c, m } }) => line(c, "module", "uninstall", m, "--yes", "--confirm", m),
@@ -145,7 +140,6 @@ const removeRoute = (deps: ApiDeps): Route =>
 
 const failoverRoutes = (deps: ApiDeps): readonly Route[] => [
   route(diagnosticApi.availability, {
-    role: "viewer",
     summary: "Returns the module's availability by month, and its latest outages.",
     async handle({ params: { c, m } }) {
       const view = await findModuleView(deps, c, m);
@@ -153,7 +147,6 @@ const failoverRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(diagnosticApi.listFailovers, {
-    role: "viewer",
     summary: "Lists failovers and switchovers, newest first. Without paging, the latest 100.",
     async handle({ params: { c, m }, query }) {
       const found = await findModule(deps, c, m);
@@ -166,7 +159,6 @@ const failoverRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(diagnosticApi.getFailover, {
-    role: "viewer",
     summary: "Returns the timeline of a failover.",
     async handle({ params: { c, m, id } }) {
       const found = await findModule(deps, c, m);

@@ -10,7 +10,6 @@ import { actorOf, type Route, route } from "../http/route.ts";
 
 export const moveRoutes = (deps: ApiDeps): readonly Route[] => [
   route(jobApi.move, {
-    role: "admin",
     summary: "Moves a mirror from one of its nodes to another node, or continues that move.",
     change: {
       command: ({ params: { c, m }, body: { from, to, dryRun } }) =>
@@ -30,7 +29,6 @@ export const moveRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(jobApi.listMoves, {
-    role: "viewer",
     summary: "Lists the moves of the cluster's mirrors, newest first.",
     async handle({ params: { c }, query: { module, ...page } }) {
       const cluster = await findCluster(deps, c);

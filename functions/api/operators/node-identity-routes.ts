@@ -23,7 +23,6 @@ export const nodeIdentityRoutes = (deps: ApiDeps): readonly Route[] => [
   addressesRoute(deps),
   acceptRoute(deps),
   route(nodeApi.revoke, {
-    role: "admin",
     summary: "Revokes the node's key. The control plane and the other nodes reject it.",
     change: {
       command: ({ params: { c, n } }) => line(c, "node", "revoke", n, "--yes", "--confirm", n),
@@ -38,7 +37,6 @@ export const nodeIdentityRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(nodeApi.replace, {
-    role: "admin",
     summary: "Revokes the node's key and creates a join token for an empty replacement machine.",
     change: {
       command: ({ params: { c, n }, body: { addresses = {} } }) => {
@@ -67,7 +65,6 @@ export const nodeIdentityRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const acceptRoute = (deps: ApiDeps): Route =>
   route(nodeApi.accept, {
-    role: "admin",
     summary: "Lets a machine with a new id continue as the node, with the node's key and data.",
     change: {
       command: ({ params: { c, n }, body }) => line(c, "node", "accept", `${n}=${body.machine}`),
@@ -80,7 +77,6 @@ const acceptRoute = (deps: ApiDeps): Route =>
 
 const addressesRoute = (deps: ApiDeps): Route =>
   route(nodeApi.setAddresses, {
-    role: "admin",
     summary: "Changes the node's address on the given networks; it keeps its key and data.",
     change: {
       command: ({ params: { c, n }, body }) => {

@@ -59,7 +59,6 @@ async function draftOf(
 
 export const pathRoute = (deps: ApiDeps): Route =>
   route(moduleApi.changePaths, {
-    role: "admin",
     summary: "Stores a mirror's next version, which replicates or ignores further paths.",
     change: {
       command: ({ params: { c, m }, body: { action, paths } }) =>

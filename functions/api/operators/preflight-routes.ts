@@ -8,7 +8,6 @@ import { type Route, route } from "../http/route.ts";
 
 export const preflightRoutes = (deps: ApiDeps): readonly Route[] => [
   route(moduleApi.preflight, {
-    role: "viewer",
     summary: "Checks failover readiness without changing anything. Cached for up to 10 s.",
     async handle({ params: { c, m } }) {
       const preflight = await deps.preflights.checkWithBackups(c, m);

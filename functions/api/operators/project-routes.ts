@@ -26,7 +26,6 @@ function credentialOf(caller: Caller): string {
 
 export const projectRoutes = (deps: ApiDeps): readonly Route[] => [
   route(cloudApi.saveProject, {
-    role: "admin",
     summary: "Stores a copy of the cluster's cloud project.",
     change: {
       command: ({ params: { c } }) => line(null, `api PUT /v1/clusters/${c}/project --data -`),
@@ -54,7 +53,6 @@ export const projectRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(cloudApi.getProject, {
-    role: "admin",
     summary: "Returns the stored copy of the cluster's cloud project, and who last changed it.",
     change: { command: ({ params: { c } }) => line(null, `api GET /v1/clusters/${c}/project`) },
     async handle({ params: { c }, caller }) {

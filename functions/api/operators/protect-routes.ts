@@ -11,7 +11,6 @@ import { actorOf, type Route, route } from "../http/route.ts";
 
 export const protectRoutes = (deps: ApiDeps): readonly Route[] => [
   route(protectApi.start, {
-    role: "admin",
     summary: "Carries out a protection plan, and rolls back unless the module becomes Protected.",
     change: {
       command({ params: { c }, body: { plan, dryRun } }) {
@@ -32,7 +31,6 @@ export const protectRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(protectApi.list, {
-    role: "viewer",
     summary: "Lists the cluster's protect jobs, newest first.",
     async handle({ params: { c }, query: { module, ...page } }) {
       const cluster = await findCluster(deps, c);
@@ -44,7 +42,6 @@ export const protectRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(protectApi.cancel, {
-    role: "admin",
     summary: "Rolls a running protect job back.",
     change: { command: ({ params: { c, id } }) => line(c, "protect", "--cancel", id) },
     handle: ({ params: { c, id }, caller }) => cancelProtect(deps, c, id, actorOf(caller)),

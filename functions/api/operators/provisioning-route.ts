@@ -14,7 +14,6 @@ function agentFor({ packages = [], agentUrl }: ApiDeps, machine: string): Provis
 
 export const provisioningRoute = (deps: ApiDeps): Route =>
   route(cloudApi.provisioning, {
-    role: "admin",
     summary: "Returns what a cluster's CDK stack or Terraform configuration needs to know.",
     async handle() {
       const agents = { x64: agentFor(deps, "x86_64"), arm64: agentFor(deps, "aarch64") };

@@ -68,8 +68,6 @@ async function visiblePage(
 export const rolloutRoutes = (deps: ApiDeps): readonly Route[] => [
   startRoute(deps),
   route(rolloutApi.list, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Lists the rollouts visible to the caller, newest first.",
     async handle({ caller, query }) {
       const { items, next } = await visiblePage(deps, "rollout", caller, query);
@@ -80,8 +78,6 @@ export const rolloutRoutes = (deps: ApiDeps): readonly Route[] => [
   cancelRoute(deps, "rollout"),
   patchRoute(deps),
   route(patchApi.list, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Lists the patches visible to the caller, newest first.",
     async handle({ caller, query }) {
       const { items, next } = await visiblePage(deps, "patch", caller, query);
@@ -92,8 +88,6 @@ export const rolloutRoutes = (deps: ApiDeps): readonly Route[] => [
   cancelRoute(deps, "patch"),
   upgradeRoute(deps),
   route(upgradeApi.list, {
-    role: "viewer",
-    scope: "anywhere",
     summary: "Lists the upgrades visible to the caller, newest first.",
     async handle({ caller, query }) {
       const { items, next } = await visiblePage(deps, "upgrade", caller, query);
@@ -106,8 +100,6 @@ export const rolloutRoutes = (deps: ApiDeps): readonly Route[] => [
 
 const showRoute = (deps: ApiDeps, kind: FleetKind): Route =>
   route(FLEET_APIS[kind].get, {
-    role: "viewer",
-    scope: "anywhere",
     summary: `Returns one ${kind} with its progress in each cluster.`,
     async handle({ params: { id }, caller }) {
       const found = await findJob(deps, kind, caller, id);
@@ -171,8 +163,6 @@ const patchOptions = ({
 
 const patchRoute = (deps: ApiDeps): Route =>
   route(patchApi.start, {
-    role: "admin",
-    scope: "anywhere",
     summary:
       "Starts upgrading the packages of clusters and their machines, or delivering software to a machine, the canary first.",
     change: {
@@ -184,8 +174,6 @@ const patchRoute = (deps: ApiDeps): Route =>
 
 const upgradeRoute = (deps: ApiDeps): Route =>
   route(upgradeApi.start, {
-    role: "admin",
-    scope: "anywhere",
     summary: "Starts bringing clusters to the control plane's release, the canary first.",
     change: {
       command: ({ body }) =>
@@ -197,8 +185,6 @@ const upgradeRoute = (deps: ApiDeps): Route =>
 
 const startRoute = (deps: ApiDeps): Route =>
   route(rolloutApi.start, {
-    role: "admin",
-    scope: "anywhere",
     summary: "Starts a rollout of a module version through clusters, the canary first.",
     change: {
       command: ({ body }) =>
@@ -226,8 +212,6 @@ const startRoute = (deps: ApiDeps): Route =>
 
 const cancelRoute = (deps: ApiDeps, kind: FleetKind): Route =>
   route(FLEET_APIS[kind].cancel, {
-    role: "admin",
-    scope: "anywhere",
     summary: `Starts no further cluster. Clusters in progress ${AFTER_CANCEL[kind]}.`,
     change: {
       command: ({ params: { id } }) =>

@@ -11,7 +11,6 @@ const timeText = (atMs: number): string =>
 
 export const standbyRoutes = (deps: ApiDeps): readonly Route[] => [
   route(standbyApi.rehearse, {
-    role: "operator",
     summary:
       "Starts the application in a disposable copy of the secondary, while the primary serves.",
     change: {
@@ -28,7 +27,6 @@ export const standbyRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(standbyApi.sync, {
-    role: "admin",
     summary:
       "Gives a node the packages, units, programs and accounts of the serving node's application.",
     change: {
@@ -55,7 +53,6 @@ export const standbyRoutes = (deps: ApiDeps): readonly Route[] => [
     },
   }),
   route(standbyApi.run, {
-    role: "operator",
     summary: "Reads the progress of a rehearsal or a sync from its node.",
     async handle({ params: { c, n, id }, signal, resumeKey }) {
       const cluster = await findCluster(deps, c);

@@ -15,7 +15,6 @@ import { projectRoutes } from "./project-routes.ts";
 
 export const updateRoutes = (deps: ApiDeps): readonly Route[] => [
   route(updateApi.start, {
-    role: "admin",
     summary: "Takes nodes out of service in turn, so that the caller can change their VMs.",
     change: {
       command: ({ params: { c }, body }) =>
@@ -37,13 +36,11 @@ export const updateRoutes = (deps: ApiDeps): readonly Route[] => [
       ),
   }),
   route(updateApi.progress, {
-    role: "admin",
     summary: "Reports that the caller of an update is still running, or has changed a VM.",
     change: null,
     handle: ({ params: { c, id }, body }) => recordProgress(deps, c, id, body),
   }),
   route(updateApi.list, {
-    role: "viewer",
     summary: "Lists the updates of the cluster's VMs, newest first.",
     async handle({ params: { c }, query }) {
       const cluster = await findCluster(deps, c);

@@ -13,7 +13,6 @@ import { mayCall, type Route, route } from "../http/route.ts";
  */
 export const versionDownloadRoute = (deps: ApiDeps): Route =>
   route(moduleApi.downloadVersion, {
-    role: "viewer",
     summary: "Downloads all or part of one version's .safe file; by default the active version's.",
     responseHeaders: { "content-disposition": "attachment" },
     async handle({ params: { c, m }, query, caller }) {

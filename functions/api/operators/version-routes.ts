@@ -12,7 +12,6 @@ import { type Route, route } from "../http/route.ts";
 
 export const versionChangeRoute = (deps: ApiDeps): Route =>
   route(moduleApi.previewVersionChange, {
-    role: "viewer",
     summary: "Previews a restart or rollback: the version it applies and the nodes it restarts.",
     async handle({ params: { c, m }, query }) {
       const { cp, validateModule, arbiter } = deps;

@@ -21,33 +21,40 @@ const alerts = z.array(ReceivedAlert);
 
 export const alertApi = {
   list: declareRoute("GET", "/v1/clusters/:c/alerts", {
+    role: "viewer",
     query: PageQuery,
     response: paged(AlertList),
     clientResponse: z.extend(paged(AlertList), { open: alerts, history: alerts }),
   }),
   listChannels: declareRoute("GET", "/v1/clusters/:c/alert-channels", {
+    role: "viewer",
     query: PageQuery,
     response: paged(ChannelList),
   }),
   saveChannel: declareRoute("PUT", "/v1/clusters/:c/alert-channels/:id", {
+    role: "admin",
     id: ChannelName,
     body: ChannelSettings,
     response: ChannelView,
   }),
   validateChannel: declareRoute("POST", "/v1/clusters/:c/alert-channels/:id/validation", {
+    role: "admin",
     id: ChannelName,
     body: ChannelSettings,
     response: z.object({ isUnchanged: z.boolean() }),
   }),
   removeChannel: declareRoute("DELETE", "/v1/clusters/:c/alert-channels/:id", {
+    role: "admin",
     id: ChannelName,
     response: Nothing,
   }),
   testChannel: declareRoute("POST", "/v1/clusters/:c/alert-channels/:id/test", {
+    role: "admin",
     id: ChannelName,
     response: DeliveryAttempt,
   }),
   setTimings: declareRoute("PUT", "/v1/clusters/:c/alert-timings", {
+    role: "admin",
     body: AlertTimings,
     response: AlertTimings,
   }),
@@ -56,24 +63,29 @@ export const alertApi = {
 /** The channels that serve all clusters. */
 export const fleetChannelApi = {
   listChannels: declareRoute("GET", "/v1/alert-channels", {
+    role: "viewer",
     query: PageQuery,
     response: paged(FleetChannelList),
   }),
   saveChannel: declareRoute("PUT", "/v1/alert-channels/:id", {
+    role: "admin",
     id: ChannelName,
     body: ChannelSettings,
     response: ChannelView,
   }),
   validateChannel: declareRoute("POST", "/v1/alert-channels/:id/validation", {
+    role: "admin",
     id: ChannelName,
     body: ChannelSettings,
     response: z.object({ isUnchanged: z.boolean() }),
   }),
   removeChannel: declareRoute("DELETE", "/v1/alert-channels/:id", {
+    role: "admin",
     id: ChannelName,
     response: Nothing,
   }),
   testChannel: declareRoute("POST", "/v1/alert-channels/:id/test", {
+    role: "admin",
     id: ChannelName,
     response: DeliveryAttempt,
   }),

@@ -11,26 +11,35 @@ import { declareRoute, Nothing } from "./route.ts";
 const AffectedNodes = z.object({ nodes: z.array(z.object({ cluster: NodeName, node: NodeName })) });
 
 export const cloudApi = {
-  provisioning: declareRoute("GET", "/v1/provisioning", { response: Provisioning }),
+  provisioning: declareRoute("GET", "/v1/provisioning", { role: "admin", response: Provisioning }),
   saveProject: declareRoute("PUT", "/v1/clusters/:c/project", {
+    role: "admin",
     body: ProjectCopy,
     bodyBytesMax: 2 * PROJECT_COPY_CHARACTERS_MAX,
     response: Nothing,
   }),
-  getProject: declareRoute("GET", "/v1/clusters/:c/project", { response: StoredProject }),
+  getProject: declareRoute("GET", "/v1/clusters/:c/project", {
+    role: "admin",
+    response: StoredProject,
+  }),
   reportEvent: declareRoute("POST", "/v1/cloud-events", {
+    role: "viewer",
     body: EventBridgeEvent,
     response: AffectedNodes,
   }),
   addressDrivers: declareRoute("GET", "/v1/address-drivers", {
+    role: "viewer",
+    scope: "anywhere",
     query: PageQuery,
     response: paged(AddressDrivers),
   }),
   addressPreflight: declareRoute("POST", "/v1/clusters/:c/address-preflight", {
+    role: "admin",
     body: AddressProposal,
     response: AddressPreflight,
   }),
   addressPermissions: declareRoute("GET", "/v1/clusters/:c/address-permissions", {
+    role: "viewer",
     response: AddressPermissions,
   }),
 };

@@ -37,30 +37,41 @@ const LogsQuery = z.object({
 });
 
 export const diagnosticApi = {
-  logs: declareRoute("GET", "/v1/clusters/:c/logs", { query: LogsQuery, response: Logs }),
+  logs: declareRoute("GET", "/v1/clusters/:c/logs", {
+    role: "viewer",
+    query: LogsQuery,
+    response: Logs,
+  }),
   supportArchive: declareRoute("GET", "/v1/clusters/:c/support-archive", {
+    role: "operator",
     response: "application/zip",
   }),
   checkerHistory: declareRoute("GET", "/v1/clusters/:c/modules/:m/checkers", {
+    role: "viewer",
     query: PageQuery,
     response: paged(CheckerHistory),
   }),
   replicationHistory: declareRoute("GET", "/v1/clusters/:c/modules/:m/replication-history", {
+    role: "viewer",
     query: HistoryQuery,
     response: ReplicationHistory,
   }),
   usageHistory: declareRoute("GET", "/v1/clusters/:c/modules/:m/usage-history", {
+    role: "viewer",
     query: HistoryQuery,
     response: UsageHistory,
   }),
   availability: declareRoute("GET", "/v1/clusters/:c/modules/:m/availability", {
+    role: "viewer",
     response: Availability,
   }),
   listFailovers: declareRoute("GET", "/v1/clusters/:c/modules/:m/failovers", {
+    role: "viewer",
     query: PageQuery,
     response: z.object({ failovers: z.array(FailoverSummary), ...NEXT_PAGE }),
   }),
   getFailover: declareRoute("GET", "/v1/clusters/:c/modules/:m/failovers/:id", {
+    role: "viewer",
     response: FailoverPicture,
   }),
 };

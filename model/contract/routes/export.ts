@@ -4,5 +4,10 @@ import { PageQuery } from "../paging.ts";
 import { declareRoute } from "./route.ts";
 
 export const exportApi = {
-  page: declareRoute("GET", "/v1/export", { query: PageQuery, response: ExportPage }),
+  page: declareRoute("GET", "/v1/export", {
+    role: "admin",
+    scope: "anywhere",
+    query: PageQuery,
+    response: ExportPage,
+  }),
 };

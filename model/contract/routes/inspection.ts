@@ -9,27 +9,32 @@ export const PLAN_MS_MAX = 28_000;
 
 export const inspectionApi = {
   services: declareRoute("GET", "/v1/clusters/:c/nodes/:n/services", {
+    role: "viewer",
     query: PageQuery,
     response: paged(ServiceList),
     isResumable: true,
   }),
   /** A plan with `machine.from` needs this first. A repetition returns the same line. */
   invite: declareRoute("POST", "/v1/clusters/:c/source", {
+    role: "admin",
     body: SourceRequest,
     response: SourceInvitation,
   }),
   source: declareRoute("GET", "/v1/clusters/:c/source", {
+    role: "admin",
     query: SourceRequest,
     response: SourceState,
   }),
   /** Changes nothing. Fails if a node does not answer, or if no node has the units. */
   plan: declareRoute("POST", "/v1/clusters/:c/protection-plan", {
+    role: "admin",
     body: PlanRequest,
     response: ProtectionPlan,
     isResumable: true,
   }),
   /** Changes nothing. Fails if a node would refuse the paths. */
   pathPlan: declareRoute("POST", "/v1/clusters/:c/modules/:m/path-plan", {
+    role: "admin",
     body: PathPlanRequest,
     response: PathPlan,
     isResumable: true,

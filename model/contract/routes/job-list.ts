@@ -14,6 +14,8 @@ export type ListedJob = z.infer<typeof ListedJob>;
 
 export const jobListApi = {
   list: declareRoute("GET", "/v1/jobs", {
+    role: "viewer",
+    scope: "anywhere",
     query: z.extend(PageQuery, {
       cluster: z.optional(ClusterName),
       running: z.optional(z.enum(["true", "false"])),

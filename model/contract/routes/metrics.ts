@@ -14,6 +14,8 @@ const Shard = z.string().check(
 
 export const metricsApi = {
   get: declareRoute("GET", "/metrics", {
+    role: "viewer",
+    scope: "anywhere",
     query: z.object({
       prefix: z.optional(z.string().check(z.maxLength(63))),
       shard: z.optional(Shard),

@@ -30,59 +30,75 @@ const RemoveQuery = z.object({
 });
 
 export const moduleApi = {
-  get: declareRoute("GET", "/v1/clusters/:c/modules/:m", { response: ModuleView }),
+  get: declareRoute("GET", "/v1/clusters/:c/modules/:m", { role: "viewer", response: ModuleView }),
   remove: declareRoute("DELETE", "/v1/clusters/:c/modules/:m", {
+    role: "admin",
     query: RemoveQuery,
     response: Nothing,
   }),
-  preflight: declareRoute("GET", "/v1/clusters/:c/modules/:m/preflight", { response: Preflight }),
+  preflight: declareRoute("GET", "/v1/clusters/:c/modules/:m/preflight", {
+    role: "viewer",
+    response: Preflight,
+  }),
   uploadPiece: declareRoute("POST", "/v1/clusters/:c/pieces", {
+    role: "admin",
     body: ["application/octet-stream"],
     bodyBytesMax: PIECE_BYTES_MAX,
     response: PieceAnswer,
   }),
   upload: declareRoute("PUT", "/v1/clusters/:c/modules/:m/configuration", {
+    role: "admin",
     query: ModuleUploadQuery,
     body: ["application/zip", "application/octet-stream"],
     bodyBytesMax: ARCHIVE_BYTES_MAX,
     response: ModuleUploadAnswer,
   }),
   download: declareRoute("GET", "/v1/clusters/:c/modules/:m/configuration", {
+    role: "viewer",
     query: ArchiveQuery,
     response: "application/zip",
   }),
   downloadVersion: declareRoute("GET", "/v1/clusters/:c/modules/:m/archive", {
+    role: "viewer",
     query: z.extend(ArchiveQuery, { version: z.optional(z.coerce.number()) }),
     response: "application/zip",
   }),
   listVersions: declareRoute("GET", "/v1/clusters/:c/modules/:m/versions", {
+    role: "viewer",
     query: PageQuery,
     response: paged(StoredVersions),
   }),
   previewVersionChange: declareRoute("GET", "/v1/clusters/:c/modules/:m/version-change", {
+    role: "viewer",
     query: VersionChangeQuery,
     response: VersionChangePreview,
   }),
   listTemplates: declareRoute("GET", "/v1/templates", {
+    role: "viewer",
+    scope: "anywhere",
     query: PageQuery,
     response: paged(ModuleTemplates),
   }),
   source: declareRoute("GET", "/v1/clusters/:c/modules/:m/source", {
+    role: "viewer",
     query: z.object({ version: z.optional(z.coerce.number()) }),
     response: ModuleSource,
   }),
   validateDraft: declareRoute("POST", "/v1/clusters/:c/modules/:m/validation", {
+    role: "admin",
     body: ModuleDraft,
     bodyBytesMax: 2 * SOURCE_BYTES_MAX,
     response: DraftValidation,
     isResumable: true,
   }),
   changePaths: declareRoute("POST", "/v1/clusters/:c/modules/:m/paths", {
+    role: "admin",
     body: PathChange,
     response: InstalledDraft,
     isResumable: true,
   }),
   installDraft: declareRoute("POST", "/v1/clusters/:c/modules/:m/versions", {
+    role: "admin",
     body: ModuleDraft,
     bodyBytesMax: 2 * SOURCE_BYTES_MAX,
     response: InstalledDraft,

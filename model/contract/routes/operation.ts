@@ -5,12 +5,15 @@ import { declareRoute } from "./route.ts";
 
 export const operationApi = {
   start: declareRoute("POST", "/v1/clusters/:c/modules/:m/commands", {
+    role: "operator",
     body: CommandRequest,
     response: Operation,
     status: 202,
     idempotencyKey: "required",
   }),
   get: declareRoute("GET", "/v1/operations/:id", {
+    role: "viewer",
+    scope: "anywhere",
     query: z.object({ cluster: z.optional(ClusterName) }),
     response: Operation,
   }),

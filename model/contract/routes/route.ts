@@ -3,10 +3,12 @@
  * the OpenAPI document from the declaration, and clients build typed requests from it (request.ts).
  */
 import * as z from "zod/mini";
+import type { Permission, RouteRole } from "../access/permissions.ts";
 
 export type Method = "GET" | "POST" | "PUT" | "DELETE";
 
 interface RouteSchemas {
+  readonly role: RouteRole;
   /** The path's `:id`, by default an `Id`. `:c`, `:m` and `:n` name a cluster, module and node. */
   readonly id?: z.ZodMiniType<string>;
   readonly query?: z.ZodMiniType;
@@ -27,7 +29,7 @@ interface RouteSchemas {
   readonly isStrict?: true;
 }
 
-export interface RouteDeclaration extends RouteSchemas {
+export interface RouteDeclaration extends RouteSchemas, Permission {
   readonly method: Method;
   readonly path: string;
 }
@@ -36,11 +38,17 @@ export interface JsonRoute extends RouteDeclaration {
   readonly response: z.ZodMiniType;
 }
 
+/** Unless it is `anywhere`, the scope is derived from the path. */
 export const declareRoute = <Path extends `/${string}`, Schemas extends RouteSchemas>(
   method: Method,
   path: Path,
-  schemas: Schemas,
-): Schemas & { readonly method: Method; readonly path: Path } => ({ method, path, ...schemas });
+  schemas: Schemas & { readonly scope?: "anywhere" },
+): Schemas & Permission & { readonly method: Method; readonly path: Path } => ({
+  method,
+  path,
+  scope: path.includes("/:c") ? "cluster" : "everywhere",
+  ...schemas,
+});
 
 export const Nothing = z.object({});
 

@@ -26,16 +26,24 @@ const Events = z.object({
 
 export const statusApi = {
   fleet: declareRoute("GET", "/v1/fleet", {
+    role: "viewer",
+    scope: "anywhere",
     query: z.extend(FleetQuery, PageQuery.shape),
     response: FleetPage,
   }),
   changes: declareRoute("GET", "/v1/clusters/:c/changes", {
+    role: "viewer",
     query: ChangesQuery,
     response: Changes,
   }),
   stream: declareRoute("GET", "/v1/clusters/:c/stream", {
+    role: "viewer",
     query: ChangesQuery,
     response: "text/event-stream",
   }),
-  events: declareRoute("GET", "/v1/clusters/:c/events", { query: EventsQuery, response: Events }),
+  events: declareRoute("GET", "/v1/clusters/:c/events", {
+    role: "viewer",
+    query: EventsQuery,
+    response: Events,
+  }),
 };

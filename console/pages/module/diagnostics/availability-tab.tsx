@@ -7,7 +7,6 @@ import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { Availability, Outage } from "#model/contract/status/availability.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../../shell/cluster-context.tsx";
-import { ProblemAlert } from "../../../shell/problem-alert.tsx";
 import { Table } from "../../../shell/table.tsx";
 import { usePolledRoute } from "../../../shell/use-polled-route.ts";
 import { durationText, momentText } from "../../../view/format.ts";
@@ -48,16 +47,14 @@ export function AvailabilityTab({ module }: { readonly module: ModuleView }) {
   const { value, problem } = usePolledRoute(diagnosticApi.availability, input, POLL_MS);
   const [page, setPage] = useState(1);
   const { months = [], outages = [] } = value ?? {};
-  if (value === null && problem !== null) return <ProblemAlert problem={problem} />;
   return (
     <SpaceBetween size="l">
-      {problem !== null && <ProblemAlert problem={problem} />}
       <Table
         items={months}
         trackBy="month"
         columnDefinitions={MONTH_COLUMNS}
         contentDensity="compact"
-        loading={value === null}
+        source={{ value, problem }}
         loadingText="Loading availability"
         ariaLabels={{ tableLabel: "Availability by month" }}
         header={
@@ -75,7 +72,7 @@ export function AvailabilityTab({ module }: { readonly module: ModuleView }) {
         columnDefinitions={OUTAGE_COLUMNS}
         contentDensity="compact"
         wrapLines
-        loading={value === null}
+        source={{ value, problem }}
         loadingText="Loading outages"
         ariaLabels={{ tableLabel: "Outages" }}
         header={

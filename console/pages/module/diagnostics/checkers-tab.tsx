@@ -8,7 +8,6 @@ import type { CheckerChange, RuleView } from "#model/contract/diagnostics/checke
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../../shell/cluster-context.tsx";
-import { ProblemAlert } from "../../../shell/problem-alert.tsx";
 import { Table } from "../../../shell/table.tsx";
 import { type CheckerRow, checkerRows } from "../../../view/checker-view.ts";
 import { durationText } from "../../../view/format.ts";
@@ -117,17 +116,15 @@ export function CheckersTab({ module }: { readonly module: ModuleView }) {
   const version = `${latest?.seq} ${module.versions?.active}`;
   const { value, problem } = useVersioned(diagnosticApi.checkerHistory, input, version);
   const { rules = [], changes = [] } = value ?? {};
-  const isLoading = value === null && problem === null;
   return (
     <SpaceBetween size="l">
-      {problem !== null && <ProblemAlert problem={problem} />}
       <Table
         items={checkerRows(module, rules, changes)}
         trackBy="id"
         columnDefinitions={CHECKER_COLUMNS}
         contentDensity="compact"
         wrapLines
-        loading={isLoading}
+        source={{ value, problem }}
         loadingText="Loading checkers"
         ariaLabels={{ tableLabel: "Checkers" }}
         header={

@@ -9,7 +9,6 @@ import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { FailoverSummary } from "#model/contract/status/failover.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../../shell/cluster-context.tsx";
-import { ProblemAlert } from "../../../shell/problem-alert.tsx";
 import { Table } from "../../../shell/table.tsx";
 import { downText, failoverName } from "../../../view/failover-drawing.ts";
 import { durationText, momentText } from "../../../view/format.ts";
@@ -62,7 +61,6 @@ export function FailoversTab({ module }: { readonly module: ModuleView }) {
     <SpaceBetween size="l">
       {/* A link to one failover opens with that failover in view. */}
       {!isLinked && outlook}
-      {problem !== null && <ProblemAlert problem={problem} />}
       <Table
         items={failovers.slice((page - 1) * PAGE, page * PAGE)}
         trackBy="id"
@@ -80,7 +78,7 @@ export function FailoversTab({ module }: { readonly module: ModuleView }) {
         selectedItems={selected === undefined ? [] : [selected]}
         onSelectionChange={({ detail }) => detail.selectedItems.forEach(select)}
         onRowClick={({ detail }) => select(detail.item)}
-        loading={value === null && problem === null}
+        source={{ value, problem }}
         loadingText="Loading failovers"
         ariaLabels={{
           tableLabel: "Failovers",

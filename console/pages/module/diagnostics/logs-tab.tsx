@@ -84,7 +84,6 @@ function LogTable({
   const matching = filterEntries(entries ?? [], filter).reverse();
   return (
     <SpaceBetween size="m">
-      {problem !== null && <ProblemAlert problem={problem} />}
       {missing.length > 0 && <MissingNodes header="Some logs are missing" missing={missing} />}
       {archive.problem !== null && <ProblemAlert problem={archive.problem} />}
       {archive.missing.length > 0 && (
@@ -107,7 +106,7 @@ function LogTable({
         cellVerticalAlign="top"
         wrapLines
         contentDensity="compact"
-        loading={entries === null && problem === null}
+        source={{ value: entries, problem }}
         loadingText="Fetching logs from the nodes"
         ariaLabels={{ tableLabel: "Logs" }}
         header={

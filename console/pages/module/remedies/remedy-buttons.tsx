@@ -1,19 +1,20 @@
 import Box from "@cloudscape-design/components/box";
-import Button from "@cloudscape-design/components/button";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
-import { includesRole, roleIn } from "#model/contract/access/grants.ts";
+import { inEachCluster } from "#model/contract/access/permissions.ts";
+import { upgradeApi } from "#model/contract/routes/job.ts";
+import { moduleApi } from "#model/contract/routes/module.ts";
+import { standbyApi } from "#model/contract/routes/standby.ts";
 import type { LocatedProblem } from "#model/states/problems.ts";
-import { useCluster } from "../../../shell/cluster-context.tsx";
-import { useSession } from "../../../shell/session.tsx";
+import { GatedButton } from "../../../shell/permissions.tsx";
 import { advisedRemedies, type Remedy, type RemedyKind } from "../../../view/advised-remedies.ts";
 
 const BUTTONS = {
-  rehearse: { label: "Rehearse", role: "operator" },
-  sync: { label: "Sync standby", role: "admin" },
-  add: { label: "Replicate path", role: "admin" },
-  ignore: { label: "Ignore path", role: "admin" },
-  upgrade: { label: "Upgrade cluster", role: "admin" },
+  rehearse: { label: "Rehearse", requires: standbyApi.rehearse },
+  sync: { label: "Sync standby", requires: standbyApi.sync },
+  add: { label: "Replicate path", requires: moduleApi.changePaths },
+  ignore: { label: "Ignore path", requires: moduleApi.changePaths },
+  upgrade: { label: "Upgrade cluster", requires: inEachCluster(upgradeApi.start) },
 } as const;
 
 interface RemedyButtonsProps {
@@ -28,20 +29,18 @@ export function RemedyButtons({
   kinds = advisedRemedies(problem?.remedy),
   onOpen,
 }: RemedyButtonsProps): ReactNode {
-  const userRole = roleIn(useSession().me.grants, useCluster().clusterId);
   if (kinds.length === 0) return null;
   return (
     <Box margin={{ top: "xs" }}>
       <SpaceBetween direction="horizontal" size="xs">
         {kinds.map((kind) => (
-          <Button
+          <GatedButton
             key={kind}
-            disabled={!includesRole(userRole, BUTTONS[kind].role)}
-            disabledReason={`Requires the ${BUTTONS[kind].role} role (your role: ${userRole ?? "none"}).`}
+            requires={BUTTONS[kind].requires}
             onClick={() => onOpen({ kind, problem })}
           >
             {BUTTONS[kind].label}
-          </Button>
+          </GatedButton>
         ))}
       </SpaceBetween>
     </Box>
