@@ -29,11 +29,12 @@ const belongsTo = ({ field }: FieldError, name: string): boolean =>
 
 interface RequestFormProps {
   readonly problem: ApiProblem | null;
+  readonly size?: "m" | "l";
   readonly children: ReactNode;
 }
 
 /** Ends with an alert, unless a `Field` among the children shows each of the problem's errors. */
-export function RequestForm({ problem, children }: RequestFormProps) {
+export function RequestForm({ problem, size = "m", children }: RequestFormProps) {
   const [names, setNames] = useState<readonly string[]>([]);
   const register = useCallback((name: string) => {
     setNames((all) => [...all, name]);
@@ -44,7 +45,7 @@ export function RequestForm({ problem, children }: RequestFormProps) {
     errors.length > 0 && errors.every((error) => names.some((name) => belongsTo(error, name)));
   return (
     <FormContext value={{ errors, register }}>
-      <SpaceBetween size="m">
+      <SpaceBetween size={size}>
         {children}
         {problem !== null && !isShown && <ProblemAlert problem={problem} />}
       </SpaceBetween>
@@ -56,7 +57,7 @@ interface FieldProps extends Omit<FormFieldProps, "errorText"> {
   /** The value's path in the request, such as `settings.url`. It includes the paths below it. */
   readonly name: string;
   /** The result of the console's own check, which takes precedence. */
-  readonly error?: string | null | undefined;
+  readonly error?: string | false | null | undefined;
 }
 
 export function Field({ name, error, ...props }: FieldProps) {

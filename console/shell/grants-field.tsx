@@ -6,6 +6,7 @@ import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { EVERY_CLUSTER, type Grants } from "#model/contract/access/grants.ts";
 import { Role } from "#model/contract/agent/commands.ts";
+import { Field } from "./form.tsx";
 
 const NONE = { value: "", label: "No role" };
 const OPTIONS = [
@@ -40,7 +41,8 @@ export function GrantsField({
   return (
     <SpaceBetween size="s">
       {[EVERY_CLUSTER, ...listed].map((name) => (
-        <FormField
+        <Field
+          name={name === EVERY_CLUSTER ? "grants" : `grants.${name}`}
           key={name}
           label={name === EVERY_CLUSTER ? "All clusters" : `Cluster ${name}`}
           {...(name === EVERY_CLUSTER
@@ -54,7 +56,7 @@ export function GrantsField({
             selectedOption={OPTIONS.find(({ value }) => value === grants[name]) ?? NONE}
             onChange={({ detail }) => choose(name, detail.selectedOption.value ?? "")}
           />
-        </FormField>
+        </Field>
       ))}
       {others.length > 0 && (
         <FormField label="Add a role in a cluster">

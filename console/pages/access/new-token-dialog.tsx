@@ -1,10 +1,10 @@
-import FormField from "@cloudscape-design/components/form-field";
 import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import type { ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
@@ -54,7 +54,11 @@ export function NewTokenDialog({
       onClose={onClose}
     >
       <SpaceBetween size="m">
-        <FormField label="Node" description="To add a node to the cluster, use the Nodes page.">
+        <Field
+          name="node"
+          label="Node"
+          description="To add a node to the cluster, use the Nodes page."
+        >
           <Select
             options={options}
             placeholder="Choose a node"
@@ -62,14 +66,14 @@ export function NewTokenDialog({
             selectedOption={options.find(({ value }) => value === node) ?? null}
             onChange={({ detail }) => setNode(detail.selectedOption.value ?? node)}
           />
-        </FormField>
-        <FormField label="Expires after">
+        </Field>
+        <Field name="expiresInMs" label="Expires after">
           <Select
             options={LIFETIMES}
             selectedOption={LIFETIMES.find(({ value }) => value === hours) ?? null}
             onChange={({ detail }) => setHours(detail.selectedOption.value ?? hours)}
           />
-        </FormField>
+        </Field>
       </SpaceBetween>
     </Dialog>
   );

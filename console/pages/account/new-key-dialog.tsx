@@ -1,4 +1,3 @@
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import Select from "@cloudscape-design/components/select";
 import { useState } from "react";
@@ -6,6 +5,7 @@ import type { Grants } from "#model/contract/access/grants.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import { GrantsField } from "../../shell/grants-field.tsx";
 import type { ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
@@ -49,21 +49,25 @@ export function NewKeyDialog({
       onSend={() => void send()}
       onClose={onClose}
     >
-      <FormField label="Name" description="The key's purpose, such as ci, laptop or backup.">
+      <Field
+        name="name"
+        label="Name"
+        description="The key's purpose, such as ci, laptop or backup."
+      >
         <Input value={name} onChange={({ detail }) => setName(detail.value)} />
-      </FormField>
+      </Field>
       <GrantsField
         clusters={(value?.clusters ?? []).map(({ id }) => id)}
         grants={grants}
         onChange={setGrants}
       />
-      <FormField label="Expires after">
+      <Field name="expiresInMs" label="Expires after">
         <Select
           options={LIFETIMES}
           selectedOption={LIFETIMES.find((option) => option.value === days) ?? null}
           onChange={({ detail }) => setDays(detail.selectedOption.value ?? days)}
         />
-      </FormField>
+      </Field>
     </Dialog>
   );
 }

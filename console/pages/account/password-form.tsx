@@ -1,12 +1,11 @@
 import Button from "@cloudscape-design/components/button";
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
 import { PASSWORD_LENGTH_MIN } from "#model/contract/access/users.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
 import type { ApiClient } from "../../api/client.ts";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { Field, RequestForm } from "../../shell/form.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { NewPasswordFields } from "../sign-in/new-password-fields.tsx";
 
@@ -33,16 +32,17 @@ export function PasswordForm({
       }}
     >
       <SpaceBetween size="m">
-        <FormField label="Current password">
-          <Input
-            type="password"
-            value={current}
-            autoComplete="current-password"
-            onChange={({ detail }) => setCurrent(detail.value)}
-          />
-        </FormField>
-        <NewPasswordFields lengthMin={PASSWORD_LENGTH_MIN} onChange={setNext} />
-        <ProblemAlert problem={request.problem} />
+        <RequestForm problem={request.problem}>
+          <Field name="current" label="Current password">
+            <Input
+              type="password"
+              value={current}
+              autoComplete="current-password"
+              onChange={({ detail }) => setCurrent(detail.value)}
+            />
+          </Field>
+          <NewPasswordFields name="next" lengthMin={PASSWORD_LENGTH_MIN} onChange={setNext} />
+        </RequestForm>
         <Button
           variant="primary"
           formAction="submit"

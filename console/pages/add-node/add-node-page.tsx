@@ -9,8 +9,8 @@ import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { RequestForm } from "../../shell/form.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { useRequest } from "../../shell/use-request.ts";
@@ -60,10 +60,11 @@ export function AddNodePage() {
           {state === null ? (
             <Spinner />
           ) : (
-            <NodeForm state={state} isSending={request.isSending} onSubmit={createToken} />
+            <RequestForm problem={request.problem}>
+              <NodeForm state={state} isSending={request.isSending} onSubmit={createToken} />
+            </RequestForm>
           )}
         </Container>
-        <ProblemAlert problem={request.problem} />
         {nodes
           .toSorted((a, b) => Number(a.enrolled) - Number(b.enrolled))
           .map((node) => (

@@ -1,11 +1,11 @@
 import ColumnLayout from "@cloudscape-design/components/column-layout";
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { type FormEvent, useState } from "react";
 import type { TokenRequest } from "#model/contract/access/enrolment.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
+import { Field } from "../../shell/form.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
 import { addressError, nextNodeName, nodeNameError } from "../../view/join-checks.ts";
 
@@ -42,25 +42,27 @@ export function NodeForm({ state, isSending, onSubmit }: NodeFormProps) {
     <form onSubmit={(event) => void submit(event)}>
       <SpaceBetween size="m">
         <ColumnLayout columns={2}>
-          <FormField
+          <Field
+            name="node"
             label="Node name"
             constraintText="Lowercase letters, digits, dots and hyphens."
-            errorText={isTried && nameError}
+            error={isTried && nameError}
           >
             <Input value={name} onChange={({ detail }) => setName(detail.value)} />
-          </FormField>
+          </Field>
           {fields.map(({ network, error }) => (
-            <FormField
+            <Field
+              name={`addresses.${network}`}
               key={network}
               label={fields.length === 1 ? "Address" : `Address on network ${network}`}
               constraintText="The IP address or DNS name at which other nodes reach it."
-              errorText={isTried && error}
+              error={isTried && error}
             >
               <Input
                 value={texts.get(network) ?? ""}
                 onChange={({ detail }) => setTexts(new Map(texts).set(network, detail.value))}
               />
-            </FormField>
+            </Field>
           ))}
         </ColumnLayout>
         <GatedButton

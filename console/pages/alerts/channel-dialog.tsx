@@ -1,5 +1,4 @@
 import ColumnLayout from "@cloudscape-design/components/column-layout";
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import RadioGroup from "@cloudscape-design/components/radio-group";
 import Select from "@cloudscape-design/components/select";
@@ -14,9 +13,11 @@ import {
   SMTP_SECURITIES,
 } from "#model/contract/status/alerts.ts";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import type { ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
+import { fieldError } from "../../view/form-text.ts";
 
 const KINDS = ["webhook", "slack", "teams", "pagerduty", "smtp", "sns", "heartbeat"] as const;
 export const KIND_LABELS = {
@@ -31,14 +32,14 @@ export const KIND_LABELS = {
 const SECURITY_LABELS = { starttls: "STARTTLS", tls: "TLS", none: "None" } as const;
 
 /** `name` is the field's name in the API. */
-interface Field {
+interface Setting {
   readonly name: string;
   readonly label: string;
   readonly hint?: string;
   readonly example?: string;
   readonly isOptional?: boolean;
 }
-const FIELDS: Readonly<Record<ChannelKind, readonly Field[]>> = {
+const FIELDS: Readonly<Record<ChannelKind, readonly Setting[]>> = {
   webhook: [
     {
       name: "url",
@@ -138,7 +139,7 @@ export function ChannelDialog({
   const [kind, setKind] = useState<ChannelKind>("webhook");
   const [security, setSecurity] = useState<keyof typeof SMTP_PORTS>("starttls");
   const [values, setValues] = useState<Readonly<Record<string, string>>>({});
-  const nameError = ChannelName.safeParse(name).error?.issues[0]?.message;
+  const nameError = fieldError(ChannelName, name);
   const fields = FIELDS[kind];
   const send = async () => {
     const entries = fields.flatMap(({ name }) =>
@@ -163,23 +164,24 @@ export function ChannelDialog({
       button="Save channel"
       request={request}
       isIncomplete={
-        nameError !== undefined || fields.some((field) => !field.isOptional && !values[field.name])
+        nameError !== null || fields.some((field) => !field.isOptional && !values[field.name])
       }
       onSend={() => void send()}
       onClose={onClose}
     >
       <SpaceBetween size="m">
-        <FormField label="Type">
+        <Field name="kind" label="Type">
           <RadioGroup
             direction="horizontal"
             value={kind}
             items={KINDS.map((value) => ({ value, label: KIND_LABELS[value] }))}
             onChange={({ detail }) => setKind(KINDS.find((id) => id === detail.value) ?? kind)}
           />
-        </FormField>
-        <FormField
+        </Field>
+        <Field
+          name="id"
           label="Name"
-          errorText={name === "" ? undefined : nameError}
+          error={name !== "" && nameError}
           warningText={existing.includes(name) ? `Saving replaces the channel ${name}.` : undefined}
         >
           <Input
@@ -187,10 +189,11 @@ export function ChannelDialog({
             placeholder="on-call"
             onChange={({ detail }) => setName(detail.value)}
           />
-        </FormField>
+        </Field>
         <ColumnLayout columns={kind === "smtp" ? 2 : 1} minColumnWidth={200}>
           {fields.map(({ name, label, hint, example = "", isOptional }) => (
-            <FormField
+            <Field
+              name={name}
               key={name}
               label={isOptional ? `${label} (optional)` : label}
               description={hint}
@@ -202,10 +205,10 @@ export function ChannelDialog({
                 placeholder={name === "port" ? `${SMTP_PORTS[security]}` : example}
                 onChange={({ detail }) => setValues({ ...values, [name]: detail.value })}
               />
-            </FormField>
+            </Field>
           ))}
           {kind === "smtp" && (
-            <FormField label="Encryption">
+            <Field name="security" label="Encryption">
               <Select
                 options={SMTP_SECURITIES.map((value) => ({ value, label: SECURITY_LABELS[value] }))}
                 selectedOption={{ value: security, label: SECURITY_LABELS[security] }}
@@ -216,7 +219,7 @@ export function ChannelDialog({
                   )
                 }
               />
-            </FormField>
+            </Field>
           )}
         </ColumnLayout>
       </SpaceBetween>

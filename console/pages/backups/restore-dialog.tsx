@@ -10,6 +10,7 @@ import { backupApi } from "#model/contract/routes/backup.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { momentText } from "../../view/format.ts";
@@ -96,14 +97,17 @@ export function RestoreDialog({ module, backup, atMs, onStarted, onClose }: Rest
           </Checkbox>
         </>
       )}
-      <FormField label={isInPlace ? `Type ${module.id} to confirm` : `New directory on ${node}`}>
+      <Field
+        name={isInPlace ? "confirm" : "to"}
+        label={isInPlace ? `Type ${module.id} to confirm` : `New directory on ${node}`}
+      >
         <Input
           value={typed}
           autoComplete={false}
           spellcheck={false}
           onChange={({ detail }) => setTyped(detail.value)}
         />
-      </FormField>
+      </Field>
     </Dialog>
   );
 }

@@ -1,5 +1,4 @@
 import Checkbox from "@cloudscape-design/components/checkbox";
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import Textarea from "@cloudscape-design/components/textarea";
 import { useState } from "react";
@@ -14,6 +13,7 @@ import { backupApi } from "#model/contract/routes/backup.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import { SecretDialog } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
@@ -87,7 +87,12 @@ export function ScheduleDialog({ module, onStarted, onClose }: ScheduleDialogPro
       onClose={onClose}
     >
       {FIELDS.map(([name, type, label, description]) => (
-        <FormField key={name} label={label} description={description}>
+        <Field
+          name={name === "minutes" ? "everyMs" : name}
+          key={name}
+          label={label}
+          description={description}
+        >
           <Input
             type={type}
             value={form[name]}
@@ -95,19 +100,20 @@ export function ScheduleDialog({ module, onStarted, onClose }: ScheduleDialogPro
             autoComplete={type === "password" && "new-password"}
             onChange={({ detail }) => setForm({ ...form, [name]: detail.value })}
           />
-        </FormField>
+        </Field>
       ))}
-      <FormField
+      <Field
+        name="credentials"
         label="Credentials (optional)"
         description={CREDENTIALS_TEXT}
-        errorText={credentials.ok ? "" : credentials.error}
+        error={credentials.ok ? "" : credentials.error}
       >
         <Textarea
           value={form.credentials}
           spellcheck={false}
           onChange={({ detail }) => setForm({ ...form, credentials: detail.value })}
         />
-      </FormField>
+      </Field>
       <Checkbox
         checked={form.isContinuous}
         description="Archives every change. The interval is then the longest time between two base backups."

@@ -1,6 +1,5 @@
 import Box from "@cloudscape-design/components/box";
 import ExpandableSection from "@cloudscape-design/components/expandable-section";
-import FormField from "@cloudscape-design/components/form-field";
 import RadioGroup from "@cloudscape-design/components/radio-group";
 import Spinner from "@cloudscape-design/components/spinner";
 import { useState } from "react";
@@ -10,6 +9,7 @@ import { useAction } from "../../actions/use-action.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import { useLoaded } from "../../shell/use-loaded.ts";
 import { VersionDiff } from "./version-diff.tsx";
 
@@ -68,7 +68,7 @@ export function VersionDialog({ module, version, onClose }: VersionDialogProps) 
       </ul>
       {button === "Roll back" && <Box>A rollback restores scripts and settings, not data.</Box>}
       {addsDirectory && (
-        <FormField label="Which node has the data of the added directory?">
+        <Field name="dataFrom" label="Which node has the data of the added directory?">
           <RadioGroup
             value={dataFrom}
             onChange={({ detail }) => setDataFrom(detail.value)}
@@ -77,7 +77,7 @@ export function VersionDialog({ module, version, onClose }: VersionDialogProps) 
               { value: "", label: "Neither: it is empty" },
             ]}
           />
-        </FormField>
+        </Field>
       )}
       {preview !== null && preview.from !== version && (
         <ExpandableSection headerText={`Differences from version ${preview.from}`}>

@@ -2,7 +2,6 @@
 
 import Box from "@cloudscape-design/components/box";
 import Container from "@cloudscape-design/components/container";
-import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import RadioGroup from "@cloudscape-design/components/radio-group";
 import SpaceBetween from "@cloudscape-design/components/space-between";
@@ -10,6 +9,7 @@ import { type ReactNode, useState } from "react";
 import { jobApi } from "#model/contract/routes/job.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { Field } from "../../shell/form.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { momentText } from "../../view/format.ts";
@@ -87,16 +87,16 @@ function MoveDialog({ module, ...handlers }: MoveDialogProps): ReactNode {
         <Box variant="p">
           The module cannot fail over until the new node is in sync. The old copy stays on its disk.
         </Box>
-        <FormField label="From">
+        <Field name="from" label="From">
           <RadioGroup
             value={from}
             items={sources}
             onChange={({ detail }) => setFrom(detail.value)}
           />
-        </FormField>
-        <FormField label="To">
+        </Field>
+        <Field name="to" label="To">
           <RadioGroup value={to} items={targets} onChange={({ detail }) => setTo(detail.value)} />
-        </FormField>
+        </Field>
       </SpaceBetween>
     </JobDialog>
   );

@@ -1,5 +1,4 @@
 import Alert from "@cloudscape-design/components/alert";
-import FormField from "@cloudscape-design/components/form-field";
 import RadioGroup from "@cloudscape-design/components/radio-group";
 import Textarea from "@cloudscape-design/components/textarea";
 import { type ReactNode, useState } from "react";
@@ -9,6 +8,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useAction } from "../../actions/use-action.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import { usePolledRoute } from "../../shell/use-polled-route.ts";
 import { differingPaths } from "../../view/comparison-view.ts";
 
@@ -51,7 +51,8 @@ export function RepairDialog({ module, onClose }: RepairDialogProps): ReactNode 
       onSend={isDone ? onClose : () => void send(module.id, { kind: "repair", dataFrom, paths })}
       onClose={onClose}
     >
-      <FormField
+      <Field
+        name="paths"
         label="Paths"
         constraintText={`Up to ${REPAIR_PATHS_MAX} absolute paths, one per line. A directory stands for everything below it.`}
       >
@@ -60,8 +61,9 @@ export function RepairDialog({ module, onClose }: RepairDialogProps): ReactNode 
           spellcheck={false}
           onChange={({ detail }) => setText(detail.value)}
         />
-      </FormField>
-      <FormField
+      </Field>
+      <Field
+        name="dataFrom"
         label="Node with the correct version"
         description="The application keeps running. The other node's version is set aside."
       >
@@ -70,7 +72,7 @@ export function RepairDialog({ module, onClose }: RepairDialogProps): ReactNode 
           items={module.nodes.map(({ nodeId }) => ({ value: nodeId, label: nodeId }))}
           onChange={({ detail }) => setDataFrom(detail.value)}
         />
-      </FormField>
+      </Field>
       {operation !== null && (
         <Alert type={ALERT_TYPES[operation.state]}>
           {operation.steps[0]?.text || operation.text}

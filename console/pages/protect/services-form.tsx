@@ -7,7 +7,6 @@ import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import Input from "@cloudscape-design/components/input";
 import RadioGroup from "@cloudscape-design/components/radio-group";
-import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Textarea from "@cloudscape-design/components/textarea";
 import Tiles from "@cloudscape-design/components/tiles";
@@ -16,8 +15,8 @@ import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import { jobApi } from "#model/contract/routes/job.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { isSyncMode, SYNC_MODE_TEXTS, SYNC_MODES } from "#model/replication/sync-modes.ts";
+import { Field, RequestForm } from "../../shell/form.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import type { Request } from "../../shell/use-request.ts";
 import { obstacleOf, type ProtectForm, sizeError, withNode } from "../../view/protect-form.ts";
 import { ServicesTable } from "./services-table.tsx";
@@ -88,7 +87,7 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
   );
   return (
     <Form actions={submit}>
-      <SpaceBetween size="l">
+      <RequestForm size="l" problem={request.problem}>
         {runningJob && (
           <Alert
             action={
@@ -119,13 +118,18 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
           />
         </FormField>
         {isServer && (
-          <FormField label="Server address" description="Its IPv4 address, in the nodes' subnet.">
+          <Field
+            name="address"
+            label="Server address"
+            description="Its IPv4 address, in the nodes' subnet."
+          >
             <Input placeholder="10.0.0.5" {...text("from")} />
-          </FormField>
+          </Field>
         )}
         <Container header={<Header variant="h2">Nodes</Header>}>
           <ColumnLayout columns={2}>
-            <FormField
+            <Field
+              name={isServer ? "node" : "dataFrom"}
               label={isServer ? "Primary" : "Node with the data"}
               description={NODE_DESCRIPTIONS[form.scope]}
             >
@@ -134,15 +138,19 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
                 items={choices(nodes)}
                 onChange={({ detail }) => onChange(withNode(form, detail.value, nodes))}
               />
-            </FormField>
+            </Field>
             {form.node !== null && nodes.length > 1 && (
-              <FormField label="Standby" description="It gets the application, and may be empty.">
+              <Field
+                name="nodes"
+                label="Standby"
+                description="It gets the application, and may be empty."
+              >
                 <RadioGroup
                   value={form.standby}
                   items={choices(nodes.filter((id) => id !== form.node))}
                   onChange={({ detail }) => onChange({ ...form, standby: detail.value })}
                 />
-              </FormField>
+              </Field>
             )}
           </ColumnLayout>
         </Container>
@@ -157,43 +165,46 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
         <Container header={<Header variant="h2">Settings</Header>}>
           <ColumnLayout columns={2}>
             {!isServer && (
-              <FormField label="Virtual IP" description="Not needed behind a load balancer.">
+              <Field name="vip" label="Virtual IP" description="Not needed behind a load balancer.">
                 <Input {...text("vip")} />
-              </FormField>
+              </Field>
             )}
-            <FormField
+            <Field
+              name="name"
               label="Module name"
               description={`By default, ${isMachine ? "the host name" : "the first service's name"}.`}
             >
               <Input {...text("name")} />
-            </FormField>
+            </Field>
             {isMachine && (
-              <FormField
+              <Field
+                name="machine.sizeBytes"
                 label="Disk size in GiB"
                 description="By default, the used space with room to grow."
-                errorText={sizeError(form)}
+                error={sizeError(form)}
               >
                 <Input inputMode="numeric" {...text("size")} />
-              </FormField>
+              </Field>
             )}
             {isMachine && (
-              <FormField
+              <Field
+                name="machine.data"
                 label="Data directory"
                 description="Holds the machine's disk. By default, /srv/machines/NAME."
               >
                 <Input {...text("data")} />
-              </FormField>
+              </Field>
             )}
             {!isMachine && (
-              <FormField label="Additional paths" description="Optional, one path per line.">
+              <Field name="add" label="Additional paths" description="Optional, one path per line.">
                 <Textarea rows={2} {...text("add")} />
-              </FormField>
+              </Field>
             )}
-            <FormField label="Excluded paths" description="Optional, one path per line.">
+            <Field name="exclude" label="Excluded paths" description="Optional, one path per line.">
               <Textarea rows={2} {...text("exclude")} />
-            </FormField>
+            </Field>
             {!isMachine && (
-              <FormField label="Replication mode">
+              <Field name="sync" label="Replication mode">
                 <RadioGroup
                   value={form.sync}
                   items={MODES}
@@ -201,15 +212,14 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
                     isSyncMode(value) && onChange({ ...form, sync: value })
                   }
                 />
-              </FormField>
+              </Field>
             )}
           </ColumnLayout>
         </Container>
         {request.progress !== null && (
           <StatusIndicator type="loading">{request.progress}</StatusIndicator>
         )}
-        <ProblemAlert problem={request.problem} />
-      </SpaceBetween>
+      </RequestForm>
     </Form>
   );
 }

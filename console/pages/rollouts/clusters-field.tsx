@@ -1,7 +1,7 @@
-import FormField from "@cloudscape-design/components/form-field";
 import Multiselect from "@cloudscape-design/components/multiselect";
 import type { ReactNode } from "react";
 import { clusterHealthLabel } from "#model/states/module-health.ts";
+import { Field } from "../../shell/form.tsx";
 import { useWholeFleet, whyTooMany } from "./use-whole-fleet.ts";
 
 interface ClustersFieldProps {
@@ -20,7 +20,12 @@ export function ClustersField({ clusters, description, onChange }: ClustersField
   const select = (chosen: readonly string[]): void =>
     onChange([...new Set([...clusters.filter((id) => chosen.includes(id)), ...chosen])]);
   return (
-    <FormField label="Clusters" errorText={whyTooMany(clusters.length)} description={description}>
+    <Field
+      name="clusters"
+      label="Clusters"
+      error={whyTooMany(clusters.length)}
+      description={description}
+    >
       <Multiselect
         filteringType="auto"
         filteringAriaLabel="Find clusters"
@@ -32,6 +37,6 @@ export function ClustersField({ clusters, description, onChange }: ClustersField
         selectedOptions={options.filter(({ value }) => clusters.includes(value))}
         onChange={({ detail }) => select(detail.selectedOptions.map(({ value = "" }) => value))}
       />
-    </FormField>
+    </Field>
   );
 }

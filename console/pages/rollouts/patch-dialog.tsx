@@ -1,10 +1,10 @@
 import Box from "@cloudscape-design/components/box";
-import FormField from "@cloudscape-design/components/form-field";
 import RadioGroup from "@cloudscape-design/components/radio-group";
 import { useState } from "react";
 import { useNavigate } from "react-router";
 import { RebootPolicy } from "#model/contract/jobs/patching.ts";
 import { patchApi } from "#model/contract/routes/job.ts";
+import { Field } from "../../shell/form.tsx";
 import { JobDialog } from "../jobs/job-dialog.tsx";
 import { ClustersField } from "./clusters-field.tsx";
 import { whyTooMany } from "./use-whole-fleet.ts";
@@ -50,13 +50,13 @@ export function PatchDialog({ clusterId, onClose }: PatchDialogProps) {
           onChange={setClusters}
         />
       )}
-      <FormField label="Reboot">
+      <Field name="reboot" label="Reboot">
         <RadioGroup
           items={REBOOT_CHOICES}
           value={reboot}
           onChange={({ detail }) => setReboot(RebootPolicy.parse(detail.value))}
         />
-      </FormField>
+      </Field>
     </JobDialog>
   );
 }

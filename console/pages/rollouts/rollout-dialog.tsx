@@ -1,7 +1,6 @@
 import Box from "@cloudscape-design/components/box";
 import ColumnLayout from "@cloudscape-design/components/column-layout";
 import FileInput from "@cloudscape-design/components/file-input";
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import Multiselect from "@cloudscape-design/components/multiselect";
 import Select from "@cloudscape-design/components/select";
@@ -11,6 +10,7 @@ import { ModuleName } from "#model/contract/common.ts";
 import { ROLLOUT_BATCH, ROLLOUT_BATCH_MAX, ROLLOUT_WATCH_MS } from "#model/contract/jobs/jobs.ts";
 import type { ApiProblem } from "../../api/client.ts";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { startRollout, whyNotArchive } from "./start-rollout.ts";
 import { useWholeFleet, whyTooMany } from "./use-whole-fleet.ts";
@@ -74,7 +74,7 @@ export function RolloutDialog({ onClose }: { readonly onClose: () => void }) {
         The application restarts in each cluster, with that cluster's parameter values. If its
         health drops, that cluster is rolled back and the rollout stops.
       </Box>
-      <FormField label="Module file" constraintText={file?.name} errorText={errors.file}>
+      <Field name="pieces" label="Module file" constraintText={file?.name} error={errors.file}>
         <FileInput
           accept=".safe"
           value={file === null ? [] : [file]}
@@ -85,11 +85,11 @@ export function RolloutDialog({ onClose }: { readonly onClose: () => void }) {
         >
           Choose a .safe file
         </FileInput>
-      </FormField>
-      <FormField label="Module name" errorText={errors.module}>
+      </Field>
+      <Field name="module" label="Module name" error={errors.module}>
         <Input value={module} onChange={({ detail }) => setModule(detail.value.trim())} />
-      </FormField>
-      <FormField label="Canary" description="Updated first, alone.">
+      </Field>
+      <Field name="clusters.0" label="Canary" description="Updated first, alone.">
         <Select
           filteringType="auto"
           filteringAriaLabel="Find a cluster"
@@ -98,8 +98,8 @@ export function RolloutDialog({ onClose }: { readonly onClose: () => void }) {
           selectedOption={selectedCanary}
           onChange={({ detail }) => setCanary(detail.selectedOption.value ?? "")}
         />
-      </FormField>
-      <FormField label="Other clusters" errorText={errors.others}>
+      </Field>
+      <Field name="clusters" label="Other clusters" error={errors.others}>
         <Multiselect
           filteringType="auto"
           filteringAriaLabel="Find clusters"
@@ -113,22 +113,22 @@ export function RolloutDialog({ onClose }: { readonly onClose: () => void }) {
             setOthers(detail.selectedOptions.map(({ value = "" }) => value))
           }
         />
-      </FormField>
+      </Field>
       <ColumnLayout columns={2}>
-        <FormField label="Clusters per wave" errorText={errors.batch}>
+        <Field name="batch" label="Clusters per wave" error={errors.batch}>
           <Input
             inputMode="numeric"
             value={batch}
             onChange={({ detail }) => setBatch(detail.value)}
           />
-        </FormField>
-        <FormField label="Minutes to watch each cluster" errorText={errors.minutes}>
+        </Field>
+        <Field name="watchMs" label="Minutes to watch each cluster" error={errors.minutes}>
           <Input
             inputMode="numeric"
             value={minutes}
             onChange={({ detail }) => setMinutes(detail.value)}
           />
-        </FormField>
+        </Field>
       </ColumnLayout>
     </Dialog>
   );

@@ -16,8 +16,8 @@ import type { ClusterState } from "../../api/cluster-state.ts";
 import { CodeBlock } from "../../shell/code-block.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field, RequestForm } from "../../shell/form.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { fieldError } from "../../view/form-text.ts";
@@ -51,22 +51,23 @@ export function AddressSection({ state, drivers }: AddressSectionProps) {
       }
     >
       <SpaceBetween size="l">
-        <FormField label="Driver" constraintText={selected?.description}>
-          <Select
-            options={groups}
-            selectedOption={selected}
-            onChange={({ detail }) => form.setDriver(detail.selectedOption.value ?? form.driver)}
-          />
-        </FormField>
-        {form.hasSettings && <DriverFields key={form.driver} form={form} />}
-        {form.hasSettings && !form.isReadOnly && <PlannedModule onAdd={form.addModule} />}
-        {preflight !== null && <PreflightResult preflight={preflight} />}
-        {preflight?.permissions != null && (
-          <ExpandableSection headerText="Permissions that the control plane needs">
-            <CodeBlock name="policy" text={JSON.stringify(preflight.permissions, null, 2)} />
-          </ExpandableSection>
-        )}
-        {request.problem !== null && <ProblemAlert problem={request.problem} />}
+        <RequestForm size="l" problem={request.problem}>
+          <Field name="addressDriver" label="Driver" constraintText={selected?.description}>
+            <Select
+              options={groups}
+              selectedOption={selected}
+              onChange={({ detail }) => form.setDriver(detail.selectedOption.value ?? form.driver)}
+            />
+          </Field>
+          {form.hasSettings && <DriverFields key={form.driver} form={form} />}
+          {form.hasSettings && !form.isReadOnly && <PlannedModule onAdd={form.addModule} />}
+          {preflight !== null && <PreflightResult preflight={preflight} />}
+          {preflight?.permissions != null && (
+            <ExpandableSection headerText="Permissions that the control plane needs">
+              <CodeBlock name="policy" text={JSON.stringify(preflight.permissions, null, 2)} />
+            </ExpandableSection>
+          )}
+        </RequestForm>
         <SpaceBetween direction="horizontal" size="xs">
           {form.hasSettings && (
             <GatedButton requires={form.permission} {...button} onClick={() => void form.check()}>

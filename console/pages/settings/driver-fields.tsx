@@ -1,24 +1,24 @@
 import ColumnLayout from "@cloudscape-design/components/column-layout";
 import ExpandableSection from "@cloudscape-design/components/expandable-section";
-import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import Input from "@cloudscape-design/components/input";
 import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Textarea from "@cloudscape-design/components/textarea";
-import { type Field, problemAt } from "../../view/driver-form.ts";
+import { Field } from "../../shell/form.tsx";
+import { problemAt, type Field as Setting } from "../../view/driver-form.ts";
 import { capitalized } from "../../view/form-text.ts";
 import type { DriverForm } from "./use-driver-form.ts";
 
 /** The driver's own settings, then those of each node and module. */
 export function DriverFields({ form }: { readonly form: DriverForm }) {
-  const isAdvanced = ({ group, isRequired }: Field) => group === "" && !isRequired;
+  const isAdvanced = ({ group, isRequired }: Setting) => group === "" && !isRequired;
   const advanced = form.fields.filter(isAdvanced);
   const groups = Map.groupBy(
     form.fields.filter((field) => !isAdvanced(field)),
     ({ group }) => group,
   );
-  const grid = (fields: readonly Field[]) => (
+  const grid = (fields: readonly Setting[]) => (
     <ColumnLayout columns={Math.min(2, fields.length)} minColumnWidth={280}>
       {fields.map((field) => (
         <DriverField key={field.id} field={field} form={form} />
@@ -54,7 +54,7 @@ export function DriverFields({ form }: { readonly form: DriverForm }) {
 
 const FORMATS = { text: "", integer: "", list: "Separate entries with commas.", json: "JSON." };
 
-function DriverField({ field, form }: { readonly field: Field; readonly form: DriverForm }) {
+function DriverField({ field, form }: { readonly field: Setting; readonly form: DriverForm }) {
   const { id, group, label, kind, isRequired, choices, hint, fallback } = field;
   const value = form.texts.get(id) ?? "";
   const error = problemAt(field, form.preflight?.problems ?? []);
@@ -68,10 +68,11 @@ function DriverField({ field, form }: { readonly field: Field; readonly form: Dr
   };
   const options = choices.map((choice) => ({ value: choice }));
   return (
-    <FormField
+    <Field
+      name={`addressSettings.${id}`}
       label={isRequired ? label : `${label} (optional)`}
       constraintText={error === undefined && `${hint && `${capitalized(hint)}.`} ${FORMATS[kind]}`}
-      errorText={error !== undefined && capitalized(error)}
+      error={error !== undefined && capitalized(error)}
       stretch
     >
       {choices.length > 0 ? (
@@ -86,6 +87,6 @@ function DriverField({ field, form }: { readonly field: Field; readonly form: Dr
       ) : (
         <Input {...input} />
       )}
-    </FormField>
+    </Field>
   );
 }

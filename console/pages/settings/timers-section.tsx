@@ -1,5 +1,4 @@
 import Container from "@cloudscape-design/components/container";
-import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import RadioGroup from "@cloudscape-design/components/radio-group";
 import SpaceBetween from "@cloudscape-design/components/space-between";
@@ -12,6 +11,7 @@ import { timersInUse } from "#model/states/timers-in-use.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
@@ -75,7 +75,8 @@ function ChangeDialog({ state: { clusterId, cluster }, onClose }: ChangeDialogPr
       onSend={() => void save()}
       onClose={onClose}
     >
-      <FormField
+      <Field
+        name="timers"
         label="Timer profile"
         description="The nodes apply it within seconds. Nothing restarts."
       >
@@ -84,7 +85,7 @@ function ChangeDialog({ state: { clusterId, cluster }, onClose }: ChangeDialogPr
           items={TIMER_CHOICES}
           onChange={({ detail }) => setTimers(detail.value)}
         />
-      </FormField>
+      </Field>
       <CommandLine line={`mirrorfarm --cluster ${clusterId} cluster timers ${timers}`} />
     </Dialog>
   );

@@ -1,7 +1,6 @@
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
 import Form from "@cloudscape-design/components/form";
-import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import Input from "@cloudscape-design/components/input";
 import RadioGroup from "@cloudscape-design/components/radio-group";
@@ -13,7 +12,7 @@ import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { unchecked } from "#model/contract/routes/request.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { CommandLine } from "../../shell/command-line.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { Field, RequestForm } from "../../shell/form.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { useRequest } from "../../shell/use-request.ts";
@@ -54,26 +53,26 @@ export function CreateClusterPage() {
         }
       >
         <Container>
-          <SpaceBetween size="l">
-            <FormField
+          <RequestForm size="l" problem={isTaken ? null : request.problem}>
+            <Field
+              name="id"
               label="Cluster name"
               constraintText="Lowercase letters, digits, dots and hyphens. It cannot be changed."
-              errorText={tried === null ? null : (invalid ?? taken)}
+              error={tried === null ? null : (invalid ?? taken)}
             >
               <Input value={text} placeholder="prod" onChange={(e) => setText(e.detail.value)} />
-            </FormField>
-            <FormField label="Failure detection">
+            </Field>
+            <Field name="timers" label="Failure detection">
               <RadioGroup
                 value={timers}
                 items={TIMER_CHOICES}
                 onChange={(e) => setTimers(e.detail.value)}
               />
-            </FormField>
+            </Field>
             <CommandLine
               line={`mirrorfarm cluster create ${shellWord(name || "NAME")} --timers ${timers}`}
             />
-            {!isTaken && <ProblemAlert problem={request.problem} />}
-          </SpaceBetween>
+          </RequestForm>
         </Container>
       </Form>
     </form>

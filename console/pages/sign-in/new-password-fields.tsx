@@ -2,12 +2,16 @@ import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
+import { Field } from "../../shell/form.tsx";
 
 /** A new password and its confirmation. Reports null while it is too short or the two differ. */
 export function NewPasswordFields({
+  name,
   lengthMin,
   onChange,
 }: {
+  /** The password's field in the request. */
+  readonly name: string;
   readonly lengthMin: number;
   readonly onChange: (password: string | null) => void;
 }) {
@@ -21,7 +25,8 @@ export function NewPasswordFields({
   const isDifferent = second !== "" && !first.startsWith(second);
   return (
     <SpaceBetween size="m">
-      <FormField
+      <Field
+        name={name}
         label="New password"
         constraintText={`At least ${lengthMin} characters. A passphrase of random words works well.`}
       >
@@ -31,7 +36,7 @@ export function NewPasswordFields({
           autoComplete="new-password"
           onChange={({ detail }) => update(detail.value, second)}
         />
-      </FormField>
+      </Field>
       <FormField
         label="Confirm password"
         {...(isDifferent ? { errorText: "The passwords do not match." } : {})}

@@ -3,7 +3,6 @@
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
-import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
@@ -12,6 +11,7 @@ import { type ReactNode, useEffect, useState } from "react";
 import type { SignInWays } from "#model/contract/access/users.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
 import type { ApiClient } from "../../api/client.ts";
+import { Field, RequestForm } from "../../shell/form.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { WelcomeForm } from "./welcome-form.tsx";
@@ -101,23 +101,24 @@ function PasswordForm({ api, onSignedIn }: SignInProps) {
       }}
     >
       <SpaceBetween size="m">
-        <FormField label="Name">
-          <Input
-            value={name}
-            autoFocus
-            autoComplete="username"
-            onChange={({ detail }) => setName(detail.value)}
-          />
-        </FormField>
-        <FormField label="Password">
-          <Input
-            type="password"
-            value={password}
-            autoComplete="current-password"
-            onChange={({ detail }) => setPassword(detail.value)}
-          />
-        </FormField>
-        <ProblemAlert problem={request.problem} />
+        <RequestForm problem={request.problem}>
+          <Field name="name" label="Name">
+            <Input
+              value={name}
+              autoFocus
+              autoComplete="username"
+              onChange={({ detail }) => setName(detail.value)}
+            />
+          </Field>
+          <Field name="password" label="Password">
+            <Input
+              type="password"
+              value={password}
+              autoComplete="current-password"
+              onChange={({ detail }) => setPassword(detail.value)}
+            />
+          </Field>
+        </RequestForm>
         <Button variant="primary" formAction="submit" loading={request.isSending} fullWidth>
           Sign in
         </Button>

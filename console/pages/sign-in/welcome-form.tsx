@@ -1,13 +1,12 @@
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
 import { PASSWORD_LENGTH_MIN } from "#model/contract/access/users.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
 import type { ApiClient } from "../../api/client.ts";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { Field, RequestForm } from "../../shell/form.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { NewPasswordFields } from "./new-password-fields.tsx";
 
@@ -31,20 +30,29 @@ export function WelcomeForm({ api }: { readonly api: ApiClient }) {
       }}
     >
       <SpaceBetween size="m">
-        <Box>
-          Choose a name and password for the first admin account. You can add other users
-          afterwards.
-        </Box>
-        <FormField label="Name" constraintText="Use lowercase letters, digits, dots and hyphens.">
-          <Input
-            value={name}
-            autoFocus
-            autoComplete="username"
-            onChange={({ detail }) => setName(detail.value)}
+        <RequestForm problem={request.problem}>
+          <Box>
+            Choose a name and password for the first admin account. You can add other users
+            afterwards.
+          </Box>
+          <Field
+            name="name"
+            label="Name"
+            constraintText="Use lowercase letters, digits, dots and hyphens."
+          >
+            <Input
+              value={name}
+              autoFocus
+              autoComplete="username"
+              onChange={({ detail }) => setName(detail.value)}
+            />
+          </Field>
+          <NewPasswordFields
+            name="password"
+            lengthMin={PASSWORD_LENGTH_MIN}
+            onChange={setPassword}
           />
-        </FormField>
-        <NewPasswordFields lengthMin={PASSWORD_LENGTH_MIN} onChange={setPassword} />
-        <ProblemAlert problem={request.problem} />
+        </RequestForm>
         <Button
           variant="primary"
           formAction="submit"

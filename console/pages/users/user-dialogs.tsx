@@ -1,5 +1,4 @@
 import Box from "@cloudscape-design/components/box";
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import { useState } from "react";
 import type * as z from "zod/mini";
@@ -8,6 +7,7 @@ import type { PersonView, PersonWithPassword } from "#model/contract/access/user
 import { accessApi } from "#model/contract/routes/access.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { Dialog } from "../../shell/dialog.tsx";
+import { Field } from "../../shell/form.tsx";
 import { GrantsField } from "../../shell/grants-field.tsx";
 import type { ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
@@ -56,9 +56,13 @@ export function InviteDialog({ onDone, onClose }: DialogCallbacks) {
       onSend={() => void send()}
       onClose={onClose}
     >
-      <FormField label="Name" constraintText="Use lowercase letters, digits, dots and hyphens.">
+      <Field
+        name="name"
+        label="Name"
+        constraintText="Use lowercase letters, digits, dots and hyphens."
+      >
         <Input value={name} onChange={({ detail }) => setName(detail.value)} />
-      </FormField>
+      </Field>
       <GrantsField clusters={clusters} grants={grants} onChange={setGrants} />
     </Dialog>
   );

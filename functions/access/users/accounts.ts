@@ -2,7 +2,7 @@
 
 import { type Grants, roleIn } from "#model/contract/access/grants.ts";
 import type { PersonView } from "#model/contract/access/users.ts";
-import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { unlessSame } from "../../state/collection.ts";
 import { EVERYWHERE } from "../../state/records.ts";
@@ -154,11 +154,12 @@ export class Accounts {
     const found = await records.accounts.read(EVERYWHERE, id);
     if (found === null || found.value.password === null) return err(USER_NOT_FOUND);
     const { name, password } = found.value;
-    const problem = validatePassword(change.next, name);
+    const problem = validatePassword(change.next, name, "next");
     if (problem !== null) return err(problem);
     const matches = await passwords.verify(change.current, password);
     if (!matches.ok) return matches;
-    if (!matches.value) return err(failure("forbidden", "the current password is incorrect"));
+    if (!matches.value)
+      return err(inField("current", failure("forbidden", "the current password is incorrect")));
     if (change.next === change.current)
       return err(invalidField("next", "the new password must differ from the current one"));
     const hash = await passwords.hash(change.next);

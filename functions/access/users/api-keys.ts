@@ -5,7 +5,7 @@
 
 import { areWithin, commonGrants, type Grants, roleIn } from "#model/contract/access/grants.ts";
 import type { KeyView } from "#model/contract/access/users.ts";
-import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { Versioned } from "../../state/collection.ts";
 import { StoreError } from "../../state/ports.ts";
@@ -81,7 +81,12 @@ export class ApiKeys {
     if (Object.keys(grants).length === 0)
       return err(invalidField("grants", "at least one role is required"));
     if (!areWithin(grants, creator.grants)) {
-      return err(failure("forbidden", "an API key cannot have more permissions than its creator"));
+      return err(
+        inField(
+          "grants",
+          failure("forbidden", "an API key cannot have more permissions than its creator"),
+        ),
+      );
     }
     const owner = await this.#owner(creator.id);
     if (owner === null) return err(failure("notSignedIn", "this account is no longer active"));

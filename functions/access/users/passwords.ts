@@ -97,20 +97,17 @@ const derive = (password: string, salt: string, options: ScryptOptions): Promise
   });
 
 /** Rejects short and trivially guessable passwords. Returns null for an acceptable one. */
-export function validatePassword(password: string, name: string): ApiFailure | null {
+export function validatePassword(
+  password: string,
+  name: string,
+  field = "password",
+): ApiFailure | null {
   const text = password.normalize("NFKC").toLowerCase();
   const letters = [...text];
   if (letters.length < PASSWORD_LENGTH_MIN) {
-    return invalidField(
-      "password",
-      `the password must have at least ${PASSWORD_LENGTH_MIN} characters`,
-    );
+    return invalidField(field, `the password must have at least ${PASSWORD_LENGTH_MIN} characters`);
   }
   const rest = text.replaceAll(name.toLowerCase(), "").replaceAll("mirrorfarm", "");
   if (new Set(rest).size >= 5) return null;
-  return invalidField(
-    "password",
-    "this password is too easy to guess",
-    "use several unrelated words",
-  );
+  return invalidField(field, "this password is too easy to guess", "use several unrelated words");
 }

@@ -7,7 +7,13 @@ import type {
 } from "#model/contract/cluster/configuration.ts";
 import { addressDriverOf } from "#model/contract/cluster/configuration.ts";
 import { MODULES_MAX } from "#model/contract/common.ts";
-import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import {
+  type ApiFailure,
+  failure,
+  inFields,
+  invalidField,
+  malformedRequest,
+} from "#model/contract/errors.ts";
 import { parseWindow } from "#model/jobs/maintenance-window.ts";
 import { hasMachineRuntime, isMachine } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
@@ -228,8 +234,12 @@ function addressProblem({
   const [first, ...others] = problems;
   if (first === undefined) return null;
   const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
+  const fields = problems.map(({ text, setting }) => ({
+    field: ["addressSettings", ...(setting?.path ?? [])].join("."),
+    message: setting?.message ?? text,
+  }));
   return {
-    ...invalidField("addressSettings", `${first.text}${more}`.slice(0, 900), first.remedy),
+    ...inFields(fields, malformedRequest(`${first.text}${more}`.slice(0, 900), first.remedy)),
     details: problems.map(({ text }) => text).slice(0, 60),
   };
 }

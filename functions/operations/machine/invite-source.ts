@@ -1,7 +1,7 @@
 /** Connects a server that is not a node to the node into which it is to move. */
 import * as z from "zod/mini";
 import { machineDeliveryOf } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
 import {
   SourceInvitation,
   type SourceRequest,
@@ -27,7 +27,7 @@ export function sourceRefusal(
   const owner = settings.nodes.find(({ addresses }) => Object.values(addresses).includes(address));
   if (owner !== undefined)
     return invalidField(
-      "from",
+      "address",
       `${address} is the address of ${owner.id}`,
       `use --node ${owner.id} instead of --from`,
     );
@@ -47,10 +47,13 @@ async function holderRefusal(
   for (const { id, sha256 } of cluster.modules) {
     const config = await storedConfig(cp, validateModule, sha256);
     if (config?.ok && virtualAddressesOf(config.value).some(({ addr }) => addr === address))
-      return failure(
-        "conflict",
-        `${address} is already the virtual IP of ${id}`,
-        "see mirrorfarm status",
+      return inField(
+        "address",
+        failure(
+          "conflict",
+          `${address} is already the virtual IP of ${id}`,
+          "see mirrorfarm status",
+        ),
       );
   }
   return null;

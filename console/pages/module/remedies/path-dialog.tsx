@@ -1,7 +1,6 @@
 /** `module path add` and `module path ignore`: creates the next version, then offers to apply it. */
 import Alert from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import { type ReactNode, useState } from "react";
 import { moduleApi } from "#model/contract/routes/module.ts";
@@ -12,6 +11,7 @@ import { whyNotListable } from "#model/units/paths/listable-path.ts";
 import { useCluster } from "../../../shell/cluster-context.tsx";
 import { CommandLine } from "../../../shell/command-line.tsx";
 import { Dialog } from "../../../shell/dialog.tsx";
+import { Field } from "../../../shell/form.tsx";
 import { useSession } from "../../../shell/session.tsx";
 import { useRequest } from "../../../shell/use-request.ts";
 import { servingNodeOf } from "../../../view/node-appearance.ts";
@@ -76,13 +76,17 @@ export function PathDialog(props: PathDialogProps): ReactNode {
       <Box variant="p">
         {effect} This saves a new version, which stays pending until you apply it in the next step.
       </Box>
-      <FormField label="Path" errorText={path !== "" && pathError && `Invalid path: ${pathError}.`}>
+      <Field
+        name="paths"
+        label="Path"
+        error={path !== "" && pathError && `Invalid path: ${pathError}.`}
+      >
         <Input
           value={typed}
           placeholder="/srv/uploads"
           onChange={({ detail }) => setTyped(detail.value)}
         />
-      </FormField>
+      </Field>
       {obstacle !== null && <Alert type="warning">{obstacle}</Alert>}
       {request.progress !== null && <Box color="text-body-secondary">{request.progress}</Box>}
       <CommandLine
