@@ -305,7 +305,7 @@ function observeData(s: NodeState, e: DataEvent, nowMs: BootMs): NodeState {
     case "peerFlushed":
       return flushed(s, e.peer, nowMs);
     case "flushFailed":
-      return flushFailed(s, e.peer, e.cause);
+      return flushFailed(s, e.peer, e.cause, nowMs);
     case "filesChanged":
       return patchWatermarks(countLoneWrites(s, e, nowMs), { hasChanges: true });
     case "watermarksSaved":

@@ -62,6 +62,11 @@ export type PeerState = {
   readonly isStartWanted: boolean;
   /** The sender is stopping or blocked, so the primary should request its standing vote. */
   readonly isLeaving: boolean;
+  /**
+   * As secondary: although leaving, it receives until the primary has stopped. As primary: it has
+   * heard that (node/module-stop.ts). Since 0.7.0.
+   */
+  readonly stopsWithPeer?: true | undefined;
   /** The sender has heard the receiver within `detectAfter`. */
   readonly hearsPeer: boolean;
   /** The witness has not answered the sender for `witnessAwayAfter`. */

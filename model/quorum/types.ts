@@ -35,9 +35,12 @@ export type NodeConfig = {
 };
 
 export type Command =
-  /** `dataFrom` names the good copy for the first start. It is ignored once a record exists. */
-  | { readonly kind: "start"; readonly dataFrom: NodeId | null }
-  | { readonly kind: "stop" }
+  /**
+   * `dataFrom` names the good copy for the first start. It is ignored once a record exists.
+   * `withPeer`: the peer gets the same command (node/module-stop.ts).
+   */
+  | { readonly kind: "start"; readonly dataFrom: NodeId | null; readonly withPeer?: boolean }
+  | { readonly kind: "stop"; readonly withPeer?: boolean }
   | { readonly kind: "switchover" }
   /** A fenced primary gives up before `giveUpAfter`, so that it can be forced. Others ignore it. */
   | { readonly kind: "giveUp" }

@@ -291,7 +291,7 @@ function handoverRefusal(
   );
 }
 
-/** Stops secondaries first, so that the primary's stop cannot trigger a failover. */
+/** Secondaries get their stop first, so that the primary's stop cannot trigger a failover. */
 function stopPhases(
   module: ModuleEntry,
   record: WitnessRecord | null,

@@ -1,6 +1,6 @@
 /**
  * A command creates an operation, which consists of per-node steps in ordered phases. For example,
- * a module stops on its secondary first to avoid a failover. A step that is not started in time
+ * a secondary gets its stop first to avoid a failover. A step that is not started in time
  * expires, so that a stale command never runs unexpectedly.
  */
 
@@ -171,6 +171,9 @@ function asCommand(operation: Operation, step: OperationStep, nowMs: number): No
   // start of a node that only receives a resync.
   const isReceiver = step.kind === "start" && dataFrom !== step.nodeId;
   const checksEpoch = applies === undefined && !isReceiver && dependsOnEpoch(operation);
+  const withPeer =
+    (step.kind === "start" || step.kind === "stop") &&
+    operation.steps.some(({ kind, nodeId }) => kind === step.kind && nodeId !== step.nodeId);
   return {
     id: step.id,
     operationId: operation.id,
@@ -182,6 +185,7 @@ function asCommand(operation: Operation, step: OperationStep, nowMs: number): No
     ...(dataFrom === undefined ? {} : { dataFrom }),
     ...(epoch === undefined || !checksEpoch ? {} : { epoch }),
     ...(applies === undefined ? {} : { applies }),
+    ...(withPeer ? { withPeer } : {}),
     ...(forMs === undefined ? {} : { forMs }),
     ...(operation.aside === undefined ? {} : { aside: operation.aside }),
     ...(operation.paths === undefined ? {} : { paths: operation.paths }),

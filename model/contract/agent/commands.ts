@@ -70,6 +70,8 @@ export const CommandRequest = z.object({
   version: z.optional(VersionNumber),
   /** `restart`: refused unless this is still the module's newest version. */
   seenVersion: z.optional(VersionNumber),
+  /** `start`: run the active version, and leave a pending one pending. Since 0.7.0. */
+  keepsVersion: z.optional(z.boolean()),
   /** The command is refused as stale if the epoch has changed. */
   seenEpoch: z.optional(Epoch),
   /** The module's name, typed by the operator to confirm possible data loss. */
@@ -114,6 +116,8 @@ export const NodeCommand = z.object({
   withoutWitness: z.optional(z.boolean()),
   /** The module version that this operation puts into effect. */
   applies: z.optional(VersionId),
+  /** `start`, `stop`: the module's other node gets the same command. Since 0.7.0. */
+  withPeer: z.optional(z.boolean()),
   /** The command expires unless it starts within this time after receipt. */
   remainingMs: Count,
   /** `person:ann` or `control-plane`. */

@@ -6,6 +6,7 @@ import { giveUpHistory, isDiverged } from "./diverged-copy.ts";
 import { livePeers } from "./facts.ts";
 import { firstHandoverStep, successorOf } from "./lead.ts";
 import { beginMaintenance, endMaintenance } from "./maintenance.ts";
+import { noteJointCommand } from "./module-stop.ts";
 import { becomeCandidate } from "./promote.ts";
 import {
   type NodeState,
@@ -21,13 +22,17 @@ import { isFencedPrimary } from "./stranded.ts";
 /** Applies an operator's command. A refusal reports its reason and changes nothing. */
 export function command(s: NodeState, c: Command, nowMs: BootMs): NodeState {
   switch (c.kind) {
-    case "start":
+    case "start": {
+      const noted = noteJointCommand(s, c.withPeer === true, nowMs);
       // A start also retries a failed disk.
-      return patchDurable(patch(s, { dataFrom: c.dataFrom ?? s.dataFrom, fault: null }), {
+      return patchDurable(patch(noted, { dataFrom: c.dataFrom ?? s.dataFrom, fault: null }), {
         isStartWanted: true,
       });
-    case "stop":
-      return patchDurable(patch(s, { dataFrom: null }), { isStartWanted: false });
+    }
+    case "stop": {
+      const noted = noteJointCommand(s, c.withPeer === true && s.role.kind === "following", nowMs);
+      return patchDurable(patch(noted, { dataFrom: null }), { isStartWanted: false });
+    }
     case "switchover":
       return switchover(s, nowMs);
     case "giveUp":

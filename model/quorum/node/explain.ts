@@ -79,6 +79,7 @@ function missingReportText({ witness, config }: NodeState): string | null {
 
 function explainFollowing(s: NodeState, nowMs: BootMs): string {
   const peer = lastPrimary(s);
+  if (!s.durable.isStartWanted) return `stopping: receiving the last writes of ${peer}`;
   if (s.fault !== null) return diskFailedText(s.fault);
   if (s.durable.hasForgotten) {
     return `quorum state lost: not voting for ${peer} until the control plane responds`;

@@ -11,6 +11,7 @@ import {
   viewOf,
   witnessFailureText,
 } from "./facts.ts";
+import { excludePeer, settlePeer } from "./module-stop.ts";
 import {
   type Handover,
   type LeadingRole,
@@ -31,6 +32,8 @@ import {
 export function stepHandover(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeState {
   const handover = role.handover;
   if (handover === null) return s;
+  if (handover.withPeer && !s.isServiceUp)
+    return settlePeer(s, role, handover, nowMs) ?? stopAlone(s, handover, nowMs);
   switch (handover.step) {
     case "probing":
       return stepProbing(s, role, handover, nowMs);
@@ -48,6 +51,8 @@ export function stepHandover(s: NodeState, role: LeadingRole, nowMs: BootMs): No
       );
     case "signing":
       return stepSigning(s, role, handover, nowMs);
+    case "excluding":
+      return s;
     default:
       return assertNever(handover.step);
   }
@@ -113,8 +118,10 @@ function stepSigning(
 ): NodeState {
   const { to, sinceMs } = handover;
   if (to === null) return s;
+  const successor = viewOf(s, to).state;
+  if (successor?.stopsWithPeer) return abortHandover(s, role, handover, `${to} is stopping`);
   // A standing vote that crossed the release would leave the role with an outdated copy.
-  if (secondaryOf(role, to).voteRequest !== null || viewOf(s, to).state?.outdated === true) {
+  if (secondaryOf(role, to).voteRequest !== null || successor?.outdated === true) {
     return abortHandover(s, role, handover, `${to} is leaving the in-sync set`);
   }
   if (mayRelease(s, handover, nowMs)) return s;
@@ -137,13 +144,16 @@ function abortHandover(
   return reportFailure(aborted, { command: "switchover", outcome: "aborted" }, why);
 }
 
-export const flushFailed = (s: NodeState, peer: NodeId, cause: string): NodeState =>
-  s.role.kind === "leading" && isFlushing(s.role.handover, peer)
-    ? abortHandover(s, s.role, s.role.handover, cause)
-    : s;
+export function flushFailed(s: NodeState, peer: NodeId, cause: string, nowMs: BootMs): NodeState {
+  const { role } = s;
+  if (role.kind !== "leading" || !isFlushing(role.handover, peer)) return s;
+  return role.handover.withPeer
+    ? excludePeer(s, role, role.handover, cause, nowMs)
+    : abortHandover(s, role, role.handover, cause);
+}
 
 const isFlushing = (handover: Handover | null, to: NodeId): handover is Handover =>
-  handover?.step === "flushing" && handover.to === to;
+  handover?.step === "flushing" && (handover.to === to || handover.withPeer === true);
 
 /** Without a successor this node stays primary of its epoch, and resumes it at the next start. */
 function stopAlone(s: NodeState, handover: Handover, nowMs: BootMs): NodeState {
@@ -155,6 +165,7 @@ function stopAlone(s: NodeState, handover: Handover, nowMs: BootMs): NodeState {
 
 export function flushed(s: NodeState, peer: NodeId, nowMs: BootMs): NodeState {
   if (s.role.kind !== "leading" || !isFlushing(s.role.handover, peer)) return s;
+  if (s.role.handover.withPeer) return stopAlone(s, s.role.handover, nowMs);
   const handover = { ...s.role.handover, step: "signing", sinceMs: nowMs } as const;
   return withRole(s, { ...s.role, handover });
 }

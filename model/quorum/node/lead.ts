@@ -204,10 +204,9 @@ function requestStandingVote(
   const peer = connectedPeer(s, id, nowMs);
   const open = secondaryOf(role, id).voteRequest;
   const isExcluded = hasStandingVote(s, id, role.epoch) || s.durable.forced !== null;
+  const isLeaving = peer?.isLeaving === true && !peer.stopsWithPeer;
   const isWanted =
-    !isExcluded &&
-    role.fencedSinceMs === null &&
-    (mustShrink(s, role, id) || peer?.isLeaving === true);
+    !isExcluded && role.fencedSinceMs === null && (mustShrink(s, role, id) || isLeaving);
   const isAnswerable = peer !== null && peer.epoch === role.epoch;
   if (!isWanted || !isAnswerable) {
     return open === null ? s : withSecondary(s, role, id, { voteRequest: null });
@@ -258,7 +257,9 @@ function beginHandover(s: NodeState, role: LeadingRole, nowMs: BootMs): NodeStat
   const stopping = { step: "stoppingService", sinceMs: nowMs } as const;
   if (!s.durable.isStartWanted) {
     const successor = s.config.hasFailover && !isInMaintenance(s) ? to : null;
-    return withRole(s, { ...role, handover: { ...stopping, to: successor, goal: "stop" } });
+    const stop = { ...stopping, to: successor, goal: "stop" } as const;
+    const isPeerLeaving = viewOf(s, s.config.peers[0]).state?.isLeaving === true;
+    return withRole(s, { ...role, handover: isPeerLeaving ? { ...stop, withPeer: true } : stop });
   }
   if (isKeptFromLeading(s, nowMs) || (s.blocker !== null && to !== null) || s.copy !== null) {
     return withRole(s, { ...role, handover: { ...stopping, to, goal: "wait" } });

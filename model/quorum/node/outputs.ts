@@ -65,7 +65,7 @@ export function outputsOf(s: NodeState, nowMs: BootMs): Outputs {
     isPlanePrimary: data.kind === "serve" || (wasPrimary && !hasEnded),
     isDraining: isDraining(s),
     resyncs: isLeading ? resyncsOf(role, peer) : {},
-    flush: isLeading ? flushOf(role) : null,
+    flush: isLeading ? flushOf(role, peer) : null,
     isClosing,
     sign: signOf(s, nowMs),
     target: targetOf(s, nowMs),
@@ -78,10 +78,8 @@ function resyncsOf(role: LeadingRole, peer: NodeId): Outputs["resyncs"] {
   return resync === null ? {} : { [peer]: { epoch: role.epoch, ...resync } };
 }
 
-function flushOf({ epoch, handover }: LeadingRole): Outputs["flush"] {
-  if (handover?.step !== "flushing" || handover.to === null) return null;
-  return { peer: handover.to, epoch };
-}
+const flushOf = ({ epoch, handover }: LeadingRole, peer: NodeId): Outputs["flush"] =>
+  handover?.step === "flushing" ? { peer, epoch } : null;
 
 /**
  * A data plane that has served stays fenced until it regains quorum, follows or is closed. The
@@ -91,7 +89,8 @@ function isFenced(s: NodeState, wasPrimary: boolean): boolean {
   if (s.role.kind === "leading" && s.role.hasServed) {
     // A write acknowledged after the flush would be durable on neither node.
     const step = s.role.handover?.step;
-    return s.role.fencedSinceMs !== null || step === "flushing" || step === "signing";
+    const isFinal = step === "flushing" || step === "signing" || step === "excluding";
+    return s.role.fencedSinceMs !== null || isFinal;
   }
   return wasPrimary || s.role.kind === "steppingDown" || s.role.kind === "broken";
 }
@@ -150,7 +149,8 @@ function targetOf(s: NodeState, nowMs: BootMs): Outputs["target"] {
     case "stopped":
       return { state: "STOP", isReady: false, reason };
     case "following": {
-      const isReady = s.attachedEpoch === role.epoch && !s.durable.outdated && !s.durable.isUnclean;
+      const { outdated, isUnclean, isStartWanted } = s.durable;
+      const isReady = s.attachedEpoch === role.epoch && !outdated && !isUnclean && isStartWanted;
       return { state: "SECOND", isReady, reason };
     }
     case "leading":

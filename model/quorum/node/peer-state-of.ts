@@ -3,6 +3,7 @@ import type { PeerState, PublishedRole } from "../peer-state.ts";
 import { isCopyInvalid } from "./copy.ts";
 import { publishedHistory } from "./diverged-copy.ts";
 import { hasStandingVote, isWitnessUnreachable, livePeer, viewOf } from "./facts.ts";
+import { stopsWithPeer } from "./module-stop.ts";
 import { type NodeState, secondaryOf } from "./state.ts";
 import { publishedLoan } from "./tie-breaker.ts";
 import { publishedWatermarks } from "./watermark-facts.ts";
@@ -44,6 +45,7 @@ export function peerStateOf(s: NodeState, to: NodeId, nowMs: BootMs): PeerState 
     // Optional fields come last: V8 adds each property after a spread on a slow path.
     ...(isCopyInvalid(s) ? { isCopyInvalid: true } : {}),
     ...(s.copy?.kind === "added" ? { addedData: s.copy.data } : {}),
+    ...(stopsWithPeer(s, nowMs) ? { stopsWithPeer: true } : {}),
     ...publishedMaintenance(s),
     ...publishedLoan(s),
     ...publishedHistory(s),

@@ -12,6 +12,7 @@ import {
   viewOf,
   witnessFloor,
 } from "./facts.ts";
+import { endJointCommand } from "./module-stop.ts";
 import { promotionIntent } from "./promotion-intent.ts";
 import {
   type LeadingRole,
@@ -162,7 +163,7 @@ export function becomePrimary(s: NodeState, e: NewEpoch, nowMs: BootMs): NodeSta
   const isSameEpoch = s.durable.epoch === e.epoch;
   const isHandedOver = isSameEpoch ? s.durable.previousPrimary === null : isByHandover(s);
   const before = isHandedOver ? null : s.durable.primary;
-  const chosen = noteChoice(noteUnheardPeer(s), e.historyId, e.epoch);
+  const chosen = noteChoice(noteUnheardPeer(endJointCommand(s)), e.historyId, e.epoch);
   const saved = patchDurable(patch(chosen, { copy: copyOfPrimary(s, nowMs) }), {
     epoch: e.epoch,
     historyId: e.historyId,

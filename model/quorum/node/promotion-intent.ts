@@ -20,6 +20,7 @@ import {
   viewOf,
 } from "./facts.ts";
 import { isInMaintenance } from "./maintenance.ts";
+import { yieldsToStartingPrimary } from "./module-stop.ts";
 import { isKeptFromLeading } from "./resync-source.ts";
 import type { NodeState, Purpose } from "./state.ts";
 import { mayReturnVote } from "./tie-breaker.ts";
@@ -272,7 +273,8 @@ function withLiveLastPrimary(s: NodeState, peer: PeerState, nowMs: BootMs): Prom
   }
   const goesFirst = !peer.outdated && (!peer.isUnclean || s.durable.isUnclean);
   const isWorse = s.durable.isUnclean && !peer.isUnclean;
-  if (isAvailable(peer) && goesFirst && (isWorse || !hasWaitedBootWait(s, nowMs))) {
+  const isDue = isAvailable(peer) && (isWorse || !hasWaitedBootWait(s, nowMs));
+  if (goesFirst && (isDue || yieldsToStartingPrimary(s, peer, nowMs))) {
     return wait(`${id} was the last primary and has priority`);
   }
   return promote(s, nowMs, `${id} is not acting as primary`);

@@ -40,6 +40,8 @@ export type NodeState = {
   readonly newHistoryId: string;
   /** The good copy, as named by an operator for the first start. */
   readonly dataFrom: NodeId | null;
+  /** Secondary: the primary should get the same start or stop by then (module-stop.ts). */
+  readonly peerCommandDueMs?: BootMs;
   readonly peers: Readonly<Record<NodeId, PeerView>>;
   readonly grantedLeases: {
     /** `grantLeases{epoch:null}` effects that still await their `grantingStopped`. */
@@ -198,7 +200,9 @@ export type Secondary = {
 export type Handover = {
   readonly to: NodeId | null;
   readonly goal: "follow" | "stop" | "wait";
-  readonly step: "probing" | "stoppingService" | "flushing" | "signing";
+  readonly step: "probing" | "stoppingService" | "flushing" | "signing" | "excluding";
+  /** The peer is leaving too: it is flushed, or else `excluding` removes it from the in-sync set. */
+  readonly withPeer?: true;
   readonly sinceMs: BootMs;
 };
 

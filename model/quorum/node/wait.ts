@@ -14,6 +14,7 @@ import {
 } from "./facts.ts";
 import { acceptInheritedCopy } from "./inherited-copy.ts";
 import { isInMaintenance } from "./maintenance.ts";
+import { awaitsPrimaryStop, endJointCommand } from "./module-stop.ts";
 import { becomeCandidate, becomePrimary } from "./promote.ts";
 import { promotionIntent } from "./promotion-intent.ts";
 import { isKeptFromLeading } from "./resync-source.ts";
@@ -91,7 +92,8 @@ const isForceUncontested = (s: NodeState, nowMs: BootMs): boolean =>
 
 /** A secondary follows its primary until that is lost, or until it must leave itself. */
 export function stepFollowing(s: NodeState, nowMs: BootMs): NodeState {
-  if (s.role.kind !== "following") return s;
+  if (s.role.kind !== "following" || awaitsPrimaryStop(s, nowMs)) return s;
+  if (s.peerCommandDueMs !== undefined) return endJointCommand(s);
   if (!s.durable.isStartWanted || s.blocker !== null) {
     const goal = s.durable.isStartWanted ? "wait" : "stop";
     return withRole(s, { kind: "stopping", step: "leaving", goal, sinceMs: nowMs });

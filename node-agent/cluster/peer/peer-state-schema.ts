@@ -43,6 +43,7 @@ const PeerStateSchema: z.ZodMiniType<PeerState> = z.object({
   addedData: z.optional(z.enum(["empty", "hasData"])),
   isStartWanted: z.boolean(),
   isLeaving: z.boolean(),
+  stopsWithPeer: z.optional(z.literal(true)),
   hearsPeer: z.boolean(),
   witnessIsAway: z.boolean(),
   standingVoteAsk: StandingVote,

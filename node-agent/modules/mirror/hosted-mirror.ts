@@ -447,6 +447,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     this.#options.peering.heartbeats.guard(this.installed.moduleId, null);
     this.#options.peering.leave(this.installed.moduleId);
     await this.module.close();
+    this.#conditions.check();
     await filesClosed;
   }
 }

@@ -111,6 +111,9 @@ function canonicalState(self: NodeId, s: ExploredState, shift: TimeShift): Explo
     startedMs: shift.past(s.startedMs, sinceStartMs),
     bootWaitUntilMs: shift.deadline(s.bootWaitUntilMs),
     promotableAtMs: shift.deadline(s.promotableAtMs),
+    ...(s.peerCommandDueMs === undefined
+      ? {}
+      : { peerCommandDueMs: shift.deadline(s.peerCommandDueMs) }),
     peers,
     grantedLeases: {
       ...s.grantedLeases,

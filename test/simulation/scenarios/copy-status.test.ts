@@ -38,7 +38,7 @@ async function afterAgentCrashes(): Promise<Scenario> {
   return world;
 }
 
-/** Stopped as `module stop` does it, which leaves b outdated, and started again. */
+/** Stopped one node at a time, which leaves b outdated, and started again. */
 async function afterRestart(
   a: CopyStatus,
   b: CopyStatus,

@@ -181,19 +181,25 @@ function outcomeDuringShutdown({ kind }: NodeCommand, { module }: CommandTarget)
   return done(`${shutdownText}: the module starts when the agent runs again`);
 }
 
+/** With `withPeer`, the secondary's step ends first, and the primary's step covers both nodes. */
 async function stop(
   mirror: CommandTarget,
   limitMs: number,
-  { reason, applies }: NodeCommand,
+  { reason, applies, withPeer = false }: NodeCommand,
 ): Promise<Outcome> {
   const { module } = mirror;
-  module.control.command({ kind: "stop" });
+  module.control.command({ kind: "stop", withPeer });
   module.stoppingJob = jobOfReason(reason);
   module.isStoppedForChange = applies !== undefined || module.stoppingJob !== null;
   module.service.acceptCommand();
   module.service.application.acknowledge();
-  const isStopped = await mirror.until(() => mirror.isFullyStopped, limitMs);
-  return isStopped ? done("stopped") : unknown(`still stopping: ${module.why}`);
+  const { primary, nodeId } = module.durable;
+  const awaitsPeer = () => withPeer && primary === nodeId && module.peerStop === "running";
+  const awaitsPrimary = () => withPeer && module.peerStop === "confirmed";
+  await mirror.until(() => awaitsPrimary() || (mirror.isFullyStopped && !awaitsPeer()), limitMs);
+  if (awaitsPrimary()) return done(`stops after ${primary}`);
+  if (!mirror.isFullyStopped) return unknown(`still stopping: ${module.why}`);
+  return awaitsPeer() ? unknown("the secondary is still stopping") : done("stopped");
 }
 
 /** Stops gracefully, which notifies the primary, and rejoins with a full comparison. */

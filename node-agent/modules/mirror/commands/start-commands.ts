@@ -28,7 +28,8 @@ export async function start(
   service.application.acknowledge();
   module.peerApplication.forget();
   module.peerApplication.refresh();
-  module.control.command({ kind: "start", dataFrom: command.dataFrom ?? null });
+  const { dataFrom = null, withPeer = false } = command;
+  module.control.command({ kind: "start", dataFrom, withPeer });
   // A start that was not persisted would be forgotten with this agent.
   if (!module.control.isStartWanted) return failed(`not started: ${module.why}`);
   const outcome = await wait(mirror, limitMs, (idleMs) => {

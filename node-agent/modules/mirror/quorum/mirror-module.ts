@@ -1,4 +1,5 @@
 import type { LocalMirror } from "#model/announcements/decide-announced.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import type { MachineNotice, PeerState } from "#model/quorum/peer-state.ts";
 import type { SurvivingPlane } from "#model/quorum/surviving-plane.ts";
@@ -66,6 +67,8 @@ export class MirrorModule {
   #isPeerCopyInDoubt = false;
   #hasDiverged = false;
   #reason = "begins";
+  #peerStop: QuorumLoop["peerStop"] = null;
+  #isClosed = false;
   #notice: MachineNotice | null = null;
 
   constructor(options: MirrorModuleOptions) {
@@ -166,6 +169,7 @@ export class MirrorModule {
 
   /** Kills the application and unmounts its directories. The saved state does not change. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.#ticker.close();
     const saved = this.#watermarks.close();
     this.#loop.close();
@@ -221,6 +225,10 @@ export class MirrorModule {
 
   get isPeerStarted(): boolean {
     return this.#loop.isPeerStarted;
+  }
+
+  get peerStop(): QuorumLoop["peerStop"] {
+    return this.#isClosed ? null : this.#peerStop;
   }
 
   get hearsPeer(): boolean {
@@ -326,8 +334,10 @@ export class MirrorModule {
     if (this.stoppingJob !== null && this.durable.isStartWanted) this.stoppingJob = null;
     if (this.durable.isStartWanted) this.isStoppedForChange = false;
     this.#reportDivergence();
-    if (reason !== this.#reason) {
+    const peerStop = this.durable.isStartWanted ? null : this.#loop.peerStop;
+    if (reason !== this.#reason || peerStop !== this.#peerStop) {
       this.#reason = reason;
+      this.#peerStop = peerStop;
       this.#options.onChanged();
     }
     this.control.sourceOnly.poll();
@@ -376,10 +386,8 @@ export class MirrorModule {
         runDataEffect(effect, this.data, this.#gate);
         return;
       case "flushPeer": {
-        const [file] = this.#options.unreplicatedFiles?.() ?? [];
-        const cause = `the last version of ${file} has not been replicated`;
-        if (file !== undefined && this.#loop.isSwitchingOver)
-          this.post({ kind: "flushFailed", peer: effect.peer, cause });
+        const cause = this.#loop.mayRefuseFlush ? this.#unreplicatedWrites() : null;
+        if (cause !== null) this.post({ kind: "flushFailed", peer: effect.peer, cause });
         else runDataEffect(effect, this.data, this.#gate);
         return;
       }
@@ -401,6 +409,16 @@ export class MirrorModule {
       default:
         assertNever(effect);
     }
+  }
+
+  /** The writes that a flush would not bring to the peer, if any. */
+  #unreplicatedWrites(): string | null {
+    const [file] = this.#options.unreplicatedFiles?.() ?? [];
+    if (file !== undefined) return `the last version of ${file} has not been replicated`;
+    const bypass = this.problems.all.filter(hasCode("mountBypassed"));
+    // An operator may switch over in spite of this problem.
+    if (this.durable.isStartWanted) return null;
+    return bypass.find(({ impact }) => impact !== "none")?.text ?? null;
   }
 
   /** A resync may overwrite this copy only after it is durably marked as outdated. */

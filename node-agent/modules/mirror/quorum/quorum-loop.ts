@@ -92,11 +92,22 @@ export class QuorumLoop {
     return role.hasServed ? null : "promoting";
   }
 
-  /** A handover that can be aborted: this node is not leaving, and its disk works. */
-  get isSwitchingOver(): boolean {
+  /** A switchover or a stop of both nodes, neither of which depends on the peer's copy alone. */
+  get mayRefuseFlush(): boolean {
     if (!("durable" in this.#state)) return false;
     const { role, fault } = this.#state;
-    return role.kind === "leading" && role.handover?.goal === "follow" && fault === null;
+    if (role.kind !== "leading" || fault !== null) return false;
+    return role.handover?.goal === "follow" || role.handover?.withPeer === true;
+  }
+
+  /** In a stop of the whole module, what this node knows of its peer's part. */
+  get peerStop(): "confirmed" | "running" | null {
+    const state = this.#state;
+    if (!("durable" in state)) return null;
+    const peer = livePeer(state, state.config.peers[0], this.#options.nowBootMs());
+    if (peer === null) return null;
+    if (state.role.kind === "following") return peer.stopsWithPeer ? "confirmed" : null;
+    return !peer.isStartWanted && peer.role !== "stopped" ? "running" : null;
   }
 
   get stranded(): Stranded | null {

@@ -2,7 +2,7 @@ import type { Command } from "#model/quorum/types.ts";
 import type { FaultKind } from "../budgets.ts";
 import type { Driver } from "../driver.ts";
 import type { LiveNode } from "../explored-node.ts";
-import type { Id } from "../explored-world.ts";
+import { type Id, peersOf } from "../explored-world.ts";
 import type { Offer } from "./move.ts";
 
 const IDLE: readonly string[] = ["waiting", "following", "candidate", "stopped"];
@@ -17,6 +17,13 @@ export function operatorCommands(driver: Driver, id: Id, node: LiveNode, offer: 
     offerCommand("start", { kind: "start", dataFrom: null }, null);
   } else {
     offerCommand("stop", { kind: "stop" }, "orders");
+    if (role.kind === "following") {
+      offerCommand("stop the module", { kind: "stop", withPeer: true }, "orders");
+    }
+    // The second phase of that order.
+    if (node.state.outputs?.peerStates[peersOf(id)[0]]?.stopsWithPeer) {
+      offerCommand("stop after the secondary", { kind: "stop", withPeer: true }, null);
+    }
     if (role.kind === "leading" && role.hasServed && role.handover === null) {
       offerCommand("switch over", { kind: "switchover" }, "orders");
     }

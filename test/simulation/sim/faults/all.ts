@@ -5,7 +5,7 @@ import type { Fault } from "./fault.ts";
 import { hostLost } from "./lost-host.ts";
 import { machines, replacements } from "./machines.ts";
 import { networks } from "./networks.ts";
-import { addresses, operators } from "./operators.ts";
+import { addresses, moduleStop, operators } from "./operators.ts";
 import { processes } from "./processes.ts";
 import { regions } from "./regions.ts";
 import { witnesses } from "./witnesses.ts";
@@ -29,4 +29,5 @@ export const FAULTS: readonly Fault[] = [
   ...regions,
   ...replacements,
   hostLost,
+  moduleStop,
 ];

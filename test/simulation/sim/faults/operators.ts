@@ -37,6 +37,39 @@ export const addresses: readonly Fault[] = [
   }),
 ];
 
+/** Stops and starts both nodes in the control plane's order, with a fault at any point. */
+export const moduleStop: Fault = {
+  name: "moduleStop",
+  caseIds: ["C40"],
+  lastsMs: [500, 60_000],
+  begin: (world, prng) => {
+    const primary = primaryReplica(world, prng);
+    const replicas = [primary.peer, primary];
+    let isOver = false;
+    const after = (delayMs: number, action: () => void) =>
+      nextStep(world, delayMs, () => {
+        if (!isOver) action();
+      });
+    const stopMs = prng.pick([0, 300, 3000]);
+    const startMs = stopMs + prng.between(0, 10_000);
+    primary.peer.sendCommand("stop", { withPeer: true });
+    after(stopMs, () => primary.sendCommand("stop", { withPeer: true }));
+    if (prng.chance(0.7)) {
+      const atMs = prng.pick([stopMs, startMs]) + prng.between(0, 1500);
+      after(atMs, () => prng.pick(disturbances)(world, prng.pick(replicas).node));
+    }
+    for (const replica of replicas) {
+      const atMs = startMs + prng.between(0, 2000);
+      after(atMs, () => replica.sendCommand("start", { withPeer: true }));
+    }
+    return () => {
+      isOver = true;
+      world.net.heal();
+      for (const replica of replicas) replica.sendCommand("start");
+    };
+  },
+};
+
 export const operators: readonly Fault[] = [
   instant("switchover", ["C43"], (world, prng) => {
     weightedNode(world, prng).sendCommand("switchover");
@@ -46,6 +79,7 @@ export const operators: readonly Fault[] = [
     caseIds: ["C40"],
     lastsMs: [500, 30_000],
     begin: (world, prng) => {
+      if (prng.fork("module").chance(0.5)) return moduleStop.begin(world, prng);
       const nodes = prng.chance(0.4) ? world.both() : [weightedNode(world, prng)];
       const replicas = nodes.map((node) => node.anyReplica());
       const remainingMs = prng.pick([300, 60_000]);
