@@ -1,5 +1,9 @@
 /** The paths of a backup, as the tags of its files' snapshot describe them. */
 import { join } from "node:path";
+import { replicatedPathsOf } from "#model/module/contents.ts";
+import { parseReplicatedDirectory } from "#model/module/directory.ts";
+import { Macros } from "#model/module/macros.ts";
+import { loadModule } from "#model/module-file/load-module.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { OriginPath } from "../../storage/restore/origin.ts";
 
@@ -23,18 +27,50 @@ function describe(storedAt: string, stores: readonly string[]): BackupPath {
   return { path: storedAt.slice(folder.length), kind: "store", storedAt };
 }
 
-export function pathTags(directories: readonly string[], stores: string | undefined): string[] {
+/** The module's paths, in which the variables of a node's environment are not yet expanded. */
+export async function declarationsIn(archive: Uint8Array): Promise<string[]> {
+  const module = await loadModule(archive, { allowLoopback: true });
+  return module.ok ? replicatedPathsOf(module.value.config) : [];
+}
+
+/** `declarations` are in the order of `directories`. */
+export function pathTags(
+  directories: readonly string[],
+  stores: string | undefined,
+  declarations: readonly string[] = [],
+): string[] {
   const paths = directories.map((one) => describe(one, stores === undefined ? [] : [stores]));
   return [
     ...paths.map(({ path, kind }) => `${kind === "store" ? "file" : "directory"}=${encode(path)}`),
+    ...paths.flatMap(({ path }, index) => {
+      const declared = declarations[index] ?? path;
+      return declared === path ? [] : `declared=${encode(path)}=${encode(declared)}`;
+    }),
     ...(paths.some(({ kind }) => kind === "store") ? [`stores=${encode(stores ?? "")}`] : []),
   ];
 }
 
-/** `ownStores`: where this node stores single files. */
+/** Keeps the recorded path unless the declaration gives a valid one in this environment. */
+function onThisNode(
+  saved: BackupPath,
+  tags: readonly string[],
+  environment: ReadonlyMap<string, string>,
+): BackupPath {
+  const prefix = `declared=${encode(saved.path)}=`;
+  const [declared] = tags.flatMap((tag) =>
+    tag.startsWith(prefix) ? decode(tag.slice(prefix.length)) : [],
+  );
+  const expanded = declared === undefined ? null : new Macros(environment).expand(declared);
+  if (expanded === null || expanded.unresolved.length > 0) return saved;
+  const path = parseReplicatedDirectory(expanded.text);
+  return path.ok ? { ...saved, path: path.value } : saved;
+}
+
+/** `ownStores`: where this node stores single files. `environment`: its values for `%X%`. */
 export function pathsOf(
   snapshot: { readonly tags: readonly string[]; readonly paths: readonly string[] },
   ownStores: string | undefined,
+  environment: ReadonlyMap<string, string> = new Map(),
 ): BackupPath[] {
   const values = (name: string): string[] =>
     snapshot.tags.flatMap((tag) =>
@@ -45,7 +81,7 @@ export function pathsOf(
     ...values("directory").map((path) => describe(path, [])),
     ...values("file").map((path) => describe(stores + path, [stores])),
   ];
-  if (tagged.length > 0) return tagged;
+  if (tagged.length > 0) return tagged.map((one) => onThisNode(one, snapshot.tags, environment));
   // Earlier releases wrote no such tags. restic has recorded each path below STATE/modules/NAME/view.
   return snapshot.paths.flatMap((mounted) => {
     const [, state, path] = /^(.*?)\/modules\/[^/]+\/view(\/.*)$/s.exec(mounted) ?? [];

@@ -89,6 +89,8 @@ export type BackupNode = {
   readonly bootId: string;
   /** The folder below which it stores single files. */
   readonly stores?: string | undefined;
+  /** The variables that its modules may use in their paths. */
+  readonly environment?: ReadonlyMap<string, string> | undefined;
 };
 
 /** What the node expects of a repository that it has used before. */
@@ -266,7 +268,7 @@ export class BackupRepository {
         completionId: completion.id,
         hasSupplement: completion.paths.some((path) => path.endsWith(SUPPLEMENT)),
         damagedIds: tagsOf(completion, "damaged"),
-        paths: pathsOf(files, this.#node.stores),
+        paths: pathsOf(files, this.#node.stores, this.#node.environment),
         isExtra: completion.tags.includes(EXTRA) || undefined,
         log: tagOf(completion, "log"),
       });
@@ -313,6 +315,7 @@ export class BackupRepository {
     stamp: Stamp,
     parents: readonly StoredBackup[],
     onProgress: (bytes: number) => void,
+    declarations?: readonly string[],
   ): Promise<SavedFiles> {
     const { nodeId, bootId, stores } = this.#node;
     const paths = mounted.directories.map(({ path }) => path);
@@ -320,7 +323,7 @@ export class BackupRepository {
       (one) => one.takenOn === nodeId && one.bootId === bootId && !one.isDamaged,
     );
     const args = [
-      ...this.#backupArgs(stamp, "files", ...pathTags(paths, stores)),
+      ...this.#backupArgs(stamp, "files", ...pathTags(paths, stores, declarations)),
       ...(parent === undefined ? ["--force"] : ["--parent", parent.filesId]),
       "--",
       ...paths.map((path) => path.slice(1)),

@@ -27,6 +27,7 @@ import { PARTIAL } from "../../storage/tree/copy.ts";
 import type { BackupPath } from "./backup-paths.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { copyFromImage, copyFromMountedImage, imageWith, recordRestore } from "./machine-files.ts";
+import { makeParents, relocate, relocatedIn, storedPartOf } from "./relocated-paths.ts";
 import { backupOrigin } from "./restore-origins.ts";
 import { nameOf, type RestoreSource } from "./restore-source.ts";
 
@@ -119,21 +120,15 @@ async function fetchInto(
   return text ?? (await copy());
 }
 
-/** Puts a single file at its own path. Its parents are private, because they may be what protects it. */
+/** Puts a single file at its own path. */
 async function copySingleFile(
   { path, storedAt }: BackupPath,
   from: string,
   files: string,
 ): Promise<void> {
-  const stored = join(from, storedAt, basename(path));
+  const stored = join(from, storedAt, basename(storedAt));
   if (!(await exists(stored))) return;
-  let parent = files;
-  for (const name of dirname(path).split("/")) {
-    parent = join(parent, name);
-    if (!(await exists(parent))) await mkdir(parent, 0o700);
-    if (!(await lstat(parent)).isDirectory())
-      throw new Error(`a parent of ${path} is no directory`);
-  }
+  await makeParents(files, path);
   await runTool("cp", "-aT", "--", stored, join(files, path));
 }
 
@@ -157,7 +152,9 @@ export async function restoreToDirectory(
   const singleFiles = source.backup.paths.filter(
     ({ path, kind }) => kind === "store" && isWithin(path, only ?? "/"),
   );
-  const bytes = await bytesToCopy(repository, source, inside?.image ?? only);
+  const relocated = relocatedIn(source.backup.paths, only);
+  const storedPart = storedPartOf(relocated, only);
+  const bytes = await bytesToCopy(repository, source, inside?.image ?? storedPart);
   if (bytes === undefined && singleFiles.length === 0 && inside === undefined)
     throw new Error(`${only} ${NOT_FOUND}`);
   const path = resolved(destination);
@@ -216,7 +213,9 @@ export async function restoreToDirectory(
   };
   const restore = async (): Promise<string> => {
     if (inside) return await restoreFromImage({ ...inside, to: files });
-    const text = bytes === undefined ? await mkdir(files).then(() => "") : await fetch(files, only);
+    const text =
+      bytes === undefined ? await mkdir(files).then(() => "") : await fetch(files, storedPart);
+    await relocate(files, relocated);
     for (const one of singleFiles) {
       const from = only === undefined ? files : join(files, "../store");
       if (from !== files) await fetch(from, one.storedAt);

@@ -17,6 +17,7 @@ import { bytesText } from "#model/shared/quantity-text.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import { sentence } from "../../platform/reports/sentence.ts";
+import { declarationsIn } from "./backup-paths.ts";
 import { BackupRecord, type NodeClock } from "./backup-record.ts";
 import type {
   BackupRepository,
@@ -292,6 +293,7 @@ export class ModuleBackups {
     const { settings, repository, catalogue, health } = task;
     const { source, archivePath, clock } = this.#options;
     const archive = await readFile(archivePath());
+    const declarations = await declarationsIn(archive);
     const earlier = [...catalogue.backups, ...catalogue.incomplete];
     const save = async (readsAllFiles: boolean): Promise<SavedFiles> => {
       const files = await withSnapshot(source(), (mounted) => {
@@ -302,6 +304,7 @@ export class ModuleBackups {
           stamp,
           readsAllFiles ? [] : catalogue.backups,
           (bytes) => onProgress(`${bytesText(bytes)} done`),
+          declarations,
         );
       });
       this.#storedBytes += files.addedBytes;

@@ -54,6 +54,7 @@ export class BackupRig {
   readonly events: string[] = [];
   readonly settings: BackupSettings;
   source: BackupSource = plainSource(`${this.base}/view`, this.path);
+  environment: ReadonlyMap<string, string> = new Map();
   clockErrorMs = 0;
   passedMs = 0;
   backups: ModuleBackups = this.restart();
@@ -127,7 +128,7 @@ export class BackupRig {
     return new BackupRepository(
       restic,
       "app",
-      { ...NODE, stores: `${this.base}/state/files` },
+      { ...NODE, stores: `${this.base}/state/files`, environment: this.environment },
       guard,
     );
   }

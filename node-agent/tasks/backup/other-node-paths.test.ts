@@ -1,0 +1,92 @@
+/** Restores on a node whose environment gives the module other paths than those in the backup. */
+
+import { writeFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { CONFIGURATION_PATH } from "#model/module-file/module-files.ts";
+import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
+import { storeOf } from "../../platform/file-stores.ts";
+import { canMount } from "../../storage/engine/testing/pair.ts";
+import { pathsOf, pathTags } from "./backup-paths.ts";
+import { restoreToDirectory } from "./fetch-files.ts";
+import { BackupRig, plainSource } from "./testing/backup-rig.ts";
+import { RestoreRig } from "./testing/restore-rig.ts";
+
+const XML = `<safe><macro name="CONF" value="%HOME_OF_APP%/app.conf"/><service mode="mirror">
+  <heart><heartbeat name="default"/></heart>
+  <rfs><replicated dir="%HOME_OF_APP%/data"/><replicated dir="%CONF%"/></rfs>
+</service></safe>`;
+
+/** The backup is from the node whose files are in `two`, and this node has them in `one`. */
+async function createApp() {
+  const backups = await BackupRig.create();
+  const { base } = backups;
+  const folder = `${base}/state/modules/app`;
+  const treesIn = (home: string) => [
+    `${base}/${home}/data`,
+    storeOf(folder, `${base}/${home}/app.conf`),
+  ];
+  const fill = (root: string, [data, store]: string[], text: string) =>
+    backups.shell(`mkdir -p ${root}${data}/sub ${root}${store}
+      echo ${text} | tee ${root}${data}/{file,sub/file} ${root}${store}/app.conf`);
+  fill("view", treesIn("two"), "old");
+  fill("", treesIn("one"), "new");
+  const file = { path: CONFIGURATION_PATH, mode: 0o644, bytes: Buffer.from(XML) } as const;
+  writeFileSync(`${base}/archive`, await writeModuleArchive([file]));
+  backups.source = plainSource(`${base}/view`, treesIn("two"));
+  backups.shell(`mkdir -p ${treesIn("two").join(" ")}`);
+  const id = await backups.backUp();
+  backups.environment = new Map([["HOME_OF_APP", `${base}/one`]]);
+  const rig = new RestoreRig(folder, "");
+  rig.trees = treesIn("one").map((path) => ({ path, notReplicated: [] }));
+  rig.repository = backups.read();
+  const [data, store] = rig.paths;
+  const contents = () => backups.shell(`cat ${data}/{file,sub/file} ${store}/app.conf | xargs`);
+  return { backups, rig, id, contents };
+}
+
+describe.runIf(canMount)(
+  "another node's backup (needs root and FUSE)",
+  { timeout: 240_000 },
+  () => {
+    test("replaces this node's directory and single file, and is undone", async () => {
+      const { rig, id, contents } = await createApp();
+      const job = rig.fromBackup(id);
+      await rig.restore(job);
+      expect(contents()).toBe("old old old");
+      await rig.restore(rig.undo(job));
+      expect(contents()).toBe("new new new");
+    });
+
+    test("is restored to a directory under this node's paths", async () => {
+      const { backups, id } = await createApp();
+      const { base } = backups;
+      const repository = backups.read();
+      const source = { backup: await repository.find(id) };
+      const restored = async (part?: string) => {
+        backups.shell("rm -rf out");
+        const path = part && `${base}/${part}`;
+        await restoreToDirectory(repository, source, `${base}/out`, "node1", { path });
+        return backups.shell(`cd out${base}; find * -type f -not -path 'state/*' | sort | xargs`);
+      };
+      const all = "one/app.conf one/data/file one/data/sub/file";
+      expect(await restored()).toBe(all);
+      expect(backups.shell(`ls out${base}`)).not.toContain("two");
+      expect(await restored("one")).toBe(all);
+      expect(await restored("one/data/sub")).toBe("one/data/sub/file");
+      expect(await restored("one/app.conf")).toBe("one/app.conf");
+    });
+  },
+);
+
+test.each([
+  ["/srv/one", "/srv/one/a=b, c"],
+  [undefined, "/srv/two/a=b, c"],
+  ["relative", "/srv/two/a=b, c"],
+])("if the variable is %s, the backup's path is %s", (value, path) => {
+  const storedAt = "/srv/two/a=b, c";
+  const tags = pathTags([storedAt], undefined, ["%DATA%/a=b, c"]);
+  const environment = new Map(value === undefined ? [] : [["DATA", value]]);
+  expect(pathsOf({ tags, paths: [] }, undefined, environment)).toEqual([
+    { path, kind: "directory", storedAt },
+  ]);
+});
