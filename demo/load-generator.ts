@@ -63,15 +63,11 @@ export class LoadGenerator {
     };
   }
 
-  /** Counts the acknowledged writes that are stored; null if the application does not respond. */
-  async found(): Promise<{ acknowledged: number; found: number } | null> {
+  /** The acknowledged writes that are not stored; null if the application does not respond. */
+  async missingIds(): Promise<string[] | null> {
     const acknowledged = [...this.#acknowledged];
     const stored = await this.#application.storedIds();
-    if (stored === null) return null;
-    return {
-      acknowledged: acknowledged.length,
-      found: acknowledged.filter((id) => stored.has(id)).length,
-    };
+    return stored && acknowledged.filter((id) => !stored.has(id));
   }
 
   async stop(): Promise<void> {

@@ -6,6 +6,7 @@ import { spawn } from "node:child_process";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
+import { alertRangesProblem } from "../functions/operations/alerts/address-guard.ts";
 import { chooseModule, type PlaygroundModule } from "./applications.ts";
 import { CLOUDS, type CloudName } from "./clouds.ts";
 import { whyNoPlayground } from "./fuse-check.ts";
@@ -32,6 +33,8 @@ const HELP = `${USAGE.padEnd(30)}run a local two-node cluster and inject faults
   --control-port N            console port (default 8381)
                               (port 0 selects any free port)
   --network N                 use 127.0.N.11 and 127.0.N.12 for the nodes (default 0)
+  --alert-allow CIDR          let alert channels reach this private range, besides the loopback
+                              (repeatable)
   --folder DIR                directory for data and logs (default .playground)
   --keep                      keep the directory on exit
   --watch                     restart when a source file changes
@@ -78,6 +81,7 @@ async function main(): Promise<void> {
       port: { type: "string", default: "8300" },
       "service-port": { type: "string", default: "8380" },
       "control-port": { type: "string", default: "8381" },
+      "alert-allow": { type: "string", multiple: true, default: [] },
       folder: { type: "string" },
       keep: { type: "boolean", default: false },
       watch: { type: "boolean", default: false },
@@ -102,7 +106,10 @@ async function main(): Promise<void> {
   if (cloud !== undefined && !isCloud(cloud)) {
     exitWithError(`invalid --cloud "${cloud}": expected one of ${Object.keys(CLOUDS).join(", ")}`);
   }
+  const rangeProblem = alertRangesProblem(values["alert-allow"]);
+  if (rangeProblem !== null) exitWithError(rangeProblem);
   const options = {
+    alertAllow: values["alert-allow"],
     cloud: cloud ?? null,
     customers: numberOf("customers", values.customers, 1000),
     network: numberOf("network", values.network, 254),

@@ -2,6 +2,7 @@
 
 import type { EnrolmentToken } from "#model/contract/access/enrolment.ts";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { EventRecord } from "#model/contract/status/events.ts";
 import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
 import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
@@ -93,6 +94,10 @@ export class OperatorClient {
 
   events(moduleId: string): Promise<CallResult<{ events: EventRecord[] }>> {
     return this.call("GET", `/v1/clusters/${this.#cluster}/events?module=${moduleId}&limit=500`);
+  }
+
+  backupJobs(moduleId: string): Promise<CallResult<{ jobs: Job[] }>> {
+    return this.call("GET", `/v1/clusters/${this.#cluster}/backup-jobs?module=${moduleId}`);
   }
 
   failovers(moduleId: string): Promise<CallResult<{ failovers: FailoverSummary[] }>> {

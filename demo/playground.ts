@@ -12,6 +12,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { hasCode } from "#model/problems/problem.ts";
 import { PROGRAM_MS_MAX } from "#model/shared/time-limits.ts";
+import { playgroundInstance } from "../node-agent/modules/mirror/playground-ports.ts";
+import { removeCgroups } from "../node-agent/modules/processes/cgroup.ts";
+import { ownCgroupDirectory, readCgroupFiles } from "../node-agent/platform/proc/cgroups.ts";
 import { readMounts } from "../node-agent/platform/proc/mounts.ts";
 import type { PlaygroundModule } from "./applications.ts";
 import { Balancer } from "./balancer.ts";
@@ -28,13 +31,23 @@ import { TcpMonitor } from "./tcp-monitor.ts";
 const ROOT = join(import.meta.dirname, "..");
 const NODE = process.execPath;
 const CLUSTER = "playground";
-const PORTS = { link: 7401, heartbeat: 7402, replication: 7410, probe: 9010 } as const;
+/** Not the defaults, on which a real agent may listen at all addresses of this machine. */
+const PORTS = {
+  link: 17401,
+  heartbeat: 17402,
+  farm: 17403,
+  replication: 17410,
+  probe: 19010,
+} as const;
 const REPLICATION_PORTS = [0, 1, 2, 3].map((n) => PORTS.replication + n);
+
+const LOOPBACK = ["127.0.0.0/8", "::1"];
 
 const POLL_MS = 250;
 const PROGRESS_MS = 10_000;
 const LAST_STEP_MS_MAX = 30_000;
 const UNMOUNT_MS_MAX = 10_000;
+const KILL_MS_MAX = 2_000;
 
 /** The farm module (a stateless web site on both nodes) that runs beside the replicated module. */
 const FARM = { name: "web", port: 8088 } as const;
@@ -61,6 +74,8 @@ export type PlaygroundOptions = {
   readonly controlPort: number;
   /** The emulated cloud that moves the address; null to switch the proxy directly. */
   readonly cloud: CloudName | null;
+  /** The private ranges that alert channels may reach, besides the loopback. */
+  readonly alertAllow: readonly string[];
   log(text: string): void;
 };
 
@@ -250,6 +265,7 @@ export class Playground {
           this.#controlListeners.agents,
         ],
         ...["--cluster", CLUSTER, "--nodes", nodes, "--allow-loopback"],
+        ...[...LOOPBACK, ...this.#options.alertAllow].flatMap((range) => ["--alert-allow", range]),
         ...["--address-driver", "local-proxy", "--proxy-admin", this.#proxyAdmin],
         ...["--proxy-secret-file", join(folder, "proxy", "secret")],
       ],
@@ -305,7 +321,8 @@ export class Playground {
           ...[NODE, join(ROOT, "node-agent", "main.ts"), "--state", node.folder],
           ...["--bind", `default=${node.address}`, "--probe", `${node.address}:${PORTS.probe}`],
           ...["--link-port", String(PORTS.link), "--heartbeat-port", String(PORTS.heartbeat)],
-          ...["--replication-port", String(PORTS.replication)],
+          ...["--farm-port", String(PORTS.farm), "--replication-port", String(PORTS.replication)],
+          "--playground",
           // Both nodes share this machine, so a switchover could not escape its cloud events.
           ...["--platform", "none"],
         ],
@@ -331,7 +348,7 @@ export class Playground {
   async killNode(name: string): Promise<void> {
     const node = this.#node(name);
     await killAll(`MIRRORFARM_STATE=${node.folder}`);
-    await detachMounts([node.data]);
+    await detachMounts([node.data, node.folder]);
   }
 
   cut(): void {
@@ -362,11 +379,15 @@ export class Playground {
     await this.#cleanUp();
   }
 
-  /** Removes leftover processes and mounts, including those of an earlier run that was killed. */
+  /** Removes leftover processes, cgroups and mounts, including those of an earlier run that was killed. */
   async #cleanUp(): Promise<void> {
     for (const { folder } of this.nodes) await killAll(`MIRRORFARM_STATE=${folder}`);
     await killAll(this.#processMarker);
-    await detachMounts(this.nodes.map(({ data }) => data));
+    const base = ownCgroupDirectory(readCgroupFiles());
+    for (const { folder } of this.nodes)
+      if (base !== null) await removeCgroups(base, playgroundInstance(folder), KILL_MS_MAX);
+    // Backups and restores mount below the node's folder.
+    await detachMounts(this.nodes.flatMap(({ data, folder }) => [data, folder]));
   }
 
   #spawn(options: StartOptions): ManagedProcess {

@@ -8,6 +8,7 @@ import { describeNodeState } from "#model/states/node-state.ts";
 import type { PlaygroundModule } from "./applications.ts";
 import type { CloudRoute } from "./emulated-cloud.ts";
 import type { Playground } from "./playground.ts";
+import { nextCount, type WriteCount } from "./write-count.ts";
 
 export type ShownNode = {
   readonly name: string;
@@ -28,6 +29,8 @@ export type ShownLoad = {
   readonly acknowledged: number;
   readonly found: number | null;
   readonly lost: number;
+  /** Missing because a restore has replaced the data. */
+  readonly removed: number;
   readonly unknown: number;
   readonly isServed: boolean;
   readonly text: string;
@@ -78,7 +81,7 @@ export class Supervisor {
   readonly #timers: NodeJS.Timeout[] = [];
   #snapshot: ClusterSnapshot | null = null;
   #isControlReachable = false;
-  #lastCount: { readonly acknowledged: number; readonly found: number } | null = null;
+  #lastCount: WriteCount | null = null;
   #failover: ShownFailover | null = null;
   /** Comes from the nodes' probes, so it is available during a control plane outage. */
   #serving: ReadonlySet<string> = new Set();
@@ -243,18 +246,25 @@ export class Supervisor {
   async #count(): Promise<void> {
     const startedMs = performance.now();
     if (startedMs < this.#nextCountAtMs) return;
-    const found = await this.#playground.load?.found();
-    if (found !== undefined && found !== null) this.#lastCount = found;
+    const atMs = Date.now();
+    const missingIds = await this.#playground.load?.missingIds();
     const nowMs = performance.now();
     this.#nextCountAtMs = nowMs + COUNT_PAUSE_FACTOR * (nowMs - startedMs);
+    if (missingIds === undefined || missingIds === null) return;
+    const listed =
+      missingIds.length === 0
+        ? undefined
+        : await this.#playground.operator?.backupJobs(this.#module.name);
+    const jobs = listed?.ok ? listed.value.jobs : null;
+    this.#lastCount = nextCount(this.#lastCount, atMs, missingIds, jobs);
   }
 
   #shownLoad(): ShownLoad | null {
     const { load } = this.#playground;
     if (load === null) return null;
     const { acknowledged, unknown, silentMs, perSecond } = load.counts();
-    const found = this.#lastCount;
-    const lost = found === null ? 0 : found.acknowledged - found.found;
+    const count = this.#lastCount;
+    const [lost, removed] = [count?.lostIds.size ?? 0, count?.removedIds.size ?? 0];
     const isServed = acknowledged > 0 && silentMs < OUTAGE_MS;
     const outageText = acknowledged === 0 ? "no first response" : "no response";
     return {
@@ -262,9 +272,10 @@ export class Supervisor {
       acknowledged,
       unknown,
       lost,
+      removed,
       isServed,
       // Writes acknowledged since the last count must not appear to be missing.
-      found: found === null ? null : acknowledged - lost,
+      found: count === null ? null : acknowledged - lost - removed,
       text: isServed
         ? `${perSecond} per second`
         : `${outageText} for ${(silentMs / 1000).toFixed(1)} s`,
@@ -350,11 +361,12 @@ export class Supervisor {
   }
 }
 
-/** "3395 orders acknowledged, 3395 found", followed by any unknown or lost writes. */
+/** "3395 orders acknowledged, 3395 found", followed by any removed, unknown or lost writes. */
 export function countText(load: ShownLoad): string {
   const unknown = load.unknown === 0 ? "" : `, ${load.unknown} unknown`;
+  const removed = load.removed === 0 ? "" : `, ${load.removed} removed by a restore`;
   const lost = load.lost === 0 ? "" : `, ${load.lost} LOST`;
-  return `${load.acknowledged} ${load.noun} acknowledged, ${load.found ?? "–"} found${unknown}${lost}`;
+  return `${load.acknowledged} ${load.noun} acknowledged, ${load.found ?? "–"} found${removed}${unknown}${lost}`;
 }
 
 function replicationText(

@@ -46,6 +46,11 @@ function showLoad({ load, answer: response, module, address }) {
   setText("noun", load.noun);
   setText("acknowledged", number.format(load.acknowledged));
   setText("found", load.found === null ? "–" : number.format(load.found));
+  byId("removed").hidden = load.removed === 0;
+  setText(
+    "removed",
+    load.removed === 0 ? "" : `${number.format(load.removed)} removed by a restore`,
+  );
   byId("lost").hidden = load.lost === 0;
   setText("lost", load.lost === 0 ? "" : `${number.format(load.lost)} lost`);
   setText("flow", `${load.text}, through ${address}`, load.isServed ? "good" : "bad");

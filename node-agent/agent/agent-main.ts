@@ -41,6 +41,7 @@ import type { ModulePorts } from "../modules/lifecycle/module-ports.ts";
 import { linuxHostPorts } from "../modules/mirror/host-ports.ts";
 import { HostedMirror } from "../modules/mirror/hosted-mirror.ts";
 import type { MirrorPorts } from "../modules/mirror/open-mirror.ts";
+import { playgroundHostPorts } from "../modules/mirror/playground-ports.ts";
 import type { Witness } from "../modules/mirror/quorum/witness.ts";
 import { startProbe } from "../modules/probe/probe-server.ts";
 import { stopAddedUnits } from "../modules/processes/added-units.ts";
@@ -58,6 +59,7 @@ import { watchPressure } from "../platform/overload/pressure-watch.ts";
 import { redact } from "../platform/redaction.ts";
 import type { ProblemList } from "../platform/reports/problem-list.ts";
 import { systemReboot } from "../platform/service/reboot.ts";
+import { readLogFile } from "../platform/service/service-log.ts";
 import { hasSystemd } from "../platform/systemd/tools.ts";
 import { systemTimers } from "../platform/timers.ts";
 import { DataProcesses } from "../storage/process/survivor.ts";
@@ -99,9 +101,11 @@ import { claimNodeIdentity } from "./shared-host-watch.ts";
 import { watchStateDisk } from "./state-disk-watch.ts";
 
 const BOOT_ID = host.bootId();
+const linuxMachine = ({ isPlayground, stateDirectory }: AgentSettings): MirrorPorts["machine"] =>
+  isPlayground ? playgroundHostPorts(stateDirectory) : linuxHostPorts;
 const SYSTEM = {
-  linux: { machine: linuxHostPorts, hasMirrors: true },
-  windows: { machine: windowsHostPorts, hasMirrors: false },
+  linux: { machine: linuxMachine, hasMirrors: true },
+  windows: { machine: () => windowsHostPorts, hasMirrors: false },
 }[host.name];
 /** Only the packaged service changes the machine outside its state directory; a demo must not. */
 const IS_SYSTEMD_SERVICE = host.name === "linux" && systemReboot() !== undefined;
@@ -313,13 +317,19 @@ function nodeTasks(
     });
   const serverOffsetMs = (): number | undefined => client.clockOffset?.offsetMs;
   const backups = SYSTEM.hasMirrors
-    ? new NodeBackups(resolve(stateDirectory), { ...node, serverOffsetMs }, agent)
+    ? new NodeBackups(
+        resolve(stateDirectory),
+        { ...node, serverOffsetMs, environment: moduleEnvironment() },
+        agent,
+      )
     : null;
   const inventory = new NodeInventory(() => agent().modules.values());
   const logins = (): NodeTask =>
     new NodeLoginsTask(resolve(stateDirectory), node.nodeId, agent, () =>
       new Adoption(resolve(stateDirectory)).read(),
     );
+  // The journal would be that of a real agent on this machine.
+  const playgroundLog = (): Promise<string> => readLogFile(`${stateDirectory}.log`);
   const runs = new NodeRuns();
   const machineDisks = new MachineDisks(node.nodeId, runs, agent);
   const adoption = new AdoptionTask(resolve(stateDirectory));
@@ -332,9 +342,10 @@ function nodeTasks(
       : []),
     inspectionTask(inventory),
     usageTask(stateDirectory, () => agent().modules.values()),
-    diagnosticsTask(stateDirectory, node.nodeId, () => agent().report()),
+    diagnosticsTask(stateDirectory, node.nodeId, () => agent().report(), settings.isPlayground ? playgroundLog : undefined),
     moveTask({ ...node, modules, client, portCheck, reload: reloadOf(runtime) }, agent),
-    ...(SYSTEM.hasMirrors
+    ...(settings.isPlayground ? [{ capabilities: ["playground"] } as const] : []),
+    ...(SYSTEM.hasMirrors && !settings.isPlayground
       ? [
           new ProtectTask(resolve(stateDirectory), agent, adoption),
           adoption,
@@ -384,7 +395,7 @@ const modulePorts = ({ identity, settings, publicFiles }: Runtime): ModulePorts 
   clock,
   bootId: BOOT_ID,
   timers: systemTimers,
-  machine: SYSTEM.machine,
+  machine: SYSTEM.machine(settings),
   stateDirectory: settings.stateDirectory,
   productDirectory: INSTALLATION,
   publicFiles,
@@ -420,7 +431,7 @@ function mirrorPorts(
     cluster,
     witness,
     heartbeats: peering.heartbeats,
-    machine: linuxHostPorts,
+    machine: linuxMachine(settings),
     replicationListen: { host, port: settings.replicationPort + (slot % REPLICATION_PORTS_MAX) },
     sign: (text) => signText(text, key),
     newId: () => randomUUID(),
@@ -620,7 +631,7 @@ async function run(
       stopping.abort();
       if (runtime.guard !== null) sendKeepalives(agent.stopLimitMs);
       if (process.platform === "win32") process.send?.(agent.stopLimitMs, () => undefined);
-      if (hasSystemd()) void releaseUnitsOnRequest();
+      if (hasSystemd() && !settings.isPlayground) void releaseUnitsOnRequest();
       // Stop scripts still call `safekit`.
       void agent.stop().then(() => {
         recordShutdown(settings.stateDirectory, runtime.instanceId);

@@ -265,6 +265,7 @@ export class HostedModules {
         const nodes = modules.find(({ id }) => id === moduleId)?.nodes ?? [];
         return { moduleId, config, cluster, nodes };
       },
+      countsClients: this.#context.parts.modulePorts.machine.sharesMachine !== true,
       portScope: () => this.#portScope(hosted.installed, configuration),
       runningJob: () =>
         this.#context.parts.tasks?.map((task) => task.runningJob?.()).find(Boolean) ??

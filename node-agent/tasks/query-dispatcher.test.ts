@@ -1,5 +1,6 @@
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
+import type { QueryAnswer } from "#model/contract/agent/node-queries.ts";
 import { until } from "#model/testing/until.ts";
 import { QueryDispatcher } from "./query-dispatcher.ts";
 
@@ -24,4 +25,12 @@ test("a slow inspection delays no other query, and runs once for each resume key
   dispatcher.take({ id: "other", question, resumeKey: "b" });
   await until(() => "other" in answers);
   expect(answers).toEqual({ progress: "0", first: "1", during: "1", after: "1", other: "2" });
+});
+
+test("a request that no task handles is unsupported", async () => {
+  const answers: QueryAnswer[] = [];
+  const dispatcher = new QueryDispatcher([], async (answer) => answers.push(answer) > 0);
+  dispatcher.take({ id: "q", question: { kind: "rehearse", runId: "r", moduleId: "shop" } });
+  await until(() => answers.length > 0);
+  expect(answers).toEqual([{ id: "q", outcome: "unsupported" }]);
 });

@@ -83,7 +83,8 @@ export class QueryDispatcher {
     request: NodeRequest | undefined,
     handle: Handle,
   ): Promise<QueryAnswer> {
-    if (request === undefined) return { id, outcome: "unsupported" };
+    if (request === undefined || this.#handlers[request.kind] === undefined)
+      return { id, outcome: "unsupported" };
     try {
       const content = await handle(request);
       if (content.length > ANSWER_BYTES_MAX) {

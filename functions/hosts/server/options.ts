@@ -10,7 +10,7 @@ import {
 } from "#model/contract/cluster/configuration.ts";
 import { SYSTEM_SERVER_STATE, USER_SERVER_STATE } from "#model/contract/local-server.ts";
 import { parseJsonFile } from "#model/module-file/decode-text.ts";
-import { isRange } from "../../operations/alerts/address-guard.ts";
+import { alertRangesProblem } from "../../operations/alerts/address-guard.ts";
 import { endpointsOf } from "./endpoints.ts";
 import { CONSOLE_FOLDER, type FirstCluster, type ServeOptions } from "./serve.ts";
 import { readBootId } from "./shared-host.ts";
@@ -125,11 +125,9 @@ function scriptsOf(flags: Flags): ReadonlyMap<string, string> {
 }
 
 function alertRangesOf({ "alert-allow": ranges = [] }: Flags): readonly string[] {
-  const invalid = ranges.find((range) => !isRange(range));
-  if (invalid === undefined) return ranges;
-  throw new Error(
-    `invalid --alert-allow ${invalid}: expected an IP address or a range, such as 10.0.5.0/24`,
-  );
+  const problem = alertRangesProblem(ranges);
+  if (problem !== null) throw new Error(problem);
+  return ranges;
 }
 
 const Package = z.object({ version: z.string() });

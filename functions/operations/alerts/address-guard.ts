@@ -20,6 +20,13 @@ function parseRange(text: string): ReturnType<typeof ipaddr.parseCIDR> | null {
 
 export const isRange = (text: string): boolean => parseRange(text) !== null;
 
+/** Null if all values of `--alert-allow` are valid. */
+export function alertRangesProblem(ranges: readonly string[]): string | null {
+  const invalid = ranges.find((range) => !isRange(range));
+  if (invalid === undefined) return null;
+  return `invalid --alert-allow ${invalid}: expected an IP address or a range, such as 10.0.5.0/24`;
+}
+
 /** Null if the address may be connected to; otherwise its class, such as `private`. */
 export function refusedClass(text: string, allowed: readonly string[]): string | null {
   if (!ipaddr.isValid(text)) return "invalid";

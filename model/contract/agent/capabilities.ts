@@ -51,7 +51,9 @@ export type AgentCapability =
   /** Continues an inspection for a query with the same `resumeKey`. */
   | "resume"
   /** Moves its system into a machine, or is the standby of one. Since 0.7.0, the agent runs it. */
-  | "machineRuntime";
+  | "machineRuntime"
+  /** Shares its machine with the other node, and changes nothing outside its own folders. */
+  | "playground";
 
 /** Every agent of this release has these. The others come with its tasks. A control plane of 0.5.0 checks them. */
 export const AGENT_CAPABILITIES: readonly AgentCapability[] = [

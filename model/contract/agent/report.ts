@@ -277,6 +277,8 @@ export const ModuleReport = z.object({
   takeoverMs: z.optional(Count),
   /** Mirrors only. Since 0.5.0. */
   rehearsal: z.optional(RehearsalFacts),
+  /** The module has no systemd unit, so its standby cannot be synced. Since 0.7.0. */
+  namesNoUnit: z.optional(z.boolean()),
   /** Machines only. Since 0.6.0. */
   machine: z.optional(MachineFacts),
   /** Farms only. */

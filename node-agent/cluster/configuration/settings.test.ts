@@ -16,6 +16,7 @@ test("without arguments an agent has the documented ports and folder", () => {
       probe: { host: "0.0.0.0", port: DEFAULT_PORTS.probe },
       hasMetrics: true,
       isPreloaded: false,
+      isPlayground: false,
     },
   });
 });

@@ -27,6 +27,8 @@ export type AgentSettings = {
   readonly hasMetrics: boolean;
   /** Set only by the guard: the previous agent is still running. */
   readonly isPreloaded: boolean;
+  /** Set only by the playground: other agents, even a real one, may run on this machine. */
+  readonly isPlayground: boolean;
 };
 
 /** The ports that a firewall between the nodes must let through; see docs/internals/architecture.md. */
@@ -111,6 +113,7 @@ export function readSettings(args: readonly string[]): Result<AgentSettings, str
     probe: host === undefined ? null : { host, port: Number(port) },
     hasMetrics: values["no-metrics"] !== true,
     isPreloaded: values.preload === true,
+    isPlayground: values.playground === true,
   });
 }
 
@@ -127,6 +130,7 @@ const parse = (args: readonly string[]) =>
       "replication-port": { type: "string", default: String(DEFAULT_PORTS.replication) },
       "no-metrics": { type: "boolean" },
       preload: { type: "boolean" },
+      playground: { type: "boolean" },
       platform: { type: "string", default: "auto" },
       probe: { type: "string", default: `0.0.0.0:${DEFAULT_PORTS.probe}` },
     },

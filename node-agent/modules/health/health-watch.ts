@@ -45,6 +45,8 @@ const AFTER_ERROR_MS = 10_000;
 type HealthWatchOptions = Pick<ServiceWatchOptions, "nodeId" | "module" | "emit" | "onChanged"> & {
   readonly hosted: HostedModule;
   readonly environment: NodeJS.ProcessEnv;
+  /** False if the agent may not create nftables tables. */
+  readonly countsClients: boolean;
   portScope(): PortScope;
   runningJob(): string | null;
   inputStamp(): Promise<string | null>;
@@ -80,7 +82,7 @@ export class HealthWatch {
       canProbe && config.mode !== "light"
         ? missingProbeSetting(moduleId, config, templateOf(folder))
         : null;
-    if (ports.ok) {
+    if (ports.ok && options.countsClients) {
       this.#clients = new ClientWatch({
         ...common,
         counter:

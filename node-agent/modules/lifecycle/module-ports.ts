@@ -12,6 +12,8 @@ import type { ServiceParts } from "./service-ports.ts";
 
 /** The operating system's side of a module: Linux, Windows or the simulator. */
 export interface HostPorts {
+  /** Other agents may run here, so modules get no nftables tables and no units. */
+  readonly sharesMachine?: boolean;
   openContainment(nodeId: NodeId, moduleId: ModuleId): Containment;
   makeFolder(path: string): void;
   serviceParts(options: HostParts): ServiceParts;

@@ -68,11 +68,11 @@ function runtimeOf(options: HostParts, variables: Readonly<Record<string, string
   });
 }
 
-/** Builds a module's script runner, fence, virtual IPs and checkers on Linux. */
-export function hostParts(options: HostParts): ServiceParts {
+/** Builds a module's script runner, fence, virtual IPs and checkers on Linux. See `HostPorts` for `sharesMachine`. */
+export function hostParts(options: HostParts, sharesMachine = false): ServiceParts {
   const { moduleId, config, containment, directories, mountPoints, nowUnixMs } = options;
   const vars = config.user?.vars ?? [];
-  const systemd = openSystemd();
+  const systemd = sharesMachine ? null : openSystemd();
   const variables = scriptEnvironment(moduleId, options.nodeId, directories, vars);
   const runtime = runtimeOf(options, variables);
   const environment = { ...variables, ...runtime.environment };
@@ -104,10 +104,11 @@ export function hostParts(options: HostParts): ServiceParts {
   };
   const { ports } = config.service;
   return {
-    newGate: (onProblem) => new ServiceGate(moduleId, ports, onProblem, options.portScope),
+    newGate: (onProblem) =>
+      sharesMachine ? null : new ServiceGate(moduleId, ports, onProblem, options.portScope),
     // A farm's other nodes serve meanwhile, and its balancer must see a refusal at once.
     newWaitParts:
-      config.mode === "farm" || options.nodeAddresses === undefined
+      sharesMachine || config.mode === "farm" || options.nodeAddresses === undefined
         ? undefined
         : (onProblem) => waitParts(options, runtime, onProblem),
     newKeeper: (isMissing, restore) => new AddressKeeper(systemTimers, isMissing, restore),

@@ -57,7 +57,7 @@ export type ServiceParts = IdentityParts & {
   automaticReboot?(report: (text: string) => void): void;
   /** Absent if new connections do not wait for a move or restart. */
   newWaitParts?: ((onProblem: (text: string) => void) => WaitParts) | undefined;
-  /** Null if the machine has no packet filter. */
+  /** Null if the machine has no packet filter, or shares it with other agents. */
   newGate(onProblem: (text: string) => void): Pick<ServiceGate, keyof ServiceGate> | null;
 };
 

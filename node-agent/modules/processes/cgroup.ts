@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -8,6 +8,7 @@ import type { Containment, ContainmentOutcome } from "./containment.ts";
 import { killCgroup } from "./kill-cgroup.ts";
 
 const POLL_MS = 5;
+const ROOT = "mirrorfarm";
 
 /**
  * Creates or adopts the cgroup of a module. `instance` separates agents that share a kernel. An
@@ -18,7 +19,7 @@ export function openCgroup(
   instance: string,
   moduleId: string,
 ): Result<Containment, string> {
-  const levels = ["mirrorfarm", instance, moduleId];
+  const levels = [ROOT, instance, moduleId];
   const path = `${base}/${levels.join("/")}`;
   try {
     makeDirectories(base, levels);
@@ -28,6 +29,19 @@ export function openCgroup(
     return err(`cannot create cgroup ${path}: ${cause instanceof Error ? cause.message : cause}`);
   }
   return ok(new Cgroup(path));
+}
+
+/** Kills what is left in the cgroups of an agent that has ended, and removes them. */
+export async function removeCgroups(
+  base: string,
+  instance: string,
+  waitMsMax: number,
+): Promise<void> {
+  for (const path of globSync("*/", { cwd: `${base}/${ROOT}/${instance}` })) {
+    const cgroup = new Cgroup(`${base}/${ROOT}/${instance}/${path}`);
+    await cgroup.kill(waitMsMax);
+    cgroup.remove();
+  }
 }
 
 /** Freezes an existing cgroup, such as a unit's. False if it is not frozen in time. */

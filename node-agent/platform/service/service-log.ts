@@ -8,10 +8,10 @@ const BYTES_MAX = 4 * 1024 * 1024;
 const READ_MS_MAX = 3_000;
 
 /** The end of the agent's own log. Rejects on Linux without a systemd journal. */
-export const readServiceLog = { linux: readJournal, windows: readLogFile }[host.name];
+export const readServiceLog: () => Promise<string> = { linux: readJournal, windows: readLogFile }[host.name];
 
-async function readLogFile(): Promise<string> {
-  return (await readTail(LOG_FILE, { bytesMax: BYTES_MAX }))?.bytes.toString() ?? "";
+export async function readLogFile(path: string = LOG_FILE): Promise<string> {
+  return (await readTail(path, { bytesMax: BYTES_MAX }))?.bytes.toString() ?? "";
 }
 
 async function readJournal(): Promise<string> {

@@ -17,6 +17,7 @@ export function diagnosticsTask(
   stateDirectory: string,
   nodeId: string,
   status: () => Promise<unknown>,
+  serviceLog: () => Promise<string> = readServiceLog,
 ): NodeTask {
   const history = new HistoryRecorder(stateDirectory);
   const secrets = new NodeSecrets(stateDirectory);
@@ -35,7 +36,7 @@ export function diagnosticsTask(
       async snapshot({ bytesMax }) {
         const redact = await secrets.redactor();
         return snapshotWithin(
-          { stateDirectory, redact, status, serviceLog: readServiceLog },
+          { stateDirectory, redact, status, serviceLog },
           bytesMax,
         );
       },

@@ -3,7 +3,7 @@
  * and nothing may be left behind.
  */
 
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import {
   chmodSync,
   existsSync,
@@ -16,100 +16,43 @@ import {
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import * as z from "zod/mini";
 import { EXTRA } from "#model/testing/length.ts";
-import { whyNoFuse } from "../../../demo/fuse-check.ts";
 import { IS_PRIVILEGED } from "../../../node-agent/platform/testing/privileges.ts";
-import { readIfThere } from "../../lab/read-if-there.ts";
-import { lacking, whyNoChromium } from "../../setup/needs.ts";
-import { OWN_CODE_CACHE } from "../../setup/shared-builds.ts";
 import { folderForTest } from "../../setup/temporary-folder.ts";
-import { HAS_CHROMIUM, launch, openPage, problemsOn } from "./browser.ts";
+import { launch, openPage, problemsOn } from "./browser.ts";
+import {
+  CAN_RUN,
+  leftoversOf,
+  NETWORK,
+  runPlayground,
+  SKIP_NOTE,
+  START_MS_MAX,
+  stopPlaygrounds,
+  waitForExit,
+} from "./run-playground.ts";
 
-const PROGRAM = join(import.meta.dirname, "../../../demo/main.ts");
-const HAS_FUSE = whyNoFuse() === null;
-const SKIP_NOTE = HAS_CHROMIUM
-  ? lacking("FUSE", whyNoFuse())
-  : lacking("Chromium", whyNoChromium());
-const START_MS_MAX = 90_000;
 const STATE_MS_MAX = 30_000;
-const END_MS_MAX = 30_000;
-const Started = z.object({ url: z.string() });
-/** Each playground uses two networks. The PID keeps concurrent runs apart. */
-const NETWORK = 20 + 2 * (process.pid % 100);
 
 let browser: Browser;
 let folder = "";
-const children: ChildProcess[] = [];
 beforeAll(async () => {
-  if (!HAS_CHROMIUM || !HAS_FUSE) return;
+  if (!CAN_RUN) return;
   browser = await launch();
   folder = join(mkdtempSync(join(tmpdir(), "playground-")), "farm");
   // PostgreSQL runs as its own user.
   chmodSync(join(folder, ".."), 0o755);
 });
-afterEach(async () => {
-  await Promise.all(children.splice(0).map((child) => waitForExit(child, "SIGTERM")));
-});
+afterEach(stopPlaygrounds);
 afterAll(async () => {
   await browser?.close();
   if (folder !== "") rmSync(join(folder, ".."), { recursive: true, force: true });
 });
 
-type Running = {
-  readonly child: ChildProcess;
-  readonly started: Promise<string>;
-  readonly stderr: () => string;
-};
-
-function startPlayground(extraArgs: readonly string[] = [], env: NodeJS.ProcessEnv = {}): Running {
-  const ports = ["--port", "0", "--service-port", "0", "--control-port", "0"];
-  const location = ["--folder", folder, "--network", String(NETWORK)];
-  const child = spawn(process.execPath, [PROGRAM, "--json", ...location, ...ports, ...extraArgs], {
-    env: { ...process.env, ...OWN_CODE_CACHE, ...env },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
-  children.push(child);
-  let stderr = "";
-  child.stderr.on("data", (chunk) => {
-    stderr += String(chunk);
-  });
-  const { promise, resolve, reject } = Promise.withResolvers<string>();
-  promise.catch(() => undefined);
-  const lines = createInterface({ input: child.stdout });
-  lines.once("line", (line) => resolve(Started.parse(JSON.parse(line)).url));
-  child.once("exit", (code) => reject(new Error(`ended with ${code}: ${stderr}`)));
-  const timer = setTimeout(() => reject(new Error(`no start: ${stderr}`)), START_MS_MAX);
-  void promise.finally(() => clearTimeout(timer)).catch(() => undefined);
-  return { child, started: promise, stderr: () => stderr };
-}
-
-/** Sends `signal` and waits for the exit code; null if the child had to be killed. */
-async function waitForExit(child: ChildProcess, signal?: NodeJS.Signals): Promise<number | null> {
-  if (child.exitCode !== null || child.signalCode !== null) return child.exitCode;
-  const exit = new Promise<void>((resolve) => child.once("exit", () => resolve()));
-  if (signal !== undefined) child.kill(signal);
-  const timer = setTimeout(() => child.kill("SIGKILL"), END_MS_MAX);
-  await exit;
-  clearTimeout(timer);
-  return child.exitCode;
-}
-
-/** The folder, and the processes and mounts that refer to it. */
-function leftovers(): readonly string[] {
-  const read = (file: string) => readIfThere(file).replaceAll("\0", " ");
-  const processes = readdirSync("/proc")
-    .filter((id) => /^\d+$/.test(id) && Number(id) !== process.pid)
-    .filter((id) => ["cmdline", "environ"].some((f) => read(`/proc/${id}/${f}`).includes(folder)))
-    .map((id) => `process ${id}: ${read(`/proc/${id}/cmdline`)}`);
-  const mounts = read("/proc/self/mountinfo")
-    .split("\n")
-    .filter((line) => line.includes(folder));
-  return [...processes, ...mounts, ...(existsSync(folder) ? [folder] : [])];
-}
+const startPlayground = (extraArgs: readonly string[] = [], env: NodeJS.ProcessEnv = {}) =>
+  runPlayground(folder, ["--network", String(NETWORK), ...extraArgs], env);
+const leftovers = () => leftoversOf(folder);
 
 function isListening(url: string): Promise<boolean> {
   const { hostname, port } = new URL(url);
@@ -177,7 +120,7 @@ async function injectFaults(page: Page): Promise<void> {
 /** The test takes 40 s on an idle machine. Each wait has its own timeout. */
 const TEST_MS_MAX = 240_000;
 
-describe.skipIf(!HAS_CHROMIUM || !HAS_FUSE)(`the playground${SKIP_NOTE}`, () => {
+describe.skipIf(!CAN_RUN)(`the playground${SKIP_NOTE}`, () => {
   test(
     "loses no order during injected faults, and cleans up on exit",
     async () => {

@@ -6,6 +6,7 @@ import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
 import type { ManifestScope, OfferOrder, SyncOrder } from "#model/contract/protect/standby.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
+import { unitsOf } from "#model/module/contents.ts";
 import { settingOf } from "#model/module/variables.ts";
 import { hasCode } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
@@ -132,9 +133,15 @@ export class StandbyTask implements NodeTask {
     if (records.read(moduleId).claimsJobs) await new ModuleJobs(moduleId, records).release();
   }
 
-  moduleReport({ moduleId, problems = [] }: ModuleReport): Partial<ModuleReport> {
+  moduleReport(
+    { moduleId, problems = [] }: ModuleReport,
+    { installed }: HostedModule,
+  ): Partial<ModuleReport> {
     const found = this.#watches.get(moduleId)?.problems ?? [];
-    return found.length > 0 ? { problems: reportedProblems([...problems, ...found]) } : {};
+    return {
+      ...(unitsOf(installed.config).length === 0 && { namesNoUnit: true }),
+      ...(found.length > 0 && { problems: reportedProblems([...problems, ...found]) }),
+    };
   }
 
   async inputStamp(module: HostedModule): Promise<string | null> {
