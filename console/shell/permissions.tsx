@@ -38,7 +38,7 @@ export function gatedPage(title: string, requires: Permission, Page: ComponentTy
   };
 }
 
-function DeniedPage({ title, reason }: { readonly title: string; readonly reason: string }) {
+export function DeniedPage({ title, reason }: { readonly title: string; readonly reason: string }) {
   usePage(title);
   return (
     <ContentLayout header={<Header variant="h1">{title}</Header>}>

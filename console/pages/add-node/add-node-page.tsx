@@ -12,12 +12,15 @@ import { useCluster } from "../../shell/cluster-context.tsx";
 import { RequestForm } from "../../shell/form.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
 import { useSession } from "../../shell/session.tsx";
+import { supportedPage } from "../../shell/support.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { useRequest } from "../../shell/use-request.ts";
 import { JoiningNode } from "./joining-node.tsx";
 import { NodeForm } from "./node-form.tsx";
 
-export function AddNodePage() {
+export const AddNodePage = supportedPage("Add node", "addNode", AddNode);
+
+function AddNode() {
   const { clusterId, state } = useCluster();
   usePage(`Add node · ${clusterId}`);
   const request = useRequest(useSession().api);

@@ -7,11 +7,12 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import Tiles from "@cloudscape-design/components/tiles";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { useUnsupported } from "../../shell/support.tsx";
 import { useLoaded } from "../../shell/use-loaded.ts";
 
 export const UPLOAD = ".safe";
-const SOURCES = [
-  { value: "", label: "Use a template" },
+const sourcesOf = (whyNoTemplate: string | null) => [
+  { value: "", label: "Use a template", disabled: whyNoTemplate !== null, description: whyNoTemplate },
   { value: UPLOAD, label: "Upload a .safe file" },
 ];
 
@@ -30,7 +31,8 @@ interface SourceStepProps {
 
 export function SourceStep({ choice, nameError, sourceError, onChange }: SourceStepProps) {
   const { value, problem } = useLoaded(moduleApi.listTemplates);
-  const isUpload = choice.template === UPLOAD;
+  const whyNoTemplate = useUnsupported("template");
+  const isUpload = choice.template === UPLOAD || whyNoTemplate !== null;
   const tiles = (value?.templates ?? []).map(({ name, mode, description, untested }) => ({
     value: name,
     label: name,
@@ -61,7 +63,7 @@ export function SourceStep({ choice, nameError, sourceError, onChange }: SourceS
         >
           <RadioGroup
             value={isUpload ? UPLOAD : ""}
-            items={SOURCES}
+            items={sourcesOf(whyNoTemplate)}
             onChange={({ detail }) => onChange({ ...choice, template: detail.value || null })}
           />
         </FormField>
@@ -85,7 +87,7 @@ export function SourceStep({ choice, nameError, sourceError, onChange }: SourceS
             <FileInput
               accept=".safe,.zip"
               value={choice.file === null ? [] : [choice.file]}
-              onChange={({ detail }) => onChange({ ...choice, file: detail.value[0] ?? null })}
+              onChange={({ detail }) => onChange({ ...choice, template: UPLOAD, file: detail.value[0] ?? null })}
             >
               Choose file
             </FileInput>

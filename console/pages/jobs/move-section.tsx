@@ -21,11 +21,12 @@ export function MoveSection({ module }: { readonly module: ModuleView }): ReactN
   const { value: jobs, problem, reload } = useJobs(module.id, jobApi.listMoves);
   const [isOpen, setIsOpen] = useState(false);
   const latest = jobs?.[0];
+  const hasTarget = useCluster().state?.nodes.some(({ id }) => !module.configuration.nodes.includes(id));
   const button = (
     <GatedButton
       requires={jobApi.move}
-      disabled={latest?.state === "running"}
-      disabledReason="A move is running."
+      disabled={latest?.state === "running" || !hasTarget}
+      disabledReason={hasTarget ? "A move is running." : "The cluster has no other node."}
       onClick={() => setIsOpen(true)}
     >
       Move to another node

@@ -8,16 +8,13 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator, {
   type StatusIndicatorProps,
 } from "@cloudscape-design/components/status-indicator";
-import { use } from "react";
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { describeProblem } from "../../api/client.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { advisedRemedies, type RemedyKind } from "../../view/advised-remedies.ts";
 import { momentText } from "../../view/format.ts";
-import { isMachine } from "../../view/machine-facts.ts";
-import { RemedyButtons } from "./remedies/remedy-buttons.tsx";
-import { OpenRemedy } from "./remedies/remedy-context.tsx";
+import { ProblemButtons } from "./remedies/remedy-context.tsx";
 import { usePreflight } from "./use-preflight.ts";
 
 const INDICATORS: Readonly<Record<PreflightOutcome, StatusIndicatorProps.Type>> = {
@@ -26,19 +23,15 @@ const INDICATORS: Readonly<Record<PreflightOutcome, StatusIndicatorProps.Type>> 
   unknown: "warning",
 };
 
-/** A machine has all of its software and paths in its disk image. */
-function standbyRemedies(module: ModuleView): RemedyKind[] {
-  if (module.configuration.mode !== "mirror") return [];
-  return isMachine(module) ? ["rehearse"] : ["rehearse", "sync", "add", "ignore"];
-}
+/** Offered even without advice. */
+const STANDBY_REMEDIES: readonly RemedyKind[] = ["rehearse", "sync", "add", "ignore"];
 
 export function PreflightSection({ module }: { readonly module: ModuleView }) {
   const { clusterId, isStale } = useCluster();
   const { preflight, problem, isChecking, refresh } = usePreflight(clusterId, module);
-  const openRemedy = use(OpenRemedy);
   if (isStale) return null;
   const advised = preflight?.findings.flatMap(({ remedy }) => advisedRemedies(remedy)) ?? [];
-  const kinds = [...new Set([...standbyRemedies(module), ...advised])];
+  const kinds = [...new Set([...STANDBY_REMEDIES, ...advised])];
   return (
     <Container
       header={
@@ -67,7 +60,7 @@ export function PreflightSection({ module }: { readonly module: ModuleView }) {
           </StatusIndicator>
         )}
         {preflight !== null && <Findings findings={preflight.findings} />}
-        <RemedyButtons kinds={kinds} onOpen={openRemedy} />
+        <ProblemButtons kinds={kinds} />
       </SpaceBetween>
     </Container>
   );

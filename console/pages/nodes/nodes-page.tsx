@@ -9,6 +9,7 @@ import { patchApi } from "#model/contract/routes/job.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
+import { useSupport } from "../../shell/support.tsx";
 import { Table } from "../../shell/table.tsx";
 import { UsageTable } from "../../shell/usage-table.tsx";
 import { usePage } from "../../shell/use-page.ts";
@@ -23,6 +24,7 @@ export function NodesPage() {
   usePage(`Nodes · ${clusterId}`);
   const jobs = useJobs();
   const [isPatching, setIsPatching] = useState(false);
+  const [patchSupport, joinSupport] = [useSupport("patch"), useSupport("addNode")];
   const nodes = state?.nodes ?? [];
   const warnings = nodes.flatMap(({ id, warnings, problems = [] }) =>
     [...problems.map(({ text }) => text), ...warnings].map((text) => `${id}: ${text}`),
@@ -54,11 +56,16 @@ export function NodesPage() {
               <SpaceBetween direction="horizontal" size="xs">
                 <GatedButton
                   requires={inEachCluster(patchApi.start)}
+                  {...patchSupport}
                   onClick={() => setIsPatching(true)}
                 >
                   Patch nodes
                 </GatedButton>
-                <GatedButton requires={nodeApi.createToken} href={`/c/${clusterId}/add-node`}>
+                <GatedButton
+                  requires={nodeApi.createToken}
+                  {...joinSupport}
+                  href={`/c/${clusterId}/add-node`}
+                >
                   Add node
                 </GatedButton>
               </SpaceBetween>

@@ -11,6 +11,7 @@ import { useCluster } from "../../shell/cluster-context.tsx";
 import { modulePage } from "../../shell/paths.ts";
 import { GatedButton } from "../../shell/permissions.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";
+import { useSupport } from "../../shell/support.tsx";
 import { Table } from "../../shell/table.tsx";
 import { NodeName } from "../jobs/node-name.tsx";
 import { useJobs } from "../jobs/use-jobs.ts";
@@ -20,6 +21,7 @@ export function ModuleMatrix({ state }: { readonly state: ClusterState }) {
   const { clusterId, isStale } = useCluster();
   const jobs = useJobs().value;
   const modules = [...state.modules].sort((a, b) => a.id.localeCompare(b.id));
+  const protectSupport = useSupport("protect");
   const columns: TableProps.ColumnDefinition<ModuleView>[] = [
     {
       id: "module",
@@ -63,7 +65,11 @@ export function ModuleMatrix({ state }: { readonly state: ClusterState }) {
           counter={`(${modules.length})`}
           actions={
             <SpaceBetween direction="horizontal" size="xs">
-              <GatedButton requires={protectApi.start} href={`/c/${clusterId}/protect`}>
+              <GatedButton
+                requires={protectApi.start}
+                {...protectSupport}
+                href={`/c/${clusterId}/protect`}
+              >
                 Protect a server
               </GatedButton>
               <GatedButton requires={moduleApi.installDraft} href={`/c/${clusterId}/create-module`}>

@@ -12,6 +12,7 @@ import { protectApi } from "#model/contract/routes/job.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { gatedPage } from "../../shell/permissions.tsx";
 import { useSession } from "../../shell/session.tsx";
+import { supportedPage } from "../../shell/support.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { useRequest } from "../../shell/use-request.ts";
 import {
@@ -26,18 +27,24 @@ import { PlanReview } from "./plan-review.tsx";
 import { ProtectProgress } from "./protect-progress.tsx";
 import { ServicesForm } from "./services-form.tsx";
 
-export const ProtectPage = gatedPage("Protect a server", protectApi.start, Protect);
+const TITLE = "Protect a server";
+
+export const ProtectPage = gatedPage(
+  TITLE,
+  protectApi.start,
+  supportedPage(TITLE, "protect", Protect),
+);
 
 function Protect(): ReactNode {
   const { clusterId, state } = useCluster();
-  usePage(`Protect a server · ${clusterId}`);
+  usePage(`${TITLE} · ${clusterId}`);
   const nodes = (state?.nodes ?? []).filter(({ enrolled }) => enrolled).map(({ id }) => id);
   const header = (
     <Header
       variant="h1"
       description="Mirrorfarm inspects the running services and shows a plan. Nothing changes until you confirm it."
     >
-      Protect a server
+      {TITLE}
     </Header>
   );
   const content = nodes.length > 0 ? <Flow nodes={nodes} /> : <Alert>Add a node first.</Alert>;

@@ -2,6 +2,7 @@ import Multiselect from "@cloudscape-design/components/multiselect";
 import type { ReactNode } from "react";
 import { clusterHealthLabel } from "#model/states/module-health.ts";
 import { Field } from "../../shell/form.tsx";
+import { unavailableText } from "../../shell/support.tsx";
 import { useWholeFleet, whyTooMany } from "./use-whole-fleet.ts";
 
 interface ClustersFieldProps {
@@ -16,6 +17,7 @@ export function ClustersField({ clusters, description, onChange }: ClustersField
     value: row.id,
     label: row.id,
     labelTag: clusterHealthLabel(row),
+    ...(row.whyNoPatch && { disabled: true, description: unavailableText(row.whyNoPatch) }),
   }));
   const select = (chosen: readonly string[]): void =>
     onChange([...new Set([...clusters.filter((id) => chosen.includes(id)), ...chosen])]);

@@ -12,6 +12,7 @@ import { type ChangedSource, withPathPlan, withPaths } from "#model/module-file/
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { whyNotListable } from "#model/units/paths/listable-path.ts";
+import { moduleActionRefusal } from "../../operations/configuration/support-refusal.ts";
 import { type DraftTarget, installDraft, storedSource } from "../../operations/drafts/drafts.ts";
 import { readView } from "../../operations/jobs/engine/job-deps.ts";
 import { planPaths } from "../../operations/units/plan-paths.ts";
@@ -24,19 +25,14 @@ async function refusalOf(
   deps: ApiDeps,
   c: string,
   m: string,
-  { paths }: PathChange,
+  { action, paths }: PathChange,
 ): Promise<ApiFailure | null> {
   for (const path of paths) {
     const reason = whyNotListable(path) ?? whyNotLiteralPath(path);
     if (reason !== null)
       return invalidField("paths", `invalid path ${JSON.stringify(path.slice(0, 100))}: ${reason}`);
   }
-  const view = await readView(deps, c, m);
-  if (view?.configuration.mode !== "mirror")
-    return failure("refused", `${m} is not a mirror, so it replicates no paths`);
-  return view.nodes.some(({ report }) => report?.machine !== undefined)
-    ? failure("refused", `${m} is a machine, so every path inside it is already replicated`)
-    : null;
+  return await moduleActionRefusal(deps.cp, c, action, await readView(deps, c, m));
 }
 
 async function draftOf(

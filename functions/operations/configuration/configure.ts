@@ -47,6 +47,7 @@ import { cloudArpRefusal } from "./cloud-arp-refusal.ts";
 import { creationRefusal } from "./creation-refusal.ts";
 import { startedModules } from "./node-configuration.ts";
 import { machineRefusal, publicDriverRefusal, releaseRefusal } from "./release-refusal.ts";
+import { playgroundRefusal } from "./support-refusal.ts";
 import { repeatedVersion } from "./repeated-upload.ts";
 import { completeSecrets } from "./secret-parameters.ts";
 import { type SystemRefusals, systemRefusal } from "./system-refusal.ts";
@@ -304,6 +305,7 @@ export async function checkModule(
     (before?.ok
       ? await creationRefusal(cp, settings.id, moduleId, before.value, validated.value.config)
       : null) ??
+    (await playgroundRefusal(cp, settings.id, validated.value.config)) ??
     (await conflictOf(cp, validate, cluster, { id: moduleId, ...validated.value })) ??
     (await systemRefusal(cp, settings.id, nodes, validated.value.refusals)) ??
     (await cloudArpRefusal(cp, settings, { moduleId, address, nodes })) ??

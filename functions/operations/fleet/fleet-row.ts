@@ -7,6 +7,7 @@ import { pendingUpgrades } from "#model/jobs/pending-upgrades.ts";
 import { OUTCOMES } from "#model/states/findings.ts";
 import { HEALTH_RANK, isRedundant } from "#model/states/module-health.ts";
 import { problemsOf } from "#model/states/problems.ts";
+import { whyUnsupported } from "#model/states/supported-actions.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
@@ -61,10 +62,12 @@ function rowOf(
   const mirrors = modules.filter(({ configuration }) => configuration.mode === "mirror");
   const versions = nodes.flatMap(({ agentVersion }) => agentVersion ?? []);
   const pending = pendingUpgrades(manifest.version, upgradeReports(cluster, reports));
+  const whyNoPatch = whyUnsupported("patch", nodes);
   return {
     ...summarize(cluster.settings.id, [...nodes, ...modules]),
     moduleNames: modules.map(({ id }) => id),
     ...(pending.length > 0 && { pendingUpgrades: pending }),
+    ...(whyNoPatch !== null && { whyNoPatch }),
     safeguards: {
       versions: [...new Set(versions)].sort(),
       backup: backupSafeguard(mirrors),

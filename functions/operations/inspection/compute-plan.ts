@@ -2,7 +2,8 @@
 import type { ApiFailure } from "#model/contract/errors.ts";
 import type { PlanRequest, ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { PLAN_MS_MAX } from "#model/contract/routes/inspection.ts";
-import type { Result } from "#model/shared/result.ts";
+import { err, type Result } from "#model/shared/result.ts";
+import { clusterActionRefusal } from "../configuration/support-refusal.ts";
 import { computeMachinePlan } from "../machine/compute-machine-plan.ts";
 import { computeUnitsPlan } from "../units/compute-units-plan.ts";
 import type { InspectionTarget } from "./installed-modules.ts";
@@ -17,6 +18,8 @@ export async function computePlan(
   given: PlanRequest,
 ): Promise<Result<ProtectionPlan, ApiFailure>> {
   const { cp } = target;
+  const refusal = await clusterActionRefusal(cp, target.cluster.settings.id, "protect");
+  if (refusal !== null) return err(refusal);
   const endMs = cp.clock.nowMs() + ANSWERS_MS_MAX;
   const leftMs = (surveys: number): number =>
     Math.max(

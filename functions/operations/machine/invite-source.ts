@@ -11,6 +11,7 @@ import { virtualAddressesOf } from "#model/module/vips.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { storedConfig } from "../configuration/configure.ts";
 import { machineRefusal } from "../configuration/release-refusal.ts";
+import { clusterActionRefusal } from "../configuration/support-refusal.ts";
 import { requireAnswer } from "../inspection/ask-node.ts";
 import type { InspectionTarget } from "../inspection/installed-modules.ts";
 import { clusterConflict } from "../jobs/engine/job-store.ts";
@@ -68,6 +69,7 @@ export async function inviteSource(
   // A running job needs the node's port.
   const refusal =
     sourceRefusal(target, request) ??
+    (await clusterActionRefusal(cp, cluster.settings.id, "protect")) ??
     (await machineRefusal(cp, cluster.settings.id, [node])) ??
     (await clusterConflict(cp, cluster.settings.id)) ??
     (await holderRefusal(target, address));

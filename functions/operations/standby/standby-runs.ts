@@ -14,6 +14,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { scopeOf } from "#model/units/standby/manifest-scope.ts";
 import { storedConfig } from "../configuration/configure.ts";
+import { moduleActionRefusal } from "../configuration/support-refusal.ts";
 import { askNode, unansweredFailure } from "../diagnostics/ask-nodes.ts";
 import type { InspectionTarget } from "../inspection/installed-modules.ts";
 
@@ -56,12 +57,12 @@ async function start(target: Target, nodeId: string, order: NodeRequest): Outcom
   return started.ok ? ok({ ...started.value, nodeId }) : started;
 }
 
-function pairOf({
-  module,
-  view,
-}: Target): Result<{ primary: string; standby: string }, ApiFailure> {
-  if (module.mode !== "mirror")
-    return err(failure("refused", `${module.id} is not a mirror, so it has no standby`));
+async function pairOf(
+  { cp, cluster, module, view }: Target,
+  action: "rehearse" | "sync",
+): Outcome<{ primary: string; standby: string }> {
+  const refusal = await moduleActionRefusal(cp, cluster.settings.id, action, view);
+  if (refusal !== null) return err(refusal);
   const primary = view?.nodes.find(
     ({ silent, report }) => !silent && (report?.state === "PRIM" || report?.state === "ALONE"),
   )?.nodeId;
@@ -74,7 +75,7 @@ export async function startRehearsal(
   target: Target,
   { at }: RehearsalRequest,
 ): Outcome<StartedRun> {
-  const pair = pairOf(target);
+  const pair = await pairOf(target, "rehearse");
   if (!pair.ok) return pair;
   const runId = runIdOf(target, { at });
   return await start(target, pair.value.standby, {
@@ -90,7 +91,7 @@ export async function startSync(
   { node, dryRun, ...selection }: SyncRequest,
 ): Outcome<StartedRun> {
   const { cp, validateModule, cluster, module } = target;
-  const pair = pairOf(target);
+  const pair = await pairOf(target, "sync");
   if (!pair.ok) return pair;
   const { primary, standby } = pair.value;
   const [moduleId, peerId] = [module.id, node ?? standby];

@@ -88,6 +88,7 @@ function nodePart(source: ViewSource, id: string, addresses: Record<string, stri
     enrolled: identity !== undefined,
     certificateEndsAtMs: identity?.certificateEndsAtMs ?? null,
     agentVersion: report?.report.agentVersion ?? null,
+    capabilities: report?.report.capabilities,
     bootId: report?.report.bootId ?? null,
     instanceId: report?.report.instanceId ?? null,
     lastReportAtMs: report?.receivedAtMs ?? null,

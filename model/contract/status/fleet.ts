@@ -55,6 +55,8 @@ export const FleetRow = z.extend(ClusterSummary, {
   doctor: z.optional(FleetDoctor),
   /** What the cluster lacks of the control plane's release; absent if nothing. */
   pendingUpgrades: z.optional(z.array(PendingUpgrade)),
+  /** Why its nodes can be neither patched nor upgraded; absent if they can. Since 0.7.0. */
+  whyNoPatch: z.optional(Sentence),
 });
 export type FleetRow = z.infer<typeof FleetRow>;
 

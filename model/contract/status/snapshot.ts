@@ -117,6 +117,8 @@ export const NodeView = z.object({
   enrolled: z.boolean(),
   certificateEndsAtMs: z.nullable(UnixMs),
   agentVersion: z.nullable(Word),
+  /** From its last report; absent if they are unknown. Since 0.7.0. */
+  capabilities: z.optional(z.array(Word)),
   bootId: z.nullable(Id),
   instanceId: z.nullable(Id),
   lastReportAtMs: z.nullable(UnixMs),

@@ -62,6 +62,7 @@ async function visit(agents: TestAgents, path: string): Promise<{ page: Page; ur
 async function mirror(path: string) {
   const agents = new TestAgents();
   const site = await agents.addSite("prod", "vip=10.0.0.50");
+  site.overrideNodeReport = () => ({ capabilities: ["patch", "rehearsal", "manifest"] });
   const { cp, validateModule } = agents.deps;
   const cluster = async () =>
     ClusterRecord.parse((await cp.clusters.read(EVERYWHERE, "prod"))?.value);

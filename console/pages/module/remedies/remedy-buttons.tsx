@@ -5,7 +5,10 @@ import { inEachCluster } from "#model/contract/access/permissions.ts";
 import { upgradeApi } from "#model/contract/routes/job.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { standbyApi } from "#model/contract/routes/standby.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { LocatedProblem } from "#model/states/problems.ts";
+import { whyUnsupported, whyUnsupportedFor } from "#model/states/supported-actions.ts";
+import { useCluster } from "../../../shell/cluster-context.tsx";
 import { GatedButton } from "../../../shell/permissions.tsx";
 import { advisedRemedies, type Remedy, type RemedyKind } from "../../../view/advised-remedies.ts";
 
@@ -18,22 +21,32 @@ const BUTTONS = {
 } as const;
 
 interface RemedyButtonsProps {
+  readonly module: ModuleView;
   readonly problem?: LocatedProblem;
   /** By default those that the problem advises. */
   readonly kinds?: readonly RemedyKind[];
   readonly onOpen: (remedy: Remedy) => void;
 }
 
+/** Leaves out what the module or its nodes do not support. */
 export function RemedyButtons({
+  module,
   problem,
   kinds = advisedRemedies(problem?.remedy),
   onOpen,
 }: RemedyButtonsProps): ReactNode {
-  if (kinds.length === 0) return null;
+  const nodes = useCluster().state?.nodes ?? [];
+  const supported = kinds.filter(
+    (kind) =>
+      (kind === "upgrade"
+        ? whyUnsupported(kind, nodes)
+        : whyUnsupportedFor(kind, nodes, module)) === null,
+  );
+  if (supported.length === 0) return null;
   return (
     <Box margin={{ top: "xs" }}>
       <SpaceBetween direction="horizontal" size="xs">
-        {kinds.map((kind) => (
+        {supported.map((kind) => (
           <GatedButton
             key={kind}
             requires={BUTTONS[kind].requires}

@@ -2,9 +2,13 @@
 import { createContext, lazy, type ReactNode, Suspense, use, useState } from "react";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import type { LocatedProblem } from "#model/states/problems.ts";
-import type { Remedy } from "../../../view/advised-remedies.ts";
+import type { Remedy, RemedyKind } from "../../../view/advised-remedies.ts";
 
-export const OpenRemedy = createContext<(remedy: Remedy) => void>(() => {});
+interface RemedyScope {
+  readonly module: ModuleView;
+  readonly onOpen: (remedy: Remedy) => void;
+}
+const Scope = createContext<RemedyScope | null>(null);
 
 const Dialog = lazy(async () => ({ default: (await import("./remedy-dialog.tsx")).RemedyDialog }));
 const Buttons = lazy(async () => ({
@@ -17,18 +21,20 @@ export function RemedyProvider(props: {
 }): ReactNode {
   const [remedy, setRemedy] = useState<Remedy | null>(null);
   return (
-    <OpenRemedy value={setRemedy}>
+    <Scope value={{ module: props.module, onOpen: setRemedy }}>
       {props.children}
       <Suspense>
         {remedy && <Dialog module={props.module} remedy={remedy} onClose={() => setRemedy(null)} />}
       </Suspense>
-    </OpenRemedy>
+    </Scope>
   );
 }
 
-/** A button for each command in the problem's remedy that the console can carry out. */
-export const ProblemButtons = ({ problem }: { readonly problem: LocatedProblem }): ReactNode => (
-  <Suspense>
-    <Buttons problem={problem} onOpen={use(OpenRemedy)} />
-  </Suspense>
-);
+/** A button for each of `kinds`, or for each command in the problem's remedy that the console can carry out. */
+export function ProblemButtons(props: {
+  readonly problem?: LocatedProblem;
+  readonly kinds?: readonly RemedyKind[];
+}): ReactNode {
+  const scope = use(Scope);
+  return <Suspense>{scope && <Buttons {...props} {...scope} />}</Suspense>;
+}

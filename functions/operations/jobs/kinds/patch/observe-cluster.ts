@@ -4,6 +4,7 @@ import {
   unmanagedRemedy,
   unmanagedText,
 } from "#model/contract/agent/capabilities.ts";
+import { whyUnsupported } from "#model/states/supported-actions.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { PatchRun } from "#model/contract/jobs/patching.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
@@ -48,11 +49,11 @@ export async function patchObstacle(
     const record = (await cp.reports.read(clusterId, nodeId))?.value;
     if (record === undefined || isReportStale(record, cp.clock.nowMs()))
       return `${nodeId} is not reporting.`;
-    const { agentVersion } = record.report;
+    const { agentVersion, capabilities = [] } = record.report;
     if (!isManagedRelease(agentVersion))
       return `${unmanagedText(nodeId, agentVersion)}: ${unmanagedRemedy(nodeId)}.`;
-    if (!agentSupports(record.report, "patch"))
-      return `${nodeId} must run its agent as a systemd service on Linux.`;
+    const unsupported = whyUnsupported("patch", [{ id: nodeId, capabilities }]);
+    if (unsupported !== null) return `${unsupported}.`;
     const hasMachine = record.report.modules.some(({ machine }) => machine !== undefined);
     if (machinePatch !== undefined && hasMachine && !agentSupports(record.report, "machinePatch"))
       return `${nodeId} cannot patch a machine before release 0.7.0: run mirrorfarm upgrade first, or add --only nodes.`;

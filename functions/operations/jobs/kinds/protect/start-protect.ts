@@ -8,6 +8,7 @@ import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ClusterRecord } from "../../../../state/records.ts";
 import { isReportStale } from "../../../../witness/reports.ts";
 import { machineRefusal } from "../../../configuration/release-refusal.ts";
+import { clusterActionRefusal } from "../../../configuration/support-refusal.ts";
 import { validateDraft } from "../../../drafts/drafts.ts";
 import { installedModules } from "../../../inspection/installed-modules.ts";
 import { hasJoined, vacantNodeOf } from "../../../machine/vacant-standby.ts";
@@ -43,7 +44,9 @@ async function planProtect(
   const clusterId = cluster.settings.id;
   const [blocker] = blockers;
   if (blocker !== undefined) return refuse(blocker.text, blocker.remedy);
-  const conflict = await clusterConflict(deps.cp, clusterId);
+  const conflict =
+    (await clusterActionRefusal(deps.cp, clusterId, "protect")) ??
+    (await clusterConflict(deps.cp, clusterId));
   if (conflict !== null) return err(conflict);
   if (cluster.modules.some(({ id }) => id === moduleId)) {
     return err(failure("conflict", `module ${moduleId} already exists`, "choose another --name"));
