@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import * as z from "zod/mini";
+import { actorText } from "#model/contract/access/actors.ts";
 import { grantsText, roleIn, strongestRole } from "#model/contract/access/grants.ts";
 import type { AuditEntry, AuditPage, Me } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
@@ -114,7 +115,8 @@ async function audit(
 }
 
 function entryText(entry: AuditEntry, isUtc: boolean): string {
-  const { atMs, actor, address, command, outcome, changes } = entry;
+  const { atMs, address, command, outcome, changes } = entry;
+  const actor = actorText(entry.actor, entry.isActorRemoved);
   const suffix = outcome === "done" ? "" : " (outcome unknown)";
   const first = `${timeText(atMs, isUtc)} ${actor} from ${address}: ${command}${suffix}`;
   const rest = changes.map(({ path, before, after }) => {

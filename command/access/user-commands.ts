@@ -111,7 +111,8 @@ type KeyOptions = { readonly role: Grants; readonly for: number };
 
 function keyRow(key: KeyView, session: Session): string[] {
   const { id, name, grants, madeBy, lastUsedAtMs, expiresAtMs } = key;
-  const expiresIn = age(session.terminal.nowMs(), expiresAtMs);
+  const nowMs = session.terminal.nowMs();
+  const expiresIn = expiresAtMs <= nowMs ? "expired" : age(nowMs, expiresAtMs);
   return [name, grantsText(grants), plain(madeBy), agoText(lastUsedAtMs, session), expiresIn, id];
 }
 

@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { actorText } from "#model/contract/access/actors.ts";
 import { certificateStatus } from "#model/contract/access/credentials.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { assert } from "#model/shared/assert.ts";
@@ -40,10 +41,10 @@ export function addCredentialCommands(program: Command, session: Session): void 
 async function listTokens(session: Session): Promise<void> {
   const list = await session.api().call(nodeApi.listTokens);
   if (session.json) return session.terminal.out(JSON.stringify(list));
-  const rows = list.tokens.map(({ id, node, createdBy, expiresAtMs }) => [
+  const rows = list.tokens.map(({ id, node, createdBy, isActorRemoved, expiresAtMs }) => [
     id,
     node,
-    plain(createdBy),
+    plain(actorText(createdBy, isActorRemoved)),
     timeText(expiresAtMs, session.isUtc),
   ]);
   const header = ["ID", "NODE", "CREATED BY", "EXPIRES"];

@@ -152,6 +152,8 @@ export const TokenRecord = z.object({
   expiresAtMs: UnixMs,
   usedAtMs: z.nullable(UnixMs),
   madeBy: Sentence,
+  /** Absent before release 0.7.0. */
+  createdAtMs: z.optional(UnixMs),
   isRecovery: z.optional(z.boolean()),
 });
 export type TokenRecord = z.infer<typeof TokenRecord>;

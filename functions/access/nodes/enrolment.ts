@@ -57,6 +57,7 @@ export async function makeToken(
     expiresAtMs: cp.clock.nowMs() + (request.expiresInMs ?? TOKEN_LIFE_MS),
     usedAtMs: null,
     madeBy: issuer.by,
+    createdAtMs: cp.clock.nowMs(),
     isRecovery: request.isRecovery,
   };
   await cp.tokens.write(EVERYWHERE, sha256(secret), 0, record);

@@ -9,6 +9,7 @@ import { EVERYWHERE } from "../../state/records.ts";
 import { joinLineages } from "./lineage.ts";
 import { validatePassword } from "./passwords.ts";
 import type { AccountRecord } from "./records.ts";
+import { rewrite } from "./rewrite.ts";
 import { generateSecret, type UserDeps } from "./user.ts";
 
 /** Only global admins create local users. An identity provider's users do not count. */
@@ -172,13 +173,16 @@ export class Accounts {
     );
   }
 
-  /** Also invalidates the account's sessions and API keys. */
+  /** Also invalidates the account's sessions, and deletes its API keys. */
   async remove(id: string): Promise<Result<null, ApiFailure>> {
     const found = await this.#deps.records.accounts.read(EVERYWHERE, id);
     if (found === null) return err(USER_NOT_FOUND);
     if (await this.#isLastAdmin(id)) return err(LAST_ADMIN);
-    if (await this.#deps.records.accounts.remove(EVERYWHERE, id, found.version)) return ok(null);
-    return err(failure("contended", "the user was changed concurrently", "try again"));
+    const { accounts, keys } = this.#deps.records;
+    if (!(await accounts.remove(EVERYWHERE, id, found.version)))
+      return err(failure("contended", "the user was changed concurrently", "try again"));
+    await rewrite(keys, (key) => (key.accountSerial === found.value.serial ? null : key));
+    return ok(null);
   }
 
   async #isLastAdmin(id: string): Promise<boolean> {

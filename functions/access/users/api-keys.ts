@@ -27,7 +27,7 @@ const LAST_USE_INTERVAL_MS = 3_600_000;
 /** Keys of an identity provider's user stop working this long after the user's last sign-in. */
 const PROVIDER_CLAIMS_TTL_MS = 30 * 24 * 3_600_000;
 
-const viewOf = ({ accountId, accountSerial, lineage, share, ...key }: KeyRecord): KeyView => key;
+const viewOf = ({ accountId, accountSerial, lineage, share, ...key }: KeyRecord): KeyView => ({ ...key, ownerId: accountId });
 
 /**
  * A user has one share of keys, and so has a key that a global admin issues to a customer. Keys
@@ -52,9 +52,17 @@ export class ApiKeys {
 
   /** Lists the keys of all accounts if `accountId` is null. */
   async list(accountId: string | null): Promise<readonly KeyView[]> {
-    const found = await this.#deps.records.keys.list(EVERYWHERE);
-    const own = found.filter(({ value }) => accountId === null || value.accountId === accountId);
-    return own.map(({ value }) => viewOf(value));
+    return (await this.#stored(accountId)).map(({ value }) => viewOf(value));
+  }
+
+  /** Omits the keys of removed accounts, which an interrupted removal or a release before 0.7.0 has left. */
+  async #stored(accountId: string | null): Promise<readonly Versioned<KeyRecord>[]> {
+    const { accounts, keys } = this.#deps.records;
+    const owners = accountId === null ? await accounts.list(EVERYWHERE) : [await accounts.read(EVERYWHERE, accountId)];
+    const serials = new Set([MACHINE.id, ...owners.map((owner) => owner?.value.serial)]);
+    return (await keys.list(EVERYWHERE)).filter(
+      ({ value }) => serials.has(value.accountSerial) && (accountId === null || value.accountId === accountId),
+    );
   }
 
   /**
@@ -64,9 +72,7 @@ export class ApiKeys {
   async managedBy({ id, grants, credential }: User): Promise<readonly KeyView[]> {
     if (roleIn(grants, null) === "admin") return this.list(null);
     if (credential.kind !== "key") return this.list(id);
-    const found = await this.#deps.records.keys.list(EVERYWHERE);
-    return found
-      .filter(({ value }) => value.accountId === id)
+    return (await this.#stored(id))
       .filter(({ id: hash, value }) => hash === credential.hash || areWithin(value.grants, grants))
       .map(({ value }) => viewOf(value));
   }

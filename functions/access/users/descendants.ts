@@ -4,7 +4,7 @@ import type { Descendants, KeyView } from "#model/contract/access/users.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { viewOf } from "./accounts.ts";
 import type { KeyRecord } from "./records.ts";
-import { MACHINE, type User } from "./user.ts";
+import type { User } from "./user.ts";
 import type { Users } from "./users.ts";
 
 /** A descendant can create further keys until it is revoked. */
@@ -30,11 +30,10 @@ export async function descendantsOf(
     ({ value }) => value.serial !== origin,
   );
   const managed = await users.keys.managedBy(caller);
-  const owners = new Set([MACHINE.id, ...accounts.map(({ value }) => value.serial)]);
   const keysWhere = (matches: (key: KeyRecord) => boolean): KeyView[] =>
     keys
       .filter(
-        (key) => matches(key) && owners.has(key.accountSerial) && key.expiresAtMs > clock.nowMs(),
+        (key) => matches(key) && key.accountSerial !== origin && key.expiresAtMs > clock.nowMs(),
       )
       .sort((a, b) => a.createdAtMs - b.createdAtMs)
       .flatMap((key) => managed.find(({ id }) => id === key.id) ?? []);

@@ -1,11 +1,8 @@
 /** Removes a deleted cluster's grants, which would otherwise apply to a new cluster of the same name. */
 import type { Grants } from "#model/contract/access/grants.ts";
-import type { Collection } from "../../state/collection.ts";
-import { type RecordStore, StoreError } from "../../state/ports.ts";
-import { EVERYWHERE } from "../../state/records.ts";
+import type { RecordStore } from "../../state/ports.ts";
 import { openUserRecords } from "./records.ts";
-
-const PASSES_MAX = 10;
+import { rewrite } from "./rewrite.ts";
 
 /** Users inherit roles from groups, and keys from users, so roles are removed in that order. */
 export async function endGrants(store: RecordStore, clusterId: string): Promise<void> {
@@ -28,24 +25,4 @@ export async function endGrants(store: RecordStore, clusterId: string): Promise<
     const grants = others(key.grants);
     return isEmpty(grants) ? null : { ...key, grants };
   });
-}
-
-/**
- * Repeats until nothing changes, to cover write conflicts and new records. If `decide` returns
- * null, the record is deleted.
- */
-async function rewrite<T>(
-  collection: Collection<T>,
-  decide: (value: T) => T | null,
-): Promise<void> {
-  for (let pass = 0; pass < PASSES_MAX; pass += 1) {
-    const writes = (await collection.list(EVERYWHERE)).flatMap(({ id, version, value }) => {
-      const next = decide(value);
-      if (next === null) return [collection.remove(EVERYWHERE, id, version)];
-      return next === value ? [] : [collection.write(EVERYWHERE, id, version, next)];
-    });
-    if (writes.length === 0) return;
-    await Promise.all(writes);
-  }
-  throw new StoreError("notApplied", "too many concurrent updates to users and API keys");
 }

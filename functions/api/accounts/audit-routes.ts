@@ -1,16 +1,23 @@
 /** The audit log is read-only: no route alters or removes an entry. */
+import type { AuditPage } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import { ok } from "#model/shared/result.ts";
+import { markRemovedActors } from "../../access/users/removed-actors.ts";
 import { type ApiDeps, findCluster } from "../http/api-deps.ts";
 import { type Route, route } from "../http/route.ts";
 
 const DEFAULT_LIMIT = 50;
 
-export const auditRoutes = ({ audit, cp }: ApiDeps): readonly Route[] => [
+const marked = async ({ accounts }: ApiDeps["users"], page: AuditPage): Promise<AuditPage> => ({
+  ...page,
+  entries: await markRemovedActors(accounts, page.entries, (entry) => entry),
+});
+
+export const auditRoutes = ({ audit, cp, users }: ApiDeps): readonly Route[] => [
   route(accessApi.audit, {
     summary: "Lists audit entries, newest first. Pass the response's `before` for the next page.",
     handle: async ({ query: { before, limit = DEFAULT_LIMIT } }) =>
-      ok(await audit.page(before, Math.floor(limit))),
+      ok(await marked(users, await audit.page(before, Math.floor(limit)))),
   }),
   route(accessApi.clusterAudit, {
     summary: "Lists the audit entries of one cluster, newest first.",
@@ -18,7 +25,7 @@ export const auditRoutes = ({ audit, cp }: ApiDeps): readonly Route[] => [
       const found = await findCluster({ cp }, c);
       if (!found.ok) return found;
       const cluster = { id: c, createdAtMs: found.value.createdAtMs };
-      return ok(await audit.clusterPage(cluster, before, Math.floor(limit)));
+      return ok(await marked(users, await audit.clusterPage(cluster, before, Math.floor(limit))));
     },
   }),
 ];

@@ -5,6 +5,7 @@ import { failure } from "#model/contract/errors.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { hashOf } from "../../access/nodes/revocation.ts";
+import { markRemovedActors } from "../../access/users/removed-actors.ts";
 import { pageOf } from "../../state/paging.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { type ApiDeps, findCluster } from "../http/api-deps.ts";
@@ -31,15 +32,17 @@ const tokenRoutes = (deps: ApiDeps): readonly Route[] => [
       const cluster = await findCluster(deps, c);
       if (!cluster.ok) return cluster;
       const tokens = (await usableTokens(deps, c))
-        .map(({ value: { id, node, madeBy, expiresAtMs } }) => ({
+        .map(({ value: { id, node, madeBy, createdAtMs, expiresAtMs } }) => ({
           id,
           node,
           createdBy: madeBy,
+ createdAtMs,
           expiresAtMs,
         }))
         .sort((a, b) => a.expiresAtMs - b.expiresAtMs);
       const { items, next } = pageOf(tokens, query, ({ id }) => id);
-      return ok({ tokens: items, next });
+      const marked = await markRemovedActors(deps.users.accounts, items, (token) => ({ actor: token.createdBy, atMs: token.createdAtMs }));
+      return ok({ tokens: marked, next });
     },
   }),
   route(nodeApi.revokeToken, {

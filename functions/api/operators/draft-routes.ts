@@ -5,6 +5,7 @@ import { moduleApi } from "#model/contract/routes/module.ts";
 import { parametersOf } from "#model/module-file/module-parameters.ts";
 import { ok } from "#model/shared/result.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
+import { markRemovedActors } from "../../access/users/removed-actors.ts";
 import { redactedModule } from "../../operations/configuration/redacted-module.ts";
 import {
   type DraftTarget,
@@ -56,7 +57,8 @@ const versionsRoute = (deps: ApiDeps): Route =>
       if (!found.ok) return found;
       const all = storedVersions(targetOf(deps, found.value.cluster, m));
       const { items, next } = pageOf(all, query, ({ version }) => newestFirst(version, m));
-      return ok({ versions: items, next });
+      const versions = await markRemovedActors(deps.users.accounts, items, (entry) => ({ actor: entry.uploadedBy, atMs: entry.uploadedAtMs }));
+      return ok({ versions, next });
     },
   });
 

@@ -1,12 +1,15 @@
 /** Join tokens and certificates as operators see them. */
 import * as z from "zod/mini";
 import { Id, NodeName, Pem, Sentence, Sha256Hex, UnixMs } from "../common.ts";
+import { ACTOR_STATUS } from "./actors.ts";
 
 /** Without the token itself, of which only a hash is stored. */
 export const JoinTokenView = z.object({
   id: Id,
   node: NodeName,
   createdBy: Sentence,
+  ...ACTOR_STATUS,
+  createdAtMs: z.optional(UnixMs),
   expiresAtMs: UnixMs,
 });
 export type JoinTokenView = z.infer<typeof JoinTokenView>;

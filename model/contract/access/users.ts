@@ -1,6 +1,7 @@
 import * as z from "zod/mini";
 import { allowing } from "#model/shared/validation.ts";
 import { Count, Id, Sentence, UnixMs, Word } from "../common.ts";
+import { ACTOR_STATUS } from "./actors.ts";
 import { Grants } from "./grants.ts";
 
 /** The actor name for requests made with the machine secret. */
@@ -105,6 +106,8 @@ export const KeyView = z.object({
   /** The requested roles. The owner's current roles further limit them. */
   grants: Grants,
   madeBy: Word,
+  /** The owner's user id. A control plane before release 0.7.0 does not send it. */
+  ownerId: z.optional(Id),
   createdAtMs: UnixMs,
   expiresAtMs: UnixMs,
   /** Accurate to an hour; null if never used. */
@@ -165,7 +168,7 @@ export const AuditDraft = z.object({
   changes: z.array(AuditDifference),
 });
 export type AuditDraft = z.infer<typeof AuditDraft>;
-export const AuditEntry = z.extend(AuditDraft, { seq: Count });
+export const AuditEntry = z.extend(AuditDraft, { seq: Count, ...ACTOR_STATUS });
 export type AuditEntry = z.infer<typeof AuditEntry>;
 export const AuditQuery = z.object({
   /** Returns entries below this sequence number; by default the newest. */

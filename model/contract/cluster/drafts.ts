@@ -1,5 +1,6 @@
 /** Modules as an editor sees them: templates, the source of a version, and unsaved drafts. */
 import * as z from "zod/mini";
+import { ACTOR_STATUS } from "../access/actors.ts";
 import { Count, NodeName, NodeNames, Sentence, Sha256Hex, Word } from "../common.ts";
 import { Discovery } from "../protect/installations.ts";
 import { ModuleEntry, ModuleUploadAnswer, PIECES_MAX } from "./configuration.ts";
@@ -57,6 +58,7 @@ export const StoredVersions = z.object({
   versions: z.array(
     z.extend(z.omit(ModuleEntry, { nodes: true, rollout: true }), {
       status: z.enum(["pending", "active", "earlier"]),
+...ACTOR_STATUS,
     }),
   ),
 });
