@@ -12,6 +12,7 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState } from "react";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { type ApiProblem, describeProblem } from "../api/client.ts";
+import { byPosition } from "../shell/by-position.tsx";
 import { type ActionIntent, type ActionPlan, appliesVersion, commandLine } from "./action-plan.ts";
 import { DURATIONS } from "./maintenance-plan.ts";
 import { VersionPreview } from "./version-preview.tsx";
@@ -78,16 +79,14 @@ export function ActionDialog(props: ActionDialogProps) {
         )}
         {plan.loss.length > 0 && (
           <Alert type="error" header="Acknowledged writes may be lost">
-            {plan.loss.map((text) => (
-              <div key={text}>{text}</div>
+            {byPosition(plan.loss, (text) => (
+              <div>{text}</div>
             ))}
           </Alert>
         )}
         <div className="any-text">
-          {plan.sentences.map((text) => (
-            <Box key={text} variant="p">
-              {text}
-            </Box>
+          {byPosition(plan.sentences, (text) => (
+            <Box variant="p">{text}</Box>
           ))}
         </div>
         {appliesVersion(intent, module) && <VersionPreview moduleId={module.id} />}
@@ -153,8 +152,8 @@ function Checks({ checks }: Pick<ActionPlan, "checks">) {
   if (checks.length === 0) return null;
   return (
     <div>
-      {checks.map(({ text, isMet }) => (
-        <div key={text}>
+      {byPosition(checks, ({ text, isMet }) => (
+        <div>
           <StatusIndicator type={isMet ? "success" : "error"}>{text}</StatusIndicator>
         </div>
       ))}

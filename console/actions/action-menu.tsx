@@ -1,6 +1,7 @@
 import ButtonDropdown, {
   type ButtonDropdownProps,
 } from "@cloudscape-design/components/button-dropdown";
+import { commandPermission } from "#model/contract/access/permissions.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../shell/cluster-context.tsx";
 import { useForbidden } from "./action-button.tsx";
@@ -23,7 +24,7 @@ export function ActionMenu({ module }: { readonly module: ModuleView }) {
       operations: state?.operations ?? [],
       nowMs,
     });
-    const reason = forbidden(kind) ?? plan.blocked;
+    const reason = forbidden(commandPermission({ kind })) ?? plan.blocked;
     return {
       id: `${kind}/${node ?? ""}`,
       text,

@@ -5,6 +5,7 @@
 import { useCallback, useState } from "react";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { ApiProblem } from "../api/client.ts";
+import { useRequestProblem } from "../shell/failure-notice.tsx";
 import { useSession } from "../shell/session.tsx";
 
 export interface CommandSender {
@@ -20,7 +21,7 @@ export interface CommandSender {
 export function useAction(clusterId: string): CommandSender {
   const { api } = useSession();
   const [isSending, setIsSending] = useState(false);
-  const [problem, setProblem] = useState<ApiProblem | null>(null);
+  const [problem, setProblem] = useRequestProblem();
   const [accepted, setAccepted] = useState<Operation | null>(null);
   const send = useCallback(
     async (moduleId: string, request: CommandRequest) => {
@@ -37,9 +38,9 @@ export function useAction(clusterId: string): CommandSender {
       setAccepted(response.ok ? response.value : null);
       return response.ok;
     },
-    [api, clusterId],
+    [api, clusterId, setProblem],
   );
-  const clearProblem = useCallback(() => setProblem(null), []);
+  const clearProblem = useCallback(() => setProblem(null), [setProblem]);
   return { isSending, problem, accepted, send, clearProblem };
 }
 

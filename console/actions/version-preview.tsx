@@ -2,6 +2,7 @@ import Alert from "@cloudscape-design/components/alert";
 import Spinner from "@cloudscape-design/components/spinner";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { describeProblem } from "../api/client.ts";
+import { byPosition } from "../shell/by-position.tsx";
 import { useCluster } from "../shell/cluster-context.tsx";
 import { useLoaded } from "../shell/use-loaded.ts";
 
@@ -16,8 +17,8 @@ export function VersionPreview({ moduleId }: { readonly moduleId: string }) {
   if (value === null) return <Spinner />;
   return (
     <ul className="any-text">
-      {value.summary.map((line) => (
-        <li key={line}>{line}</li>
+      {byPosition(value.summary, (line) => (
+        <li>{line}</li>
       ))}
     </ul>
   );

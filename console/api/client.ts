@@ -197,5 +197,6 @@ export function describeProblem(problem: ApiProblem): string {
   }
 }
 
+/** A text of the control plane or a node can begin with a name, so it is never capitalized. */
 export const sentence = (text: string): string =>
-  `${text.slice(0, 1).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? "" : "."}`;
+  `${/^[A-Z]/.test(text) ? "" : "Error: "}${text}${/[.!?]$/.test(text) ? "" : "."}`;

@@ -5,7 +5,7 @@ import Input from "@cloudscape-design/components/input";
 import Select from "@cloudscape-design/components/select";
 import type { ModuleParameter } from "#model/contract/cluster/drafts.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
-import { capitalized } from "../view/form-text.ts";
+import { sentence } from "../api/client.ts";
 import { type Draft, parameterValue, withValue } from "./draft.ts";
 import { SecretField } from "./secret-field.tsx";
 import type { Validation } from "./use-validation.ts";
@@ -43,9 +43,9 @@ export function ParameterFields(props: ParameterFieldsProps) {
           <FormField
             key={name}
             label={name}
-            description={capitalized(description)}
+            description={description}
             constraintText={constraintOf(parameter)}
-            errorText={error !== undefined && (showsMissing || value !== "") && capitalized(error)}
+            errorText={error !== undefined && (showsMissing || value !== "") && sentence(error)}
           >
             {parameter.type === "secret" ? (
               <SecretField parameter={parameter} draft={draft} onChange={onChange} />

@@ -2,6 +2,7 @@ import Link from "@cloudscape-design/components/link";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { DraftProblem } from "#model/contract/cluster/drafts.ts";
 import { describeProblem } from "../api/client.ts";
+import { byPosition } from "../shell/by-position.tsx";
 import type { Validation } from "./use-validation.ts";
 
 interface ProblemListProps {
@@ -25,10 +26,10 @@ export function ProblemList({ validation, onOpen }: ProblemListProps) {
       {result?.valid && (
         <StatusIndicator type="success">The configuration is valid</StatusIndicator>
       )}
-      {problems.map(({ severity, message, location, parameter }) => {
+      {byPosition(problems, ({ severity, message, location, parameter }) => {
         const position = location && `${location.file}:${location.line}:${location.column}`;
         return (
-          <div key={`${position}/${parameter}/${message}`}>
+          <div>
             <StatusIndicator type={severity} iconAriaLabel={severity} wrapText>
               <span className="any-text">
                 {location && onOpen ? (

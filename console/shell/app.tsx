@@ -5,6 +5,7 @@ import { BrowserRouter, Route, Routes } from "react-router";
 import { ClustersPage } from "../pages/clusters/clusters-page.tsx";
 import { NotFoundPage } from "../pages/not-found/not-found-page.tsx";
 import { AccountFrame } from "./account-frame.tsx";
+import { ErrorBoundary } from "./error-boundary.tsx";
 import { FullPageNotice } from "./full-page-notice.tsx";
 import { SessionGate } from "./session.tsx";
 
@@ -76,55 +77,57 @@ const AuthScreen = lazy(async () => ({
 export function App() {
   return (
     <BrowserRouter>
-      <Suspense fallback={<Spinner />}>
-        <SessionGate
-          waiting={(problem) => <FullPageNotice problem={problem} />}
-          authScreen={(gate) => <AuthScreen {...gate} />}
-        >
-          <Suspense fallback={<Spinner />}>
-            <Routes>
-              <Route path="/" element={<ClustersPage />} />
-              <Route path="/rollouts" element={<RolloutsPage kind="rollout" />} />
-              <Route path="/rollouts/:id" element={<RolloutPage kind="rollout" />} />
-              <Route path="/patches" element={<RolloutsPage key="patch" kind="patch" />} />
-              <Route path="/patches/:id" element={<RolloutPage kind="patch" />} />
-              <Route path="/upgrades" element={<RolloutsPage key="upgrade" kind="upgrade" />} />
-              <Route path="/upgrades/:id" element={<RolloutPage kind="upgrade" />} />
-              <Route path="/notifications" element={<FleetNotificationsPage />} />
-              <Route element={<AccountFrame />}>
-                <Route path="/clusters/create" element={<CreateClusterPage />} />
-                <Route path="/account" element={<AccountPage />} />
-                <Route path="/people" element={<UsersPage />} />
-                <Route path="/audit" element={<AuditPage />} />
-              </Route>
-              <Route path="/c/:cluster" element={<ClusterLayout />}>
-                <Route index element={<OverviewPage />} />
-                <Route path="modules/:module" element={<ModulePage />} />
-                <Route path="events" element={<EventsPage />} />
-                <Route path="tokens" element={<TokensPage />} />
-                <Route path="certificates" element={<CertificatesPage />} />
-                <Route path="alerts" element={<AlertsPage />} />
-                <Route path="notifications" element={<NotificationsPage />} />
-                <Route path="audit" element={<AuditPage />} />
-                <Route path="nodes" element={<NodesPage />} />
-                <Route path="add-node" element={<AddNodePage />} />
-                <Route path="create-module" element={<CreateModulePage />} />
-                <Route path="protect" element={<ProtectPage />} />
-                <Route path="settings" element={<SettingsPage />} />
-                <Route path="*" element={<NotFoundPage />} />
-              </Route>
-              <Route
-                path="*"
-                element={
-                  <main>
-                    <NotFoundPage />
-                  </main>
-                }
-              />
-            </Routes>
-          </Suspense>
-        </SessionGate>
-      </Suspense>
+      <ErrorBoundary>
+        <Suspense fallback={<Spinner />}>
+          <SessionGate
+            waiting={(problem) => <FullPageNotice problem={problem} />}
+            authScreen={(gate) => <AuthScreen {...gate} />}
+          >
+            <Suspense fallback={<Spinner />}>
+              <Routes>
+                <Route path="/" element={<ClustersPage />} />
+                <Route path="/rollouts" element={<RolloutsPage kind="rollout" />} />
+                <Route path="/rollouts/:id" element={<RolloutPage kind="rollout" />} />
+                <Route path="/patches" element={<RolloutsPage key="patch" kind="patch" />} />
+                <Route path="/patches/:id" element={<RolloutPage kind="patch" />} />
+                <Route path="/upgrades" element={<RolloutsPage key="upgrade" kind="upgrade" />} />
+                <Route path="/upgrades/:id" element={<RolloutPage kind="upgrade" />} />
+                <Route path="/notifications" element={<FleetNotificationsPage />} />
+                <Route element={<AccountFrame />}>
+                  <Route path="/clusters/create" element={<CreateClusterPage />} />
+                  <Route path="/account" element={<AccountPage />} />
+                  <Route path="/people" element={<UsersPage />} />
+                  <Route path="/audit" element={<AuditPage />} />
+                </Route>
+                <Route path="/c/:cluster" element={<ClusterLayout />}>
+                  <Route index element={<OverviewPage />} />
+                  <Route path="modules/:module" element={<ModulePage />} />
+                  <Route path="events" element={<EventsPage />} />
+                  <Route path="tokens" element={<TokensPage />} />
+                  <Route path="certificates" element={<CertificatesPage />} />
+                  <Route path="alerts" element={<AlertsPage />} />
+                  <Route path="notifications" element={<NotificationsPage />} />
+                  <Route path="audit" element={<AuditPage />} />
+                  <Route path="nodes" element={<NodesPage />} />
+                  <Route path="add-node" element={<AddNodePage />} />
+                  <Route path="create-module" element={<CreateModulePage />} />
+                  <Route path="protect" element={<ProtectPage />} />
+                  <Route path="settings" element={<SettingsPage />} />
+                  <Route path="*" element={<NotFoundPage />} />
+                </Route>
+                <Route
+                  path="*"
+                  element={
+                    <main>
+                      <NotFoundPage />
+                    </main>
+                  }
+                />
+              </Routes>
+            </Suspense>
+          </SessionGate>
+        </Suspense>
+      </ErrorBoundary>
     </BrowserRouter>
   );
 }

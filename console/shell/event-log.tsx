@@ -8,9 +8,10 @@ import TextFilter from "@cloudscape-design/components/text-filter";
 import { useState } from "react";
 import { EVENT_FILTERS, type EventFilterId, filterEvents } from "../view/event-filter.ts";
 import { eventRows } from "../view/event-rows.ts";
+import { eventSentence } from "../view/event-sentence.ts";
 import { useCluster } from "./cluster-context.tsx";
 import { EventsTable } from "./events-table.tsx";
-import { useEventSentence } from "./use-event-sentence.ts";
+import { ProblemAlert } from "./problem-alert.tsx";
 import { useOlderEvents } from "./use-older-events.ts";
 
 export function EventLog({
@@ -27,7 +28,7 @@ export function EventLog({
   const [pausedAtSeq, setPausedAtSeq] = useState<number | null>(null);
   const older = useOlderEvents();
   const known = [...older.events, ...(state?.events ?? [])];
-  const matching = filterEvents(known, { moduleId, text, kind }, useEventSentence());
+  const matching = filterEvents(known, { moduleId, text, kind }, eventSentence);
   const shown = pausedAtSeq === null ? matching : matching.filter(({ seq }) => seq <= pausedAtSeq);
   const rows = eventRows(shown);
   const waiting = matching.length - shown.length;
@@ -80,6 +81,7 @@ export function EventLog({
       }
       footer={
         <Box textAlign="center">
+          <ProblemAlert problem={older.problem} />
           {older.isComplete ? (
             "No older events."
           ) : (

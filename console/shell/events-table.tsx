@@ -2,12 +2,11 @@ import Box from "@cloudscape-design/components/box";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { type ReactNode, useState } from "react";
 import type { EventRow } from "../view/event-rows.ts";
-import { eventSource } from "../view/event-sentence.ts";
+import { eventSentence, eventSource } from "../view/event-sentence.ts";
 import { eventTimeText, momentText } from "../view/format.ts";
 import { useCluster } from "./cluster-context.tsx";
 import { SeverityText } from "./severity-text.tsx";
 import { Table } from "./table.tsx";
-import { useEventSentence } from "./use-event-sentence.ts";
 
 function columnsOf(hasModules: boolean): TableProps.ColumnDefinition<EventRow>[] {
   return [
@@ -26,7 +25,7 @@ const MODULE_COLUMN: TableProps.ColumnDefinition<EventRow> = {
 };
 
 function Sentence({ event }: { readonly event: EventRow }): ReactNode {
-  const sentence = useEventSentence()(event);
+  const sentence = eventSentence(event);
   return (
     <span className="any-text" title={event.text}>
       <SeverityText severity={event.severity}>{sentence}</SeverityText>

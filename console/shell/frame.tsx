@@ -10,6 +10,8 @@ import { lazy, type ReactNode, Suspense, useState } from "react";
 import { useLocation, useNavigate } from "react-router";
 import { grantsText, roleIn } from "#model/contract/access/grants.ts";
 import type { Liveness } from "../api/liveness.ts";
+import { ErrorBoundary } from "./error-boundary.tsx";
+import { FailureNotice } from "./failure-notice.tsx";
 import { ACCOUNT_PAGES } from "./paths.ts";
 import { useSession } from "./session.tsx";
 import { chooseTheme, rememberedTheme } from "./theme.ts";
@@ -71,17 +73,24 @@ export function Frame({ children, liveness, navigation, crumbs, notifications }:
         breadcrumbs={
           <BreadcrumbGroup ariaLabel="Breadcrumbs" items={[...crumbs]} onFollow={follow} />
         }
-        notifications={notifications}
+        notifications={
+          <>
+            <FailureNotice />
+            {notifications}
+          </>
+        }
         toolsOpen={isHelpOpen}
         onToolsChange={({ detail }) => setIsHelpOpen(detail.open)}
         tools={
-          <Suspense>
-            <VocabularyHelp />
-          </Suspense>
+          <ErrorBoundary>
+            <Suspense>
+              <VocabularyHelp />
+            </Suspense>
+          </ErrorBoundary>
         }
         content={
           <div id="content" tabIndex={-1}>
-            {children}
+            <ErrorBoundary path={pathname}>{children}</ErrorBoundary>
           </div>
         }
       />

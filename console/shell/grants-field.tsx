@@ -4,9 +4,14 @@
 import FormField from "@cloudscape-design/components/form-field";
 import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import { EVERY_CLUSTER, type Grants } from "#model/contract/access/grants.ts";
+import { useState } from "react";
+import { areWithin, EVERY_CLUSTER, type Grants } from "#model/contract/access/grants.ts";
 import { Role } from "#model/contract/agent/commands.ts";
+import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { Field } from "./form.tsx";
+import { ProblemAlert } from "./problem-alert.tsx";
+import { useSession } from "./session.tsx";
+import { useLoaded } from "./use-loaded.ts";
 
 const NONE = { value: "", label: "No role" };
 const OPTIONS = [
@@ -20,14 +25,23 @@ const OPTIONS = [
 const LISTED_MAX = 10;
 
 export function GrantsField({
-  clusters,
   grants,
   onChange,
 }: {
-  readonly clusters: readonly string[];
   readonly grants: Grants;
   readonly onChange: (grants: Grants) => void;
 }) {
+  const { me } = useSession();
+  const { value: list, problem } = useLoaded(clusterApi.list);
+  // A role can be granted before its cluster is created.
+  const [granted] = useState(Object.keys(grants).filter((name) => name !== EVERY_CLUSTER));
+  const clusters = [...new Set([...(list?.clusters ?? []).map(({ id }) => id), ...granted])];
+  /** Nobody can grant more than they have. */
+  const optionsOf = (name: string) =>
+    OPTIONS.filter(({ value }) => {
+      const role = Role.safeParse(value);
+      return !role.success || areWithin({ [name]: role.data }, me.grants);
+    });
   const choose = (name: string, text: string) => {
     const { [name]: _, ...others } = grants;
     const role = Role.safeParse(text);
@@ -40,24 +54,28 @@ export function GrantsField({
   const others = clusters.filter((name) => !listed.includes(name));
   return (
     <SpaceBetween size="s">
-      {[EVERY_CLUSTER, ...listed].map((name) => (
-        <Field
-          name={name === EVERY_CLUSTER ? "grants" : `grants.${name}`}
-          key={name}
-          label={name === EVERY_CLUSTER ? "All clusters" : `Cluster ${name}`}
-          {...(name === EVERY_CLUSTER
-            ? {
-                description: "Admins of all clusters can also manage users and read the audit log.",
-              }
-            : {})}
-        >
-          <Select
-            options={OPTIONS}
-            selectedOption={OPTIONS.find(({ value }) => value === grants[name]) ?? NONE}
-            onChange={({ detail }) => choose(name, detail.selectedOption.value ?? "")}
-          />
-        </Field>
-      ))}
+      {[EVERY_CLUSTER, ...listed]
+        .filter((name) => optionsOf(name).length > 1)
+        .map((name) => (
+          <Field
+            name={name === EVERY_CLUSTER ? "grants" : `grants.${name}`}
+            key={name}
+            label={name === EVERY_CLUSTER ? "All clusters" : `Cluster ${name}`}
+            {...(name === EVERY_CLUSTER
+              ? {
+                  description:
+                    "Admins of all clusters can also manage users and read the audit log.",
+                }
+              : {})}
+          >
+            <Select
+              options={optionsOf(name)}
+              selectedOption={OPTIONS.find(({ value }) => value === grants[name]) ?? NONE}
+              onChange={({ detail }) => choose(name, detail.selectedOption.value ?? "")}
+            />
+          </Field>
+        ))}
+      {problem !== null && <ProblemAlert problem={problem} />}
       {others.length > 0 && (
         <FormField label="Add a role in a cluster">
           <Select

@@ -4,6 +4,7 @@ import { createContext, type ReactNode, useContext, useEffect, useState } from "
 import type { Me } from "#model/contract/access/users.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
 import { ApiClient, type ApiProblem } from "../api/client.ts";
+import { showFailure } from "./failure-notice.tsx";
 
 export interface Session {
   readonly api: ApiClient;
@@ -11,9 +12,16 @@ export interface Session {
   readonly signOut: () => Promise<void>;
 }
 
-const api = new ApiClient((path, init) => window.fetch(path, init));
 const SessionContext = createContext<Session | null>(null);
 const RETRY_MS = 2_000;
+
+/** The console offers only what the user's roles permit, so a 403 means that they have changed. */
+const connect = (reloadUser: () => void): ApiClient =>
+  new ApiClient(async (path, init) => {
+    const response = await window.fetch(path, init);
+    if (response.status === 403 && path !== sessionApi.me.path) reloadUser();
+    return response;
+  });
 
 export function useSession(): Session {
   const session = useContext(SessionContext);
@@ -38,6 +46,8 @@ export function SessionGate({
   const [me, setMe] = useState<Me | null>(null);
   const [problem, setProblem] = useState<ApiProblem | null>(null);
   const [attempt, setAttempt] = useState(0);
+  const refresh = () => setAttempt((count) => count + 1);
+  const [api] = useState(() => connect(refresh));
   // biome-ignore lint/correctness/useExhaustiveDependencies: `attempt` triggers a reload
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -55,14 +65,16 @@ export function SessionGate({
       isCancelled = true;
       clearTimeout(timer);
     };
-  }, [attempt]);
-  const refresh = () => setAttempt(attempt + 1);
+  }, [api, attempt]);
   if (problem?.kind === "signedOut" || me?.mustChangePassword === true) {
     return authScreen({ api, me: problem === null ? me : null, refresh });
   }
   if (me === null) return waiting(problem);
   const signOut = async () => {
-    await api.call(sessionApi.signOut);
+    const response = await api.call(sessionApi.signOut);
+    // With a 401, the session has already ended.
+    if (!response.ok && !(response.error.kind === "refused" && response.error.status === 401))
+      return showFailure({ header: "You are still signed in", problem: response.error });
     // A full page load discards all data held in memory.
     window.location.assign("/");
   };

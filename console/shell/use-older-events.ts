@@ -1,6 +1,7 @@
 import { useState } from "react";
 import { statusApi } from "#model/contract/routes/status.ts";
 import type { EventRecord } from "#model/contract/status/events.ts";
+import type { ApiProblem } from "../api/client.ts";
 import { useCluster } from "./cluster-context.tsx";
 import { useSession } from "./session.tsx";
 
@@ -15,6 +16,7 @@ export function useOlderEvents() {
   const [events, setEvents] = useState<readonly EventRecord[]>([]);
   const [isLoading, setIsLoading] = useState(false);
   const [isExhausted, setIsExhausted] = useState(false);
+  const [problem, setProblem] = useState<ApiProblem | null>(null);
   const firstSeq = events[0]?.seq ?? state?.events[0]?.seq ?? 1;
   const load = () => {
     setIsLoading(true);
@@ -23,6 +25,7 @@ export function useOlderEvents() {
       .call(statusApi.events, { c: clusterId, query: { after, limit: PAGE } })
       .then((response) => {
         setIsLoading(false);
+        setProblem(response.ok ? null : response.error);
         if (!response.ok) return;
         const before = response.value.events.filter(({ seq }) => seq < firstSeq);
         // The log has bounded retention, so it may begin after sequence number 1.
@@ -33,5 +36,11 @@ export function useOlderEvents() {
   const isComplete = firstSeq <= 1 || isExhausted || events.length >= OLDER_MAX;
   // The feed's window moves; return only the events that precede it.
   const feedFirst = state?.events[0]?.seq ?? Number.POSITIVE_INFINITY;
-  return { events: events.filter(({ seq }) => seq < feedFirst), isLoading, isComplete, load };
+  return {
+    events: events.filter(({ seq }) => seq < feedFirst),
+    isLoading,
+    isComplete,
+    problem,
+    load,
+  };
 }

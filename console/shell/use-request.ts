@@ -7,6 +7,7 @@ import {
 } from "#model/contract/routes/request.ts";
 import type { JsonRoute } from "#model/contract/routes/route.ts";
 import type { ApiClient, ApiProblem } from "../api/client.ts";
+import { useRequestProblem } from "./failure-notice.tsx";
 
 export interface Request {
   readonly isSending: boolean;
@@ -22,7 +23,7 @@ export interface Request {
 
 export function useRequest(api: ApiClient): Request {
   const [isSending, setIsSending] = useState(false);
-  const [problem, setProblem] = useState<ApiProblem | null>(null);
+  const [problem, setProblem] = useRequestProblem();
   const [progress, setProgress] = useState<string | null>(null);
   return {
     progress,

@@ -1,8 +1,6 @@
 import { expect, test } from "vitest";
 import { eventSentence, eventSource } from "./event-sentence.ts";
 
-const NAMES = ["alpha", "node2", "shop"];
-
 /** The texts are those that agents and the control plane log. */
 test.each([
   ["stateChanged", "ALONE reached", "alpha is primary, without a secondary."],
@@ -11,17 +9,17 @@ test.each([
   [
     "stateChanged",
     "WAIT to ALONE: primary, alone: resyncing node2",
-    "alpha is becoming primary. Resyncing node2.",
+    "alpha is becoming primary; resyncing node2.",
   ],
   [
     "stateChanged",
     "PRIM to ALONE: primary, alone: node2 is out of sync",
-    "alpha continues without a secondary. node2 is out of sync.",
+    "alpha continues without a secondary; node2 is out of sync.",
   ],
   [
     "stateChanged",
     "SECOND to WAIT: this copy may lack acknowledged writes: waiting for node2",
-    "alpha has to wait. alpha's copy may lack acknowledged writes: waiting for node2.",
+    "alpha has to wait; alpha's copy may lack acknowledged writes: waiting for node2.",
   ],
   ["stateChanged", "PRIM to STOP: stopping", "alpha is stopping the module."],
   ["scriptStarted", "Script stop_prim > userlog_stop_prim.ulog", "alpha is running stop_prim."],
@@ -39,7 +37,7 @@ test.each([
   [
     "actionTaken",
     "Action restart: rule t_shop: tcp.shop is down",
-    "alpha will restart the application. Rule t_shop: tcp.shop is down.",
+    "alpha will restart the application; rule t_shop: tcp.shop is down.",
   ],
   [
     "peerLost",
@@ -54,9 +52,10 @@ test.each([
   ["decided", "in sync: alpha, node2", "alpha and node2 are in sync."],
   ["decided", "resync: channelClosed", "The resync was interrupted: its connection closed."],
   ["decided", "/srv/shop is read-only", "/srv/shop is read-only."],
-  ["constructor", "a kind of a later release", "A kind of a later release."],
+  ["constructor", "a kind of a later release", "a kind of a later release."],
+  ["decided", "nginx has no unit file", "nginx has no unit file."],
 ])("%s %j reads as a sentence", (kind, text, expected) => {
-  expect(eventSentence({ kind, text, nodeId: "alpha" }, NAMES)).toBe(expected);
+  expect(eventSentence({ kind, text, nodeId: "alpha" })).toBe(expected);
 });
 
 test.each([
@@ -74,16 +73,16 @@ test.each([
   [
     "commandFinished",
     "switchover shop: done. alpha is now primary",
-    "The switchover of shop is done. alpha is now primary.",
+    "The switchover of shop is done; alpha is now primary.",
   ],
   [
     "commandFinished",
     "start shop failed: start_prim exited 1",
-    "The start of shop failed. start_prim exited 1.",
+    "The start of shop failed; start_prim exited 1.",
   ],
   ["commandFinished", "stop shop timed out", "The stop of shop timed out."],
 ])("a user's %s %j reads as a sentence", (kind, text, expected) => {
-  expect(eventSentence({ kind, text, actor: "person:ann" }, NAMES)).toBe(expected);
+  expect(eventSentence({ kind, text, actor: "person:ann" })).toBe(expected);
 });
 
 test("the source of an event is its user, or else its node, the witness or the control plane", () => {

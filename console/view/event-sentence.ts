@@ -2,7 +2,7 @@
  * Rewords an event's log text as a sentence that names its subject. The stored text stays as it
  * is, because scripts and the CLI read it. A text without a rule is only punctuated.
  */
-import { capitalize, durationText, listText } from "./format.ts";
+import { durationText, listText } from "./format.ts";
 
 export interface LoggedEvent {
   readonly kind: string;
@@ -19,8 +19,8 @@ const REACHED: Readonly<Record<string, string>> = {
   ALONE: "this node is primary, without a secondary",
   SECOND: "this node is secondary",
   WAIT: "this node is waiting",
-  STOP: "the module is stopped on this node",
-  UP: "the module is running on this node",
+  STOP: "The module is stopped on this node",
+  UP: "The module is running on this node",
 };
 
 function transition(from: string, to: string): string {
@@ -52,11 +52,9 @@ const COMMANDS: Readonly<Record<string, string>> = {
   verify: "comparison",
   repair: "repair",
 };
-/** `the switchover of shop`. */
+/** `switchover of shop`. */
 const commandText = (kind = "", module = ""): string =>
-  COMMANDS[kind] === undefined
-    ? `the command ${kind} for ${module}`
-    : `the ${COMMANDS[kind]} of ${module}`;
+  COMMANDS[kind] === undefined ? `command ${kind} for ${module}` : `${COMMANDS[kind]} of ${module}`;
 
 const OUTCOMES: Readonly<Record<string, string>> = {
   done: "is done",
@@ -66,7 +64,7 @@ const CHECKER_RESULTS: Readonly<Record<string, string>> = { up: "passes", down: 
 const msText = (digits = ""): string => durationText(Number(digits));
 const nodesText = (list = ""): string => listText(list.split(", "));
 
-/** By kind. A line break in a result separates sentences. */
+/** By kind. A line break in a result separates clauses. */
 const RULES: Readonly<Record<string, readonly Rule[]>> = {
   stateChanged: [
     [/^([A-Z]+) reached$/, ([state = ""]) => REACHED[state] ?? `this node is in state ${state}`],
@@ -77,22 +75,22 @@ const RULES: Readonly<Record<string, readonly Rule[]>> = {
   ],
   scriptStarted: [[/^Script (\S+) > /, ([script]) => `this node is running ${script}`]],
   scriptEnded: [
-    [/^Script (\S+) ended: exited 0$/, ([script]) => `the script ${script} succeeded on this node`],
+    [/^Script (\S+) ended: exited 0$/, ([script]) => `The script ${script} succeeded on this node`],
     [
       /^Script (\S+) ended: exited (\d+)(.*)/,
       ([script, code, rest]) =>
-        `the script ${script} failed on this node with exit code ${code}${rest}`,
+        `The script ${script} failed on this node with exit code ${code}${rest}`,
     ],
     [
       /^Script (\S+) ended: (.*)/,
-      ([script, how]) => `the script ${script} failed on this node: ${how}`,
+      ([script, how]) => `The script ${script} failed on this node: ${how}`,
     ],
   ],
   resourceChanged: [
     [
       /^Resource (\S+) set to (\w+): (.*)/,
       ([name, value = "", detail]) =>
-        `the checker ${name} ${CHECKER_RESULTS[value] ?? "has no result"} on this node${detail && `: ${detail}`}`,
+        `The checker ${name} ${CHECKER_RESULTS[value] ?? "has no result"} on this node${detail && `: ${detail}`}`,
     ],
   ],
   actionTaken: [
@@ -101,7 +99,7 @@ const RULES: Readonly<Record<string, readonly Rule[]>> = {
   actionHeldBack: [
     [
       /^Maintenance: skipped (\w+): (.*)/,
-      ([action, why]) => `during maintenance, this node did not ${actionText(action)}\n${why}`,
+      ([action, why]) => `During maintenance, this node did not ${actionText(action)}\n${why}`,
     ],
   ],
   peerLost: [
@@ -120,10 +118,10 @@ const RULES: Readonly<Record<string, readonly Rule[]>> = {
     [/^(\S+) removed from (\S+)$/, ([ip, node]) => `${node} released the address ${ip}`],
   ],
   inSyncChanged: [
-    [/^in sync again: (.+, .+)/, ([list]) => `the witness recorded ${nodesText(list)} as in sync`],
+    [/^in sync again: (.+, .+)/, ([list]) => `The witness recorded ${nodesText(list)} as in sync`],
     [
       /^(\S+) continues as primary with in-sync set \1$/,
-      ([node]) => `the witness recorded that only ${node} has the current data`,
+      ([node]) => `The witness recorded that only ${node} has the current data`,
     ],
   ],
   resyncStarted: [[/^(resyncing .*)/, ([text]) => `this node is ${text}`]],
@@ -132,17 +130,17 @@ const RULES: Readonly<Record<string, readonly Rule[]>> = {
       /^resync finished( in [^:]+|): the secondary is in sync \((\w+) resync: (.*?); (.*)\)$/,
       ([time, kind, size, why]) =>
         kind === "full"
-          ? `a full resync finished${time} (${size})\nreason: ${why}`
-          : `the resync finished${time} (${size})`,
+          ? `A full resync finished${time} (${size})\nReason: ${why}`
+          : `The resync finished${time} (${size})`,
     ],
-    [/^resync finished( in [^:]+|): the secondary is in sync$/, ([t]) => `the resync finished${t}`],
+    [/^resync finished( in [^:]+|): the secondary is in sync$/, ([t]) => `The resync finished${t}`],
   ],
   commandAsked: [
     [
       /^([a-z-]+) ([\w-]+)(?: \((\S+)\))?(.*)/,
       ([kind, module, node, rest], user) => {
         const target = node && ` ${kind === "switchover" ? "to" : "on"} ${node}`;
-        return `${user} requested ${commandText(kind, module)}${target}${rest}`;
+        return `${user} requested the ${commandText(kind, module)}${target}${rest}`;
       },
     ],
   ],
@@ -150,20 +148,23 @@ const RULES: Readonly<Record<string, readonly Rule[]>> = {
     [
       /^([a-z-]+) ([\w-]+):? (done|failed|timed out|outcome unknown)(?:[.:] |\.?$)(.*)/,
       ([kind, module, outcome = "", rest]) =>
-        `${commandText(kind, module)} ${OUTCOMES[outcome] ?? outcome}\n${rest}`,
+        `The ${commandText(kind, module)} ${OUTCOMES[outcome] ?? outcome}\n${rest}`,
     ],
   ],
   decided: [
     [/^in sync: (.+, .+)/, ([list]) => `${nodesText(list)} are in sync`],
-    [/^in sync: (\S+)$/, ([node]) => `only ${node} has the current data`],
-    [/^resync: channelClosed$/, () => "the resync was interrupted: its connection closed"],
-    [/^resync: cancelled$/, () => "the resync was cancelled"],
-    [/^resync: (.*)/, ([why]) => `the resync failed: ${why}`],
+    [/^in sync: (\S+)$/, ([node]) => `Only ${node} has the current data`],
+    [/^resync: channelClosed$/, () => "The resync was interrupted: its connection closed"],
+    [/^resync: cancelled$/, () => "The resync was cancelled"],
+    [/^resync: (.*)/, ([why]) => `The resync failed: ${why}`],
     [/^switchover from (\S+)$/, ([node]) => `this node is taking over from ${node}`],
     [/^released epoch \d+ to (\S+)$/, ([node]) => `this node handed the primary role to ${node}`],
     [/^(marked outdated .*)/, ([text]) => `this node was ${text}`],
     [/^(resuming as \w+ .*)/, ([text]) => `this node is ${text}`],
-    [/^(file operations were paused) for (\d+) ms$/, ([text, ms]) => `${text} for ${msText(ms)}`],
+    [
+      /^file operations were paused for (\d+) ms$/,
+      ([ms]) => `File operations were paused for ${msText(ms)}`,
+    ],
   ],
 };
 
@@ -173,8 +174,8 @@ export const eventSource = ({ nodeId, actor = "" }: LoggedEvent): string =>
     ? actor.slice("person:".length)
     : (nodeId ?? (actor === "witness" ? actor : "control plane"));
 
-/** `names` are those of the cluster's nodes and modules, which are never capitalized. */
-export function eventSentence(event: LoggedEvent, names: readonly string[]): string {
+/** The logged text keeps its case, because it can begin with a name. */
+export function eventSentence(event: LoggedEvent): string {
   const { kind, text, nodeId } = event;
   const source = eventSource(event);
   const rules = Object.hasOwn(RULES, kind) && !text.includes("\n") ? (RULES[kind] ?? []) : [];
@@ -188,8 +189,8 @@ export function eventSentence(event: LoggedEvent, names: readonly string[]): str
           noun === "node" ? nodeId : `${nodeId}'s copy`,
         );
   return named
-    .split("\n")
-    .filter((sentence) => sentence !== "")
-    .map((sentence) => capitalize(sentence, [...names, source]).replace(/[^.!?…]$/u, "$&."))
-    .join(" ");
+    .replace(/\.?\n+(?=[A-Z])/g, ". ")
+    .replace(/\.?\n+(?=.)/g, "; ")
+    .trimEnd()
+    .replace(/[^.!?…]$/u, "$&.");
 }

@@ -1,5 +1,6 @@
 import type * as z from "zod/mini";
 
+/** Only for the console's own texts: those of the control plane and the nodes can begin with a name. */
 export const capitalized = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
 
 /** Why a required field is invalid; null if it is valid. */

@@ -41,9 +41,3 @@ export function listText(items: readonly string[]): string {
   if (items.length <= 1) return items.join("");
   return `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`;
 }
-
-/** Raises the first letter of a plain word. Paths, scripts and `names` keep their spelling. */
-export const capitalize = (text: string, names: readonly string[] = []): string =>
-  text.replace(/^[a-z]+(?=$|[ ,]|[:.;](?: |$))/, (word) =>
-    names.includes(word) ? word : word.charAt(0).toUpperCase() + word.slice(1),
-  );

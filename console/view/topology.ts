@@ -7,7 +7,8 @@ import { resyncOf } from "#model/states/resync-text.ts";
 import { stateViewOf } from "#model/states/state-view.ts";
 import { memoryPercent } from "#model/usage/usage-points.ts";
 import { shareText } from "./farm-view.ts";
-import { ageText, capitalize, durationText } from "./format.ts";
+import { capitalized } from "./form-text.ts";
+import { ageText, durationText } from "./format.ts";
 import { appearanceOf, servingNodeOf } from "./node-appearance.ts";
 
 export interface TopologyNode extends StateStyle {
@@ -61,7 +62,7 @@ function topologyNode(module: ModuleView, node: ModuleOnNode, sources: Sources):
   return {
     ...base,
     isServing: runsApplication(node),
-    activity: activityOf(module, node, sources),
+    activity: activityOf(module, node),
     meters: Object.entries(percents).flatMap(([label, percent]) =>
       percent == null ? [] : [{ label, percent: Math.round(percent) }],
     ),
@@ -77,17 +78,14 @@ function runsApplication(node: ModuleOnNode): boolean {
 const ROUTINE =
   /^(serving|primary, (in sync with|alone: resyncing) \S+|primary, alone: \S+ is out of sync|in sync with \S+ ready to take over|out of sync: resyncing from \S+)?$/;
 
-function activityOf(module: ModuleView, node: ModuleOnNode, { nodes }: Sources): string {
+function activityOf(module: ModuleView, node: ModuleOnNode): string {
   const { why = "", state, readiness } = node.report ?? {};
   const isRunning = runsApplication(node);
   if (isRunning && module.configuration.mode === "farm") {
     const share = shareText(module, node);
-    if (share !== "unknown") return capitalize(share);
+    if (share !== "unknown") return capitalized(share);
   }
-  if (!ROUTINE.test(why) && !module.why.includes(why.replace(/\.$/, ""))) {
-    const names = nodes.map(({ id }) => id);
-    return capitalize(why, names);
-  }
+  if (!ROUTINE.test(why) && !module.why.includes(why.replace(/\.$/, ""))) return why;
   if (isRunning) return "Runs the application";
   if (state !== "SECOND") return "";
   return readiness === "Ready" ? "Standing by" : "Cannot take over yet";

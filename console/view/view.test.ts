@@ -211,7 +211,7 @@ describe("modules that need attention", () => {
 describe("events", () => {
   const events = snapshotOf("normal").events;
   const find = (filter: Parameters<typeof filterEvents>[1]) =>
-    filterEvents(events, filter, (event) => eventSentence(event, []));
+    filterEvents(events, filter, eventSentence);
 
   test("are found by kind, word and module", () => {
     const all = { moduleId: null, text: "", kind: "all" } as const;

@@ -17,6 +17,7 @@ import { usePage } from "../../shell/use-page.ts";
 import { usePolled } from "../../shell/use-polled.ts";
 import { useRequest } from "../../shell/use-request.ts";
 import { momentText } from "../../view/format.ts";
+import { userText } from "../../view/user-text.ts";
 import { NewTokenDialog } from "./new-token-dialog.tsx";
 
 const columnsOf = (
@@ -27,7 +28,7 @@ const columnsOf = (
   {
     id: "createdBy",
     header: "Created by",
-    cell: ({ createdBy }) => createdBy.replace(/^person:/, ""),
+    cell: ({ createdBy, isActorRemoved }) => userText(createdBy, isActorRemoved),
   },
   { id: "expires", header: "Expires", cell: ({ expiresAtMs }) => momentText(expiresAtMs) },
   {

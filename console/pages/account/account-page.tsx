@@ -24,7 +24,7 @@ export function AccountPage() {
       }
     >
       <SpaceBetween size="l">
-        <KeysSection owner={me.name} />
+        <KeysSection ownerId={me.id} />
         {me.hasPassword && (
           <Container header={<Header variant="h2">Password</Header>}>
             <SpaceBetween size="m">

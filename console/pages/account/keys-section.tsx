@@ -3,12 +3,14 @@ import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
+import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useState } from "react";
 import { grantsText } from "#model/contract/access/grants.ts";
 import type { KeyView } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import { Dialog } from "../../shell/dialog.tsx";
+import { GatedButton } from "../../shell/permissions.tsx";
 import { SecretDialog, type ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { Table } from "../../shell/table.tsx";
@@ -28,16 +30,25 @@ const COLUMNS: readonly TableProps.ColumnDefinition<KeyView>[] = [
     header: "Last used",
     cell: ({ lastUsedAtMs }) => (lastUsedAtMs === null ? "never" : momentText(lastUsedAtMs)),
   },
-  { id: "ends", header: "Expires", cell: ({ expiresAtMs }) => momentText(expiresAtMs) },
+  {
+    id: "ends",
+    header: "Expires",
+    cell: ({ expiresAtMs }) =>
+      expiresAtMs > Date.now() ? (
+        momentText(expiresAtMs)
+      ) : (
+        <StatusIndicator type="stopped">Expired {momentText(expiresAtMs)}</StatusIndicator>
+      ),
+  },
 ];
 
-/** Shows `owner`'s keys, or if null all keys that the user may see. */
-export function KeysSection({ owner }: { readonly owner: string | null }) {
+/** Shows one user's keys, or if null all keys that the user may see. */
+export function KeysSection({ ownerId }: { readonly ownerId: string | null }) {
   const { value, problem, reload } = useLoaded(accessApi.listKeys);
   const [isCreating, setIsCreating] = useState(false);
   const [revoked, setRevoked] = useState<KeyView | null>(null);
   const [shown, setShown] = useState<ShownSecret | null>(null);
-  const keys = (value?.keys ?? []).filter(({ madeBy }) => owner === null || madeBy === owner);
+  const keys = (value?.keys ?? []).filter((key) => ownerId === null || key.ownerId === ownerId);
   const list = useLongList(
     keys,
     "API keys",
@@ -58,7 +69,11 @@ export function KeysSection({ owner }: { readonly owner: string | null }) {
             variant="h2"
             counter={`(${keys.length})`}
             description="For the CLI and automation. A key never exceeds its owner's current permissions."
-            actions={<Button onClick={() => setIsCreating(true)}>Create API key</Button>}
+            actions={
+              <GatedButton requires={accessApi.createKey} onClick={() => setIsCreating(true)}>
+                Create API key
+              </GatedButton>
+            }
           >
             API keys
           </Header>

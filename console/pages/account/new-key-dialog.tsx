@@ -3,13 +3,11 @@ import Select from "@cloudscape-design/components/select";
 import { useState } from "react";
 import type { Grants } from "#model/contract/access/grants.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { Dialog } from "../../shell/dialog.tsx";
 import { Field } from "../../shell/form.tsx";
 import { GrantsField } from "../../shell/grants-field.tsx";
 import type { ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
-import { useLoaded } from "../../shell/use-loaded.ts";
 import { useRequest } from "../../shell/use-request.ts";
 
 const DAY_MS = 86_400_000;
@@ -29,7 +27,6 @@ export function NewKeyDialog({
 }) {
   const { api } = useSession();
   const request = useRequest(api);
-  const { value } = useLoaded(clusterApi.list);
   const [name, setName] = useState("");
   const [days, setDays] = useState("90");
   const [grants, setGrants] = useState<Grants>({});
@@ -56,11 +53,7 @@ export function NewKeyDialog({
       >
         <Input value={name} onChange={({ detail }) => setName(detail.value)} />
       </Field>
-      <GrantsField
-        clusters={(value?.clusters ?? []).map(({ id }) => id)}
-        grants={grants}
-        onChange={setGrants}
-      />
+      <GrantsField grants={grants} onChange={setGrants} />
       <Field name="expiresInMs" label="Expires after">
         <Select
           options={LIFETIMES}

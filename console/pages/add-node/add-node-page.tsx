@@ -10,7 +10,7 @@ import { moduleApi } from "#model/contract/routes/module.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { RequestForm } from "../../shell/form.tsx";
-import { GatedButton } from "../../shell/permissions.tsx";
+import { GatedButton, gatedPage } from "../../shell/permissions.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { supportedPage } from "../../shell/support.tsx";
 import { usePage } from "../../shell/use-page.ts";
@@ -18,7 +18,7 @@ import { useRequest } from "../../shell/use-request.ts";
 import { JoiningNode } from "./joining-node.tsx";
 import { NodeForm } from "./node-form.tsx";
 
-export const AddNodePage = supportedPage("Add node", "addNode", AddNode);
+export const AddNodePage = gatedPage("Add node", nodeApi.createToken, supportedPage("Add node", "addNode", AddNode));
 
 function AddNode() {
   const { clusterId, state } = useCluster();

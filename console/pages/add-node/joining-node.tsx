@@ -8,6 +8,7 @@ import type { TokenAnswer } from "#model/contract/access/enrolment.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
 import type { NodeView } from "#model/contract/status/snapshot.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { CodeBlock } from "../../shell/code-block.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
@@ -51,8 +52,8 @@ export function JoiningNode({ node, token, onCreateToken, onRemove }: JoiningNod
         <SpaceBetween size="m">
           {!node.enrolled && token !== null && <JoinLine node={node} token={token} />}
           <div className="any-text">
-            {joinChecks(node, isStale).map(({ outcome, text, fix }) => (
-              <div key={text}>
+            {byPosition(joinChecks(node, isStale), ({ outcome, text, fix }) => (
+              <div>
                 <StatusIndicator type={outcome} wrapText>
                   <span className="any-text">{text}</span>
                 </StatusIndicator>

@@ -4,6 +4,7 @@ import RadioGroup from "@cloudscape-design/components/radio-group";
 import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
+import { ADMIN_OF_ALL_CLUSTERS } from "#model/contract/access/permissions.ts";
 import { alertApi, fleetChannelApi } from "#model/contract/routes/alert.ts";
 import { unchecked } from "#model/contract/routes/request.ts";
 import {
@@ -14,6 +15,7 @@ import {
 } from "#model/contract/status/alerts.ts";
 import { Dialog } from "../../shell/dialog.tsx";
 import { Field } from "../../shell/form.tsx";
+import { useDenial } from "../../shell/permissions.tsx";
 import type { ShownSecret } from "../../shell/secret-dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
@@ -97,7 +99,7 @@ const FIELDS: Readonly<Record<ChannelKind, readonly Setting[]>> = {
     {
       name: "topicArn",
       label: "Topic ARN",
-      hint: "Requires the admin role in all clusters.",
+      hint: "The control plane publishes with its own identity.",
       example: "arn:aws:sns:eu-west-1:123456789012:ops",
     },
     {
@@ -141,6 +143,7 @@ export function ChannelDialog({
   const [values, setValues] = useState<Readonly<Record<string, string>>>({});
   const nameError = fieldError(ChannelName, name);
   const fields = FIELDS[kind];
+  const snsDenial = useDenial()(ADMIN_OF_ALL_CLUSTERS);
   const send = async () => {
     const entries = fields.flatMap(({ name }) =>
       values[name] ? [[name, parsed(name, values[name])]] : [],
@@ -174,7 +177,12 @@ export function ChannelDialog({
           <RadioGroup
             direction="horizontal"
             value={kind}
-            items={KINDS.map((value) => ({ value, label: KIND_LABELS[value] }))}
+            items={KINDS.map((value) => ({
+              value,
+              label: KIND_LABELS[value],
+              ...(value === "sns" &&
+                snsDenial !== null && { disabled: true, description: snsDenial }),
+            }))}
             onChange={({ detail }) => setKind(KINDS.find((id) => id === detail.value) ?? kind)}
           />
         </Field>

@@ -3,10 +3,10 @@ import Container from "@cloudscape-design/components/container";
 import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import Select from "@cloudscape-design/components/select";
-import { roleIn } from "#model/contract/access/grants.ts";
 import { alertApi } from "#model/contract/routes/alert.ts";
 import type { AlertTimings } from "#model/contract/status/alerts.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
+import { useDenial } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
@@ -37,7 +37,8 @@ export function TimingsSection({
   readonly onSaved: () => Promise<void>;
 }) {
   const { clusterId } = useCluster();
-  const { api, me } = useSession();
+  const { api } = useSession();
+  const isReadOnly = useDenial()(alertApi.setTimings) !== null;
   const request = useRequest(api);
   const save = async (changed: AlertTimings) => {
     await request.send(alertApi.setTimings, { c: clusterId, body: changed });
@@ -56,7 +57,7 @@ export function TimingsSection({
         {FIELDS.map(({ name, label, description, seconds }) => (
           <FormField key={name} label={label} description={description}>
             <Select
-              readOnly={roleIn(me.grants, clusterId) !== "admin"}
+              readOnly={isReadOnly}
               options={seconds.map((value) => optionOf(value * 1000))}
               selectedOption={optionOf(timings[name])}
               onChange={({ detail }) =>

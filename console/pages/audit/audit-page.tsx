@@ -11,20 +11,26 @@ import { useParams } from "react-router";
 import type { AuditEntry, AuditPage as Page } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
 import type { ApiProblem } from "../../api/client.ts";
+import { gatedPage } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { Table } from "../../shell/table.tsx";
 import { useLoaded } from "../../shell/use-loaded.ts";
 import { usePage } from "../../shell/use-page.ts";
 import { momentText } from "../../view/format.ts";
+import { userText } from "../../view/user-text.ts";
 
 export function AuditPage() {
   const { cluster } = useParams();
-  return <AuditTable key={cluster} cluster={cluster} />;
+  return cluster === undefined ? <WholeLog /> : <ClusterLog key={cluster} />;
 }
 
+const WholeLog = gatedPage("Audit log", accessApi.audit, AuditTable);
+const ClusterLog = gatedPage("Audit log", accessApi.clusterAudit, AuditTable);
+
 /** Without a cluster, shows the whole log. */
-function AuditTable({ cluster }: { readonly cluster: string | undefined }) {
+function AuditTable() {
+  const { cluster } = useParams();
   usePage(cluster === undefined ? "Audit log" : `Audit log · ${cluster}`);
   const route = cluster === undefined ? accessApi.audit : accessApi.clusterAudit;
   const params = { c: cluster ?? "" };
@@ -89,9 +95,9 @@ const COLUMNS: readonly TableProps.ColumnDefinition<AuditEntry>[] = [
     id: "actor",
     header: "User",
     minWidth: 140,
-    cell: ({ actor, address }) => (
+    cell: ({ actor, isActorRemoved, address }) => (
       <span className="any-text">
-        {actor.replace(/^person:/, "")}
+        {userText(actor, isActorRemoved)}
         <Box variant="small" display="block">
           {address}
         </Box>

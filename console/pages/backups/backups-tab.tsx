@@ -20,6 +20,7 @@ import { useCluster } from "../../shell/cluster-context.tsx";
 import { DeleteDialog } from "../../shell/delete-dialog.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { ReadFailure } from "../../shell/read-failure.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { durationText, momentText } from "../../view/format.ts";
@@ -35,7 +36,7 @@ export function BackupsTab({ module }: { readonly module: ModuleView }) {
   return (
     <SpaceBetween size="l">
       <ScheduleSection module={module} onStarted={reload} />
-      <ProblemAlert problem={problem} />
+      <ReadFailure subject="the jobs" problem={problem} />
       {job !== undefined && (
         <Container
           header={
@@ -68,7 +69,7 @@ function ScheduleSection({
   const { clusterId, nowMs } = useCluster();
   const input = { c: clusterId, m: id };
   const request = useRequest(useSession().api);
-  const forbidden = useForbidden()("switchover");
+  const forbidden = useForbidden()(backupApi.start);
   const [dialog, setDialog] = useState<"schedule" | "disable" | null>(null);
   const close = () => setDialog(null);
   const startButton = (label: string, route: typeof backupApi.start | typeof backupApi.verify) => (

@@ -11,6 +11,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
 import { Field } from "../../shell/form.tsx";
+import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { momentText } from "../../view/format.ts";
@@ -33,6 +34,8 @@ function PathNotes({
   readonly backupId: string;
 }) {
   const list = useBackups(module, backupId);
+  if (list?.ok === false)
+    return <ProblemAlert header="Could not check the backup's paths" problem={list.error} />;
   return list?.ok ? (list.value.notes ?? []).join(" ") : null;
 }
 

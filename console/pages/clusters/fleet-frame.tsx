@@ -1,7 +1,6 @@
 import type { ReactNode } from "react";
-import { roleIn } from "#model/contract/access/grants.ts";
 import { type Crumb, Frame } from "../../shell/frame.tsx";
-import { useSession } from "../../shell/session.tsx";
+import { useDenial } from "../../shell/permissions.tsx";
 
 export const CLUSTERS: Crumb = { text: "Clusters", href: "/" };
 export const ROLLOUTS: Crumb = { text: "Rollouts", href: "/rollouts" };
@@ -19,7 +18,7 @@ export function FleetFrame({
   readonly notifications: ReactNode;
   readonly children: ReactNode;
 }) {
-  const hasGlobalRole = roleIn(useSession().me.grants, null) !== null;
+  const hasGlobalRole = useDenial()({ role: "viewer", scope: "everywhere" }) === null;
   return (
     <Frame
       liveness={null}

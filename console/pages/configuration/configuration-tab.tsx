@@ -49,10 +49,14 @@ export function ConfigurationTab({ module }: { readonly module: ModuleView }) {
           </GatedButton>
         }
       />
-      <ModuleEditor key={module.configuration.version} module={module} onPending={setTarget} />
+      <ModuleEditor
+        key={`editor ${module.configuration.version}`}
+        module={module}
+        onPending={setTarget}
+      />
       {target !== null && (
         <VersionDialog
-          key={target}
+          key={`dialog ${target}`}
           module={module}
           version={target}
           onClose={() => setTarget(null)}

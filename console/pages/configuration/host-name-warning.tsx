@@ -1,11 +1,19 @@
 import Alert from "@cloudscape-design/components/alert";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { hostNameIn, hostNameLoss } from "#model/module/host-name-loss.ts";
+import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSource } from "./use-source.ts";
 
-/** Shows nothing for a module that cannot be read, which must still be removable. */
+/** A module that cannot be read must still be removable. */
 export function HostNameWarning({ module }: { readonly module: ModuleView }) {
-  const { value } = useSource(module.id, module.versions?.active ?? module.configuration.version);
+  const { value, problem } = useSource(
+    module.id,
+    module.versions?.active ?? module.configuration.version,
+  );
+  if (problem !== null)
+    return (
+      <ProblemAlert header="Could not check whether the host name is lost" problem={problem} />
+    );
   const loss = value === null ? null : hostNameLoss(module, hostNameIn(value));
   return loss === null ? null : (
     <Alert type="warning">

@@ -5,11 +5,11 @@ import { moduleApi } from "#model/contract/routes/module.ts";
 import { ProblemList } from "../../editor/problem-list.tsx";
 import { SourceDiff } from "../../editor/source-diff.tsx";
 import type { Validation } from "../../editor/use-validation.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
-import { capitalized } from "../../view/form-text.ts";
 
 interface ReviewDialogProps {
   readonly moduleId: string;
@@ -47,10 +47,8 @@ export function ReviewDialog({
       onClose={onClose}
     >
       <ProblemList validation={validation} />
-      {result?.changes.map((line) => (
-        <div key={line} className="any-text">
-          {capitalized(line)}
-        </div>
+      {byPosition(result?.changes, (line) => (
+        <div className="any-text">{line}</div>
       ))}
       {result !== null && <SourceDiff before={before} after={result.source} />}
       <Box color="text-body-secondary">

@@ -6,6 +6,7 @@ import { useState } from "react";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useAction } from "../../actions/use-action.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { Dialog } from "../../shell/dialog.tsx";
@@ -62,8 +63,8 @@ export function VersionDialog({ module, version, onClose }: VersionDialogProps) 
     >
       {preview === null && refusal === null && <Spinner />}
       <ul className="marks">
-        {steps.map((line) => (
-          <li key={line}>{line}</li>
+        {byPosition(steps, (line) => (
+          <li>{line}</li>
         ))}
       </ul>
       {button === "Roll back" && <Box>A rollback restores scripts and settings, not data.</Box>}

@@ -12,6 +12,7 @@ import { GatedButton } from "../../shell/permissions.tsx";
 import { Table } from "../../shell/table.tsx";
 import { useLoaded } from "../../shell/use-loaded.ts";
 import { momentText } from "../../view/format.ts";
+import { userText } from "../../view/user-text.ts";
 import { CompareDialog } from "./version-diff.tsx";
 
 const STATUS = {
@@ -88,7 +89,10 @@ function Versions(props: VersionsTableProps & { readonly onCompare: (version: nu
         { header: "Status", cell: ({ status }) => STATUS[status] },
         { header: "Loaded on", cell: ({ version }) => nodesWith(version) },
         { header: "Saved", cell: ({ uploadedAtMs }) => momentText(uploadedAtMs) },
-        { header: "By", cell: ({ uploadedBy }) => uploadedBy.replace(/^person:/, "") },
+        {
+          header: "By",
+          cell: ({ uploadedBy, isActorRemoved }) => userText(uploadedBy, isActorRemoved),
+        },
         { header: "Actions", cell: (row) => (row.status === "active" ? "–" : buttons(row)) },
       ]}
     />

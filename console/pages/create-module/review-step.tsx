@@ -4,15 +4,15 @@ import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { ProblemList } from "../../editor/problem-list.tsx";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
-import { capitalized } from "../../view/form-text.ts";
 import { UPLOAD } from "./source-step.tsx";
 import type { WizardState } from "./use-wizard.ts";
 
 const lines = (texts: readonly string[]) =>
-  texts.length === 0 ? "None" : texts.map((text) => <div key={text}>{text}</div>);
+  texts.length === 0 ? "None" : byPosition(texts, (text) => <div>{text}</div>);
 
 export function ReviewStep({ wizard }: { readonly wizard: WizardState }) {
   const { clusterId, state } = useCluster();
@@ -47,7 +47,7 @@ export function ReviewStep({ wizard }: { readonly wizard: WizardState }) {
                 { label: "Name", value: name },
                 { label: "Source", value: template === UPLOAD ? file?.name : template },
                 { label: "Nodes", value: nodes.join(", ") },
-                { label: "Resources", value: lines(resources.map(capitalized)) },
+                { label: "Resources", value: lines(resources) },
                 { label: "Parameter values", value: lines(values) },
                 { label: "Edited files", value: lines(edited) },
               ]}

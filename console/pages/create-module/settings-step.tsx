@@ -5,6 +5,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { ParameterFields } from "../../editor/parameter-fields.tsx";
 import { ProblemList } from "../../editor/problem-list.tsx";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";
 import type { WizardState } from "./use-wizard.ts";
@@ -44,8 +45,8 @@ export function SettingsStep({ wizard }: { readonly wizard: WizardState }) {
       </Container>
       {discovery !== undefined && (
         <Alert type={discovery.conflict ? "warning" : "info"} header="Installation on the nodes">
-          {discovery.notes.map((note) => (
-            <div key={note}>{note}</div>
+          {byPosition(discovery.notes, (note) => (
+            <div>{note}</div>
           ))}
           {discovery.conflict}
         </Alert>

@@ -8,7 +8,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle, openDrains } from "#model/jobs/job-text.ts";
 import { useForbidden } from "../../actions/action-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { ReadFailure } from "../../shell/read-failure.tsx";
 import { Table } from "../../shell/table.tsx";
 import { momentText } from "../../view/format.ts";
 import { JobDialog } from "./job-dialog.tsx";
@@ -41,8 +41,9 @@ export function DrainSection({ polled }: { readonly polled: ReturnType<typeof us
   const { clusterId, state, isStale } = useCluster();
   const { value, problem, reload } = polled;
   const [choice, setChoice] = useState<Choice | null>(null);
-  const forbidden = useForbidden()("drain");
-  if (state === null || state.modules.length === 0) return null;
+  const forbidden = useForbidden()(jobApi.drain);
+  if (state === null || state.modules.length === 0)
+    return <ReadFailure subject="the jobs" problem={problem} />;
   const jobs = value ?? [];
   const latest = jobs.find(({ kind }) => kind !== "drill");
   const running = jobs.find((job) => job.state === "running");
@@ -99,7 +100,7 @@ export function DrainSection({ polled }: { readonly polled: ReturnType<typeof us
         footer={
           (latest !== undefined || problem !== null) && (
             <SpaceBetween size="s">
-              <ProblemAlert problem={problem} />
+              <ReadFailure subject="the jobs" problem={problem} />
               {latest && <Box variant="h3">{jobTitle(latest)}</Box>}
               {latest && <JobResult job={latest} />}
               {latest && latest.state !== "done" && <JobSteps job={latest} />}

@@ -14,7 +14,7 @@ import { pathOf } from "#model/contract/routes/request.ts";
 import { reportFileName } from "#model/jobs/drill-report.ts";
 import { useForbidden } from "../../actions/action-button.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { ReadFailure } from "../../shell/read-failure.tsx";
 import { momentText } from "../../view/format.ts";
 import { JobDialog } from "./job-dialog.tsx";
 import { JobResult, JobSteps, StateBadge } from "./job-steps.tsx";
@@ -26,7 +26,7 @@ export function DrillSection({ moduleId }: { readonly moduleId: string }) {
   const [isOpen, setIsOpen] = useState(false);
   const [verify, setVerify] = useState(true);
   const [latest, ...earlier] = jobs ?? [];
-  const forbidden = useForbidden()("switchover");
+  const forbidden = useForbidden()(jobApi.drill);
   const whyNot = latest?.state === "running" ? "A test is running." : forbidden;
   return (
     <Container
@@ -49,7 +49,7 @@ export function DrillSection({ moduleId }: { readonly moduleId: string }) {
       }
     >
       <SpaceBetween size="m">
-        <ProblemAlert problem={problem} />
+        <ReadFailure subject="the jobs" problem={problem} />
         {jobs?.length === 0 && (
           <Box color="text-body-secondary">
             Not tested yet. Only a test shows that the application starts on the other node and that

@@ -10,6 +10,7 @@ import {
   stepTitle,
   visibleSteps,
 } from "#model/jobs/job-text.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { INDICATOR_OF_TONE } from "../../view/node-appearance.ts";
 
 type State = keyof typeof STATE_STYLES;
@@ -53,8 +54,8 @@ export function JobSteps({ job }: { readonly job: ReceivedJob }) {
   );
   return (
     <SpaceBetween size="s">
-      {job.move?.notes.map((note) => (
-        <StatusIndicator key={note} type="warning" wrapText>
+      {byPosition(job.move?.notes, (note) => (
+        <StatusIndicator type="warning" wrapText>
           {note}
         </StatusIndicator>
       ))}

@@ -11,7 +11,7 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Field } from "../../shell/form.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
-import { ProblemAlert } from "../../shell/problem-alert.tsx";
+import { ReadFailure } from "../../shell/read-failure.tsx";
 import { momentText } from "../../view/format.ts";
 import { JobDialog } from "./job-dialog.tsx";
 import { JobResult, JobSteps } from "./job-steps.tsx";
@@ -42,7 +42,7 @@ export function MoveSection({ module }: { readonly module: ModuleView }): ReactN
       }
     >
       <SpaceBetween size="m">
-        <ProblemAlert problem={problem} />
+        <ReadFailure subject="the jobs" problem={problem} />
         <Box>Installed on {module.configuration.nodes.join(" and ")}.</Box>
         {latest !== undefined && <JobResult job={latest} />}
         {latest !== undefined && latest.state !== "done" && <JobSteps job={latest} />}

@@ -1,7 +1,7 @@
 import { useEffect } from "react";
 import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
-import type { backupApi } from "#model/contract/routes/backup.ts";
-import { jobApi, type protectApi } from "#model/contract/routes/job.ts";
+import { backupApi } from "#model/contract/routes/backup.ts";
+import { jobApi, protectApi } from "#model/contract/routes/job.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { type Polled, usePolledRoute } from "../../shell/use-polled-route.ts";
 
@@ -29,11 +29,9 @@ export function useJobs(
   useEffect(() => {
     if (hasEnded) reload();
   }, [hasEnded]);
-  const failure = problem ?? followed.problem;
   return {
     value: value?.jobs.map((job) => (job.id === followed.value?.id ? followed.value : job)) ?? null,
-    // The frame already shows a lost connection or session.
-    problem: failure?.kind === "refused" || failure?.kind === "malformed" ? failure : null,
+    problem: problem ?? followed.problem,
     reload,
   };
 }

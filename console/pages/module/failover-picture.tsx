@@ -1,6 +1,7 @@
 /** A failover timeline with one lane per node. The event list below it is the text equivalent. */
 
 import type { FailoverPicture } from "#model/contract/status/failover.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useWidth } from "../../shell/use-width.ts";
 import { type DrawnSpan, drawFailover, type FailoverDrawing } from "../../view/failover-drawing.ts";
 import { BACKGROUND, FAINT_LINE, FILL_OF_TONE, MUTED_COLOR, TEXT_COLOR } from "./tone-colors.ts";
@@ -30,8 +31,8 @@ export function FailoverLanes({ picture }: { readonly picture: FailoverPicture }
           viewBox={`0 0 ${width} ${lanesEnd + 24}`}
         >
           <title>{drawing.title}</title>
-          {drawing.ticks.map((tick) => (
-            <g key={tick.text}>
+          {byPosition(drawing.ticks, (tick) => (
+            <g>
               <path d={`M ${x(tick.at)} ${marksHeight} V ${lanesEnd}`} stroke={FAINT_LINE} />
               <text
                 x={x(tick.at)}

@@ -9,8 +9,9 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
 import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
 import { describeProblem } from "../../api/client.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
-import { useEventSentence } from "../../shell/use-event-sentence.ts";
+import { eventSentence } from "../../view/event-sentence.ts";
 import {
   failoverFigures,
   failoverName,
@@ -48,7 +49,6 @@ export function FailoverSection({ summary }: { readonly summary: FailoverSummary
 }
 
 function Picture({ picture }: { readonly picture: FailoverPicture }) {
-  const sentenceOf = useEventSentence();
   return (
     <SpaceBetween size="m">
       <div className="any-text">
@@ -67,12 +67,12 @@ function Picture({ picture }: { readonly picture: FailoverPicture }) {
       <FailoverLanes picture={picture} />
       <ExpandableSection headerText={`Events (${picture.marks.length})`}>
         <ol className="marks figures">
-          {picture.marks.map((mark, index) => (
-            <li key={`${mark.atMs}/${mark.kind}/${mark.text}`}>
+          {byPosition(picture.marks, (mark, index) => (
+            <li>
               {isOrderUnsure(picture.marks[index - 1], mark) ? "≈ " : ""}
               {offsetText(mark.offsetMs)}
               {mark.offsetErrMs > 0 ? ` ± ${mark.offsetErrMs} ms` : ""} · {mark.node ?? "witness"}:{" "}
-              {sentenceOf({ ...mark, nodeId: mark.node ?? undefined })}
+              {eventSentence({ ...mark, nodeId: mark.node ?? undefined })}
             </li>
           ))}
         </ol>

@@ -12,6 +12,7 @@ import { ActionButton } from "../../actions/action-button.tsx";
 import { ActionMenu } from "../../actions/action-menu.tsx";
 import { describeProblem } from "../../api/client.ts";
 import { Elapsed, HealthBadge, MaintenanceBadge } from "../../shell/badges.tsx";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { EventLog } from "../../shell/event-log.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";
@@ -99,7 +100,7 @@ function Module({ module }: { readonly module: ModuleView }) {
           <Box variant="p">{isStale ? `Last known status: ${module.why}` : reason}</Box>
           {advice !== null && !isStale && <Box variant="p">{advice}</Box>}
         </div>
-        {!isStale && alerts.map(problemAlert)}
+        {!isStale && byPosition(alerts, problemAlert)}
         <ModuleTabs
           label={`Views of ${module.id}`}
           tabs={[

@@ -4,6 +4,7 @@ import type { TableProps } from "@cloudscape-design/components/table";
 import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
 import { versionText } from "#model/states/reported-health.ts";
 import { Age, Elapsed, NodeStateBadge } from "../../shell/badges.tsx";
+import { ReadFailure } from "../../shell/read-failure.tsx";
 import { Table } from "../../shell/table.tsx";
 import { shareText } from "../../view/farm-view.ts";
 import { listText } from "../../view/format.ts";
@@ -81,7 +82,7 @@ function Addresses({ node: { report, silent } }: { readonly node: ModuleOnNode }
 }
 
 export function NodesTable({ module }: { readonly module: ModuleView }) {
-  const jobs = useJobs().value;
+  const { value: jobs, problem } = useJobs();
   const name: Column = {
     id: "node",
     header: "Node",
@@ -95,6 +96,7 @@ export function NodesTable({ module }: { readonly module: ModuleView }) {
       columnDefinitions={[name, ...columnsOf(module)]}
       wrapLines
       enableKeyboardNavigation
+      footer={problem && <ReadFailure subject="the jobs" problem={problem} />}
       ariaLabels={{ tableLabel: `${module.id} on its nodes` }}
       header={<Header variant="h2">Node status</Header>}
     />

@@ -5,9 +5,11 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { Facts } from "../../shell/facts.tsx";
+import { ReadFailure } from "../../shell/read-failure.tsx";
 import { usePolledRoute } from "../../shell/use-polled-route.ts";
 import { keyFacts } from "../../view/key-facts.ts";
 import { leadingFacts } from "../../view/leading-facts.ts";
@@ -28,7 +30,7 @@ export function OverviewTab({ module }: { readonly module: ModuleView }): ReactN
   const input = { c: clusterId, m: module.id };
   const availability = usePolledRoute(diagnosticApi.availability, input, AVAILABILITY_POLL_MS);
   const { preflight, problem } = usePreflight(clusterId, module);
-  const jobs = useJobs().value;
+  const jobs = useJobs();
   const facts = [
     ...leadingFacts(module, {
       endpoints: state?.cluster.settings.endpoints ?? [],
@@ -51,7 +53,7 @@ export function OverviewTab({ module }: { readonly module: ModuleView }): ReactN
       <div className="overview">
         <TopologyPicture
           topology={topologyOf(module, { nodes: state?.nodes ?? [], isStale, nowMs })}
-          jobs={jobs}
+          jobs={jobs.value}
         />
         <Facts facts={facts} />
         {isMachine(module) && (
@@ -62,13 +64,13 @@ export function OverviewTab({ module }: { readonly module: ModuleView }): ReactN
         )}
         {warnings.length + notices.length > 0 && (
           <SpaceBetween size="xxs">
-            {warnings.map((text) => (
-              <StatusIndicator key={text} type="warning" wrapText>
+            {byPosition(warnings, (text) => (
+              <StatusIndicator type="warning" wrapText>
                 <span className="any-text">{text}</span>
               </StatusIndicator>
             ))}
-            {notices.map((notice) => (
-              <div key={`${notice.nodeId}/${notice.code}`}>
+            {byPosition(notices, (notice) => (
+              <div>
                 <StatusIndicator type="info" wrapText>
                   <span className="any-text">
                     {notice.nodeId}: {notice.text}
@@ -84,6 +86,10 @@ export function OverviewTab({ module }: { readonly module: ModuleView }): ReactN
             ))}
           </SpaceBetween>
         )}
+        <ReadFailure
+          subject="all details"
+          problem={problem ?? availability.problem ?? jobs.problem}
+        />
       </div>
     </Container>
   );

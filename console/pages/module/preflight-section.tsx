@@ -11,6 +11,7 @@ import StatusIndicator, {
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { describeProblem } from "../../api/client.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { advisedRemedies, type RemedyKind } from "../../view/advised-remedies.ts";
 import { momentText } from "../../view/format.ts";
@@ -84,8 +85,8 @@ function Findings({ findings }: { readonly findings: readonly PreflightFinding[]
 function Lines({ findings }: { readonly findings: readonly PreflightFinding[] }) {
   return (
     <SpaceBetween size="xs">
-      {findings.map(({ subject, outcome, text, remedy }) => (
-        <div key={subject} className="any-text">
+      {byPosition(findings, ({ subject, outcome, text, remedy }) => (
+        <div className="any-text">
           <StatusIndicator type={INDICATORS[outcome]} wrapText>
             {subject}: {text}
           </StatusIndicator>

@@ -4,13 +4,9 @@ import type { LocatedProblem } from "#model/states/problems.ts";
 import { ProblemButtons } from "./remedies/remedy-context.tsx";
 
 export function problemAlert(problem: LocatedProblem): ReactNode {
-  const { nodeId, code, impact, path, text, remedy } = problem;
+  const { nodeId, impact, text, remedy } = problem;
   return (
-    <Alert
-      key={`${nodeId}/${code}/${path}`}
-      type={impact === "service" ? "error" : "warning"}
-      header={`Problem on ${nodeId}`}
-    >
+    <Alert type={impact === "service" ? "error" : "warning"} header={`Problem on ${nodeId}`}>
       <div className="any-text">{text}</div>
       {remedy !== undefined && (
         <div className="any-text">

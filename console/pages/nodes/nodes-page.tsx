@@ -7,6 +7,7 @@ import { useState } from "react";
 import { inEachCluster } from "#model/contract/access/permissions.ts";
 import { patchApi } from "#model/contract/routes/job.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
 import { useSupport } from "../../shell/support.tsx";
@@ -77,8 +78,8 @@ export function NodesPage() {
         footer={
           warnings.length === 0 ? undefined : (
             <SpaceBetween size="xxs">
-              {warnings.map((text) => (
-                <StatusIndicator key={text} type="warning" wrapText>
+              {byPosition(warnings, (text) => (
+                <StatusIndicator type="warning" wrapText>
                   <span className="any-text">{text}</span>
                 </StatusIndicator>
               ))}

@@ -10,6 +10,7 @@ import { HealthBadge, MaintenanceBadge, NodeStateBadge } from "../../shell/badge
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { modulePage } from "../../shell/paths.ts";
 import { GatedButton } from "../../shell/permissions.tsx";
+import { ReadFailure } from "../../shell/read-failure.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";
 import { useSupport } from "../../shell/support.tsx";
 import { Table } from "../../shell/table.tsx";
@@ -19,7 +20,7 @@ import { useJobs } from "../jobs/use-jobs.ts";
 /** A row per module and a column per node. Rows are sorted by name, so that they do not move. */
 export function ModuleMatrix({ state }: { readonly state: ClusterState }) {
   const { clusterId, isStale } = useCluster();
-  const jobs = useJobs().value;
+  const { value: jobs, problem } = useJobs();
   const modules = [...state.modules].sort((a, b) => a.id.localeCompare(b.id));
   const protectSupport = useSupport("protect");
   const columns: TableProps.ColumnDefinition<ModuleView>[] = [
@@ -58,6 +59,7 @@ export function ModuleMatrix({ state }: { readonly state: ClusterState }) {
       trackBy="id"
       columnDefinitions={columns}
       enableKeyboardNavigation
+      footer={problem && <ReadFailure subject="the jobs" problem={problem} />}
       ariaLabels={{ tableLabel: "Modules and nodes" }}
       header={
         <Header

@@ -6,6 +6,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
 import { LOSSES, type PlanFinding, type ProtectionPlan } from "#model/contract/protect/protect.ts";
 import { planConsequences, planSections, planTitle } from "#model/jobs/protect-text.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { Table } from "../../shell/table.tsx";
@@ -25,11 +26,11 @@ const alerts = (
   findings: readonly PlanFinding[],
   onAccept?: PlanReviewProps["onAccept"],
 ): ReactNode[] =>
-  findings.map(({ code, text, remedy }) => {
+  byPosition(findings, ({ code, text, remedy }) => {
     const loss = LOSSES.find((one) => one === code);
     const action = loss && onAccept && <Button onClick={() => onAccept(loss)}>Accept</Button>;
     return (
-      <Alert key={text} type={onAccept ? "error" : "warning"} header={text} action={action}>
+      <Alert type={onAccept ? "error" : "warning"} header={text} action={action}>
         {remedy === "" ? "" : `Next step: ${remedy}.`}
       </Alert>
     );

@@ -58,7 +58,8 @@ function Flow({ nodes }: { readonly nodes: readonly string[] }): ReactNode {
   const [invitation, setInvitation] = useState<SourceInvitation | null>(null);
   const [plan, setPlan] = useState<ProtectionPlan | null>(null);
   const [search, setSearch] = useSearchParams();
-  const running = useJobs(undefined, protectApi.list).value?.find((job) => job.state === "running");
+  const jobs = useJobs(undefined, protectApi.list);
+  const running = jobs.value?.find((job) => job.state === "running");
   const jobId = search.get("job");
   if (jobId !== null) return <ProtectProgress jobId={jobId} onBack={() => setSearch({})} />;
   const inspect = (given = form): void =>
@@ -82,7 +83,7 @@ function Flow({ nodes }: { readonly nodes: readonly string[] }): ReactNode {
       <ServicesForm
         nodes={nodes}
         form={form}
-        request={request}
+        request={{ ...request, problem: request.problem ?? jobs.problem }}
         runningJob={running}
         onChange={setForm}
         onSubmit={form.scope === "server" ? invite : () => inspect()}

@@ -45,6 +45,7 @@ export function PatchDialog({ clusterId, onClose }: PatchDialogProps) {
       </Box>
       {isFleet && (
         <ClustersField
+          route={patchApi.start}
           clusters={clusters}
           description="The first that you select is patched first, alone."
           onChange={setClusters}

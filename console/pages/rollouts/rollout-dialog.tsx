@@ -8,8 +8,9 @@ import { useState } from "react";
 import { useNavigate } from "react-router";
 import { ModuleName } from "#model/contract/common.ts";
 import { ROLLOUT_BATCH, ROLLOUT_BATCH_MAX, ROLLOUT_WATCH_MS } from "#model/contract/jobs/jobs.ts";
-import type { ApiProblem } from "../../api/client.ts";
+import { rolloutApi } from "#model/contract/routes/job.ts";
 import { Dialog } from "../../shell/dialog.tsx";
+import { useRequestProblem } from "../../shell/failure-notice.tsx";
 import { Field } from "../../shell/form.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { startRollout, whyNotArchive } from "./start-rollout.ts";
@@ -31,9 +32,10 @@ export function RolloutDialog({ onClose }: { readonly onClose: () => void }) {
   const [others, setOthers] = useState<readonly string[]>([]);
   const [batch, setBatch] = useState(`${ROLLOUT_BATCH}`);
   const [minutes, setMinutes] = useState(`${ROLLOUT_WATCH_MS / 60_000}`);
-  const [request, setRequest] = useState({ isSending: false, problem: null as ApiProblem | null });
+  const [isSending, setIsSending] = useState(false);
+  const [problem, setProblem] = useRequestProblem();
   const isName = ModuleName.safeParse(module).success;
-  const fleet = useWholeFleet(isName, module);
+  const { rows: fleet, problem: fleetProblem } = useWholeFleet(rolloutApi.start, isName, module);
   const options = (fleet ?? []).map(({ id, health }) => ({
     value: id,
     label: id,
@@ -44,28 +46,33 @@ export function RolloutDialog({ onClose }: { readonly onClose: () => void }) {
   const selectedCanary = options.find(({ value }) => value === canary) ?? null;
   const errors = {
     file: file && whyNotArchive(file),
-    module: module !== "" && (!isName || fleet?.length === 0) && "No cluster has this module.",
+    module:
+      module !== "" &&
+      (!isName || fleet?.length === 0) &&
+      "No cluster that you administer has this module.",
     others: whyTooMany(selected.length + 1),
     batch: whyNotInRange(batch, 1, ROLLOUT_BATCH_MAX),
     minutes: whyNotInRange(minutes, 0, MINUTES_MAX),
   };
   const start = async () => {
     if (file === null) return;
-    setRequest({ isSending: true, problem: null });
+    setIsSending(true);
+    setProblem(null);
     const response = await startRollout(api, file, {
       module,
       clusters: [canary, ...selected.map(({ value }) => value)],
       batch: Number(batch),
       watchMs: Number(minutes) * 60_000,
     });
+    setIsSending(false);
     if (response.ok) void navigate(`/rollouts/${response.value.id}`);
-    else setRequest({ isSending: false, problem: response.error });
+    else setProblem(response.error);
   };
   return (
     <Dialog
       title="Start a rollout"
       button="Start"
-      request={request}
+      request={{ isSending, problem: problem ?? fleetProblem }}
       isIncomplete={file === null || selectedCanary === null || Object.values(errors).some(Boolean)}
       onSend={() => void start()}
       onClose={onClose}

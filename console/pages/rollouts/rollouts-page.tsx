@@ -12,6 +12,7 @@ import { Table } from "../../shell/table.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { usePolledRoute } from "../../shell/use-polled-route.ts";
 import { momentText } from "../../view/format.ts";
+import { userText } from "../../view/user-text.ts";
 import { FleetFrame, PATCHES, ROLLOUTS, UPGRADES } from "../clusters/fleet-frame.tsx";
 import { StateBadge } from "../jobs/job-steps.tsx";
 import { PatchDialog } from "./patch-dialog.tsx";
@@ -57,7 +58,7 @@ const columnsOf = (kind: FleetKind): readonly TableProps.ColumnDefinition<Receiv
     cell: ({ state }) => <StateBadge state={state} />,
   },
   { id: "started", header: "Started", minWidth: 190, cell: (job) => momentText(job.createdAtMs) },
-  { id: "actor", header: "User", cell: ({ actor }) => actor.replace(/^person:/, "") },
+  { id: "actor", header: "User", cell: ({ actor }) => userText(actor) },
   { id: "text", header: "Details", cell: ({ text }) => <span className="any-text">{text}</span> },
 ];
 

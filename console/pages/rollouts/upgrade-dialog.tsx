@@ -35,6 +35,7 @@ export function UpgradeDialog({ clusterId, onClose }: UpgradeDialogProps): React
       </Box>
       {clusterId === undefined && (
         <ClustersField
+          route={upgradeApi.start}
           clusters={clusters}
           description="The first that you select is upgraded first, alone."
           onChange={setClusters}

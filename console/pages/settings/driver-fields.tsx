@@ -5,9 +5,9 @@ import Input from "@cloudscape-design/components/input";
 import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Textarea from "@cloudscape-design/components/textarea";
+import { sentence } from "../../api/client.ts";
 import { Field } from "../../shell/form.tsx";
 import { problemAt, type Field as Setting } from "../../view/driver-form.ts";
-import { capitalized } from "../../view/form-text.ts";
 import type { DriverForm } from "./use-driver-form.ts";
 
 /** The driver's own settings, then those of each node and module. */
@@ -71,8 +71,8 @@ function DriverField({ field, form }: { readonly field: Setting; readonly form: 
     <Field
       name={`addressSettings.${id}`}
       label={isRequired ? label : `${label} (optional)`}
-      constraintText={error === undefined && `${hint && `${capitalized(hint)}.`} ${FORMATS[kind]}`}
-      error={error !== undefined && capitalized(error)}
+      constraintText={error === undefined && `${hint && `${hint}.`} ${FORMATS[kind]}`}
+      error={error !== undefined && sentence(error)}
       stretch
     >
       {choices.length > 0 ? (

@@ -1,6 +1,7 @@
 import Box from "@cloudscape-design/components/box";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { AddressPreflight } from "#model/contract/cluster/address-drivers.ts";
+import { byPosition } from "../../shell/by-position.tsx";
 
 const INDICATORS = { green: "success", red: "error", unknown: "warning" } as const;
 const ORDER = ["red", "unknown", "green"];
@@ -13,17 +14,17 @@ export function PreflightResult({ preflight }: { readonly preflight: AddressPref
       {problems.length === 0 && (
         <StatusIndicator type="success">The settings are well-formed</StatusIndicator>
       )}
-      {problems.map(({ text }) => (
-        <div key={text}>
+      {byPosition(problems, ({ text }) => (
+        <div>
           <StatusIndicator type="error" wrapText>
             <span className="any-text">{text.replace(/^addressSettings\./, "")}</span>
           </StatusIndicator>
         </div>
       ))}
-      {findings
-        .toSorted((a, b) => ORDER.indexOf(a.outcome) - ORDER.indexOf(b.outcome))
-        .map(({ subject, outcome, text, remedy }) => (
-          <div key={subject + text}>
+      {byPosition(
+        findings.toSorted((a, b) => ORDER.indexOf(a.outcome) - ORDER.indexOf(b.outcome)),
+        ({ subject, outcome, text, remedy }) => (
+          <div>
             <StatusIndicator
               type={INDICATORS[outcome]}
               iconAriaLabel={INDICATORS[outcome]}
@@ -39,7 +40,8 @@ export function PreflightResult({ preflight }: { readonly preflight: AddressPref
               </Box>
             )}
           </div>
-        ))}
+        ),
+      )}
     </div>
   );
 }

@@ -13,13 +13,16 @@ import { unchecked } from "#model/contract/routes/request.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { CommandLine } from "../../shell/command-line.tsx";
 import { Field, RequestForm } from "../../shell/form.tsx";
+import { gatedPage } from "../../shell/permissions.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { usePage } from "../../shell/use-page.ts";
 import { useRequest } from "../../shell/use-request.ts";
 import { fieldError } from "../../view/form-text.ts";
 import { TIMER_CHOICES } from "../../view/timer-profiles.ts";
 
-export function CreateClusterPage() {
+export const CreateClusterPage = gatedPage("Create cluster", clusterApi.configure, CreateCluster);
+
+function CreateCluster() {
   usePage("Create cluster");
   const navigate = useNavigate();
   const request = useRequest(useSession().api);

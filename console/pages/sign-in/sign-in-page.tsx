@@ -10,7 +10,7 @@ import Spinner from "@cloudscape-design/components/spinner";
 import { type ReactNode, useEffect, useState } from "react";
 import type { SignInWays } from "#model/contract/access/users.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
-import type { ApiClient } from "../../api/client.ts";
+import { type ApiClient, type ApiProblem } from "../../api/client.ts";
 import { Field, RequestForm } from "../../shell/form.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useRequest } from "../../shell/use-request.ts";
@@ -25,7 +25,7 @@ const CALLBACK_PATH = "/signed-in";
 
 export function SignInPage({ api, onSignedIn }: SignInProps) {
   const { pathname } = window.location;
-  const methods = useSignInMethods(api);
+  const { methods, problem } = useSignInMethods(api);
   useEffect(() => {
     document.title = "Sign in – Mirrorfarm";
   }, []);
@@ -53,6 +53,9 @@ export function SignInPage({ api, onSignedIn }: SignInProps) {
           </Box>
         )}
         <PasswordForm api={api} onSignedIn={onSignedIn} />
+        {problem !== null && (
+          <ProblemAlert header="Other sign-in methods are unknown" problem={problem} />
+        )}
         {typeof methods?.provider === "string" && (
           <ProviderButton api={api} name={methods.provider} />
         )}
@@ -61,14 +64,16 @@ export function SignInPage({ api, onSignedIn }: SignInProps) {
   );
 }
 
-function useSignInMethods(api: ApiClient): SignInWays | null {
+function useSignInMethods(api: ApiClient) {
+  const [problem, setProblem] = useState<ApiProblem | null>(null);
   const [methods, setMethods] = useState<SignInWays | null>(null);
   useEffect(() => {
     void api.call(sessionApi.signInWays).then((response) => {
       if (response.ok) setMethods(response.value);
+      else setProblem(response.error);
     });
   }, [api]);
-  return methods;
+  return { methods, problem };
 }
 
 /** A centred container that also fits a phone. */

@@ -5,7 +5,6 @@ import type * as z from "zod/mini";
 import type { Grants } from "#model/contract/access/grants.ts";
 import type { PersonView, PersonWithPassword } from "#model/contract/access/users.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
-import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { Dialog } from "../../shell/dialog.tsx";
 import { Field } from "../../shell/form.tsx";
 import { GrantsField } from "../../shell/grants-field.tsx";
@@ -33,14 +32,8 @@ const passwordOf = ({
   secret: password,
 });
 
-function useClusterNames(): readonly string[] {
-  const { value } = useLoaded(clusterApi.list);
-  return (value?.clusters ?? []).map(({ id }) => id);
-}
-
 export function InviteDialog({ onDone, onClose }: DialogCallbacks) {
   const request = useRequest(useSession().api);
-  const clusters = useClusterNames();
   const [name, setName] = useState("");
   const [grants, setGrants] = useState<Grants>({});
   const send = async () => {
@@ -63,17 +56,14 @@ export function InviteDialog({ onDone, onClose }: DialogCallbacks) {
       >
         <Input value={name} onChange={({ detail }) => setName(detail.value)} />
       </Field>
-      <GrantsField clusters={clusters} grants={grants} onChange={setGrants} />
+      <GrantsField grants={grants} onChange={setGrants} />
     </Dialog>
   );
 }
 
 export function GrantsDialog({ user, onDone, onClose }: UserDialogProps) {
   const request = useRequest(useSession().api);
-  const clusters = useClusterNames();
   const [grants, setGrants] = useState<Grants>(user.grants);
-  // A role can be granted before its cluster is created.
-  const names = [...new Set([...clusters, ...Object.keys(user.grants)])];
   const send = async () => {
     const done = await request.send(accessApi.setGrants, { id: user.id, body: { grants } });
     if (done !== null) onDone(null);
@@ -86,11 +76,7 @@ export function GrantsDialog({ user, onDone, onClose }: UserDialogProps) {
       onSend={() => void send()}
       onClose={onClose}
     >
-      <GrantsField
-        clusters={names.filter((name) => name !== "*")}
-        grants={grants}
-        onChange={setGrants}
-      />
+      <GrantsField grants={grants} onChange={setGrants} />
       <Box color="text-body-secondary">
         Takes effect immediately, including for the user's API keys.
       </Box>

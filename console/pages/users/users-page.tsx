@@ -33,11 +33,13 @@ function Users() {
   const { value, problem, reload } = useLoaded(accessApi.listUsers);
   const [dialog, setDialog] = useState<OpenDialog | null>(null);
   const [shown, setShown] = useState<ShownSecret | null>(null);
+  const [changes, setChanges] = useState(0);
   const users = value?.people ?? [];
   const list = useLongList(users, "users", ({ name, grants }) => `${name} ${grantsText(grants)}`);
   const finish = (secret: ShownSecret | null) => {
     setDialog(null);
     setShown(secret);
+    setChanges(changes + 1);
     void reload();
   };
   return (
@@ -71,7 +73,8 @@ function Users() {
           }
           {...list}
         />
-        <KeysSection owner={null} />
+        {/* The removal of a user deletes keys, so they are loaded again. */}
+        <KeysSection key={changes} ownerId={null} />
       </SpaceBetween>
       {dialog !== null && (
         <UserDialog dialog={dialog} onDone={finish} onClose={() => setDialog(null)} />

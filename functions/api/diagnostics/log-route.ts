@@ -1,3 +1,4 @@
+import { JOURNAL_PERMISSION } from "#model/contract/access/permissions.ts";
 import {
   ALL_SEVERITIES,
   JOURNAL_KIND,
@@ -12,7 +13,8 @@ import { newestEntries } from "#model/diagnostics/newest-entries.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { askNodes, type NodeAnswer } from "../../operations/diagnostics/ask-nodes.ts";
 import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
-import { mayCall, type Route, route } from "../http/route.ts";
+import { mayUse } from "../http/caller.ts";
+import { type Route, route } from "../http/route.ts";
 
 /** Well below Lambda's 6 MB per response. */
 const CHARACTERS_MAX = 1_500_000;
@@ -26,8 +28,7 @@ export const logRoute = (deps: ApiDeps): Route =>
     isRedacted: true,
     async handle({ params: { c }, query, signal, caller }) {
       const wanted = query.unit === undefined ? query.journal : "only";
-      // On a server, only administrators can read the journal.
-      const journal = mayCall(caller, "operator", c) ? wanted : undefined;
+      const journal = mayUse(caller, JOURNAL_PERMISSION, c) ? wanted : undefined;
       if (wanted === "only" && journal === undefined)
         return err(
           failure("forbidden", "permission denied: a machine's journal requires the role operator"),

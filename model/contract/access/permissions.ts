@@ -44,3 +44,6 @@ export const inEachCluster = ({ role }: Permission): Permission => ({ role, scop
 
 /** For what acts with the control plane's own cloud identity, which all clusters share. */
 export const ADMIN_OF_ALL_CLUSTERS: Permission = { role: "admin", scope: "everywhere" };
+
+/** On a server, only administrators can read the journal, so a viewer cannot read a machine's. */
+export const JOURNAL_PERMISSION: Permission = { role: "operator", scope: "cluster" };

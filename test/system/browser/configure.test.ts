@@ -170,6 +170,7 @@ describe.skipIf(!HAS_CHROMIUM)(`configuration${SKIP_NOTE}`, () => {
     // The dialog's own heading names version 1 too.
     await dialog().waitFor({ state: "hidden" });
     await page.getByRole("heading", { name: /^Version 1/ }).waitFor();
+    expect(await page.getByRole("button", { name: "Review changes" }).count()).toBe(1);
     expect(await source("db")).toEqual(original);
     await checkPage("configuration");
     await click("Uninstall module");

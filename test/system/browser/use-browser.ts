@@ -1,10 +1,10 @@
 import type { Browser } from "playwright-core";
-import { afterAll, beforeAll, onTestFinished } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
 import type { Scenario } from "../../../console/testing/scenarios.ts";
 import { HAS_CHROMIUM, launch, openPage, type PageOptions, type WatchedPage } from "./browser.ts";
 import { buildConsole, ConsoleUnderTest } from "./built-console.ts";
 
-/** Builds the console and starts Chromium for a file. Each page closes when its test ends. */
+/** Builds the console and starts Chromium for a file. Each page closes when its test ends, and fails it for a duplicate key. */
 export function useBrowser(): (options?: PageOptions) => Promise<WatchedPage> {
   let browser: Browser;
   beforeAll(async () => {
@@ -15,7 +15,10 @@ export function useBrowser(): (options?: PageOptions) => Promise<WatchedPage> {
   afterAll(async () => await browser?.close());
   return async (options) => {
     const watched = await openPage(browser, options);
-    onTestFinished(() => watched.context.close());
+    onTestFinished(async () => {
+      await watched.context.close();
+      expect(watched.errors.filter((text) => text.startsWith("duplicate React key"))).toEqual([]);
+    });
     return watched;
   };
 }

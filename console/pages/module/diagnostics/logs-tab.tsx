@@ -7,12 +7,12 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { TableProps } from "@cloudscape-design/components/table";
 import TextFilter from "@cloudscape-design/components/text-filter";
 import { type ReactNode, useState } from "react";
-import { roleIn } from "#model/contract/access/grants.ts";
+import { JOURNAL_PERMISSION } from "#model/contract/access/permissions.ts";
 import type { LogEntry } from "#model/contract/diagnostics/logs.ts";
+import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { useCluster } from "../../../shell/cluster-context.tsx";
+import { GatedButton, useDenial } from "../../../shell/permissions.tsx";
 import { ProblemAlert } from "../../../shell/problem-alert.tsx";
-import { useSession } from "../../../shell/session.tsx";
 import { SeverityText } from "../../../shell/severity-text.tsx";
 import { Table } from "../../../shell/table.tsx";
 import { listText } from "../../../view/format.ts";
@@ -56,14 +56,11 @@ function Message({
 }
 
 export function LogsTab({ module }: { readonly module: ModuleView }) {
-  const { me } = useSession();
-  const { clusterId } = useCluster();
+  const mayReadJournal = useDenial()(JOURNAL_PERMISSION) === null;
   const [unit, setUnit] = useState<string>();
   return (
     <SpaceBetween size="m">
-      {isMachine(module) && roleIn(me.grants, clusterId) !== "viewer" && (
-        <LogSource unit={unit} onChange={setUnit} />
-      )}
+      {isMachine(module) && mayReadJournal && <LogSource unit={unit} onChange={setUnit} />}
       <LogTable key={unit === undefined ? "module" : `unit ${unit}`} module={module} unit={unit} />
     </SpaceBetween>
   );
@@ -155,8 +152,6 @@ function LogsHeader({
   readonly isPaused: boolean;
   readonly onPause: (isPaused: boolean) => void;
 }) {
-  const { me } = useSession();
-  const { clusterId } = useCluster();
   return (
     <Header
       variant="h2"
@@ -166,16 +161,15 @@ function LogsHeader({
           <Button onClick={() => onPause(!isPaused)} iconName={isPaused ? "play" : "pause"}>
             {isPaused ? "Resume updates" : "Pause updates"}
           </Button>
-          <Button
+          <GatedButton
+            requires={diagnosticApi.supportArchive}
             iconName="download"
             loading={archive.isLoading}
             loadingText="Collecting from all nodes"
-            disabled={roleIn(me.grants, clusterId) === "viewer"}
-            disabledReason="Requires the operator role."
             onClick={() => void archive.download()}
           >
             Download support bundle
-          </Button>
+          </GatedButton>
         </SpaceBetween>
       }
     >
