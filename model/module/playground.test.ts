@@ -16,6 +16,6 @@ test.each([
   ["%FARM_DATA%/app", UNIT, "both would control the unit app.service"],
 ])("checks a mirror of %s with %j", (dir, more, reason) => {
   const xml = `<safe><service mode="mirror"><heart><heartbeat name="default"/></heart>
-    <rfs><replicated dir="${dir}"/></rfs>${more}</service></safe>`;
+    <rfs><replicated dir="${dir}"/></rfs><user/>${more}</service></safe>`;
   expect(whyNotInPlayground(unwrap(parseUserConfig(xml)).config)).toBe(reason);
 });

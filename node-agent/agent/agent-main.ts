@@ -342,7 +342,12 @@ function nodeTasks(
       : []),
     inspectionTask(inventory),
     usageTask(stateDirectory, () => agent().modules.values()),
-    diagnosticsTask(stateDirectory, node.nodeId, () => agent().report(), settings.isPlayground ? playgroundLog : undefined),
+    diagnosticsTask(
+      stateDirectory,
+      node.nodeId,
+      () => agent().report(),
+      settings.isPlayground ? playgroundLog : undefined,
+    ),
     moveTask({ ...node, modules, client, portCheck, reload: reloadOf(runtime) }, agent),
     ...(settings.isPlayground ? [{ capabilities: ["playground"] } as const] : []),
     ...(SYSTEM.hasMirrors && !settings.isPlayground

@@ -12,7 +12,12 @@ import { useLoaded } from "../../shell/use-loaded.ts";
 
 export const UPLOAD = ".safe";
 const sourcesOf = (whyNoTemplate: string | null) => [
-  { value: "", label: "Use a template", disabled: whyNoTemplate !== null, description: whyNoTemplate },
+  {
+    value: "",
+    label: "Use a template",
+    disabled: whyNoTemplate !== null,
+    description: whyNoTemplate,
+  },
   { value: UPLOAD, label: "Upload a .safe file" },
 ];
 
@@ -87,7 +92,9 @@ export function SourceStep({ choice, nameError, sourceError, onChange }: SourceS
             <FileInput
               accept=".safe,.zip"
               value={choice.file === null ? [] : [choice.file]}
-              onChange={({ detail }) => onChange({ ...choice, template: UPLOAD, file: detail.value[0] ?? null })}
+              onChange={({ detail }) =>
+                onChange({ ...choice, template: UPLOAD, file: detail.value[0] ?? null })
+              }
             >
               Choose file
             </FileInput>

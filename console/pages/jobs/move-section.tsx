@@ -21,7 +21,9 @@ export function MoveSection({ module }: { readonly module: ModuleView }): ReactN
   const { value: jobs, problem, reload } = useJobs(module.id, jobApi.listMoves);
   const [isOpen, setIsOpen] = useState(false);
   const latest = jobs?.[0];
-  const hasTarget = useCluster().state?.nodes.some(({ id }) => !module.configuration.nodes.includes(id));
+  const hasTarget = useCluster().state?.nodes.some(
+    ({ id }) => !module.configuration.nodes.includes(id),
+  );
   const button = (
     <GatedButton
       requires={jobApi.move}

@@ -8,7 +8,9 @@ const BYTES_MAX = 4 * 1024 * 1024;
 const READ_MS_MAX = 3_000;
 
 /** The end of the agent's own log. Rejects on Linux without a systemd journal. */
-export const readServiceLog: () => Promise<string> = { linux: readJournal, windows: readLogFile }[host.name];
+export const readServiceLog: () => Promise<string> = { linux: readJournal, windows: readLogFile }[
+  host.name
+];
 
 export async function readLogFile(path: string = LOG_FILE): Promise<string> {
   return (await readTail(path, { bytesMax: BYTES_MAX }))?.bytes.toString() ?? "";

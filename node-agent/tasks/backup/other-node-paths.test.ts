@@ -11,9 +11,9 @@ import { restoreToDirectory } from "./fetch-files.ts";
 import { BackupRig, plainSource } from "./testing/backup-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
-const XML = `<safe><macro name="CONF" value="%HOME_OF_APP%/app.conf"/><service mode="mirror">
+const XML = `<safe><macro name="CONF" value="app.conf"/><service mode="mirror">
   <heart><heartbeat name="default"/></heart>
-  <rfs><replicated dir="%HOME_OF_APP%/data"/><replicated dir="%CONF%"/></rfs>
+  <rfs><replicated dir="%HOME_OF_APP%/data"/><replicated dir="%HOME_OF_APP%/%CONF%"/></rfs>
 </service></safe>`;
 
 /** The backup is from the node whose files are in `two`, and this node has them in `one`. */

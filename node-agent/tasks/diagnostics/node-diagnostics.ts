@@ -35,10 +35,7 @@ export function diagnosticsTask(
       },
       async snapshot({ bytesMax }) {
         const redact = await secrets.redactor();
-        return snapshotWithin(
-          { stateDirectory, redact, status, serviceLog },
-          bytesMax,
-        );
+        return snapshotWithin({ stateDirectory, redact, status, serviceLog }, bytesMax);
       },
     },
     nodeReport({ modules, sentAtMs }) {

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
 import { closeServer, listenOnLoopback } from "#model/testing/loopback.ts";
 import { fetchTransport, OperatorClient } from "../../../demo/operator-client.ts";
@@ -45,7 +45,14 @@ const LIMIT = { timeout: 300_000 };
 /** Resolves when the shop takes orders on a pair in sync. */
 async function startShop(network: number) {
   const folder = join(parent, String(network));
-  const options = ["--network", String(network), "--customers", "1", "--alert-allow", "192.0.2.0/24"];
+  const options = [
+    "--network",
+    String(network),
+    "--customers",
+    "1",
+    "--alert-allow",
+    "192.0.2.0/24",
+  ];
   const env = { PATH: `${parent}:${process.env["PATH"]}` };
   const { child, started } = runPlayground(folder, options, env);
   const url = await started;
@@ -53,7 +60,7 @@ async function startShop(network: number) {
     JSON.parse(await (await fetch(new URL("/state", url))).text());
   const isReady = ({ load, nodes }: Shown) =>
     load?.isServed === true && nodes.some(({ replication }) => replication === "in sync");
-  await expect.poll(async () => isReady(await shown()), bounded).toBe(true);
+  await vi.waitUntil(async () => isReady(await shown()), bounded);
   const { address, consoleUrl } = await shown();
   const link = new URL(consoleUrl ?? "");
   const secret = link.searchParams.get("secret") ?? "";
@@ -73,20 +80,26 @@ const button = (page: Page, name: string | RegExp) =>
   page.getByRole("button", { name, exact: true });
 
 const jobResult = (page: Page) =>
-  page.getByRole("status").filter({ hasText: /^(Succeeded|Failed):/ }).first().textContent(bounded);
+  page
+    .getByRole("status")
+    .filter({ hasText: /^(Succeeded|Failed):/ })
+    .first()
+    .textContent(bounded);
 
 describe.skipIf(!CAN_RUN)(`the playground's console${SKIP_NOTE}`, () => {
   let playground: Awaited<ReturnType<typeof startShop>>;
   beforeAll(async () => {
-    writeFileSync(join(parent, "nft"), `#!/bin/sh\necho "$*" >>${parent}/nft.log\n`, { mode: 0o755 });
+    writeFileSync(join(parent, "nft"), `#!/bin/sh\necho "$*" >>${parent}/nft.log\n`, {
+      mode: 0o755,
+    });
     playground = await startShop(NETWORK);
+    return async () => {
+      expect(await waitForExit(playground.child, "SIGINT")).toBe(0);
+      expect(leftoversOf(playground.folder)).toEqual([]);
+      // A real agent on this machine may have tables for modules of the same names.
+      expect(readIfThere(join(parent, "nft.log"))).not.toContain("mirrorfarm");
+    };
   }, LIMIT.timeout);
-  afterAll(async () => {
-    expect(await waitForExit(playground.child, "SIGINT")).toBe(0);
-    expect(leftoversOf(playground.folder)).toEqual([]);
-    // A real agent on this machine may have tables for modules of the same names.
-    expect(readIfThere(join(parent, "nft.log"))).not.toContain("mirrorfarm");
-  });
 
   test.runIf(IS_PRIVILEGED)(
     "restores the secondary's backup in place, and counts no order as lost (needs root)",
@@ -169,7 +182,10 @@ describe.skipIf(!CAN_RUN)(`the playground's console${SKIP_NOTE}`, () => {
       [`${SHOP}/rehearsal`, {}],
       [`${SHOP}/sync`, {}],
       [`${SHOP}/paths`, { action: "add", paths: ["/srv/uploads"] }],
-      [`${CLUSTER}/modules/app/versions`, { base: { template: "farm" }, values: { services: "app", ports: "80" } }],
+      [
+        `${CLUSTER}/modules/app/versions`,
+        { base: { template: "farm" }, values: { services: "app", ports: "80" } },
+      ],
       [`${CLUSTER}/protection-plan`, { units: ["app"] }],
       ["/v1/patches", { clusters: ["playground"] }],
     ] as const) {
