@@ -225,3 +225,15 @@ function resolve(alert: Alert | null, summary: string, detail: string, atMs: num
     },
   ];
 }
+
+/** The open alerts. The text of a lasting condition describes the present, and not the time of its message. */
+export const openAlerts = (
+  conditions: readonly Condition[],
+  observations: readonly Observation[],
+): Alert[] =>
+  conditions.flatMap(({ alert, kind, moduleId }) => {
+    if (alert === null) return [];
+    const finding = observations.find((one) => one.moduleId === moduleId)?.findings[kind];
+    if (!finding?.isActive || kind === "failover" || kind === "restarted") return alert;
+    return { ...alert, detail: truncateRemedy(finding.detail, DETAIL_LENGTH_MAX) };
+  });

@@ -19,6 +19,8 @@ export type FilterSample = {
   readonly isFirewallShared: boolean;
   /** A service port listens only on the loopback or on one node's own address. */
   readonly isBoundElsewhere: boolean;
+  /** Nothing listens in the machine, which is the same on both nodes. */
+  readonly isClosedInMachine: boolean;
   /** The clients whose last attempt got no answer. */
   readonly unanswered: readonly string[];
   /** The clients of the last minutes, if the node tracks them. Any other source is a stranger. */
@@ -69,11 +71,12 @@ function causeOf({
   probers,
   isFirewallShared,
   isBoundElsewhere,
+  isClosedInMachine,
 }: FilterSample): SharedCause | null {
   const hasProber = (sources: readonly string[]): boolean =>
     sources.some((one) => probers.includes(one));
   if (hasProber(stopped.atNode)) return isFirewallShared ? "firewall" : null;
-  if (hasProber(stopped.inMachine)) return "machine";
+  if (isClosedInMachine || hasProber(stopped.inMachine)) return "machine";
   return isBoundElsewhere ? "binding" : null;
 }
 

@@ -82,7 +82,10 @@ export function decideSwitchover(evidence: SwitchoverEvidence): SwitchoverDecisi
   if (reason !== null) return { state: "blocked", text: `no switchover: ${reason}` };
   return isQuiet
     ? { state: "switching", text: `switching over to ${peer}` }
-    : { state: "waiting", text: `switching over to ${peer} after 30 s without a client` };
+    : {
+        state: "waiting",
+        text: `a switchover to ${peer} follows 30 s without a client, unless a checker fails first`,
+      };
 }
 
 function whyNoSwitchover(evidence: SwitchoverEvidence): string | null {

@@ -1,6 +1,7 @@
 /** Alerts and their channels. No response and no audit entry holds a channel's secret. */
 
 import { ADMIN_OF_ALL_CLUSTERS } from "#model/contract/access/permissions.ts";
+import { readOpenAlerts } from "../../operations/alerts/evidence.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { alertApi, fleetChannelApi } from "#model/contract/routes/alert.ts";
 import { type ChannelSettings, FLEET } from "#model/contract/status/alerts.ts";
@@ -64,7 +65,7 @@ const listRoutes = ({ cp }: ApiDeps): readonly Route[] => [
       );
       return ok({
         isEnabled,
-        open: isEnabled ? state.conditions.flatMap(({ alert }) => alert ?? []) : [],
+        open: isEnabled ? await readOpenAlerts(cp, params.c, state) : [],
         history: items,
         next,
       });

@@ -1,4 +1,6 @@
 /** Tests alerts end to end, from reports and events to a real receiver, with a fake clock. */
+import { assert } from "vitest";
+import { readOpenAlerts } from "./evidence.ts";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { ATTEMPTS_MAX, HISTORY_MAX } from "#model/alerts/delivery.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
@@ -371,4 +373,22 @@ test("a new cluster of the same name inherits no channel", async () => {
   await mirror.changePrimary("promote");
   await pass();
   expect([receiver.requests, await cp.records.list("alert-settings/all")]).toEqual([[], []]);
+});
+
+test("an open alert is listed with the present reason, without another message", async () => {
+  const details = async () => {
+    const alerting = await readAlerting(cp, "prod");
+    assert(alerting.ok);
+    const { state } = alerting.value;
+    return (await readOpenAlerts(cp, "prod", state)).map(({ detail }) => detail);
+  };
+  await after(0, ALONE);
+  await after(600, ALONE);
+  const [before, sent] = [await details(), received()];
+  expect(before).toEqual([expect.stringContaining("node2")]);
+  await after(1, [{ state: "ALONE" }, { state: "WAIT", why: "a checker is down" }]);
+  expect([await details(), received()]).toEqual([
+    [expect.not.stringContaining(before[0] ?? "")],
+    sent,
+  ]);
 });

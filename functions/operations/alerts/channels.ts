@@ -1,4 +1,5 @@
 /** Manages the channels of a cluster, or those of all clusters if the cluster's name is `FLEET`. */
+import { withRetired } from "./retired-channels.ts";
 import { isIP } from "node:net";
 import { newDelivery } from "#model/alerts/delivery.ts";
 import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
@@ -108,7 +109,8 @@ export async function changeSettings(
       : channels.length > 0 || (fleet !== null && fleetId === fleet.id);
   const changed = await alertSettings(cp.records).change(EVERYWHERE, clusterId, (saved) => {
     const current = settingsOf(saved, createdAtMs.value);
-    return change(isServed(current) ? current : { ...current, enabled });
+    const next = change(isServed(current) ? current : { ...current, enabled });
+    return next.ok ? ok(withRetired(current, next.value, enabled.atMs)) : next;
   });
   cp.signals.notify(SETTINGS_TOPIC);
   cp.signals.notify(clusterTopic(clusterId));

@@ -2,6 +2,7 @@
  * Claims the messages that are due in one conditional write, and then sends them. Passes may run
  * concurrently, and a message arrives at least once.
  */
+import { destinationsOf, isFor } from "./retired-channels.ts";
 import {
   type AlertLog,
   ATTEMPTS_MAX,
@@ -60,7 +61,7 @@ export async function storeAndDeliver(
     if (!(await states.write(clusterId, STATE, stored?.version ?? 0, state))) return null;
   }
   const sending = claims.map(({ channel, batch }) => deliver(deps, pass, channel, batch));
-  const waiting = settings.channels
+  const waiting = destinationsOf(settings, deps.cp.clock.nowMs())
     .filter((channel) => !claims.some((claimed) => claimed.channel === channel))
     .map(({ key }) => dueAtMs(pass, state, state.deliveries[key]));
   return Math.min(...waiting, ...(await Promise.all([...sending, afterStore()])));
@@ -78,7 +79,7 @@ function claimDue(pass: Pass, state: AlertState, nowMs: number) {
   const startSeq = stateOf(pass.stored?.value ?? null, settings).lastSeq;
   const deliveries: Record<string, Delivery> = {};
   const claims: { readonly channel: Channel; readonly batch: Batch }[] = [];
-  for (const channel of settings.channels) {
+  for (const channel of destinationsOf(settings, nowMs)) {
     const stored = state.deliveries[channel.key] ?? newDelivery(startSeq);
     // A heartbeat shows that the once-a-minute pass has run.
     const isHeartbeat = !receivesAlerts(channel);
@@ -104,13 +105,14 @@ async function deliver(
   const { cp } = deps;
   const { clusterId, settings } = pass;
   const [only = clusterId, other] = new Set(batch.alerts.map((alert) => alert.clusterId));
-  const attempt = await send(deps, channel.settings, {
+  const message = {
     id: `${channel.key}_${batch.endSeq}`,
     clusterId,
     consoleUrl: consoleLink(settings, other === undefined ? only : clusterId),
     alerts: [...batch.alerts],
     dropped: batch.dropped,
-  });
+  };
+  const attempt = await send(deps, channel.settings, message, (alert) => isFor(channel, alert));
   let failures = 0;
   let wasFailing = false;
   const settled = await alertStates(cp.records).change(clusterId, STATE, (stored) => {
@@ -126,7 +128,12 @@ async function deliver(
   if (wasFailing && attempt.error === null) cp.signals.notify(clusterTopic(clusterId));
   const isGivenUp =
     failures === ATTEMPTS_MAX && batch.alerts.length > 0 && attempt.accepted === undefined;
-  if (attempt.error !== null && (failures === 1 || isGivenUp)) {
+  // A key is often replaced because it has been revoked.
+  if (
+    channel.retiredAtMs === undefined &&
+    attempt.error !== null &&
+    (failures === 1 || isGivenUp)
+  ) {
     const outcome = failures === 1 ? "retrying" : `giving up after ${ATTEMPTS_MAX} attempts`;
     const text = `alert delivery to ${channel.id} failed, ${outcome}: ${attempt.error}`;
     cp.logger.log("E", `${clusterId}: ${text}`);

@@ -1,5 +1,9 @@
 /** Reads the inputs for alerts: unplanned changes of primary, restarts and module status. */
 
+import { openAlerts } from "#model/alerts/decide-alerts.ts";
+import type { Alert } from "#model/contract/status/alerts.ts";
+import { EVERYWHERE } from "../../state/records.ts";
+import type { AlertState } from "./records.ts";
 import { type Finding, type Observation, observe } from "#model/alerts/conditions.ts";
 import { DETAIL_LENGTH_MAX, type Incident } from "#model/alerts/decide-alerts.ts";
 import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
@@ -119,6 +123,19 @@ export async function readObservations(
     ),
   );
   return withRunningRestore(cp, clusterId, observations);
+}
+
+export async function readOpenAlerts(
+  cp: ControlPlane,
+  clusterId: string,
+  { conditions }: AlertState,
+): Promise<Alert[]> {
+  if (conditions.every(({ alert }) => alert === null)) return [];
+  const cluster = (await cp.clusters.read(EVERYWHERE, clusterId))?.value;
+  return openAlerts(
+    conditions,
+    cluster ? await readObservations(cp, clusterId, cluster, null) : [],
+  );
 }
 
 function redFinding(

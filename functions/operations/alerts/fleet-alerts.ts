@@ -2,6 +2,7 @@
  * Alerts for the channels of all clusters. Each cluster's pass stores its new alerts in its outbox,
  * and then appends them to one log. The fleet's pass delivers that log.
  */
+import { destinationsOf } from "./retired-channels.ts";
 import { FLEET_PENDING_MAX } from "#model/alerts/delivery.ts";
 import { type Alert, FLEET, SentAlert } from "#model/contract/status/alerts.ts";
 import { ok } from "#model/shared/result.ts";
@@ -89,10 +90,10 @@ export async function flushOutbox(
 /** Returns when the next pass is due. Positions count from the creation of the first channel. */
 export async function runFleetPass(deps: DeliveryDeps, pass: Pass): Promise<number> {
   const { cp } = deps;
-  const { channels, enabled } = pass.settings;
+  const { enabled } = pass.settings;
   const previous = stateOf(pass.stored?.value ?? null, pass.settings);
   const range = await cp.log.range(FLEET);
-  const positions = channels
+  const positions = destinationsOf(pass.settings, cp.clock.nowMs())
     .filter(receivesAlerts)
     .map(({ key }) => enabled.eventSeq + (previous.deliveries[key]?.doneSeq ?? previous.lastSeq));
   const pending = Math.min(FLEET_PENDING_MAX, range.lastSeq - Math.min(...positions));

@@ -12,7 +12,11 @@ import { runAlertPass } from "./alert-pass.ts";
 import { changeSettings, channelView, withChannel } from "./channels.ts";
 
 const routingKey = "a1".repeat(16);
-const keys = { routing_key: z.literal(routingKey), dedup_key: z.string().check(z.maxLength(255)) };
+const newKey = "b2".repeat(16);
+const keys = {
+  routing_key: z.literal([routingKey, newKey]),
+  dedup_key: z.string().check(z.maxLength(255)),
+};
 const Event = z.discriminatedUnion("event_action", [
   z.object({ ...keys, event_action: z.literal("resolve") }),
   z.object({
@@ -35,10 +39,11 @@ async function start(owner: string) {
     if (event === undefined) return response.writeHead(400).end();
     if (state.allowance === 0) return response.writeHead(429).end();
     state.allowance -= 1;
-    const open = incidents.find(({ key, isOpen }) => isOpen && key === event.dedup_key);
+    const id = `${event.routing_key} ${event.dedup_key}`;
+    const open = incidents.find(({ key, isOpen }) => isOpen && key === id);
     if (open !== undefined) open.isOpen = event.event_action === "trigger";
     else if (event.event_action === "trigger")
-      incidents.push({ key: event.dedup_key, summary: event.payload.summary, isOpen: true });
+      incidents.push({ key: id, summary: event.payload.summary, isOpen: true });
     return response.writeHead(202).end();
   });
   const eventsUrl = `http://127.0.0.1:${await listenOnLoopback(server)}/v2/enqueue`;
@@ -48,8 +53,11 @@ async function start(owner: string) {
   await mirror.install();
   await mirror.changePrimary("promote");
   state.nowMs += 1_000;
-  const settings = ChannelSettings.parse({ kind: "pagerduty", routingKey, eventsUrl });
-  await changeSettings(cp, owner, (old) => withChannel(old, { id: "pager", key: "k", settings }));
+  const setKey = (key: string) => {
+    const settings = ChannelSettings.parse({ kind: "pagerduty", routingKey: key, eventsUrl });
+    return changeSettings(cp, owner, (old) => withChannel(old, { id: "pager", key, settings }));
+  };
+  await setKey(routingKey);
   const deps = { cp, preflights: { check: async () => null }, alertAllow: LOOPBACK };
   /** Evaluates the alerts now, and again when every wait for a delivery has passed. */
   const deliver = async (): Promise<void> => {
@@ -59,7 +67,7 @@ async function start(owner: string) {
     }
   };
   const report = async (): Promise<void> => void (await mirror.report());
-  return { incidents, state, mirror, deliver, report };
+  return { incidents, state, mirror, deliver, report, setKey };
 }
 
 test.each(["prod", FLEET])("a channel of %s opens an incident and resolves it", async (owner) => {
@@ -74,6 +82,25 @@ test.each(["prod", FLEET])("a channel of %s opens an incident and resolves it", 
   await deliver();
   expect(incidents[0]?.isOpen).toBe(false);
 });
+
+test.each(["prod", FLEET])(
+  "a replaced key of %s resolves its incident, and opens no other",
+  async (owner) => {
+    const { incidents, mirror, deliver, report, setKey } = await start(owner);
+    await mirror.changePrimary("promote");
+    await deliver();
+    await setKey(newKey);
+    await report();
+    await deliver();
+    expect(incidents.filter(({ isOpen }) => isOpen)).toEqual([]);
+    const count = incidents.length;
+    await mirror.changePrimary("promote");
+    await deliver();
+    expect(new Set(incidents.slice(count).map(({ key }) => key.split(" ")[0]))).toEqual(
+      new Set([newKey]),
+    );
+  },
+);
 
 test("after a rate limit within a batch, no resolved incident is opened again", async () => {
   const { incidents, state, mirror, deliver } = await start("prod");

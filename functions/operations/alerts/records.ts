@@ -17,6 +17,8 @@ const Channel = z.object({
   /** Regenerated whenever the channel is changed, which resets its delivery state. */
   key: z.string(),
   settings: ChannelSettings,
+  /** Set in `retired` only. */
+  retiredAtMs: z.optional(z.number()),
 });
 export type Channel = z.infer<typeof Channel>;
 
@@ -30,6 +32,8 @@ const AlertSettings = z.object({
   /** Saved because the function that sends alerts has no other way to know it. */
   consoleUrl: z.string(),
   channels: z.array(Channel),
+  /** See retired-channels.ts. Since 0.7.0. */
+  retired: z.optional(z.array(Channel)),
   timings: AlertTimings,
 });
 export type AlertSettings = z.infer<typeof AlertSettings>;

@@ -8,6 +8,7 @@ import {
   type AlertMessage,
   type ChannelSettings,
   channelUrlOf,
+  type SentAlert,
 } from "#model/contract/status/alerts.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { escapeControls } from "#model/shared/escape-controls.ts";
@@ -29,11 +30,12 @@ export interface SendDeps {
   readonly alertAllow?: readonly string[] | undefined;
 }
 
-/** Never throws. */
+/** Never throws. PagerDuty gets only the alerts that are wanted. */
 export async function send(
   deps: SendDeps,
   channel: ChannelSettings,
   message: AlertMessage,
+  isWanted: (alert: SentAlert) => boolean = () => true,
 ): Promise<Attempt> {
   const { clock, timers } = deps.cp;
   const timeoutMs =
@@ -47,7 +49,8 @@ export async function send(
     abort.abort();
   });
   try {
-    await Promise.race([transmit(deps, channel, message, abort.signal, progress), timeout.promise]);
+    const sent = transmit(deps, channel, message, abort.signal, progress, isWanted);
+    await Promise.race([sent, timeout.promise]);
     return { atMs: clock.nowMs(), error: null };
   } catch (thrown) {
     const attempt = {
@@ -68,6 +71,7 @@ async function transmit(
   message: AlertMessage,
   signal: AbortSignal,
   progress: { accepted: number },
+  isWanted: (alert: SentAlert) => boolean,
 ): Promise<void> {
   if (channel.kind === "smtp") {
     const { sendMail } = await import("./send-mail.ts");
@@ -82,7 +86,7 @@ async function transmit(
     // One at a time, because PagerDuty drops a resolve that precedes its trigger.
     for (const alert of message.alerts) {
       const body = JSON.stringify(pagerDutyEvent(channel.routingKey, message, alert));
-      await postJson({ url, body, headers: {} }, alertAllow, signal);
+      if (isWanted(alert)) await postJson({ url, body, headers: {} }, alertAllow, signal);
       progress.accepted += 1;
     }
     return;

@@ -152,6 +152,8 @@ export const JobTask = z.object({
   base: z.optional(BaseVersion),
   /** The end of the maintenance window in which the task began. */
   windowEndsAtMs: z.optional(UnixMs),
+  /** A cluster's task has succeeded, and whether it had anything to change. Since 0.7.0. */
+  isChanged: z.optional(z.boolean()),
   steps: z.array(JobStep),
 });
 export type JobTask = z.infer<typeof JobTask>;

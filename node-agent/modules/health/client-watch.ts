@@ -40,6 +40,7 @@ export type ProbeSituation = {
 
 export type ClientWatchOptions = {
   readonly counter: ClientCounter;
+  readonly isMachine?: boolean;
   portScope(): PortScope;
   nodeAddresses(): readonly string[];
   /** This node's addresses and the virtual IPs, from which its probe of itself may come. */
@@ -173,6 +174,7 @@ export class ClientWatch {
         isBoundElsewhere: boundTo.some(
           (address) => nodes.includes(address) || /^(127\.|::1$)/.test(address),
         ),
+        isClosedInMachine: this.#options.isMachine === true && sample.listener === "closed",
         unanswered,
         recentClients,
         hasTraffic: this.#evidence.trafficAtMs !== trafficBeforeMs,

@@ -3,6 +3,7 @@
  * probe.
  */
 
+import { isMachine } from "#model/machine/machine-status.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ModuleReport, ProbeSwitchoverFacts } from "#model/contract/agent/report.ts";
@@ -88,6 +89,7 @@ export class HealthWatch {
         counter:
           machineClientCounter(moduleId, config, ports.value) ??
           nftClientCounter(moduleId, ports.value, config.mode === "farm"),
+        isMachine: isMachine(config),
         nodeAddresses: () => this.#addressesOf(options.module().nodes),
         ownAddresses: () => [
           ...this.#addressesOf([options.nodeId]),

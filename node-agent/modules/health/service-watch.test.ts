@@ -80,6 +80,19 @@ test("serviceUp and serviceDown follow the application's responses, not its scri
   ]);
 });
 
+test.for([
+  [true, "switchover from node1 to node2"],
+  [false, "the application was stopped on node1"],
+] as const)(
+  "a planned stop is not recorded as a service that is down (%s)",
+  async ([isHandingOver, text]) => {
+    const { pollFor } = createWatch("arp");
+    await pollFor(1, { module: observed("PRIM") });
+    const module = { ...observed("WAIT"), isHandingOver };
+    expect(await pollFor(1, { module })).toMatchObject([{ kind: "serviceDown", text }]);
+  },
+);
+
 test("a stop between two polls emits serviceDown without waiting for the next poll", async () => {
   const { watch, pollFor } = createWatch("arp");
   await pollFor(1, { module: observed("PRIM") });

@@ -201,13 +201,16 @@ export class ServiceWatch {
 
   #onDown({ text, isFailure, agoMs = 0 }: Interruption): void {
     if (this.#upSinceMs === null) return;
-    const { nodeId, nowMs, emit } = this.#options;
+    const { nodeId, nowMs, emit, observe, module } = this.#options;
+    const plannedText = observe().isHandingOver
+      ? `switchover from ${nodeId} to ${module().nodes.find((id) => id !== nodeId)}`
+      : `${text} on ${nodeId}`;
     const upForMs = nowMs() - this.#upSinceMs;
     this.#upSinceMs = null;
     emit({
       kind: "serviceDown",
       severity: isFailure ? "E" : "S",
-      text: `the service is down on ${nodeId}: ${text}`,
+      text: isFailure ? `the service is down on ${nodeId}: ${text}` : plannedText,
       data: { isFailure, agoMs: Math.floor(Math.min(agoMs, upForMs)) },
     });
   }

@@ -37,6 +37,7 @@ class Pair {
   readonly overruled: number[] = [];
   abortsWith: string | null = null;
   isFirewallShared = false;
+  isMachine = false;
   attempts = 0;
   nowMs = 0;
   addressDriver = "arp";
@@ -137,6 +138,7 @@ class Pair {
       },
     });
     const clients = new ClientWatch({
+      isMachine: this.isMachine,
       nowMs,
       counter: {
         start: async () => null,
@@ -344,6 +346,16 @@ test.each<[string, Partial<Sample>, boolean, string, boolean]>([
     expect([pair.primary, pair.isProbeOverruled]).toEqual([primary, isOverruled]);
   },
 );
+
+test("no switchover is announced for a service that has stopped inside a machine", async () => {
+  const pair = new Pair();
+  pair.isMachine = true;
+  pair.reload();
+  await pair.run(3);
+  pair.blocked = ["node1"];
+  pair.clients = ok({ ...NO_CLIENT, listener: "closed" });
+  expect([await pair.run(15), await pair.run(99)]).toEqual(["node1 blocked", "node1 blocked"]);
+});
 
 test("a node's fault behind a machine's lasting firewall rule still causes a switchover", async () => {
   const pair = await armedPair("node1");

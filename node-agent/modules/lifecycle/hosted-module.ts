@@ -34,6 +34,8 @@ export type Observed = {
   readonly isFenced: boolean;
   /** A secondary whose files may be incomplete. */
   readonly isResyncing?: boolean;
+  /** A mirror's primary is passing its role to the other node. */
+  readonly isHandingOver?: boolean;
   /** A mirror's other node reports that its application is up. Always true for a farm. */
   readonly isPeerServing: boolean;
 };

@@ -148,6 +148,7 @@ export class HostedMirror implements HostedModule, CloudEventTarget {
     return {
       service,
       isFenced,
+      isHandingOver: this.module.transition === "handingOver",
       isResyncing: service.view.state === "SECOND" && !target.isReady,
       isPeerServing: hearsPeer && peerApplication.ofPrimary(durable.epoch)?.isUp === true,
     };

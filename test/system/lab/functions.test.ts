@@ -82,7 +82,7 @@ test("logs show each script's output, exit code and node, without secrets or esc
 
 test("failovers, checkers and replication have a history", async () => {
   await waitForOutput("failover ls", /switchover +node1 +node2/);
-  await waitForOutput("availability", /the service is down on node1/);
+  await waitForOutput("availability", /switchover from node1 to node2/);
   await waitForOutput("failover show shop", /switchover from node1 to node2[\s\S]*start_prim/);
   await waitForOutput("checker rules shop", /c_health +custom\.health is down +restart/);
   await waitForOutput("checker history shop", /node1 +custom\.health +up/);

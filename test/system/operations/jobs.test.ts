@@ -80,7 +80,7 @@ describe("client probes", EXTRA, () => {
     });
     const drilled = [...(await run("drill warm")).matchAll(/Interruption: ([\d.]+) s/g)];
     const listed = [
-      ...(await run("availability warm")).matchAll(/([\d.]+)s +planned: the service is down/g),
+      ...(await run("availability warm")).matchAll(/([\d.]+)s +planned: switchover from/g),
     ];
     expect([drilled.length >= 2, listed.length]).toEqual([true, 2]);
     // Load can only lengthen an outage. The margin is for the nodes' clocks and the probe interval.

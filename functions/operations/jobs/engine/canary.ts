@@ -1,5 +1,5 @@
 /** Jobs with one task per cluster. The first cluster is the canary, alone in its wave. */
-import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { Job, JobTask, StepKind } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { withState } from "./decide-job.ts";
 import { type JobDeps, readViews } from "./job-deps.ts";
@@ -26,10 +26,17 @@ export async function checkCanary(
   return `on the canary ${canary.clusterId}, ${text}`.slice(0, 800);
 }
 
+export const hasDoneStep = ({ steps }: JobTask, ...kinds: readonly StepKind[]): boolean =>
+  steps.some(({ kind, state }) => state === "done" && kinds.includes(kind));
+
 /** `participle` ends the text "2 of 5 clusters …". */
 export function clusterLabels(participle: string): Omit<JobLabels, "eventSubject"> {
-  const countText = (job: Job): string =>
-    `${withState(job, "done").length} of ${job.tasks.length} clusters ${participle}`;
+  const countText = (job: Job): string => {
+    const done = withState(job, "done");
+    const { length: unchanged } = done.filter(({ isChanged }) => isChanged === false);
+    const rest = unchanged > 0 ? `, ${unchanged} unchanged` : "";
+    return `${done.length - unchanged} of ${job.tasks.length} clusters ${participle}${rest}`;
+  };
   return {
     task: ({ clusterId }) => clusterId,
     progress(job, running, isStopping) {

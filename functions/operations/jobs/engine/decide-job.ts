@@ -41,7 +41,14 @@ export function decideJob(kind: JobKind, previous: Job, nowMs: number): Job {
     : null;
   const isLarge = previous.tasks.length > (kind.detailedTasksMax ?? Number.POSITIVE_INFINITY);
   const tasks = previous.tasks.map((task) => {
-    if (isLarge && task.state === "done") return { ...task, steps: [] };
+    if (task.state === "done") {
+      const isChanged = task.isChanged ?? kind.hasChanged?.(task);
+      return {
+        ...task,
+        ...(isChanged !== undefined && { isChanged }),
+        ...(isLarge && { steps: [] }),
+      };
+    }
     return task.state === "waiting" && task.wave === wave ? beginNextStep(task, nowMs) : task;
   });
   const job = { ...previous, tasks };

@@ -33,6 +33,8 @@ export interface JobKind {
   /** For the steps that have `isInside`. */
   readonly insideSteps?: JobKind["steps"];
   readonly labels: JobLabels;
+  /** Whether a task that has succeeded has changed its cluster. */
+  hasChanged?(task: JobTask): boolean;
   /** Why no further wave begins although no task has failed. */
   stopCause?(job: Job): string | null;
   /** Runs between two waves, and returns a reason to stop the job. */

@@ -62,7 +62,7 @@ test("the machine changes before the nodes, and restarts after their switchover"
 test("a machine that is up to date is left alone", async () => {
   const { site, run } = await setUp();
   site.orderResults["download shop node1"] = "skipped";
-  expect((await run({ only: "machines" })).state).toBe("done");
+  expect((await run({ only: "machines" })).text).toBe("1 of 2 clusters patched, 1 unchanged.");
   expect(site.commands).toEqual(["download shop node1"]);
 });
 

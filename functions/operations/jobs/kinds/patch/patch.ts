@@ -6,7 +6,13 @@ import type { PatchSettings, RebootPolicy } from "#model/contract/jobs/patching.
 import { err, ok } from "#model/shared/result.ts";
 import { type NodePackage, packageKind } from "../../../../access/nodes/installer.ts";
 import { storeArchive } from "../../../../state/uploads/admit-upload.ts";
-import { checkCanary, clusterLabels, skippedCanary, waveOf } from "../../engine/canary.ts";
+import {
+  checkCanary,
+  clusterLabels,
+  hasDoneStep,
+  skippedCanary,
+  waveOf,
+} from "../../engine/canary.ts";
 import { type JobDeps, readViews } from "../../engine/job-deps.ts";
 import type { JobKind, JobPlan } from "../../engine/job-kind.ts";
 import { clusterConflict } from "../../engine/job-store.ts";
@@ -35,6 +41,7 @@ export const PATCH: JobKind = {
     },
     eventSubject: () => ({}),
   },
+  hasChanged: (task) => hasDoneStep(task, "upgrade", "reboot"),
   stopCause(job) {
     const [first, second] = job.tasks;
     // With a single cluster, the message does not mention a canary.

@@ -25,6 +25,7 @@ export const ROLLOUT: JobKind = {
   isExclusive: () => false,
   steps: ROLLOUT_STEPS,
   labels: { ...clusterLabels("updated"), eventSubject: ({ subject }) => ({ moduleId: subject }) },
+  hasChanged: ({ versions }) => versions?.from !== versions?.to,
   stopCause: skippedCanary,
   checkBeforeWave: (deps, job) => checkCanary(deps, job, ({ id }) => id === job.tasks[0]?.moduleId),
 };

@@ -65,6 +65,7 @@ describe.runIf(HAS_HISTORY)("an upgrade from 0.5.0 (needs the Git history)", () 
     const values = { ...DATABASE.values, certificate: "KEY" };
     const { prod, run, entries, activeFiles } = await setUp({ db: { ...DATABASE, values } });
     expect(await run()).toMatchObject({ state: "done", text: "1 of 1 clusters upgraded." });
+    expect((await run()).text).toBe("0 of 1 clusters upgraded, 1 unchanged.");
     expect(prod.log).toEqual([
       ...PACKAGES,
       ...nodeWork("node2"),

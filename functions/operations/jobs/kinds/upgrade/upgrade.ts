@@ -10,7 +10,7 @@ import { err, ok } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { readReports } from "../../../../state/versions/older-agents.ts";
 import { upgradeReports } from "../../../versions/upgrade-reports.ts";
-import { clusterLabels, waveOf } from "../../engine/canary.ts";
+import { clusterLabels, hasDoneStep, waveOf } from "../../engine/canary.ts";
 import { type JobDeps, readViews } from "../../engine/job-deps.ts";
 import type { JobKind, JobPlan } from "../../engine/job-kind.ts";
 import { clusterConflict } from "../../engine/job-store.ts";
@@ -34,6 +34,7 @@ export const UPGRADE: JobKind = {
   ...PATCH,
   scope: () => UPGRADES,
   steps: UPGRADE_STEPS,
+  hasChanged: (task) => hasDoneStep(task, "package", "restart", "template"),
   labels: {
     ...PATCH.labels,
     ...LABELS,
