@@ -78,6 +78,13 @@ describe("a custom module file", () => {
     expect(await refusal(await file("my notes.safe", GOOD))).toContain("rename the file");
   });
 
+  test("is rejected if it names a systemd unit", async () => {
+    const withUnit = GOOD.replace("<user>", '<user><var name="SERVICES" value="notes"/>');
+    expect(await refusal(await file("unit.safe", withUnit))).toContain(
+      "both nodes would control notes.service",
+    );
+  });
+
   test("is rejected if the nodes would share a directory or a checker targets the virtual IP", async () => {
     const shared = GOOD.replaceAll("%FARM_DATA%/notes", "/srv/notes");
     expect(await refusal(await file("shared.safe", shared))).toContain(

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { ModuleName } from "#model/contract/common.ts";
 import type { MirrorConfig } from "#model/module/config.ts";
+import { unitsOf } from "#model/module/contents.ts";
 import { formatProblem } from "#model/module/problem.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import { formatModuleError, loadModule } from "#model/module-file/load-module.ts";
@@ -101,6 +102,9 @@ const inheritedEnvironment = (): readonly (readonly [string, string])[] =>
   );
 
 function singleMachineProblem(config: MirrorConfig): string | null {
+  const [unit] = unitsOf(config);
+  if (unit !== undefined)
+    return `both nodes would control ${unit}. Start the application in start_prim`;
   return sharedDirectoryProblem(config) ?? vipCheckerProblem(config);
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { IN_PLAYGROUND, whyUnsupported } from "./supported-actions.ts";
+import { IN_PLAYGROUND, whyUnsupported, whyUnsupportedFor } from "./supported-actions.ts";
 
 const SERVICE = ["rehearsal", "manifest", "patch"];
 const node = (id: string, capabilities?: string[]) => ({ id, capabilities });
@@ -21,3 +21,17 @@ test.each(["add", "ignore", "protect", "template", "addNode"] as const)(
     expect(whyUnsupported(action, [node("a", ["playground"]), node("b")])).toBe(IN_PLAYGROUND);
   },
 );
+
+test("a module's actions depend on its mode, its units and only its own nodes", () => {
+  const nodes = [node("a", SERVICE), node("b", SERVICE), node("spare", [])];
+  const module = (mode: "mirror" | "farm", namesNoUnit = false) => ({
+    id: "shop",
+    configuration: { mode, nodes: ["a", "b"] },
+    nodes: [{ report: { namesNoUnit } }, { report: null }],
+  });
+  expect(whyUnsupportedFor("sync", nodes, module("mirror"))).toBeNull();
+  expect(whyUnsupportedFor("sync", nodes, module("mirror", true))).toContain("no systemd unit");
+  expect(whyUnsupportedFor("rehearse", nodes, module("mirror", true))).toBeNull();
+  expect(whyUnsupportedFor("rehearse", nodes, module("farm"))).toContain("has no standby");
+  expect(whyUnsupportedFor("add", nodes, module("farm"))).toContain("replicates no paths");
+});

@@ -1,11 +1,18 @@
 /** What a cluster's nodes and a module support. The console offers, and the API accepts, only that. */
 import type { AgentCapability } from "../contract/agent/capabilities.ts";
-import type { ModuleView, NodeView } from "../contract/status/snapshot.ts";
+import type { ModuleReport } from "../contract/agent/report.ts";
+import type { ModuleEntry } from "../contract/cluster/configuration.ts";
+import type { NodeView } from "../contract/status/snapshot.ts";
 
 export type ModuleAction = "rehearse" | "sync" | "add" | "ignore";
 /** `template`: creating a module from a template, each of which controls the node's services. */
 export type ClusterAction = "patch" | "upgrade" | "protect" | "template" | "addNode";
 export type CapableNode = Pick<NodeView, "id" | "capabilities">;
+type ModuleFacts = {
+  readonly id: string;
+  readonly configuration: Pick<ModuleEntry, "mode" | "nodes">;
+  readonly nodes: readonly { report: Pick<ModuleReport, "machine" | "namesNoUnit"> | null }[];
+};
 
 /** An agent has these only as a systemd service on Linux. */
 const REQUIRED: Readonly<Partial<Record<ModuleAction | ClusterAction, AgentCapability>>> = {
@@ -36,7 +43,7 @@ export function whyUnsupported(
 export function whyUnsupportedFor(
   action: ModuleAction,
   nodes: readonly CapableNode[],
-  { id, configuration, nodes: states }: Pick<ModuleView, "id" | "configuration" | "nodes">,
+  { id, configuration, nodes: states }: ModuleFacts,
 ): string | null {
   const isPath = action === "add" || action === "ignore";
   if (configuration.mode !== "mirror")

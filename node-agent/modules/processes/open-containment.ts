@@ -1,7 +1,13 @@
+import { hash } from "node:crypto";
+import { resolve } from "node:path";
 import { type CgroupFiles, ownCgroupDirectory } from "../../platform/proc/cgroups.ts";
 import { openCgroup } from "./cgroup.ts";
 import type { Containment } from "./containment.ts";
 import { openMarkedProcesses } from "./marked-processes.ts";
+
+/** The `instance` of a playground's node, because every playground has the same node names. */
+export const playgroundInstance = (stateDirectory: string): string =>
+  `playground-${hash("sha256", resolve(stateDirectory)).slice(0, 12)}`;
 
 /**
  * Opens a cgroup, or falls back to marked processes. `instance` names the node, so that several
