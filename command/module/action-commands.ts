@@ -30,6 +30,7 @@ export type ActionOptions = {
   readonly to?: string;
   readonly dataFrom?: string;
   readonly discard?: string;
+  readonly keepVersion?: boolean;
   readonly version?: number;
   readonly seenVersion?: number;
   readonly reason?: string;
@@ -67,7 +68,8 @@ export function addActionCommands(module: Command, session: Session): void {
     "start a module (a mirror's first start needs --data-from if it has data)",
   )
     .option("--node <name>", "on this node only")
-    .option("--data-from <node>", "first start only: the node that has the initial data")
+    .option("--data-from <node>", "the node with the data of a first start or an added path")
+    .option("--keep-version", "start the active version, and leave a pending one pending")
     .option("--discard <node>", DISCARD_HELP);
   action("stop", "stop", "stop a module's application, virtual IP and replication").option(
     "--node <name>",
@@ -156,6 +158,7 @@ export async function act(
     ...(node === undefined ? {} : { node }),
     ...(options.dataFrom === undefined ? {} : { dataFrom: options.dataFrom }),
     ...(options.discard === undefined ? {} : { aside: { discard: options.discard } }),
+    ...(options.keepVersion === true ? { keepsVersion: true } : {}),
     ...(options.version === undefined ? {} : { version: options.version }),
     ...(options.seenVersion === undefined ? {} : { seenVersion: options.seenVersion }),
     ...(options.reason === undefined ? {} : { reason: options.reason }),

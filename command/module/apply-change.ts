@@ -58,7 +58,7 @@ export async function applyChange(
     const text = `${moduleId} already ${effect}`;
     return session.terminal.out(session.json ? JSON.stringify(preview) : plain(text));
   }
-  // The restart stops the secondary first, so only the primary has the current copy of all paths.
+  // The last primary goes first after the restart, so it must have the data of all paths.
   if (dataFrom !== undefined && primary !== undefined && primary.nodeId !== dataFrom) {
     session.terminal.err(`switching over to ${dataFrom}, which has the data`);
     const seen = view.witness === null ? {} : { seenEpoch: view.witness.epoch };

@@ -13,6 +13,7 @@ import { useState } from "react";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { type ApiProblem, describeProblem } from "../api/client.ts";
 import { byPosition } from "../shell/by-position.tsx";
+import { isFirstStart } from "../view/attention.ts";
 import { type ActionIntent, type ActionPlan, appliesVersion, commandLine } from "./action-plan.ts";
 import { DURATIONS } from "./maintenance-plan.ts";
 import { VersionPreview } from "./version-preview.tsx";
@@ -101,7 +102,9 @@ export function ActionDialog(props: ActionDialogProps) {
                   value: node,
                   label: `The data on ${node}`,
                 })),
-                { value: EMPTY, label: "Neither: all directories are empty" },
+                ...(isFirstStart(module)
+                  ? [{ value: EMPTY, label: "Neither: all directories are empty" }]
+                  : []),
               ]}
             />
           </FormField>

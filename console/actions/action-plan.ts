@@ -9,7 +9,7 @@ import { copiesDiffer } from "#model/states/copies-differ.ts";
 import { copyDoubt, DOUBT_TEXTS } from "#model/states/copy-doubt.ts";
 import { isRunning } from "#model/states/lifecycle.ts";
 import { newerCopyText, stillServingText } from "#model/states/newer-copy.ts";
-import { isFirstStart } from "../view/attention.ts";
+import { awaitsAddedData, isFirstStart } from "../view/attention.ts";
 import { runningComparison } from "../view/comparison-view.ts";
 import { ageText, bytesText, durationText } from "../view/format.ts";
 import { servingNodeOf } from "../view/node-appearance.ts";
@@ -132,6 +132,15 @@ function planStart(intent: ActionIntent, { module }: PlanContext): Partial<Actio
       ],
     };
   }
+  if (awaitsAddedData(module)) {
+    return {
+      level: "choice",
+      sentences: [
+        "This version adds a replicated path. Select the node to replicate it from.",
+        "Differing files on the other node are set aside there, not merged or deleted.",
+      ],
+    };
+  }
   const isStarted = targets(intent, module).every(
     (node) => !["STOP", null].includes(stateOf(node)),
   );
@@ -170,7 +179,9 @@ function planStop(intent: ActionIntent, { module }: PlanContext): Partial<Action
     level: "consequences",
     sentences: [
       `${primary.nodeId} is the primary. The service will be down until the module is started again.`,
-      "The secondary stops first, so both nodes keep the same data.",
+      module.health === "Protected"
+        ? "The secondary receives the last writes, so either node can start again."
+        : `The module is not Protected, so the next start may need ${primary.nodeId}.`,
     ],
   };
 }
@@ -325,6 +336,7 @@ export function requestOf(
     ...(node === null ? {} : { node }),
     ...(dataFrom === null ? {} : { dataFrom }),
     ...(seenEpoch === null ? {} : { seenEpoch }),
+    ...(kind === "start" && node === null ? { keepsVersion: true } : {}),
     ...(kind === "force-primary" ? { confirm: moduleId } : {}),
   };
 }
@@ -348,5 +360,6 @@ export function commandLine(
     `mirrorfarm module ${verb} ${moduleId}`,
     ...(node === null ? [] : [`${nodeOption} ${node}`]),
     ...(dataFrom === null ? [] : [`--data-from ${dataFrom}`]),
+    ...(kind === "start" && node === null ? ["--keep-version"] : []),
   ].join(" ");
 }

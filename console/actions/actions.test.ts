@@ -98,7 +98,7 @@ describe("action plans for a mirror", () => {
   });
 
   test.each([
-    [intent("start"), "node1", "mirrorfarm module start shop --data-from node1"],
+    [intent("start"), "node1", "mirrorfarm module start shop --data-from node1 --keep-version"],
     [intent("stop", "node2"), null, "mirrorfarm module stop shop --node node2"],
     [intent("switchover", "node2"), null, "mirrorfarm module switch shop --to node2"],
     [intent("force-primary", "node2"), null, "mirrorfarm module force-primary shop --to node2"],

@@ -63,7 +63,7 @@ export function suggestedAction(module: ModuleView): SuggestedAction | null {
       return { label: "Start", kind: "start", node: null };
     case "Unprotected":
     case "Down": {
-      if (stopped.length === module.nodes.length || isFirstStart(module)) {
+      if (stopped.length === module.nodes.length || isFirstStart(module) || awaitsAddedData(module)) {
         return { label: "Start", kind: "start", node: null };
       }
       const [first] = [...stopped, ...reported.filter(isDrained)];
@@ -84,6 +84,11 @@ export const isFirstStart = (module: ModuleView): boolean =>
   module.configuration.mode === "mirror" &&
   (module.witness === null || module.witness.epoch === 0) &&
   servingNodeOf(module) === null;
+
+/** No node serves until an operator names the node with the data of an added path. */
+export const awaitsAddedData = (module: ModuleView): boolean =>
+  servingNodeOf(module) === null &&
+  module.nodes.some(({ problems }) => problems?.some(({ code }) => code === "directoryAdded"));
 
 /** Advice for recovery steps that have no button, or null. */
 export function adviceFor(module: ModuleView): string | null {

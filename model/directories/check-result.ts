@@ -31,7 +31,7 @@ export const mountFailed = (cause: string): CopyCheckResult =>
 export function checkResultOf(
   findings: readonly Finding[],
   isConfirmed: boolean,
-  names: ModuleAndNode,
+  names: ModuleAndNode & { readonly peerId: string; readonly primaryId: string },
 ): CopyCheckResult {
   const first = (kind: Finding["kind"]) => findings.find((finding) => finding.kind === kind);
   const missing = first("missing");

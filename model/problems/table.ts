@@ -50,7 +50,6 @@ const STOP = "`mirrorfarm module stop {moduleId} --node {nodeId}`";
 const START = "`mirrorfarm module start {moduleId} --node {nodeId}`";
 const RESTART =
   "fix the application, then run `mirrorfarm module restart {moduleId} --node {nodeId}`; omit --node to apply a corrected module version";
-const DATA_FROM = "`mirrorfarm module start {moduleId} --data-from NODE`";
 const IGNORE = "or leave it to each node: `mirrorfarm module path ignore {moduleId} {path}`";
 const REPLICATE =
   "replicate it, which restarts the application: `mirrorfarm module path add {moduleId} {path} --data-from {nodeId}`";
@@ -168,10 +167,10 @@ export const PROBLEMS = {
     "the primary repairs this copy automatically once the module runs here and the nodes are connected",
   ),
   directoryAdded: failover(
-    `copy the files to keep to the last primary, then name that node with ${DATA_FROM}`,
+    "copy the files to keep to {primaryId}, the last primary, then run `mirrorfarm module start {moduleId} --data-from {primaryId}`",
   ),
   "directoryAdded: all are new": failover(
-    `name the good copy with ${DATA_FROM}; files that differ on the other node are set aside`,
+    "name the good copy with `mirrorfarm module start {moduleId} --data-from {nodeId}` or `mirrorfarm module start {moduleId} --data-from {peerId}`; files that differ on the other node are set aside",
   ),
   restoreUnfinished: service(
     "repeat the restore with the same options and --node {nodeId}, or bring back the earlier files with `mirrorfarm backup restore {moduleId} --node {nodeId} --undo`",

@@ -74,7 +74,7 @@ export async function startCluster(
     .filter((id) => snapshot.modules.some((module) => module.id === id))
     .toReversed();
   for (const id of parked) {
-    await run(session, id, { kind: "start" }, timeout);
+    await run(session, id, { kind: "start", keepsVersion: true }, timeout);
     await waitForProtected(session, id, timeout);
   }
   project.saveProgress({ parked: undefined });

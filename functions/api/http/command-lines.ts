@@ -58,7 +58,8 @@ export function moduleCommandLine(clusterId: string, m: string, request: Command
       const to = option("to", request.version?.toString());
       if (to.length > 0) return format("module", "rollback", m, ...to, ...from);
       const discard = option("discard", request.aside?.discard);
-      return format("module", kind, m, ...option("node", node), ...from, ...discard);
+      const keep = kind === "start" && request.keepsVersion === true ? ["--keep-version"] : [];
+      return format("module", kind, m, ...option("node", node), ...from, ...discard, ...keep);
     }
     case "switchover": {
       const named = option("confirm", confirm);

@@ -59,9 +59,10 @@ export function rollbackTarget({
 /** Null: the command changes no version. */
 export function planVersionChange(
   versionState: ModuleVersionState,
-  { kind, version }: Pick<CommandRequest, "kind" | "version">,
+  { kind, version, keepsVersion }: Pick<CommandRequest, "kind" | "version" | "keepsVersion">,
 ): Result<VersionChange | null, ApiFailure> {
   const { active, history, isWanted, nodes, problems = [] } = versionState;
+  if (kind === "start" && keepsVersion === true && history.pending !== null) return ok(null);
   const found = findVersion(versionState, version ?? (history.pending ?? active).version);
   if (!found.ok) return found;
   const target = found.value;
@@ -143,7 +144,7 @@ function restartPhases(
       .toSorted((a, b) => servingRank(a) - servingRank(b))
       .flatMap((node) => [phase("stop", [node]), phase("start", [node])]);
   }
-  // The secondary stops before the primary, so that the restart is not a failover.
+  // The secondary gets its stop before the primary, so that the restart is not a failover.
   const restarted = affected.some(({ id }) => id === primary) ? involved : affected;
   const stops = restarted
     .toSorted((a, b) => Number(a.id === primary) - Number(b.id === primary))

@@ -44,6 +44,22 @@ async function versionSentToNodes(): Promise<number | undefined> {
   return NodeConfiguration.parse(response.json).modules[0]?.version;
 }
 
+async function electNode1(): Promise<void> {
+    await node1.call("POST", "/v1/modules/shop/votes", {
+      id: "v1",
+      nodeId: "node1",
+      moduleId: "shop",
+      version: 0,
+      pairDecision: null,
+      kind: "firstPrimary",
+      toEpoch: 1,
+      historyId: "h1",
+      because: "person",
+      storeId: server.served.storeId,
+    });
+    expect((await view()).witness?.primary).toBe("node1");
+}
+
 // Both nodes run version 1, and version 2 is pending.
 beforeEach(async () => {
   server = await TestServer.start();
@@ -76,19 +92,7 @@ test.each([
 ] as const)(
   "if the primary $primary, a restart takes an added directory from $dataFrom",
   async ({ readiness, dataFrom }) => {
-    await node1.call("POST", "/v1/modules/shop/votes", {
-      id: "v1",
-      nodeId: "node1",
-      moduleId: "shop",
-      version: 0,
-      pairDecision: null,
-      kind: "firstPrimary",
-      toEpoch: 1,
-      historyId: "h1",
-      because: "person",
-      storeId: server.served.storeId,
-    });
-    expect((await view()).witness?.primary).toBe("node1");
+    await electNode1();
     await sendReport(node1, { readiness });
     if (dataFrom) expect((await preview("")).text).toMatch(/files of node1.*aside ls shop/);
     expect(Operation.parse((await command({ kind: "restart" })).json).dataFrom).toBe(dataFrom);
@@ -105,6 +109,30 @@ test("a stop and start applies the pending version, and an older agent starts on
   expect(await startsOfNode1()).toEqual([]);
   await sendReport(node1, { state: "STOP", configurationVersion: 2 });
   expect(await startsOfNode1()).toMatchObject([{ applies: { version: 2 } }]);
+});
+
+test("a start that keeps the version leaves the pending one, and a later start applies it", async () => {
+  await electNode1();
+  const stopAndStart = async (more: object) => {
+    await command({ kind: "stop" });
+    for (const node of [node1, node2]) await sendReport(node, { state: "STOP", readiness: "NotReady" });
+    return Operation.parse((await command({ kind: "start", ...more })).json);
+  };
+  expect((await stopAndStart({ keepsVersion: true })).applies).toBeUndefined();
+  expect((await view()).versions).toMatchObject({ active: 1, pending: 2 });
+  expect(await stopAndStart({})).toMatchObject({ applies: { version: 2 }, dataFrom: "node1" });
+});
+
+test.each([
+  [{ kind: "stop" }, true],
+  [{ kind: "restart" }, true],
+  [{ kind: "stop", node: "node2" }, undefined],
+])("for %o, the secondary's stop has withPeer=%s", async (request, withPeer) => {
+  await electNode1();
+  await command(request);
+  const response = await node2.call("GET", "/v1/nodes/self/commands?waitMs=0");
+  const stops = NodeCommands.parse(response.json).commands.filter(({ kind }) => kind === "stop");
+  expect(stops.map((stop) => stop.withPeer)).toEqual([withPeer]);
 });
 
 test("a node that an operator has stopped stays stopped", async () => {

@@ -89,22 +89,24 @@ export async function describeUndone(
 type VersionDeps = { readonly cp: ControlPlane; readonly validateModule: ValidateModule };
 
 /**
- * The serving node, if `target` adds a path. Its application has been using that path, and without
- * a chosen copy neither node would start if both have files there.
+ * The serving node, or a stopped module's last primary, if `target` adds a path. Its application has
+ * been using that path, and without a chosen copy neither node would start if both have files there.
  */
 async function sourceOfAddedPaths(
   { cp, validateModule }: VersionDeps,
   { active, nodes, primary }: ModuleVersionState,
   target: ModuleEntry,
+  kind: CommandRequest["kind"],
 ): Promise<string | undefined> {
-  const serving = nodes.find(
-    ({ id, isReady, isUnreachable }) => id === primary && isReady && !isUnreachable,
+  const source = nodes.find(
+    ({ id, isReady, isUnreachable }) =>
+      id === primary && (isReady || kind === "start") && !isUnreachable,
   );
-  if (serving === undefined || target.sha256 === active.sha256) return undefined;
+  if (source === undefined || target.sha256 === active.sha256) return undefined;
   const from = await storedConfig(cp, validateModule, active.sha256);
   const to = await storedConfig(cp, validateModule, target.sha256);
   const isAdding = from.ok && to.ok && addsPath(describeDifferences(from.value, to.value));
-  return isAdding ? serving.id : undefined;
+  return isAdding ? source.id : undefined;
 }
 
 /** Activates the version that a command applies and returns its steps; null if it applies none. */
@@ -139,7 +141,7 @@ export async function beginVersionChange(
     (await storedVersionProblem(cp, validateModule, found.cluster, target)) ??
     (await capacityProblem(cp, clusterId));
   if (problem !== null) return err(problem);
-  const dataFrom = await sourceOfAddedPaths(deps, state, target);
+  const dataFrom = await sourceOfAddedPaths(deps, state, target, kind);
   const changed = await changeCluster(cp, clusterId, (current) => {
     const active = current?.modules.find(({ id }) => id === moduleId);
     if (

@@ -3,7 +3,7 @@ import type { BootMs } from "../../shared/ids.ts";
 import type { CopyStatus } from "../copy-status.ts";
 import type { PeerState } from "../peer-state.ts";
 import type { NodeEvent } from "../types.ts";
-import { livePeer } from "./facts.ts";
+import { lastPrimary, livePeer } from "./facts.ts";
 import { type NodeState, type Purpose, patch } from "./state.ts";
 
 export function takeCopyStatus(
@@ -31,6 +31,24 @@ export function isCopyInvalid({ copy, durable, config }: NodeState): boolean {
 export const effectiveState = (state: PeerState): PeerState =>
   state.isCopyInvalid === true ? { ...state, outdated: true } : state;
 
+/** Names only the nodes that could serve: an unreachable or outdated one would be waited for. */
+export function copyChoiceText(s: NodeState, peer: PeerState | null): string {
+  const { moduleId, self } = s.config;
+  const areAllNew = s.durable.epoch === 0 || (s.copy?.kind === "added" && s.copy.areAllNew);
+  const copies = [{ nodeId: self, outdated: s.durable.outdated }, ...(peer === null ? [] : [peer])];
+  const able = copies.filter(({ outdated }) => areAllNew || !outdated).map(({ nodeId }) => nodeId);
+  const [first = lastPrimary(s), second] = able.sort();
+  const other = second === undefined ? "" : ` or \`--data-from ${second}\``;
+  return `name the good copy with \`module start ${moduleId} --data-from ${first}\`${other}`;
+}
+
+/** An operator has yet to name a copy that can serve. */
+export function awaitsCopyChoice({ role, dataFrom, durable, copy, config }: NodeState): boolean {
+  if (role.kind !== "waiting") return false;
+  const isUnable = durable.outdated && copy?.kind === "added" && !copy.areAllNew;
+  return dataFrom === null || (dataFrom === config.self && isUnable);
+}
+
 /** Why the copy prevents this node from becoming primary; null if it does not. */
 export function copyObstacle(
   s: NodeState,
@@ -48,7 +66,7 @@ export function copyObstacle(
     if (added === "empty") continue;
     const cause = added === "hasData" ? `${id} has files there` : `${id} may have files there`;
     const connect = peer === null ? `start ${id} or check its heartbeats; if it is lost, ` : "";
-    const reason = `${copy.reason} and ${cause}: ${connect}name the good copy with \`module start MODULE --data-from NODE\``;
+    const reason = `${copy.reason} and ${cause}: ${connect}${copyChoiceText(s, peer)}`;
     return added === "hasData" ? { reason, cause: "addedCopy" } : { reason };
   }
   return null;

@@ -1,7 +1,7 @@
 import type { BootMs } from "../../shared/ids.ts";
 import { isInherited } from "../durable-state.ts";
 import { hasLentVote, type PeerState } from "../peer-state.ts";
-import { copyObstacle, freshStart } from "./copy.ts";
+import { copyChoiceText, copyObstacle, freshStart } from "./copy.ts";
 import { isDiverged, resumedForce } from "./diverged-copy.ts";
 import {
   diskFailedText,
@@ -150,7 +150,7 @@ function firstStart(s: NodeState, nowMs: BootMs): PromotionIntent {
   }
   const isFresh = (peer: PeerState) => peer.data === "empty" && !peer.outdated && peer.epoch === 0;
   if (s.data !== "empty" || !live.every(isFresh)) {
-    const reason = "first start: name the good copy with `module start MODULE --data-from NODE`";
+    const reason = `first start: ${copyChoiceText(s, live[0] ?? null)}`;
     return { kind: "wait", cause: "firstCopy", reason };
   }
   const idle = live.find((peer) => !isAvailable(peer));

@@ -22,7 +22,7 @@ describe("first start", () => {
     await w.start();
     await w.runFor(30_000);
     expect([w.a.target, w.b.target]).toEqual(["WAIT", "WAIT"]);
-    expect(w.a.reason).toContain("name the good copy");
+    expect(w.a.reason).toContain("`module start shop --data-from a` or `--data-from b`");
     for (const n of w.nodes) n.command({ kind: "start", dataFrom: "b" });
     await w.runUntilInSync();
     expect(w.record?.primary).toBe("b");

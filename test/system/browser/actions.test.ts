@@ -100,7 +100,7 @@ describe.skipIf(!HAS_CHROMIUM)(`actions${SKIP_NOTE}`, () => {
       // A start needs no confirmation.
       await page.getByRole("button", { name: "Start", exact: true }).click();
       await page.getByText("Starting shop").waitFor();
-      expect(fake.commands[0]?.request).toEqual({ kind: "start", seenEpoch: 41 });
+      expect(fake.commands[0]?.request).toEqual({ kind: "start", seenEpoch: 41, keepsVersion: true });
       await page.reload();
       await page.getByText("Starting shop").waitFor();
       // A second start is blocked.
@@ -180,7 +180,7 @@ describe.skipIf(!HAS_CHROMIUM)(`actions${SKIP_NOTE}`, () => {
       expect(await problemsOn(page)).toEqual([]);
       await start.click();
       await page.getByText("Starting shop").waitFor();
-      expect(fake.commands[0]?.request).toEqual({ kind: "start", dataFrom: "node1", seenEpoch: 0 });
+      expect(fake.commands[0]?.request).toEqual({ kind: "start", dataFrom: "node1", seenEpoch: 0, keepsVersion: true });
     });
   });
 

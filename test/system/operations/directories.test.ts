@@ -23,10 +23,16 @@ const waitUntilBlocked = (name: string, node: string, reason: string): Promise<M
 const waitUntilDown = (name: string, reason: string): Promise<ModuleView> =>
   site.waitForView(name, ({ health, why }) => health === "Down" && why.includes(reason));
 
+/** A secondary that stops on its own leaves the in-sync set. */
+async function stopWithOnlyCopy(name: string): Promise<void> {
+  await site.cli(`module stop ${name} --node node2`);
+  await site.cli(`module stop ${name}`);
+}
+
 test("an emptied primary does not erase the other copy, which can be forced to be primary", async () => {
   await site.protect("gone");
   await site.on("node1", "echo kept >/srv/gone/file; touch /srv/gone/.hidden");
-  await site.cli("module stop gone");
+  await stopWithOnlyCopy("gone");
   await site.on("node1", "rm -rf /srv/gone/*");
   await site.cli("module start gone --no-wait");
   await waitUntilDown("gone", "/srv/gone was emptied");
@@ -40,7 +46,7 @@ test("the only current copy waits for its disk, rejects a snapshot, and resumes"
   await site.on("node1", "cd /srv; mkdir vol; mkfs.ext4 -q vol.img 16M; mount vol.img vol");
   await site.protect("vol", { scripts: { stop_prim: "echo last >/srv/vol/file" } });
   await site.on("node1", "cp /srv/vol.img /srv/old.img");
-  await site.cli("module stop vol");
+  await stopWithOnlyCopy("vol");
   await site.on("node1", "umount /srv/vol");
   await site.cli("module start vol --no-wait");
   await waitUntilDown("vol", "nothing is mounted at /srv/vol");
@@ -60,7 +66,7 @@ test("if a newly replicated directory has files on the secondary, the start wait
   await site.cli("module start grow --no-wait");
   await waitUntilBlocked("grow", "node1", "node2 has files there");
   expect(await site.on("node2", "cat /srv/uploads/file")).toBe("only-copy");
-  await followRemedy(site, /^grow@node2: .* has files/, { fill: { NODE: "node1" } });
+  await followRemedy(site, /^grow@node2: .* has files/);
   await site.waitForHealth("grow", "Protected");
   expect(await site.on("node2", "grep -rlx only-copy /srv /var/lib/mirrorfarm/modules")).toContain(
     "aside",

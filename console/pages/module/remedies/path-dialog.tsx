@@ -37,7 +37,7 @@ function obstacleOf({ module, action, problem }: PathDialogProps): string | null
   if (pending !== null)
     return `Version ${pending} is pending. Apply or discard it under Configuration first.`;
   const serving = servingNodeOf(module)?.nodeId;
-  // The restart stops the secondary first, so only the primary has the current copy of all paths.
+  // The last primary goes first after the restart, so it must have the data of all paths.
   const isElsewhere = action === "add" && problem?.path !== undefined && problem.nodeId !== serving;
   return isElsewhere && serving !== undefined
     ? `${problem.nodeId} has the data of this path. Switch over to it first.`

@@ -95,7 +95,11 @@ export async function performAction(
   const cluster = (await deps.cp.clusters.read(EVERYWHERE, clusterId))?.value;
   const module = cluster?.modules.find(({ id }) => id === moduleId);
   if (cluster === undefined || module === undefined) return null;
-  const request = { ...action.request, reason: `${jobTitle(job)} (${job.id})` };
+  const request = {
+    ...action.request,
+    ...(action.request.kind === "start" && { keepsVersion: true }),
+    reason: `${jobTitle(job)} (${job.id})`,
+  };
   const issued = await issueCommand(deps, { cluster, module }, runId, job.actor, request);
   return issued.ok ? null : afterRejectedAction("failed", issued.error);
 }

@@ -33,6 +33,7 @@ type CopyCheckOptions = {
   /** The module is started and idle in WAIT, so `prestart` has ended. */
   isWaiting(): boolean;
   isFirstStart(): boolean;
+  lastPrimary(): string | null;
   post(event: NodeEvent): void;
 };
 
@@ -157,11 +158,12 @@ export class CopyCheck {
   }
 
   async #checkIdentity(): Promise<CopyCheckResult> {
-    const { checkDirectories, quorum } = this.#options;
+    const { checkDirectories, quorum, lastPrimary } = this.#options;
     try {
       await this.#recordingIdentities;
-      const names = { moduleId: quorum.moduleId, nodeId: quorum.self };
       this.#findings = await checkDirectories();
+      const { moduleId, self, peers } = quorum;
+      const names = { moduleId, nodeId: self, peerId: peers[0], primaryId: lastPrimary() ?? self };
       return checkResultOf(this.#findings, this.#isConfirmed, names);
     } catch (error) {
       return mountFailed(`cannot mount the replicated directories: ${describeError(error)}`);

@@ -129,6 +129,7 @@ export class MirrorModule {
       ...parts,
       data,
       problems,
+      lastPrimary: () => loop.durable.primary,
       isFirstStart: () => loop.durable.epoch === 0,
       isWaiting: () => {
         if (this.control.sourceOnly.isRunning) return !loop.isStopped;
@@ -205,6 +206,10 @@ export class MirrorModule {
 
   get waitCause(): QuorumLoop["waitCause"] {
     return this.#loop.waitCause;
+  }
+
+  get awaitsCopyChoice(): boolean {
+    return this.#loop.awaitsCopyChoice;
   }
 
   get isTooEarlyToForce(): boolean {

@@ -2,6 +2,7 @@ import type { Stranded } from "#model/contract/agent/report.ts";
 import type { Divergence, LoneCopy } from "#model/quorum/divergence.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
 import { divergenceOf } from "#model/quorum/node/diverged-copy.ts";
+import { awaitsCopyChoice } from "#model/quorum/node/copy.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
 import { loneCopyOf } from "#model/quorum/node/lone-copy.ts";
 import { type WaitCause, waitCause } from "#model/quorum/node/promotion-intent.ts";
@@ -125,6 +126,10 @@ export class QuorumLoop {
 
   get waitCause(): WaitCause | undefined {
     return "durable" in this.#state ? waitCause(this.#state, this.#options.nowBootMs()) : undefined;
+  }
+
+  get awaitsCopyChoice(): boolean {
+    return "durable" in this.#state && awaitsCopyChoice(this.#state);
   }
 
   get isTooEarlyToForce(): boolean {

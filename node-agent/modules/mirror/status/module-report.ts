@@ -6,6 +6,7 @@ import type {
 import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import type { AsideFacts } from "#model/contract/status/aside.ts";
 import type { ComparisonFacts } from "#model/contract/status/comparison.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { statusOf } from "#model/states/node-state.ts";
@@ -97,7 +98,8 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     ...(inputs.preflight === null ? {} : { preflight: [...inputs.preflight] }),
     warnings: inputs.warnings.slice(0, 20).map(sentence),
     problems: reportedProblems([
-      ...module.problems.all,
+      ...module.problems.all.filter(
+ (problem) => module.awaitsCopyChoice || !hasCode("directoryAdded")(problem)),
       ...module.service.application.problems(inputs),
       ...module.service.checks.problems,
       ...module.service.addresses.problems.all,
