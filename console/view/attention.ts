@@ -63,7 +63,11 @@ export function suggestedAction(module: ModuleView): SuggestedAction | null {
       return { label: "Start", kind: "start", node: null };
     case "Unprotected":
     case "Down": {
-      if (stopped.length === module.nodes.length || isFirstStart(module) || awaitsAddedData(module)) {
+      if (
+        stopped.length === module.nodes.length ||
+        isFirstStart(module) ||
+        awaitsAddedData(module)
+      ) {
         return { label: "Start", kind: "start", node: null };
       }
       const [first] = [...stopped, ...reported.filter(isDrained)];

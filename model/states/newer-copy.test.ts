@@ -45,7 +45,12 @@ test.each([
   ["a new directory", null, {}],
 ])("the outdated peer is not called newer when the last primary has %s", (_, absentMount, date) => {
   const found = checkIdentity({ path: "/data", owner: "", record: null, facts: null, absentMount });
-  const { status, problem } = checkResultOf([found], false, { moduleId: "db", nodeId: "a", peerId: "b", primaryId: "a" });
+  const { status, problem } = checkResultOf([found], false, {
+    moduleId: "db",
+    nodeId: "a",
+    peerId: "b",
+    primaryId: "a",
+  });
   const last = waiting("a", { ...date, copy: copyEvidence(status, false) }, false);
   last.report.problems = problem === null ? [] : [problem];
   const text = newerCopyText("db", "a", [last, waiting("b", { currentAtMs: NOON })]);

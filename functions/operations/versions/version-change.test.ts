@@ -45,19 +45,19 @@ async function versionSentToNodes(): Promise<number | undefined> {
 }
 
 async function electNode1(): Promise<void> {
-    await node1.call("POST", "/v1/modules/shop/votes", {
-      id: "v1",
-      nodeId: "node1",
-      moduleId: "shop",
-      version: 0,
-      pairDecision: null,
-      kind: "firstPrimary",
-      toEpoch: 1,
-      historyId: "h1",
-      because: "person",
-      storeId: server.served.storeId,
-    });
-    expect((await view()).witness?.primary).toBe("node1");
+  await node1.call("POST", "/v1/modules/shop/votes", {
+    id: "v1",
+    nodeId: "node1",
+    moduleId: "shop",
+    version: 0,
+    pairDecision: null,
+    kind: "firstPrimary",
+    toEpoch: 1,
+    historyId: "h1",
+    because: "person",
+    storeId: server.served.storeId,
+  });
+  expect((await view()).witness?.primary).toBe("node1");
 }
 
 // Both nodes run version 1, and version 2 is pending.
@@ -115,7 +115,8 @@ test("a start that keeps the version leaves the pending one, and a later start a
   await electNode1();
   const stopAndStart = async (more: object) => {
     await command({ kind: "stop" });
-    for (const node of [node1, node2]) await sendReport(node, { state: "STOP", readiness: "NotReady" });
+    for (const node of [node1, node2])
+      await sendReport(node, { state: "STOP", readiness: "NotReady" });
     return Operation.parse((await command({ kind: "start", ...more })).json);
   };
   expect((await stopAndStart({ keepsVersion: true })).applies).toBeUndefined();

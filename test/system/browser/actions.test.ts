@@ -95,12 +95,33 @@ describe.skipIf(!HAS_CHROMIUM)(`actions${SKIP_NOTE}`, () => {
     });
   });
 
+  test("a start that waits for the data of an added path offers the choice", EXTRA, async () => {
+    await onPage("stopped", MODULE, async (page, { fake }) => {
+      const [module] = structuredClone(fake.snapshot.modules);
+      if (module === undefined) throw new Error("the scenario has no module");
+      for (const node of module.nodes) {
+        if (node.report !== null) node.report.state = "WAIT";
+        node.problems = [{ code: "directoryAdded", impact: "failover", text: "/srv/new is new" }];
+      }
+      fake.change({ ...module, health: "Down", why: "No node serves.", revision: 40 });
+      await page.getByText("No node serves.").first().waitFor();
+      await page.getByRole("button", { name: "Start", exact: true }).click();
+      await dialog(page).getByRole("radio", { name: "The data on node2" }).check();
+      await dialog(page).getByRole("button", { name: "Start", exact: true }).click();
+      await expect.poll(() => fake.commands[0]?.request.dataFrom).toBe("node2");
+    });
+  });
+
   test("a running operation is still shown after a reload", EXTRA, async () => {
     await onPage("stopped", MODULE, async (page, { fake }) => {
       // A start needs no confirmation.
       await page.getByRole("button", { name: "Start", exact: true }).click();
       await page.getByText("Starting shop").waitFor();
-      expect(fake.commands[0]?.request).toEqual({ kind: "start", seenEpoch: 41, keepsVersion: true });
+      expect(fake.commands[0]?.request).toEqual({
+        kind: "start",
+        seenEpoch: 41,
+        keepsVersion: true,
+      });
       await page.reload();
       await page.getByText("Starting shop").waitFor();
       // A second start is blocked.
@@ -180,7 +201,12 @@ describe.skipIf(!HAS_CHROMIUM)(`actions${SKIP_NOTE}`, () => {
       expect(await problemsOn(page)).toEqual([]);
       await start.click();
       await page.getByText("Starting shop").waitFor();
-      expect(fake.commands[0]?.request).toEqual({ kind: "start", dataFrom: "node1", seenEpoch: 0, keepsVersion: true });
+      expect(fake.commands[0]?.request).toEqual({
+        kind: "start",
+        dataFrom: "node1",
+        seenEpoch: 0,
+        keepsVersion: true,
+      });
     });
   });
 

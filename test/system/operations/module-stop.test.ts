@@ -53,20 +53,24 @@ test("a secondary that starts alone serves, and sets offline edits aside", EXTRA
   expect(await setAside("node2")).toContain("file");
 });
 
-test("only a start without --keep-version applies a version, with its added path", EXTRA, async () => {
-  await site.onNodes("mkdir /srv/added; hostname >/srv/added/whose");
-  await site.install("app", sourceOf("/srv/app", "/srv/added"));
-  await site.cli("module stop app");
-  await site.cli("module start app --keep-version");
-  const { versions } = await site.waitForHealth("app", "Protected");
-  expect(versions).toMatchObject({ active: 1, pending: 2 });
+test(
+  "only a start without --keep-version applies a version, with its added path",
+  EXTRA,
+  async () => {
+    await site.onNodes("mkdir /srv/added; hostname >/srv/added/whose");
+    await site.install("app", sourceOf("/srv/app", "/srv/added"));
+    await site.cli("module stop app");
+    await site.cli("module start app --keep-version");
+    const { versions } = await site.waitForHealth("app", "Protected");
+    expect(versions).toMatchObject({ active: 1, pending: 2 });
 
-  await site.cli("module stop app");
-  await site.cli("module start app");
-  expect(await primary()).toBe("node1");
-  const own = await site.on("node1", "hostname");
-  expect(await site.onNodes("cat /srv/added/whose")).toEqual([own, own]);
-});
+    await site.cli("module stop app");
+    await site.cli("module start app");
+    expect(await primary()).toBe("node1");
+    const own = await site.on("node1", "hostname");
+    expect(await site.onNodes("cat /srv/added/whose")).toEqual([own, own]);
+  },
+);
 
 test("the secondary serves if the last primary has lost its files", EXTRA, async () => {
   await site.cli("module stop app");

@@ -99,7 +99,8 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
     warnings: inputs.warnings.slice(0, 20).map(sentence),
     problems: reportedProblems([
       ...module.problems.all.filter(
- (problem) => module.awaitsCopyChoice || !hasCode("directoryAdded")(problem)),
+        (problem) => module.awaitsCopyChoice || !hasCode("directoryAdded")(problem),
+      ),
       ...module.service.application.problems(inputs),
       ...module.service.checks.problems,
       ...module.service.addresses.problems.all,
