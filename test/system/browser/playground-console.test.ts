@@ -5,6 +5,8 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import type { ModuleSource } from "#model/contract/cluster/drafts.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { EXTRA } from "#model/testing/length.ts";
 import { closeServer, listenOnLoopback } from "#model/testing/loopback.ts";
 import { fetchTransport, OperatorClient } from "../../../demo/operator-client.ts";
@@ -19,7 +21,9 @@ import { IS_PRIVILEGED } from "../../../node-agent/platform/testing/privileges.t
 import { CGROUP_ROOT } from "../../lab/control-groups.ts";
 import { readIfThere } from "../../lab/read-if-there.ts";
 import { folderForFile } from "../../setup/temporary-folder.ts";
+import { unwrap } from "../../site/cluster-api.ts";
 import { visibleText } from "./browser.ts";
+import { replaceText } from "./code-editor.ts";
 import {
   CAN_RUN,
   leftoversOf,
@@ -210,6 +214,40 @@ describe.skipIf(!CAN_RUN)(`the playground's console${SKIP_NOTE}`, () => {
     await button(page, "Test a failover").click();
     await button(page, "Start the test").click(bounded);
     expect(await jobResult(page)).toMatch(/^Succeeded:/);
+  });
+
+  test("after Stop, Start runs the active version, also without the last primary", { ...EXTRA, ...LIMIT }, async () => {
+    const { url, shown, link, api, shop } = await startShop();
+    const { page, visit } = await openConsole(link);
+    const dialog = page.getByRole("dialog");
+    const view = async () => unwrap("view", await api.call<ModuleView>("GET", SHOP));
+    const primary = (await shown()).nodes.find(({ serves }) => serves)?.name ?? "";
+    const client = shop.createClient();
+    expect(await client.write("last").finally(() => client.close())).toBe("acknowledged");
+
+    await visit("/c/playground/modules/shop?tab=configuration");
+    const { files } = unwrap("source", await api.call<ModuleSource>("GET", `${SHOP}/source`));
+    await replaceText(page, "conf/userconfig.xml", `${files[0]?.text}<!-- saved -->`);
+    await button(page, "Review changes").click();
+    await button(page, "Save version").click();
+    await dialog.getByText("Apply version 2 of shop").waitFor();
+    await dialog.getByRole("button", { name: "Cancel" }).click();
+
+    await button(page, "Actions").click();
+    await page.getByRole("menuitem", { name: "Stop…" }).click();
+    await dialog.getByText("either node can start again").waitFor();
+    await dialog.getByRole("button", { name: "Stop", exact: true }).click();
+    await expect.poll(async () => (await view()).health, bounded).toBe("Stopped");
+    await page.goto(url);
+    await button(page, `Kill ${primary}`).click();
+    await visibleText(page, "✕ dead").waitFor();
+
+    await visit("/c/playground/modules/shop");
+    await button(page, "Start").click();
+    await expect.poll(async () => (await shop.storedIds())?.has("last"), bounded).toBe(true);
+    const { witness, versions } = await view();
+    expect(witness?.primary).not.toBe(primary);
+    expect(versions).toMatchObject({ active: 1, pending: 2 });
   });
 
   test("sends alerts to a webhook on the loopback", { ...EXTRA, ...LIMIT }, async () => {

@@ -196,10 +196,12 @@ async function stop(
   const { primary, nodeId } = module.durable;
   const awaitsPeer = () => withPeer && primary === nodeId && module.peerStop === "running";
   const awaitsPrimary = () => withPeer && module.peerStop === "confirmed";
-  await mirror.until(() => awaitsPrimary() || (mirror.isFullyStopped && !awaitsPeer()), limitMs);
-  if (awaitsPrimary()) return done(`stops after ${primary}`);
-  if (!mirror.isFullyStopped) return unknown(`still stopping: ${module.why}`);
-  return awaitsPeer() ? unknown("the secondary is still stopping") : done("stopped");
+  const isDone = () => awaitsPrimary() || (mirror.isFullyStopped && !awaitsPeer());
+  if (await mirror.until(isDone, limitMs))
+    return done(awaitsPrimary() ? `stops after ${primary}` : "stopped");
+  return unknown(
+    mirror.isFullyStopped ? "the secondary is still stopping" : `still stopping: ${module.why}`,
+  );
 }
 
 /** Stops gracefully, which notifies the primary, and rejoins with a full comparison. */
