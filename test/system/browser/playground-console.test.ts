@@ -216,8 +216,9 @@ describe.skipIf(!CAN_RUN)(`the playground's console${SKIP_NOTE}`, () => {
     expect(await jobResult(page)).toMatch(/^Succeeded:/);
   });
 
-  test("after Stop, Start runs the active version, also without the last primary", { ...EXTRA, ...LIMIT }, async () => {
-    const { url, shown, link, api, shop } = await startShop();
+  test("starts the active version without the last primary", { ...EXTRA, ...LIMIT }, async () => {
+    const { child, url, shown, link, api, shop } = await startShop(NETWORK + 2);
+    onTestFinished(async () => void (await waitForExit(child, "SIGINT")));
     const { page, visit } = await openConsole(link);
     const dialog = page.getByRole("dialog");
     const view = async () => unwrap("view", await api.call<ModuleView>("GET", SHOP));
