@@ -4,11 +4,13 @@ import type { ChangeReview } from "#model/contract/cluster/module-changes.ts";
 import { ModuleName } from "#model/contract/common.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { whyNotOn } from "#model/module/systems.ts";
+import { asideWarnings } from "#model/module/uninstall.ts";
 import { CONFIGURATION_PATH } from "#model/module-file/module-files.ts";
 import { noteRemainingAddress } from "../cloud/address/remaining-address.ts";
 import { confirmDanger } from "../shared/confirm.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
+import { plain } from "../shared/terminal.ts";
 import {
   type ChangeAnswer,
   commitChange,
@@ -26,12 +28,7 @@ import {
   withSampleValues,
   withValueOptions,
 } from "./module-values.ts";
-import {
-  asideWarnings,
-  removeModule,
-  warnOfFormerAddress,
-  warnOfHostName,
-} from "./remove-module.ts";
+import { removeModule, warnOfFormerAddress, warnOfHostName } from "./remove-module.ts";
 import {
   applyCommand,
   type StartOptions,
@@ -216,7 +213,7 @@ async function uninstall(
   await warnOfHostName(session, view);
   await warnOfFormerAddress(session, view);
   for (const warning of asideWarnings(view, confirmation.yes && confirm === moduleId))
-    terminal.err(warning);
+    terminal.err(`warning: ${plain(warning)}`);
   await confirmDanger(terminal, moduleId, consequence, confirmation);
   await (wait
     ? removeModule(session, view, { leavesUnit: true })

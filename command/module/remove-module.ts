@@ -4,7 +4,9 @@ import { sessionApi } from "#model/contract/routes/session.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { hasMachineRuntime } from "#model/machine/machine-status.ts";
 import { formerAddressLoss } from "#model/machine/standalone/standalone-unit.ts";
+import { uninstalledMachine } from "#model/machine/standalone/way-out.ts";
 import { hostNameLoss } from "#model/module/host-name-loss.ts";
+import { runningSecondary, SECONDARY_STOP_MS_MAX } from "#model/module/uninstall.ts";
 import type { LoadedModule } from "#model/module-file/load-module.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { retiredPath } from "#model/states/retirement.ts";
@@ -13,10 +15,8 @@ import type { Api } from "../shared/api.ts";
 import { followOperation } from "../shared/follow-operation.ts";
 import { pause } from "../shared/pause.ts";
 import type { Session } from "../shared/session.ts";
-import { plain } from "../shared/terminal.ts";
 
 const POLL_MS = 300;
-const STOP_MS_MAX = 30_000;
 /** Longer than a node allows for the stop and for `deconfig`. */
 const WAIT_MS_MAX = 240_000;
 
@@ -36,8 +36,8 @@ export async function removeModule(
   };
   const hasUnits = view.witness?.primary != null && (await mayHaveUnits(session, view.id));
   await stopSecondary(session, view).catch(warn);
-  const image = view.nodes.find(({ report }) => report?.machine)?.report?.machine?.image;
-  const expectsUnit = image !== undefined && leavesUnit && (await mayLeaveUnit(session, view.id));
+  const isMachine = uninstalledMachine(view, null) !== null;
+  const expectsUnit = isMachine && leavesUnit && (await mayLeaveUnit(session, view.id));
   const lastSeq = expectsUnit ? (await session.api().snapshot()).lastSeq : null;
   const query = leavesUnit ? {} : ({ leaveUnit: "false" } as const);
   await session.api().call(moduleApi.remove, { m: view.id, query });
@@ -45,9 +45,8 @@ export async function removeModule(
   const primary = view.witness?.primary;
   if (primary == null) return;
   terminal.err(`${primary} was the last primary: use its copy of the data`);
-  if (image !== undefined) {
-    const wasInstalled = view.nodes.some(({ nodeId, report }) => nodeId === primary && report);
-    const machine = { moduleId: view.id, primary, image, lastSeq, wasInstalled };
+  const machine = uninstalledMachine(view, lastSeq);
+  if (machine !== null) {
     if (leavesUnit) await wayOutNote(session, machine).then((note) => terminal.err(note), warn);
     return;
   }
@@ -92,22 +91,6 @@ export async function warnOfFormerAddress(session: Session, view: ModuleView): P
   if (loss !== null) session.terminal.err(`warning: ${loss}`);
 }
 
-/** An application can trip over that folder once no mount hides it: MariaDB takes it for a database. */
-export function asideWarnings(
-  { id, nodes }: Pick<ModuleView, "id" | "nodes">,
-  isConfirmed: boolean,
-): string[] {
-  const remedy = isConfirmed
-    ? "Delete them on that node when you no longer need them"
-    : `To remove them first, run: mirrorfarm replication aside purge ${id}`;
-  return nodes
-    .filter(({ report }) => (report?.aside?.count ?? 0) > 0)
-    .map(
-      ({ nodeId, report }) =>
-        `warning: ${nodeId} keeps its set-aside files in ${plain(report?.aside?.newest[0]?.folder.replace(/\/[^/]+$/, "") ?? "its state directory")}, and possibly in .mirrorfarm-aside inside the application's directory. ${remedy}`,
-    );
-}
-
 /** Never rejects, because a module that cannot be read must still be removable. */
 async function readModule(api: Api, id: string): Promise<LoadedModule | null> {
   const { loadModule } = await import("#model/module-file/load-module.ts");
@@ -118,13 +101,12 @@ async function readModule(api: Api, id: string): Promise<LoadedModule | null> {
   return loaded?.ok ? loaded.value : null;
 }
 
-/** A running secondary would take over if the primary received the removal first. */
-async function stopSecondary(session: Session, { id, nodes }: ModuleView): Promise<void> {
+async function stopSecondary(session: Session, view: ModuleView): Promise<void> {
   const api = session.api();
-  const secondary = nodes.find(({ silent, report }) => !silent && report?.state === "SECOND");
-  if (secondary === undefined || !(await isAdmin(api))) return;
-  const stop = await api.command(id, { kind: "stop", node: secondary.nodeId });
-  await followOperation(api, stop, session.terminal, STOP_MS_MAX);
+  const node = runningSecondary(view);
+  if (node === undefined || !(await isAdmin(api))) return;
+  const stop = await api.command(view.id, { kind: "stop", node });
+  await followOperation(api, stop, session.terminal, SECONDARY_STOP_MS_MAX);
 }
 
 async function waitForNodes(session: Session, id: string): Promise<void> {

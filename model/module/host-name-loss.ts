@@ -1,20 +1,11 @@
 /** A host name ends with its module, but an application may have stored its data under that name. */
 import type { ModuleSource } from "../contract/cluster/drafts.ts";
 import type { ModuleView } from "../contract/status/snapshot.ts";
+import { attributeIn } from "./source-attribute.ts";
 
-/** The name in `<vhost>`; empty if there is none. The console has no XML parser. */
-export function hostNameIn({ files, parameters, values }: ModuleSource): string {
-  const xml = files.find(({ path }) => path === "conf/userconfig.xml")?.text ?? "";
-  const [, , name = ""] =
-    /<virtualhostname\s(?:[^>]*\s)?name\s*=\s*(["'])(.*?)\1/.exec(
-      xml.replace(/<!--.*?-->/gs, ""),
-    ) ?? [];
-  return name.replace(
-    /%(\w+)%/g,
-    (reference, key: string) =>
-      values[key] ?? parameters.find((one) => one.name === key)?.default ?? reference,
-  );
-}
+/** The name in `<vhost>`; empty if there is none. */
+export const hostNameIn = (source: ModuleSource): string =>
+  attributeIn(source, { element: "virtualhostname", attribute: "name" }) ?? "";
 
 /** The warning before an uninstallation; null if the last primary has that name itself. */
 export function hostNameLoss({ nodes, witness }: ModuleView, name: string): string | null {

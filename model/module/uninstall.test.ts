@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { asideWarnings } from "./remove-module.ts";
+import type { ModuleView } from "../contract/status/snapshot.ts";
+import { asideWarnings } from "./uninstall.ts";
 
 test("an uninstall names only the nodes that keep set-aside files", () => {
   const nodes = [
