@@ -1,7 +1,6 @@
 /** The console carries out its own advice, against the real API with fake agents. */
 // @module-tag extra
 import { gzipSync } from "node:zlib";
-import type { Page } from "playwright-core";
 import { describe, expect, onTestFinished, test } from "vitest";
 import * as z from "zod/mini";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
@@ -16,21 +15,14 @@ import {
 } from "../../../functions/operations/diagnostics/query-mailbox.ts";
 import { installDraft } from "../../../functions/operations/drafts/drafts.ts";
 import { ClusterRecord, EVERYWHERE } from "../../../functions/state/records.ts";
-import { SECRET, serveAgents } from "../../../functions/testing/serve-agents.ts";
+import { SECRET } from "../../../functions/testing/serve-agents.ts";
 import { TestAgents } from "../../../functions/testing/test-agents.ts";
 import { OldFleet } from "../../../functions/testing/test-upgrade.ts";
-import {
-  darkModeProblems,
-  HAS_CHROMIUM,
-  problemsOn,
-  SKIP_NOTE,
-  STEP_MS_MAX,
-  visibleText,
-} from "./browser.ts";
-import { DIST } from "./built-console.ts";
-import { useBrowser } from "./use-browser.ts";
+import { HAS_CHROMIUM, SKIP_NOTE, STEP_MS_MAX, visibleText } from "./browser.ts";
+import { check, click, inDialog } from "./controls.ts";
+import { useAgentsConsole } from "./use-browser.ts";
 
-const openPage = useBrowser();
+const visit = useAgentsConsole();
 const Question = z.object({
   kind: z.string(),
   runId: z.optional(z.string()),
@@ -41,22 +33,6 @@ const WRITES = {
   ...newProblem("stateNotReplicated", "it is not replicated", UPLOADS),
   path: UPLOADS.path,
 };
-
-async function visit(agents: TestAgents, path: string): Promise<{ page: Page; url: string }> {
-  const server = await serveAgents(agents, DIST);
-  const { page, context, errors } = await openPage();
-  onTestFinished(async () => {
-    await context.close();
-    agents.cp.signals.close();
-    await server.close();
-    expect(errors).toEqual([]);
-  });
-  const url = `http://127.0.0.1:${server.port}`;
-  await page.goto(`${url}/?secret=${SECRET}`);
-  await visibleText(page, "prod").waitFor();
-  await page.goto(url + path);
-  return { page, url };
-}
 
 /** A mirror of the generic template, whose nodes finish a run at its first poll. */
 async function mirror(path: string) {
@@ -106,14 +82,6 @@ async function mirror(path: string) {
       return unwrap(await storedConfig(cp, validateModule, active?.sha256 ?? ""));
     },
   };
-}
-
-const click = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
-const inDialog = (page: Page, text: string | RegExp) =>
-  page.getByRole("dialog").getByText(text).waitFor();
-
-async function check(page: Page, name: string): Promise<void> {
-  expect.soft([...(await problemsOn(page)), ...(await darkModeProblems(page))], name).toEqual([]);
 }
 
 describe.skipIf(!HAS_CHROMIUM)(`remedies${SKIP_NOTE}`, () => {

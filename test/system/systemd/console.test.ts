@@ -4,21 +4,19 @@
  */
 
 // @module-tag extra
-import { closeSync, openSync } from "node:fs";
 import type { Locator, Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { ClusterSnapshot, type ModuleView } from "#model/contract/status/snapshot.ts";
 import { WebhookReceiver } from "../../../functions/testing/webhook-receiver.ts";
 import { waitFor } from "../../lab/command.ts";
-import { enterNetwork } from "../../lab/enter-network.ts";
 import { LAB_VIP } from "../../lab/lab.ts";
 import { postgresVersion } from "../../site/databases.ts";
 import { useSite } from "../../site/use-site.ts";
-import { launch, openPage, problemsOn, SKIP_NOTE, visibleText } from "../browser/browser.ts";
+import { problemsOn, SKIP_NOTE, visibleText } from "../browser/browser.ts";
 import { replaceText } from "../browser/code-editor.ts";
+import { onControl, openBrowser, WAIT_MS_MAX } from "./site-console.ts";
 
 const NODES = ["node1", "node2"];
-const WAIT_MS_MAX = 120_000;
 const ALERT_DELAY_MS_MAX = 5_000;
 const CAUSE = "<img src=x> license file not found";
 
@@ -53,25 +51,6 @@ async function startMachines(): Promise<void> {
   await site.onNodes(`chown postgres: /var/lib/postgresql
     pg_createcluster ${version} main
     echo 'host all all ${site.lab.network.address("client")}/32 trust' >> /etc/postgresql/${version}/main/pg_hba.conf`);
-}
-
-/** The browser and the receiver use the loopback interface of the control plane's machine. */
-async function startBrowserAndReceiver() {
-  const home = openSync("/proc/thread-self/ns/net", "r");
-  enterNetwork(site.lab.network.namespacePath("control"));
-  try {
-    const receiver = await WebhookReceiver.start();
-    onTestFinished(() => receiver.stop());
-    const browser = await launch();
-    onTestFinished(() => browser.close());
-    const watched = await openPage(browser, { allowed: /status of 401/ });
-    watched.context.setDefaultTimeout(WAIT_MS_MAX);
-    page = watched.page;
-    return { receiver, errors: watched.errors };
-  } finally {
-    enterNetwork(`/proc/self/fd/${home}`);
-    closeSync(home);
-  }
 }
 
 async function createAdminAndCluster(): Promise<void> {
@@ -180,11 +159,9 @@ test.skipIf(SKIP_NOTE !== "")(
   `the console protects PostgreSQL, rolls back a broken version and reports a failover${SKIP_NOTE}`,
   { timeout: 600_000 },
   async () => {
-    const { receiver, errors } = await startBrowserAndReceiver();
-    onTestFinished(async ({ task }) => {
-      if (task.result?.state !== "fail") return;
-      console.log(await page.locator("body").ariaSnapshot());
-    });
+    const receiver = await onControl(site, () => WebhookReceiver.start());
+    onTestFinished(() => receiver.stop());
+    page = await openBrowser(site, /status of 401/);
     await createAdminAndCluster();
     await addNodes();
     await createAndStartModule();
@@ -198,6 +175,5 @@ test.skipIf(SKIP_NOTE !== "")(
     expect(delayMs).toBeLessThanOrEqual(ALERT_DELAY_MS_MAX);
     expect((await sql("SELECT count(*) FROM orders")).trim()).toBe("2");
     await awaitHealth("Unprotected");
-    expect(errors).toEqual([]);
   },
 );
