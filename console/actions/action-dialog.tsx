@@ -155,9 +155,11 @@ function Checks({ checks }: Pick<ActionPlan, "checks">) {
   if (checks.length === 0) return null;
   return (
     <div>
-      {byPosition(checks, ({ text, isMet }) => (
+      {byPosition(checks, ({ text, isMet, isWarning }) => (
         <div>
-          <StatusIndicator type={isMet ? "success" : "error"}>{text}</StatusIndicator>
+          <StatusIndicator type={isMet ? "success" : isWarning ? "warning" : "error"}>
+            <span className="any-text">{text}</span>
+          </StatusIndicator>
         </div>
       ))}
     </div>

@@ -5,10 +5,13 @@
 
 import type { CommandKind, CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
+import { hasCode } from "#model/problems/problem.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
 import { copyDoubt, DOUBT_TEXTS } from "#model/states/copy-doubt.ts";
 import { isRunning } from "#model/states/lifecycle.ts";
 import { newerCopyText, stillServingText } from "#model/states/newer-copy.ts";
+import { problemsOf } from "#model/states/problems.ts";
+import type { ApiProblem } from "../api/client.ts";
 import { awaitsAddedData, isFirstStart } from "../view/attention.ts";
 import { runningComparison } from "../view/comparison-view.ts";
 import { ageText, bytesText, durationText } from "../view/format.ts";
@@ -23,6 +26,8 @@ export interface ActionIntent {
     "full-resync" | "hold" | "repair" | `${"aside" | "checker"}-${string}`
   >;
   readonly node: string | null;
+  /** The control plane has refused this switchover, unless the user confirms it. */
+  readonly needsConfirmation?: boolean;
 }
 export interface ActionPlan {
   readonly title: string;
@@ -30,7 +35,12 @@ export interface ActionPlan {
   /** The confirmation required. `choice` asks which node has the data. */
   readonly level: "none" | "choice" | "duration" | "simple" | "consequences" | "typed";
   readonly sentences: readonly string[];
-  readonly checks: readonly { readonly text: string; readonly isMet: boolean }[];
+  readonly checks: readonly {
+    readonly text: string;
+    readonly isMet: boolean;
+    /** Unmet, it does not block the action. */
+    readonly isWarning?: boolean;
+  }[];
   /** Possible data loss, quantified if known. */
   readonly loss: readonly string[];
   /** The reason why the action is unavailable, or null. */
@@ -211,7 +221,7 @@ function planSwitchover(intent: ActionIntent, { module }: PlanContext): Partial<
   if (intent.node === primary.nodeId)
     return { blocked: `${primary.nodeId} is already the primary.` };
   const checks = peerChecks(module, primary);
-  const unmet = checks.find((check) => !check.isMet);
+  const unmet = checks.find((check) => !check.isMet && !check.isWarning);
   const peer = module.nodes.find((node) => node !== primary)?.nodeId ?? "the other node";
   const last = module.lastFailover;
   const took =
@@ -219,7 +229,8 @@ function planSwitchover(intent: ActionIntent, { module }: PlanContext): Partial<
       ? `The last switchover took ${durationText(last.serviceDownMs)}.`
       : "This takes as long as the application needs to stop and to start.";
   return {
-    level: "consequences",
+    level: intent.needsConfirmation ? "typed" : "consequences",
+    ...(intent.needsConfirmation && { button: "Switch over anyway" }),
     blocked: unmet === undefined ? null : `Cannot switch over: ${unmet.text}.`,
     sentences: [
       `The application stops on ${primary.nodeId} and starts on ${peer}. No write is lost.`,
@@ -228,6 +239,12 @@ function planSwitchover(intent: ActionIntent, { module }: PlanContext): Partial<
     checks,
   };
 }
+
+/** Whether a switchover's refusal advises the confirmation that overrides it. */
+export const asksForConfirmation = (intent: ActionIntent, problem: ApiProblem | null): boolean =>
+  intent.kind === "switchover" &&
+  problem?.kind === "refused" &&
+  problem.remedy.includes(`--confirm ${intent.moduleId}`);
 
 function planComparison(module: ModuleView): Partial<ActionPlan> {
   const isAttached = servingNodeOf(module)?.report?.replication?.attached === true;
@@ -267,8 +284,11 @@ function peerChecks(module: ModuleView, primary: ModuleOnNode): ActionPlan["chec
       isMet: isInSync,
     },
     ...(copyDoubt(module.nodes) === "unverified"
-      ? [{ text: `${DOUBT_TEXTS.unverified} (see Replication)`, isMet: false }]
+      ? [{ text: `${DOUBT_TEXTS.unverified} (see Replication)`, isMet: false, isWarning: true }]
       : []),
+    ...problemsOf([peer])
+      .filter(hasCode("standbyStartFailed"))
+      .map(({ text }) => ({ text, isMet: false, isWarning: true })),
     ...(hasDifferences
       ? [
           {
@@ -324,7 +344,7 @@ function lossOf(node: string, { module, nowMs }: PlanContext): readonly string[]
 }
 
 export function requestOf(
-  { kind, node, moduleId }: ActionIntent,
+  { kind, node, moduleId, needsConfirmation }: ActionIntent,
   seenEpoch: number | null,
   dataFrom: string | null,
   forMs: number | null = null,
@@ -337,13 +357,13 @@ export function requestOf(
     ...(dataFrom === null ? {} : { dataFrom }),
     ...(seenEpoch === null ? {} : { seenEpoch }),
     ...(kind === "start" && node === null ? { keepsVersion: true } : {}),
-    ...(kind === "force-primary" ? { confirm: moduleId } : {}),
+    ...(kind === "force-primary" || needsConfirmation ? { confirm: moduleId } : {}),
   };
 }
 
 /** The equivalent CLI command. */
 export function commandLine(
-  { kind, node, moduleId }: ActionIntent,
+  { kind, node, moduleId, needsConfirmation }: ActionIntent,
   dataFrom: string | null,
   forMs: number | null = null,
 ): string {
@@ -361,5 +381,6 @@ export function commandLine(
     ...(node === null ? [] : [`${nodeOption} ${node}`]),
     ...(dataFrom === null ? [] : [`--data-from ${dataFrom}`]),
     ...(kind === "start" && node === null ? ["--keep-version"] : []),
+    ...(needsConfirmation ? [`--confirm ${moduleId}`] : []),
   ].join(" ");
 }

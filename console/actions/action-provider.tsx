@@ -11,7 +11,13 @@ import {
 import type { ApiProblem } from "../api/client.ts";
 import { useCluster } from "../shell/cluster-context.tsx";
 import { ActionDialog } from "./action-dialog.tsx";
-import { type ActionIntent, type ActionPlan, planAction, requestOf } from "./action-plan.ts";
+import {
+  type ActionIntent,
+  type ActionPlan,
+  asksForConfirmation,
+  planAction,
+  requestOf,
+} from "./action-plan.ts";
 import { useAction } from "./use-action.ts";
 
 interface Actions {
@@ -40,6 +46,8 @@ export function ActionProvider({ children }: { readonly children: ReactNode }) {
   const { isSending, problem, send, clearProblem } = useAction(clusterId);
   const [pending, setPending] = useState<PendingAction | null>(null);
   const [requested, setRequested] = useState<ActionIntent | null>(null);
+  if (pending && !pending.intent.needsConfirmation && asksForConfirmation(pending.intent, problem))
+    setPending({ ...pending, intent: { ...pending.intent, needsConfirmation: true } });
   const module = pending && state?.modules.find(({ id }) => id === pending.intent.moduleId);
   useEffect(() => {
     const found = state?.modules.find(({ id }) => id === requested?.moduleId);

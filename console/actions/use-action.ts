@@ -4,7 +4,7 @@
  */
 import { useCallback, useState } from "react";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
-import type { ApiProblem } from "../api/client.ts";
+import { type ApiProblem, newIdempotencyKey } from "../api/client.ts";
 import { useRequestProblem } from "../shell/failure-notice.tsx";
 import { useSession } from "../shell/session.tsx";
 
@@ -27,7 +27,7 @@ export function useAction(clusterId: string): CommandSender {
     async (moduleId: string, request: CommandRequest) => {
       setIsSending(true);
       setProblem(null);
-      const key = newKey();
+      const key = newIdempotencyKey();
       let response = await api.command(clusterId, moduleId, request, key);
       // The request may have arrived, but the idempotency key makes a retry safe.
       if (!response.ok && response.error.kind === "unreachable") {
@@ -42,10 +42,4 @@ export function useAction(clusterId: string): CommandSender {
   );
   const clearProblem = useCallback(() => setProblem(null), [setProblem]);
   return { isSending, problem, accepted, send, clearProblem };
-}
-
-/** 128 random bits. `crypto.randomUUID` is unavailable over plain HTTP. */
-function newKey(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
-  return `console-${Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
 }

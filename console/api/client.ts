@@ -200,3 +200,9 @@ export function describeProblem(problem: ApiProblem): string {
 /** A text of the control plane or a node can begin with a name, so it is never capitalized. */
 export const sentence = (text: string): string =>
   `${/^[A-Z]/.test(text) ? "" : "Error: "}${text}${/[.!?]$/.test(text) ? "" : "."}`;
+
+/** 128 random bits. `crypto.randomUUID` is unavailable over plain HTTP. */
+export function newIdempotencyKey(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  return `console-${Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
+}

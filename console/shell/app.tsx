@@ -18,6 +18,9 @@ const OverviewPage = lazy(async () => ({
 const ModulePage = lazy(async () => ({
   default: (await import("../pages/module/module-page.tsx")).ModulePage,
 }));
+const UninstalledPage = lazy(async () => ({
+  default: (await import("../pages/module/uninstalled-page.tsx")).UninstalledPage,
+}));
 const EventsPage = lazy(async () => ({
   default: (await import("../pages/events/events-page.tsx")).EventsPage,
 }));
@@ -102,6 +105,7 @@ export function App() {
                 <Route path="/c/:cluster" element={<ClusterLayout />}>
                   <Route index element={<OverviewPage />} />
                   <Route path="modules/:module" element={<ModulePage />} />
+                  <Route path="modules/:module/uninstalled" element={<UninstalledPage />} />
                   <Route path="events" element={<EventsPage />} />
                   <Route path="tokens" element={<TokensPage />} />
                   <Route path="certificates" element={<CertificatesPage />} />

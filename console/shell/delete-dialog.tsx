@@ -17,6 +17,8 @@ interface DeleteDialogProps<R extends JsonRoute> {
   readonly route: R;
   readonly input: RouteInput<R>;
   readonly command: string;
+  /** Runs after the confirmation, before the request. */
+  readonly prepare?: () => Promise<void>;
   readonly onDeleted: () => void;
   readonly onClose: () => void;
 }
@@ -26,14 +28,18 @@ export function DeleteDialog<R extends JsonRoute>(props: DeleteDialogProps<R>) {
   const { verb, name, consequence, route, input, command, onDeleted, onClose } = props;
   const request = useRequest(useSession().api);
   const [typed, setTyped] = useState("");
+  const [isPreparing, setPreparing] = useState(false);
   const send = async () => {
+    setPreparing(true);
+    await props.prepare?.();
+    setPreparing(false);
     if ((await request.send(route, input)) !== null) onDeleted();
   };
   return (
     <Dialog
       title={`${verb} ${name}`}
       button={verb}
-      request={request}
+      request={{ ...request, isSending: isPreparing || request.isSending }}
       isIncomplete={typed !== name}
       onSend={() => void send()}
       onClose={onClose}

@@ -155,6 +155,7 @@ export class FakeControlPlane {
       return c.json({ ...page, asOfMs: NOW_MS, isStale: false });
     });
     app.get(`/v1/clusters/${CLUSTER}/backup-jobs`, (c) => c.json({ jobs: [] }));
+    app.get(`/v1/clusters/${CLUSTER}/growths`, (c) => c.json({ jobs: [] }));
     app.get(`/v1/clusters/${CLUSTER}/jobs`, (c) => c.json({ jobs: [] }));
     app.get(`/v1/clusters/${CLUSTER}`, (c) => c.json(this.snapshot));
     app.get(`/v1/clusters/${CLUSTER}/stream`, (c) => this.#stream(c.req.query("after") ?? null));

@@ -3,6 +3,7 @@ import type { LocatedProblem } from "#model/states/problems.ts";
 
 const COMMANDS = {
   rehearse: /mirrorfarm rehearse /,
+  dismiss: /dismiss the error with `?mirrorfarm module start /,
   sync: /mirrorfarm module sync /,
   add: /mirrorfarm module path add /,
   ignore: /mirrorfarm module path ignore /,
@@ -16,7 +17,7 @@ export interface Remedy {
   readonly problem?: LocatedProblem | undefined;
 }
 
-const REMEDY_KINDS: readonly RemedyKind[] = ["rehearse", "sync", "add", "ignore", "upgrade"];
+const REMEDY_KINDS = Object.keys(COMMANDS) as readonly RemedyKind[];
 
 export const advisedRemedies = (advice = ""): RemedyKind[] =>
   REMEDY_KINDS.filter((kind) => COMMANDS[kind].test(advice));

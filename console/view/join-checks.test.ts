@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { NodeView } from "#model/contract/status/snapshot.ts";
-import { addressError, joinChecks, joinLine, nodeNameError } from "./join-checks.ts";
+import { addressError, joinChecks, joinLine, nextNodeName, nodeNameError } from "./join-checks.ts";
 
 const NODE: NodeView = {
   part: "node",
@@ -44,4 +44,11 @@ test("there is no join line for a control plane that the node cannot reach", () 
   const token = { id: "t", token: "x", node: "node1", expiresAtMs: 0, joinCommand: "line" };
   expect(joinLine({ ...token, agentUrl: "https://127.0.0.1:7443" }, NODE)).toBeNull();
   expect(joinLine({ ...token, agentUrl: "https://10.0.0.10:7443" }, NODE)).toBe("line");
+});
+
+test("the proposed name is that of a declared node without an address, or else the next free one", () => {
+  const vacant = { ...NODE, id: "node2", enrolled: false, addresses: {} };
+  expect(nextNodeName([NODE, vacant])).toBe("node2");
+  expect(nextNodeName([NODE, vacant], ["node2"])).toBe("node3");
+  expect(nextNodeName([NODE, { ...vacant, addresses: { default: "10.0.0.12" } }])).toBe("node3");
 });

@@ -76,7 +76,17 @@ export function addressError(address: string, others: readonly NodeView[]): stri
   return owner === undefined ? fieldError(Address, address) : `${owner.id} has this address.`;
 }
 
-export function nextNodeName(taken: readonly string[]): string {
+/** A machine that began on one node has declared its standby, without an address. `used` names have a join line. */
+export function nextNodeName(
+  nodes: readonly Pick<NodeView, "id" | "enrolled" | "addresses">[],
+  used: readonly string[] = [],
+): string {
+  const vacant = nodes.find(
+    ({ id, enrolled, addresses }) =>
+      !enrolled && Object.keys(addresses).length === 0 && !used.includes(id),
+  );
+  if (vacant !== undefined) return vacant.id;
+  const taken = [...nodes.map(({ id }) => id), ...used];
   let number = 1;
   while (taken.includes(`node${number}`)) number += 1;
   return `node${number}`;

@@ -2,7 +2,7 @@
 import type { LOSSES, PlanRequest } from "#model/contract/protect/protect.ts";
 import { parseIpv4 } from "#model/module/address.ts";
 import type { SyncMode } from "#model/replication/sync-modes.ts";
-import { shellWord } from "#model/shared/shell-word.ts";
+import { commandText } from "./command-text.ts";
 
 export interface ProtectForm {
   /** What moves: another server, a node's own system, or services. Each ignores the others' fields. */
@@ -15,6 +15,9 @@ export interface ProtectForm {
   readonly standby: string | null;
   readonly units: readonly string[];
   readonly vip: string;
+  readonly vip6: string;
+  /** The units that stay out of a machine, one per line. */
+  readonly keep: string;
   readonly name: string;
   readonly sync: SyncMode;
   /** One path per line. */
@@ -33,6 +36,8 @@ export const EMPTY_FORM: ProtectForm = {
   standby: null,
   units: [],
   vip: "",
+  vip6: "",
+  keep: "",
   name: "",
   sync: "disk",
   add: "",
@@ -63,11 +68,21 @@ export function obstacleOf(form: ProtectForm): string | null {
   return sizeError(form) === null ? null : "Correct the disk size.";
 }
 
-const machineOf = ({ scope, from, accept, size, data }: ProtectForm): PlanRequest["machine"] => ({
+const machineOf = ({
+  scope,
+  from,
+  accept,
+  size,
+  data,
+  vip6,
+  keep,
+}: ProtectForm): PlanRequest["machine"] => ({
   from: scope === "server" ? from.trim() : undefined,
   accept: accept.length > 0 ? [...accept] : undefined,
   sizeBytes: Number(size) * GIB || undefined,
   data: data.trim() || undefined,
+  vip6: (scope !== "server" && vip6.trim()) || undefined,
+  keep: keep.trim() === "" ? undefined : keep.trim().split(/\s+/),
 });
 
 export function planRequestOf(form: ProtectForm): PlanRequest {
@@ -84,32 +99,42 @@ export function planRequestOf(form: ProtectForm): PlanRequest {
   };
 }
 
-export function commandLineOf(clusterId: string, form: ProtectForm): string {
+/** With `isCloudAddress`, the CLI also creates the cloud resources of an address that replaces the virtual IP. */
+export function commandLineOf(
+  clusterId: string,
+  form: ProtectForm,
+  isCloudAddress = false,
+): string {
   const { units, machine, vip, name, dataFrom, nodes, sync, add, exclude } = planRequestOf(form);
-  const options = Object.entries({
+  return commandText(["--cluster", clusterId, "protect", ...(machine ? ["--machine"] : units)], {
     from: machine?.from,
-    vip,
+    ...(isCloudAddress ? { "cloud-address": true } : { vip, vip6: machine?.vip6 }),
     name,
     node: dataFrom,
     nodes: nodes?.join(),
-    size: machine?.sizeBytes === undefined ? undefined : `${machine.sizeBytes / GIB}G`,
+    size: sizeOption(form),
     data: machine?.data,
+    keep: machine?.keep,
     accept: machine?.accept,
     sync,
     add,
     exclude,
   });
-  const words = options.flatMap(([option, values = []]) =>
-    [values].flat().flatMap((value) => [`--${option}`, value]),
-  );
-  return [
-    "mirrorfarm",
-    "--cluster",
-    clusterId,
-    "protect",
-    ...(machine ? ["--machine"] : units),
-    ...words,
-  ]
-    .map(shellWord)
-    .join(" ");
 }
+
+function sizeOption(form: ProtectForm): string | undefined {
+  const bytes = planRequestOf(form).machine?.sizeBytes;
+  return bytes === undefined ? undefined : `${bytes / GIB}G`;
+}
+
+/** How each cloud names a VM. */
+export const CLOUD_VMS = {
+  aws: { label: "AWS", form: "INSTANCE_ID" },
+  azure: { label: "Azure", form: "GROUP/NAME" },
+  gcp: { label: "Google Cloud", form: "ZONE/NAME" },
+} as const;
+export type Cloud = keyof typeof CLOUD_VMS;
+
+/** The command that creates a cluster for a cloud VM, and moves the VM there. */
+export const cloudVmCommandOf = (cloud: Cloud, vm: string): string =>
+  commandText(["protect", "--machine"], { from: vm.trim() || CLOUD_VMS[cloud].form, cloud });

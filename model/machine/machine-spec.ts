@@ -1,5 +1,6 @@
 /** What a module of the template `machine` declares, read from its variables. */
 
+import type { MachineFacts } from "../contract/status/machine.ts";
 import { parseIpv4, parseIpv6 } from "../module/address.ts";
 import type { ModuleConfig } from "../module/config.ts";
 import { parseDiskSize } from "./disk-size.ts";
@@ -68,12 +69,19 @@ export const specIn = (moduleId: string, { user }: Pick<ModuleConfig, "user">): 
 export const insidePortsOf = ({ tcpPorts, sshPort, virtualAddresses }: MachineSpec): number[] =>
   tcpPorts.map((port) => (port === sshPort && virtualAddresses.length === 0 ? SSH : port));
 
-/** The changed parameters that would have no effect on a machine that has its disk. Clearing one is harmless. */
-export function changedCreationParameters(before: MachineSpec, after: MachineSpec): string[] {
-  const names =
-    before.image === after.image ? (["name", "source", "size"] as const) : (["name"] as const);
-  return names.filter((name) => after[name] !== "" && after[name] !== before[name]);
-}
+/** The parameters that have no effect on a machine that has its disk. Another image is a new disk. */
+export const creationParameters = (keepsImage: boolean): readonly ("name" | "source" | "size")[] =>
+  keepsImage ? ["name", "source", "size"] : ["name"];
+
+/** An agent that does not report the disk may have one. */
+export const mayHaveDisk = (machine: MachineFacts | undefined): boolean =>
+  machine !== undefined && machine.hasDisk !== false;
+
+/** Clearing one is harmless. */
+export const changedCreationParameters = (before: MachineSpec, after: MachineSpec): string[] =>
+  creationParameters(before.image === after.image).filter(
+    (name) => after[name] !== "" && after[name] !== before[name],
+  );
 
 /** Null if the parameters are valid. */
 export function whyInvalid(spec: MachineSpec): string | null {

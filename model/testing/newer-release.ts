@@ -41,6 +41,7 @@ export const NEWER_RESPONSES: Readonly<Record<string, object>> = {
   "/v1/clusters/prod/jobs/defragment_1": NEWER_JOB,
   "/v1/clusters/prod/backup-jobs": { jobs: [NEWER_JOB] },
   "/v1/clusters/prod/moves": { jobs: [NEWER_JOB] },
+  "/v1/clusters/prod/growths": { jobs: [NEWER_JOB] },
   "/v1/clusters/prod/protections": { jobs: [NEWER_JOB] },
   "/v1/jobs?cluster=prod": { jobs: [NEWER_JOB] },
   "/v1/rollouts": { rollouts: [NEWER_JOB] },

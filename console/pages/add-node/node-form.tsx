@@ -17,8 +17,7 @@ interface NodeFormProps {
 
 export function NodeForm({ state, isSending, onSubmit }: NodeFormProps) {
   const { nodes, cluster } = state;
-  const names = nodes.map(({ id }) => id);
-  const [name, setName] = useState(() => nextNodeName(names));
+  const [name, setName] = useState(() => nextNodeName(nodes));
   const [texts, setTexts] = useState<ReadonlyMap<string, string>>(new Map());
   const [isTried, setTried] = useState(false);
   const node = name.trim();
@@ -34,7 +33,7 @@ export function NodeForm({ state, isSending, onSubmit }: NodeFormProps) {
     if (isSending || nameError !== null || fields.some(({ error }) => error !== null)) return;
     const addresses = Object.fromEntries(fields.map(({ network, address }) => [network, address]));
     if (!(await onSubmit({ node, addresses }))) return;
-    setName(nextNodeName([...names, node]));
+    setName(nextNodeName(nodes, [node]));
     setTexts(new Map());
     setTried(false);
   };

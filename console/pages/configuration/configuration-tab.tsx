@@ -1,16 +1,13 @@
 import Alert from "@cloudscape-design/components/alert";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState } from "react";
-import { useNavigate } from "react-router";
 import { commandPermission } from "#model/contract/access/permissions.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
-import { DeleteDialog } from "../../shell/delete-dialog.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
-import { isMachine } from "../../view/machine-facts.ts";
-import { HostNameWarning } from "./host-name-warning.tsx";
 import { ModuleEditor } from "./module-editor.tsx";
+import { UninstallDialog } from "./uninstall-dialog.tsx";
 import { useUnsavedDraft } from "./use-unsaved-draft.ts";
 import { VersionDialog } from "./version-dialog.tsx";
 import { VersionsTable } from "./versions-table.tsx";
@@ -18,7 +15,6 @@ import { VersionsTable } from "./versions-table.tsx";
 /** A module's versions, and the editor that creates the next one. */
 export function ConfigurationTab({ module }: { readonly module: ModuleView }) {
   const { clusterId } = useCluster();
-  const navigate = useNavigate();
   const [target, setTarget] = useState<number | null>(null);
   const [, keepDraft] = useUnsavedDraft(`${clusterId}/${module.id}`);
   const [isUninstalling, setUninstalling] = useState(false);
@@ -63,27 +59,11 @@ export function ConfigurationTab({ module }: { readonly module: ModuleView }) {
         />
       )}
       {isUninstalling && (
-        <DeleteDialog
-          verb="Uninstall"
-          name={module.id}
-          consequence={`This stops ${module.id} on all its nodes and deletes its versions. The application's data stays on the nodes' disks.`}
-          route={moduleApi.remove}
-          input={{ c: clusterId, m: module.id }}
-          command={`mirrorfarm --cluster ${clusterId} module uninstall ${module.id}`}
-          onDeleted={() => {
-            keepDraft(null);
-            void navigate(`/c/${clusterId}`);
-          }}
+        <UninstallDialog
+          module={module}
+          onUninstalled={() => keepDraft(null)}
           onClose={() => setUninstalling(false)}
-        >
-          <HostNameWarning module={module} />
-          {isMachine(module) && (
-            <Alert>
-              The machine's files stay in its disk image. If you uninstall with the command instead,
-              it prints how to boot the image without Mirrorfarm.
-            </Alert>
-          )}
-        </DeleteDialog>
+        />
       )}
     </SpaceBetween>
   );

@@ -10,6 +10,7 @@ import { useState } from "react";
 import type { ModuleSource } from "#model/contract/cluster/drafts.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { creationParameters, mayHaveDisk } from "#model/machine/machine-spec.ts";
 import { FilesEditor } from "../../editor/files-editor.tsx";
 import { ParameterFields } from "../../editor/parameter-fields.tsx";
 import { GatedButton, useDenial } from "../../shell/permissions.tsx";
@@ -64,6 +65,9 @@ function Editor({
       </GatedButton>
     </SpaceBetween>
   );
+  const hasDisk = module.nodes.some(({ report }) => mayHaveDisk(report?.machine));
+  const fixed = new Set<string>(hasDisk ? creationParameters(!draft.values.has("data")) : []);
+  const parameters = validation.parameters.filter(({ name }) => !fixed.has(name));
   const origin = "version" in draft.base ? `version ${draft.base.version}` : "the uploaded file";
   return (
     <Container
@@ -92,7 +96,11 @@ function Editor({
         />
         {validation.parameters.length > 0 && (
           <ExpandableSection defaultExpanded headerText="Parameters">
-            <ParameterFields draft={draft} validation={validation} onChange={onChange} />
+            <ParameterFields
+              draft={draft}
+              validation={{ ...validation, parameters }}
+              onChange={onChange}
+            />
           </ExpandableSection>
         )}
       </SpaceBetween>

@@ -13,6 +13,14 @@ import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { JobSteps } from "./job-steps.tsx";
 
+/** Spares the control plane a dry run for each keystroke. */
+const PLAN_DELAY_MS = 250;
+
+interface Planned {
+  readonly bodyText: string;
+  readonly response: Result<ReceivedJob, ApiProblem>;
+}
+
 /** A route that starts a job, or only plans it if the body has `dryRun`. */
 interface StartRoute extends JsonRoute {
   readonly body: z.ZodMiniType<object, object>;
@@ -39,18 +47,21 @@ export function JobDialog<R extends StartRoute>(props: JobDialogProps<R>) {
   const { title, button, params, body, commandLine, children, onStarted, onClose } = props;
   const { api } = useSession();
   const request = useRequest(api);
-  const [plan, setPlan] = useState<Result<ReceivedJob, ApiProblem> | null>(null);
+  const [planned, setPlanned] = useState<Planned | null>(null);
   const { method, path } = buildRequest(route, params);
   const bodyText = JSON.stringify(body);
+  const plan = planned?.bodyText === bodyText ? planned.response : null;
   useEffect(() => {
     if (bodyText === "null") return;
     let isCancelled = false;
     const dryRun = { ...JSON.parse(bodyText), dryRun: true };
-    void api.send(route, { method, path, body: dryRun }).then((response) => {
-      if (!isCancelled) setPlan(response);
-    });
+    const timer = setTimeout(async () => {
+      const response = await api.send(route, { method, path, body: dryRun });
+      if (!isCancelled) setPlanned({ bodyText, response });
+    }, PLAN_DELAY_MS);
     return () => {
       isCancelled = true;
+      clearTimeout(timer);
     };
   }, [api, route, method, path, bodyText]);
   const start = async () => {
@@ -59,19 +70,19 @@ export function JobDialog<R extends StartRoute>(props: JobDialogProps<R>) {
     onStarted(job);
     onClose();
   };
-  const refusal = body !== null && plan?.ok === false ? plan.error : null;
+  const refusal = plan?.ok === false ? plan.error : null;
   return (
     <Dialog
       title={title}
       button={button}
       request={{ ...request, problem: refusal ?? request.problem }}
-      isIncomplete={body === null || plan?.ok !== true}
+      isIncomplete={plan?.ok !== true}
       onSend={() => void start()}
       onClose={onClose}
     >
       {children}
       {plan === null && body !== null && <Spinner />}
-      {body !== null && plan?.ok && <JobSteps job={plan.value} />}
+      {plan?.ok && <JobSteps job={plan.value} />}
       <CommandLine line={commandLine} />
     </Dialog>
   );

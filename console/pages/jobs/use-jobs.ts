@@ -9,7 +9,11 @@ const LIST_POLL_MS = 30_000;
 const RUNNING_POLL_MS = 1_000;
 
 type ListRoute =
-  typeof jobApi.list | typeof jobApi.listMoves | typeof backupApi.listJobs | typeof protectApi.list;
+  | typeof jobApi.list
+  | typeof jobApi.listMoves
+  | typeof jobApi.listGrowths
+  | typeof backupApi.listJobs
+  | typeof protectApi.list;
 
 /** The jobs of the cluster or of one module, newest first; a running job is polled faster. */
 export function useJobs(

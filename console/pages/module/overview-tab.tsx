@@ -2,12 +2,11 @@
 import Container from "@cloudscape-design/components/container";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
-import type { ReactNode } from "react";
+import { lazy, type ReactNode, Suspense } from "react";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
-import { CommandLine } from "../../shell/command-line.tsx";
 import { Facts } from "../../shell/facts.tsx";
 import { ReadFailure } from "../../shell/read-failure.tsx";
 import { usePolledRoute } from "../../shell/use-polled-route.ts";
@@ -15,7 +14,6 @@ import { keyFacts } from "../../view/key-facts.ts";
 import { leadingFacts } from "../../view/leading-facts.ts";
 import { isMachine, machineFacts } from "../../view/machine-facts.ts";
 import { moduleProblems } from "../../view/module-problems.ts";
-import { servingNodeOf } from "../../view/node-appearance.ts";
 import { topologyOf } from "../../view/topology.ts";
 import { useJobs } from "../jobs/use-jobs.ts";
 import { NextStep } from "./problem-alerts.tsx";
@@ -25,7 +23,24 @@ import { usePreflight } from "./use-preflight.ts";
 
 const AVAILABILITY_POLL_MS = 60_000;
 
+const MachineSection = lazy(async () => ({
+  default: (await import("./machine-section.tsx")).MachineSection,
+}));
+
 export function OverviewTab({ module }: { readonly module: ModuleView }): ReactNode {
+  return (
+    <SpaceBetween size="l">
+      <Summary module={module} />
+      {isMachine(module) && (
+        <Suspense>
+          <MachineSection module={module} />
+        </Suspense>
+      )}
+    </SpaceBetween>
+  );
+}
+
+function Summary({ module }: { readonly module: ModuleView }): ReactNode {
   const { clusterId, isStale, state, nowMs } = useCluster();
   const input = { c: clusterId, m: module.id };
   const availability = usePolledRoute(diagnosticApi.availability, input, AVAILABILITY_POLL_MS);
@@ -43,7 +58,6 @@ export function OverviewTab({ module }: { readonly module: ModuleView }): ReactN
     }),
     ...machineFacts(module, nowMs),
   ];
-  const servingNode = isStale ? null : servingNodeOf(module);
   const warnings = module.nodes.flatMap(({ nodeId, report }) =>
     (report?.warnings ?? []).map((text) => `${nodeId}: ${text}`),
   );
@@ -56,12 +70,6 @@ export function OverviewTab({ module }: { readonly module: ModuleView }): ReactN
           jobs={jobs.value}
         />
         <Facts facts={facts} />
-        {isMachine(module) && (
-          <div className="any-text">
-            For a root shell in the machine, run on {servingNode?.nodeId ?? "the serving node"}:{" "}
-            <CommandLine line={`mirrorfarm shell ${module.id}`} />
-          </div>
-        )}
         {warnings.length + notices.length > 0 && (
           <SpaceBetween size="xxs">
             {byPosition(warnings, (text) => (

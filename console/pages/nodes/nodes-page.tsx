@@ -14,6 +14,7 @@ import { useSupport } from "../../shell/support.tsx";
 import { Table } from "../../shell/table.tsx";
 import { UsageTable } from "../../shell/usage-table.tsx";
 import { usePage } from "../../shell/use-page.ts";
+import { isMachine } from "../../view/machine-facts.ts";
 import { DrainSection } from "../jobs/drain-section.tsx";
 import { NodeName } from "../jobs/node-name.tsx";
 import { useJobs } from "../jobs/use-jobs.ts";
@@ -101,7 +102,13 @@ export function NodesPage() {
         </Box>
       )}
       <DrainSection polled={jobs} />
-      {isPatching && <PatchDialog clusterId={clusterId} onClose={() => setIsPatching(false)} />}
+      {isPatching && (
+        <PatchDialog
+          clusterId={clusterId}
+          machines={state?.modules.filter(isMachine).map(({ id }) => id) ?? []}
+          onClose={() => setIsPatching(false)}
+        />
+      )}
     </ContentLayout>
   );
 }

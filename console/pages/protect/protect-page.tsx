@@ -2,6 +2,7 @@
 import Alert from "@cloudscape-design/components/alert";
 import ContentLayout from "@cloudscape-design/components/content-layout";
 import Header from "@cloudscape-design/components/header";
+import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
 import { type ReactNode, useState } from "react";
 import { useSearchParams } from "react-router";
@@ -22,6 +23,7 @@ import {
   planRequestOf,
 } from "../../view/protect-form.ts";
 import { useJobs } from "../jobs/use-jobs.ts";
+import { CloudVmCommand } from "./cloud-commands.tsx";
 import { ConnectServer } from "./connect-server.tsx";
 import { PlanReview } from "./plan-review.tsx";
 import { ProtectProgress } from "./protect-progress.tsx";
@@ -47,7 +49,15 @@ function Protect(): ReactNode {
       {TITLE}
     </Header>
   );
-  const content = nodes.length > 0 ? <Flow nodes={nodes} /> : <Alert>Add a node first.</Alert>;
+  const content =
+    nodes.length > 0 ? (
+      <Flow nodes={nodes} />
+    ) : (
+      <SpaceBetween size="l">
+        <Alert>Add a node first.</Alert>
+        <CloudVmCommand />
+      </SpaceBetween>
+    );
   return <ContentLayout header={header}>{state === null ? <Spinner /> : content}</ContentLayout>;
 }
 

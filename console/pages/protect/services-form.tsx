@@ -19,6 +19,7 @@ import { Field, RequestForm } from "../../shell/form.tsx";
 import { GatedButton } from "../../shell/permissions.tsx";
 import type { Request } from "../../shell/use-request.ts";
 import { obstacleOf, type ProtectForm, sizeError, withNode } from "../../view/protect-form.ts";
+import { CloudAddressCommand, CloudVmCommand } from "./cloud-commands.tsx";
 import { ServicesTable } from "./services-table.tsx";
 
 interface ServicesFormProps {
@@ -29,6 +30,8 @@ interface ServicesFormProps {
   readonly onChange: (form: ProtectForm) => void;
   readonly onSubmit: () => void;
 }
+
+type TextName = "from" | "vip" | "vip6" | "name" | "add" | "exclude" | "size" | "data" | "keep";
 
 const choices = (nodes: readonly string[]) => nodes.map((id) => ({ value: id, label: id }));
 
@@ -68,7 +71,7 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
   const { nodes, form, request, runningJob, onChange, onSubmit } = props;
   const [isMachine, isServer] = [form.scope !== "services", form.scope === "server"];
   const obstacle = obstacleOf(form);
-  const text = (name: "from" | "vip" | "name" | "add" | "exclude" | "size" | "data") => ({
+  const text = (name: TextName) => ({
     value: form[name],
     onChange: ({ detail }: { detail: { value: string } }) =>
       onChange({ ...form, [name]: detail.value }),
@@ -126,6 +129,7 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
             <Input placeholder="10.0.0.5" {...text("from")} />
           </Field>
         )}
+        {isServer && <CloudVmCommand />}
         <Container header={<Header variant="h2">Nodes</Header>}>
           <ColumnLayout columns={2}>
             <Field
@@ -169,6 +173,15 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
                 <Input {...text("vip")} />
               </Field>
             )}
+            {form.scope === "machine" && (
+              <Field
+                name="machine.vip6"
+                label="IPv6 address"
+                description="Optional, beside the virtual IP."
+              >
+                <Input {...text("vip6")} />
+              </Field>
+            )}
             <Field
               name="name"
               label="Module name"
@@ -195,6 +208,15 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
                 <Input {...text("data")} />
               </Field>
             )}
+            {isMachine && (
+              <Field
+                name="machine.keep"
+                label="Units that stay"
+                description="Optional, one per line. They do not move into the machine."
+              >
+                <Textarea rows={2} {...text("keep")} />
+              </Field>
+            )}
             {!isMachine && (
               <Field name="add" label="Additional paths" description="Optional, one path per line.">
                 <Textarea rows={2} {...text("add")} />
@@ -216,6 +238,7 @@ export function ServicesForm(props: ServicesFormProps): ReactNode {
             )}
           </ColumnLayout>
         </Container>
+        {!isServer && <CloudAddressCommand form={form} />}
         {request.progress !== null && (
           <StatusIndicator type="loading">{request.progress}</StatusIndicator>
         )}

@@ -19,6 +19,7 @@ import { newestFirst, pageOf } from "../../state/paging.ts";
 import { type ApiDeps, findCluster } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, mayCall, type Route, route } from "../http/route.ts";
+import { listModuleJobs } from "./list-module-jobs.ts";
 import { moveRoutes } from "./move-routes.ts";
 import { protectRoutes } from "./protect-routes.ts";
 import { updateRoutes } from "./update-routes.ts";
@@ -133,6 +134,10 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
       const { items, next } = pageOf(all, page, (job) => newestFirst(job.createdAtMs, job.id));
       return ok({ jobs: items, next });
     },
+  }),
+  route(jobApi.listGrowths, {
+    summary: "Lists the disk growths of the cluster's machines, newest first.",
+    handle: ({ params: { c }, query }) => listModuleJobs(deps, "grow", c, query),
   }),
   route(jobApi.get, {
     summary:

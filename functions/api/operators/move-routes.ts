@@ -1,12 +1,9 @@
 import { jobApi } from "#model/contract/routes/job.ts";
-import { ok } from "#model/shared/result.ts";
-import { listJobs } from "../../operations/jobs/engine/job-store.ts";
-import { moveScope } from "../../operations/jobs/kinds/move/move.ts";
 import { startMove } from "../../operations/jobs/kinds/move/start-move.ts";
-import { newestFirst, pageOf } from "../../state/paging.ts";
-import { type ApiDeps, findCluster, findModule } from "../http/api-deps.ts";
+import { type ApiDeps, findModule } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, type Route, route } from "../http/route.ts";
+import { listModuleJobs } from "./list-module-jobs.ts";
 
 export const moveRoutes = (deps: ApiDeps): readonly Route[] => [
   route(jobApi.move, {
@@ -30,13 +27,6 @@ export const moveRoutes = (deps: ApiDeps): readonly Route[] => [
   }),
   route(jobApi.listMoves, {
     summary: "Lists the moves of the cluster's mirrors, newest first.",
-    async handle({ params: { c }, query: { module, ...page } }) {
-      const cluster = await findCluster(deps, c);
-      if (!cluster.ok) return cluster;
-      const all = await listJobs(deps.cp, moveScope(c));
-      const moves = all.filter(({ subject }) => subject === (module ?? subject));
-      const { items, next } = pageOf(moves, page, (job) => newestFirst(job.createdAtMs, job.id));
-      return ok({ jobs: items, next });
-    },
+    handle: ({ params: { c }, query }) => listModuleJobs(deps, "move", c, query),
   }),
 ];

@@ -1,13 +1,10 @@
 import { protectApi } from "#model/contract/routes/job.ts";
-import { ok } from "#model/shared/result.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
-import { listJobs } from "../../operations/jobs/engine/job-store.ts";
-import { protectScope } from "../../operations/jobs/kinds/protect/protect.ts";
 import { cancelProtect, startProtect } from "../../operations/jobs/kinds/protect/start-protect.ts";
-import { newestFirst, pageOf } from "../../state/paging.ts";
 import { type ApiDeps, findCluster } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, type Route, route } from "../http/route.ts";
+import { listModuleJobs } from "./list-module-jobs.ts";
 
 export const protectRoutes = (deps: ApiDeps): readonly Route[] => [
   route(protectApi.start, {
@@ -32,14 +29,7 @@ export const protectRoutes = (deps: ApiDeps): readonly Route[] => [
   }),
   route(protectApi.list, {
     summary: "Lists the cluster's protect jobs, newest first.",
-    async handle({ params: { c }, query: { module, ...page } }) {
-      const cluster = await findCluster(deps, c);
-      if (!cluster.ok) return cluster;
-      const all = await listJobs(deps.cp, protectScope(c));
-      const found = all.filter(({ subject }) => subject === (module ?? subject));
-      const { items, next } = pageOf(found, page, (job) => newestFirst(job.createdAtMs, job.id));
-      return ok({ jobs: items, next });
-    },
+    handle: ({ params: { c }, query }) => listModuleJobs(deps, "protect", c, query),
   }),
   route(protectApi.cancel, {
     summary: "Rolls a running protect job back.",

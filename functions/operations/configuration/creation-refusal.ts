@@ -1,6 +1,6 @@
 /** Refuses a version that changes what only a new machine would take. */
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
-import { changedCreationParameters, specIn } from "#model/machine/machine-spec.ts";
+import { changedCreationParameters, mayHaveDisk, specIn } from "#model/machine/machine-spec.ts";
 import { isMachine } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
@@ -18,8 +18,7 @@ export async function creationRefusal(
   if (name === undefined) return null;
   const hasDisk = (await cp.reports.list(clusterId))
     .flatMap(({ value }) => value.report.modules)
-    // An agent that does not report the disk may have one.
-    .some(({ moduleId: id, machine }) => id === moduleId && machine && machine.hasDisk !== false);
+    .some(({ moduleId: id, machine }) => id === moduleId && mayHaveDisk(machine));
   if (!hasDisk) return null;
   const remedies: Record<string, string> = {
     source: `deliver software with mirrorfarm patch --machine ${moduleId} and --package or --script`,

@@ -66,6 +66,11 @@ export const jobApi = {
     body: GrowthRequest,
     ...STARTS_JOB,
   }),
+  listGrowths: declareRoute("GET", "/v1/clusters/:c/growths", {
+    role: "viewer",
+    query: z.extend(PageQuery, { module: JobQuery.shape.module }),
+    ...LISTS_JOBS,
+  }),
   listMoves: declareRoute("GET", "/v1/clusters/:c/moves", {
     role: "viewer",
     query: z.extend(PageQuery, { module: JobQuery.shape.module }),

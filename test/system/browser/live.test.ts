@@ -69,9 +69,6 @@ describe.skipIf(!HAS_CHROMIUM)(`live${SKIP_NOTE}`, () => {
     }
     await page.getByText("run on the serving node").waitFor();
     expect(await page.getByText("cron.service").count()).toBe(0);
-    await page.getByRole("tab", { name: "Configuration" }).click();
-    await page.getByRole("button", { name: "Uninstall module" }).click();
-    await visibleText(page, "how to boot the image").waitFor();
     expect(errors).toEqual([]);
   });
 

@@ -1,7 +1,7 @@
 import Box from "@cloudscape-design/components/box";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
-import { inEachCluster } from "#model/contract/access/permissions.ts";
+import { commandPermission, inEachCluster } from "#model/contract/access/permissions.ts";
 import { upgradeApi } from "#model/contract/routes/job.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import { standbyApi } from "#model/contract/routes/standby.ts";
@@ -14,6 +14,7 @@ import { advisedRemedies, type Remedy, type RemedyKind } from "../../../view/adv
 
 const BUTTONS = {
   rehearse: { label: "Rehearse", requires: standbyApi.rehearse },
+  dismiss: { label: "Dismiss error", requires: commandPermission({ kind: "start" }) },
   sync: { label: "Sync standby", requires: standbyApi.sync },
   add: { label: "Replicate path", requires: moduleApi.changePaths },
   ignore: { label: "Ignore path", requires: moduleApi.changePaths },
@@ -38,6 +39,7 @@ export function RemedyButtons({
   const nodes = useCluster().state?.nodes ?? [];
   const supported = kinds.filter(
     (kind) =>
+      kind === "dismiss" ||
       (kind === "upgrade"
         ? whyUnsupported(kind, nodes)
         : whyUnsupportedFor(kind, nodes, module)) === null,
