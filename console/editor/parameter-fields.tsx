@@ -1,11 +1,11 @@
 import Box from "@cloudscape-design/components/box";
 import ColumnLayout from "@cloudscape-design/components/column-layout";
-import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
 import Select from "@cloudscape-design/components/select";
 import type { ModuleParameter } from "#model/contract/cluster/drafts.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
 import { sentence } from "../api/client.ts";
+import { Field } from "../shell/form.tsx";
 import { type Draft, parameterValue, withValue } from "./draft.ts";
 import { SecretField } from "./secret-field.tsx";
 import type { Validation } from "./use-validation.ts";
@@ -38,14 +38,21 @@ export function ParameterFields(props: ParameterFieldsProps) {
         const found = validation.discovery?.values[name] ?? initial.get(name);
         const parameter = { ...declared, default: found ?? declared.default };
         const value = parameterValue(draft, name);
-        const error = validation.problems.find((problem) => problem.parameter === name)?.message;
+        const [error, warning] = ["error", "warning"].map(
+          (severity) =>
+            validation.problems.find(
+              (problem) => problem.parameter === name && problem.severity === severity,
+            )?.message,
+        );
         return (
-          <FormField
+          <Field
+            name={`values.${name}`}
             key={name}
             label={name}
             description={description}
             constraintText={constraintOf(parameter)}
-            errorText={error !== undefined && (showsMissing || value !== "") && sentence(error)}
+            error={error !== undefined && (showsMissing || value !== "") && sentence(error)}
+            warningText={warning && sentence(warning)}
           >
             {parameter.type === "secret" ? (
               <SecretField parameter={parameter} draft={draft} onChange={onChange} />
@@ -57,7 +64,7 @@ export function ParameterFields(props: ParameterFieldsProps) {
                 onChange={(text) => onChange?.(withValue(draft, name, text))}
               />
             )}
-          </FormField>
+          </Field>
         );
       })}
     </ColumnLayout>

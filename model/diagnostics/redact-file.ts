@@ -39,7 +39,7 @@ export const isStandIn = (value: string): boolean =>
   isSecretMask(value) || /^\{secret\.\w+\}$/.test(value);
 
 /** Such a value is replaced as a whole, because the end of a secret within it is uncertain. */
-const holdsSecret = (name: string, value: string, redact: Redact): boolean =>
+export const holdsSecret = (name: string, value: string, redact: Redact): boolean =>
   !isReference(value) && !isStandIn(value) && (isLikelySecretName(name) || redact(value) !== value);
 
 /** The parameters whose values viewers cannot read: secrets, and text that evidently contains one. */

@@ -1,68 +1,65 @@
-import { useEffect, useState } from "react";
+import { useEffect, useRef, useState } from "react";
 import { useNavigate } from "react-router";
-import { ModuleName } from "#model/contract/common.ts";
+import type { DraftValidation } from "#model/contract/cluster/drafts.ts";
 import { moduleApi } from "#model/contract/routes/module.ts";
 import type { ClusterState } from "../../api/cluster-state.ts";
-import type { Draft } from "../../editor/draft.ts";
-import { openDraft } from "../../editor/open-draft.ts";
 import { useValidation } from "../../editor/use-validation.ts";
 import { modulePage } from "../../shell/paths.ts";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
-import { fieldError } from "../../view/form-text.ts";
-import { type SourceChoice, UPLOAD } from "./source-step.tsx";
+import { readDraft, type StoredDraft, stillMissing } from "./stored-draft.ts";
+import { useDraftStorage } from "./use-draft-storage.ts";
+import { useWizardSource } from "./use-wizard-source.ts";
 
 const SETTINGS_STEP = 1;
 
-/** The first step: a name, and the template or file that the draft is opened from. */
-function useSource({ clusterId, modules }: ClusterState) {
-  const { api } = useSession();
-  const [choice, setChoice] = useState<SourceChoice>({ name: "", template: null, file: null });
-  const [draft, setDraft] = useState<Draft | null>(null);
-  const [opened, setOpened] = useState<File | string | null>(null);
-  const [isTried, setTried] = useState(false);
-  const [sourceError, setSourceError] = useState<string | null>(null);
-  const nameError = modules.some(({ id }) => id === choice.name)
-    ? `Module ${choice.name} already exists.`
-    : fieldError(ModuleName, choice.name);
-  const open = async (): Promise<boolean> => {
-    const from = choice.template === UPLOAD ? choice.file : choice.template;
-    setTried(true);
-    setSourceError(from === null ? "Choose a template or a file." : null);
-    if (from === null || nameError !== null) return false;
-    if (from === opened) return true;
-    const base = typeof from === "string" ? { template: from } : from;
-    const result = await openDraft(api, clusterId, choice.name, base);
-    if (!result.ok) {
-      setSourceError(result.error);
-      return false;
-    }
-    setDraft(result.value);
-    setOpened(from);
-    return true;
-  };
-  const step = { choice, sourceError, nameError: isTried ? nameError : null, onChange: setChoice };
-  return { step, draft, setDraft, open };
+/** What was left out must be entered again before the review. */
+function firstStep(stored: StoredDraft | null): number {
+  if (stored?.opened == null) return 0;
+  const isComplete = Object.values(stored.opened.edits.leftOut).flat().length === 0;
+  return isComplete ? stored.step : Math.min(stored.step, SETTINGS_STEP);
 }
 
 export function useWizard(state: ClusterState) {
   const navigate = useNavigate();
-  const request = useRequest(useSession().api);
-  const { step: source, draft, setDraft, open } = useSource(state);
-  const { name } = source.choice;
-  const [nodes, setNodes] = useState(() => state.nodes.map(({ id }) => id));
-  const [step, setStep] = useState(0);
+  const { api, me } = useSession();
+  const request = useRequest(api);
+  const key = `mirrorfarm.wizard.${me.id}.${state.clusterId}`;
+  const [stored] = useState(() => readDraft(key));
+  const source = useWizardSource(state, stored);
+  const { draft, setDraft, isRestoring } = source;
+  const { name, template } = source.step.choice;
+  const [nodes, setNodes] = useState(() =>
+    state.nodes.map(({ id }) => id).filter((id) => !stored?.opened || stored.nodes.includes(id)),
+  );
+  const [chosenStep, setStep] = useState(() => firstStep(stored));
+  const step = draft === null ? 0 : chosenStep;
   const [target, setTarget] = useState<number | null>(null);
   const [isRefused, setRefused] = useState(false);
   const [isCreated, setCreated] = useState(false);
   const validation = useValidation(name, draft, step === 0 ? null : { nodes, seenVersion: 0 });
   const { result, failure } = validation;
+  const leftOut = draft === null ? source.leftOut : stillMissing(draft, source.leftOut);
+  const form = { name, template, nodes, step };
+  const discard = useDraftStorage(key, stored, {
+    form,
+    draft,
+    title: source.title,
+    leftOut,
+    validation,
+  });
   // Moving forward waits for the validation of what was just typed.
+  const refused = useRef<DraftValidation | null>(null);
   useEffect(() => {
     if (target === null || step === 0 || (result === null && failure === null)) return;
     const errors = result?.problems.filter(({ severity }) => severity === "error");
-    // An error in a file is corrected in the next step.
-    const canAdvance = errors?.every(({ location }) => step === SETTINGS_STEP && location) ?? false;
+    // An error in a file is corrected in the next step. If it also marks a field, the first Next stays.
+    const canAdvance =
+      errors?.every(
+        ({ location, parameter }) =>
+          step === SETTINGS_STEP && location && (!parameter || refused.current === result),
+      ) ?? false;
+    refused.current = result;
     setRefused(!canAdvance);
     if (canAdvance) setStep(result?.valid ? target : step + 1);
     setTarget(null);
@@ -76,28 +73,38 @@ export function useWizard(state: ClusterState) {
     setTarget(next > step ? next : null);
     if (next < step) return setStep(next);
     if (step > 0) return;
-    const isOpen = await open();
+    setStep(0);
+    const isOpen = await source.open();
     setTarget(null);
     if (isOpen) setStep(SETTINGS_STEP);
   };
   const create = async () => {
     if (validation.request === null) return;
     const input = { c: state.clusterId, m: name, body: validation.request };
-    setCreated((await request.send(moduleApi.installDraft, input)) !== null);
+    if ((await request.send(moduleApi.installDraft, input)) === null) return;
+    discard();
+    setCreated(true);
+  };
+  const cancel = () => {
+    discard();
+    void navigate(`/c/${state.clusterId}`);
   };
   return {
-    source,
+    source: source.step,
     draft,
     setDraft,
     nodes,
     setNodes,
     validation,
     step,
+    leftOut,
+    isRestoring,
     isRefused,
     isBusy: target !== null || request.isSending || isCreated,
     problem: request.problem,
     go,
     create,
+    cancel,
   };
 }
 

@@ -2,7 +2,7 @@
 
 import type { NodeAddresses } from "#model/contract/access/enrolment.ts";
 import type { ClusterSettings } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
 import { parseIpv4, parseIpv6 } from "#model/module/address.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -74,7 +74,10 @@ function validate(
   );
   if (owner === undefined) return null;
   const remedy = `change the address of ${owner.id} first`;
-  return failure("conflict", `${address} is the address of ${owner.id}`, remedy);
+  return inField(
+    `addresses.${network}`,
+    failure("conflict", `${address} is the address of ${owner.id}`, remedy),
+  );
 }
 
 function isUnicast(bytes: readonly number[]): boolean {

@@ -109,7 +109,8 @@ export class Accounts {
     if (!hash.ok) return hash;
     const endsAtMs = clock.nowMs() + TEMPORARY_PASSWORD_MS;
     const account = await this.add(name, grants, hash.value, endsAtMs, lineage);
-    if (account === null) return err(failure("conflict", `user ${name} already exists`));
+    if (account === null)
+      return err(inField("name", failure("conflict", `user ${name} already exists`)));
     return ok({ person: viewOf(localId(name), account), password });
   }
 

@@ -3,7 +3,7 @@ import * as z from "zod/mini";
 import { credentialsProblem } from "#model/backup/credentials.ts";
 import { normalizeUrl } from "#model/backup/repository-url.ts";
 import { parseRetention, plainRetention } from "#model/backup/retention.ts";
-import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
 import {
   ARCHIVE_EVERY_MS,
   BACKUP_EVERY_MS,
@@ -79,10 +79,13 @@ export function requestedSettings(
   const existing = cluster.backups?.find(({ repository }) => repository.url === checked.value.url);
   if (existing !== undefined && existing !== current) {
     return err(
-      failure(
-        "conflict",
-        `${existing.moduleId} uses this repository`,
-        "give each module its own path",
+      inField(
+        "url",
+        failure(
+          "conflict",
+          `${existing.moduleId} uses this repository`,
+          "give each module its own path",
+        ),
       ),
     );
   }

@@ -1,6 +1,8 @@
 /** Applies a draft's changes to its base. Pure. */
 
 import type { ModuleDraft } from "#model/contract/cluster/drafts.ts";
+import type { Parameter } from "#model/module/parameters/declarations.ts";
+import { typedValues } from "#model/module/parameters/typed-values.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 import { quote } from "#model/module/problem.ts";
 import {
@@ -75,3 +77,25 @@ export function withDraftValues(
   if (values.size > 0) return replaceValues(files, values);
   return ok(withoutSecrets(files).filter(({ path }) => path !== VALUES_PATH));
 }
+
+/** The draft's values after the stricter check of new input. Values that the module has pass as they are. */
+export function typedDraftValues(
+  base: ModuleFiles,
+  parameters: readonly Parameter[],
+  installed: Values,
+  draftValues: ModuleDraft["values"] = {},
+): Result<Values, string> {
+  const own = valuesOf(base);
+  const known = new Map([...(own.ok ? own.value : []), ...installed]);
+  return typedValues(parameters, textsOf(draftValues), known);
+}
+
+/** Without the nulls, which select a default or delete a file. */
+export const textsOf = (edits: ModuleDraft["files"] = {}): ReadonlyMap<string, string> =>
+  new Map(Object.entries(edits).flatMap(([name, text]) => (text === null ? [] : [[name, text]])));
+
+/** True if the draft's XML is a template's, neither uploaded nor edited. */
+export const isTemplate = (base: ModuleFiles, draft: ModuleDraft): boolean =>
+  !("pieces" in draft.base) &&
+  base.some(({ path }) => path === TEMPLATE_PATH) &&
+  draft.files?.[CONFIGURATION_PATH] === undefined;

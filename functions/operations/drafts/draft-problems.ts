@@ -1,5 +1,6 @@
 /** Splits the validators' messages into problems that an editor can mark. Pure. */
 import type { DraftProblem } from "#model/contract/cluster/drafts.ts";
+import type { FieldError } from "#model/contract/errors.ts";
 
 const LOCATED = /^([^:]+):(\d+):(\d+): (error|warning): (.*)$/u;
 const OF_PARAMETER = /^parameter (\w+): (.*)$/u;
@@ -35,4 +36,10 @@ export function formatDraftProblem({ location, parameter, message }: DraftProble
     return `${location.file}:${location.line}:${location.column}: ${message}`;
   }
   return parameter === undefined ? message : `parameter ${parameter}: ${message}`;
+}
+
+export function fieldErrorsOf({ field, parameter, location, message }: DraftProblem): FieldError[] {
+  const name =
+    field ?? (parameter && `values.${parameter}`) ?? (location && `files.${location.file}`);
+  return name === undefined ? [] : [{ field: name, message }];
 }

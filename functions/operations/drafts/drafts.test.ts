@@ -173,3 +173,74 @@ test("a mirror template that was edited to have no hostname parameter gets no ho
   expect((await validate("edited", { base })).discovery).toBeDefined();
   expect((await validate("edited", { base, files })).discovery).toBeUndefined();
 });
+
+const APP = { services: "app", directories: "/srv/app" };
+
+test.each([
+  ["mirror", { ...APP, url: "health" }, "url"],
+  ["mirror", { ...APP, vip: "0.0.0.0" }, "vip"],
+  ["mirror", { ...APP, vip: "none" }, "vip"],
+  ["mirror", { ...APP, directories: "/srv/app,/srv/app/logs" }, "directories"],
+  ["mirror", { ...APP, files: "/srv/app/app.conf" }, "files"],
+  ["mirror", { ...APP, directories: "/srv/*" }, "directories"],
+  ["farm", { services: "app", ports: "80", url: "health" }, "url"],
+  ...["postgresql", "mariadb", "redis", "sqlserver"].map(
+    (template) => [template, { sync: "async" }, "sync"] as const,
+  ),
+  ["qemu", { data: "/srv/vm", sync: "async" }, "sync"],
+])("%s with %j reports the parameter %s, and no line", async (template, values, parameter) => {
+  const draft = { base: { template }, values };
+  const { problems } = await validate("trial", draft);
+  expect(problems).toEqual([{ severity: "error", parameter, message: expect.any(String) }]);
+  const { json } = await install("trial", draft);
+  expect(json).toMatchObject({ fields: [{ field: `values.${parameter}` }] });
+});
+
+test("a clash with another module names the parameter", async () => {
+  const base = { template: "mirror" };
+  const taken = { ...APP, vip: "10.0.7.5", directories: "/srv/taken" };
+  expect((await install("first", { base, values: taken })).status).toBe(201);
+  for (const clash of [{ vip: taken.vip }, { files: "/srv/taken/a.conf" }]) {
+    const { problems } = await validate("trial", { base, values: { ...APP, ...clash } });
+    expect(problems.map(({ parameter }) => parameter)).toEqual(Object.keys(clash));
+  }
+});
+
+test("edited XML keeps the line, and blames a parameter only for its value", async () => {
+  const draft = { base: { template: "mirror" }, values: { ...APP, url: "health" } };
+  const { files } = (await validate("trial", draft)).source;
+  const xml = files[0]?.text?.replace('<rfs sync="%sync%"', '<rfs sync="%sync%" bogus="1"') ?? "";
+  const { problems } = await validate("trial", { ...draft, files: { [CONFIGURATION_PATH]: xml } });
+  expect(problems.map(({ parameter, location }) => [parameter, location?.file])).toEqual([
+    [undefined, CONFIGURATION_PATH],
+    ["url", CONFIGURATION_PATH],
+  ]);
+});
+
+test("a replication mode that 0.6.0 accepted in any case stays valid", async () => {
+  const values = { sync: "Disk", data: "/srv/cased" };
+  expect((await validate("trial", { base: { template: "redis" }, values })).problems).toEqual([]);
+});
+
+test("a harmless edit of any template's XML holds no secret", async () => {
+  const { templates } = ModuleTemplates.parse((await server.admin("GET", "/v1/templates")).json);
+  for (const { name } of templates) {
+    const base = { template: name };
+    const { files } = (await validate("trial", { base })).source;
+    const xml = `${files.find(({ path }) => path === CONFIGURATION_PATH)?.text}\n`;
+    const { secretEdits } = await validate("trial", { base, files: { [CONFIGURATION_PATH]: xml } });
+    expect.soft(secretEdits, name).toEqual({ values: [], files: [] });
+  }
+});
+
+test("the edits that hold a secret are named, also if the XML is malformed", async () => {
+  const { secretEdits } = await validate("trial", {
+    base: { template: "mirror" },
+    values: { ...APP, url: "http://ann:hunter2@127.0.0.1/", undeclared: "anything" },
+    files: { [CONFIGURATION_PATH]: "<safe", "bin/login": "login hunter2", "conf/tls.key": "x" },
+  });
+  expect(secretEdits).toEqual({
+    values: ["url", "undeclared"],
+    files: ["bin/login", "conf/tls.key"],
+  });
+});

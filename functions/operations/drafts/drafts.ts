@@ -9,7 +9,7 @@ import type {
   ModuleDraft,
   StoredVersions,
 } from "#model/contract/cluster/drafts.ts";
-import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inFields, invalidField } from "#model/contract/errors.ts";
 import type { Discovery } from "#model/contract/protect/installations.ts";
 import { newModuleValues } from "#model/health/probe-setting.ts";
 import type { Values } from "#model/module/parameters/values.ts";
@@ -32,8 +32,10 @@ import { changeModule } from "../changes/change-module.ts";
 import { storedConfig, type ValidateModule } from "../configuration/configure.ts";
 import { describeDifferences } from "../versions/preview.ts";
 import { type DiscoveryTarget, discover } from "./discover.ts";
-import { withDraftValues, withEdits } from "./draft-files.ts";
-import { formatDraftProblem, parseProblems } from "./draft-problems.ts";
+import { isTemplate, typedDraftValues, withDraftValues, withEdits } from "./draft-files.ts";
+import { fieldErrorsOf, formatDraftProblem, parseProblems } from "./draft-problems.ts";
+import { type DraftSource, withCauses } from "./problem-causes.ts";
+import { secretEdits } from "./secret-edits.ts";
 import { sourceView } from "./source-view.ts";
 import { readTemplateFolder } from "./template-folder.ts";
 
@@ -115,8 +117,8 @@ async function inheritedValues(target: DraftTarget, base: DraftBase): Promise<Va
   return values.ok ? values.value : new Map();
 }
 
-interface Attempt {
-  readonly files: ModuleFiles;
+interface Attempt extends DraftSource {
+  readonly base: ModuleFiles;
   readonly discovery: Discovery | undefined;
   readonly outcome: Result<{ answer: ModuleUploadAnswer; bytes: Uint8Array }, ApiFailure>;
 }
@@ -159,17 +161,22 @@ async function attempt(
   const discovered = await discover(target, draft, parameters, inherited);
   if (!discovered.ok) return discovered;
   const discovery = discovered.value;
+  const common = {
+    moduleId,
+    base: base.value,
+    isTemplate: isTemplate(base.value, draft),
+    discovery,
+  };
   const refuse = (files: ModuleFiles, text: string): Result<Attempt, ApiFailure> =>
-    ok({ files, discovery, outcome: err(invalid(text)) });
-  const values = { ...draft.values, ...discovery?.values };
+    ok({ ...common, files, outcome: err(invalid(text)) });
+  const typed = typedDraftValues(base.value, parameters, inherited, draft.values);
+  const given = typed.ok ? typed.value : new Map();
+  const values = { ...draft.values, ...Object.fromEntries(given), ...discovery?.values };
   const source = edited.ok ? withDraftValues(edited.value, inherited, values) : edited;
   if (!source.ok) return refuse(base.value, source.error);
   const files = source.value;
+  if (!typed.ok) return refuse(files, typed.error);
   // Pass the values again, so that values for a module without parameters are reported as errors.
-  const given = new Map<string, string>();
-  for (const [name, value] of Object.entries(draft.values ?? {})) {
-    if (value !== null) given.set(name, value);
-  }
   const archive = await applyValues(await writeModuleArchive(files), { moduleId, given });
   if (!archive.ok) return refuse(files, archive.error);
   if (discovery?.conflict) return refuse(files, discovery.conflict);
@@ -187,16 +194,18 @@ async function attempt(
     dryRun: actor === null,
     actor: actor ?? "",
   });
-  if (!changed.ok) return ok({ files, discovery, outcome: changed });
+  if (!changed.ok) return ok({ ...common, files, outcome: changed });
   const { review, ...answer } = changed.value;
-  return ok({ files, discovery, outcome: ok({ answer, bytes }) });
+  return ok({ ...common, files, outcome: ok({ answer, bytes }) });
 }
 
-const problemsOf = ({ code, message, remedy, details }: ApiFailure): DraftProblem[] =>
-  parseProblems(
-    details ?? [code === "conflict" && remedy ? `${message} (${remedy})`.slice(0, 900) : message],
-    "error",
-  ).slice(0, 60);
+function errorsOf(refusal: ApiFailure, source: DraftSource): DraftProblem[] {
+  const { code, message, remedy, details, fields } = refusal;
+  const text = code === "conflict" && remedy ? `${message} (${remedy})`.slice(0, 900) : message;
+  const field = fields?.[0]?.field;
+  const problems = parseProblems(details ?? [text], "error").slice(0, 60);
+  return withCauses(field ? problems.map((one) => ({ ...one, field })) : problems, source);
+}
 
 export async function validateDraft(
   target: DraftTarget,
@@ -204,24 +213,21 @@ export async function validateDraft(
 ): Promise<Result<DraftValidation, ApiFailure>> {
   const tried = await attempt(target, draft, null);
   if (!tried.ok) return tried;
-  const { files, discovery, outcome } = tried.value;
-  const source = sourceView(files);
-  if (!outcome.ok) {
+  const { base, files, discovery, outcome } = tried.value;
+  const common = { source: sourceView(files), secretEdits: secretEdits(base, draft), discovery };
+  if (!outcome.ok)
     return ok({
+      ...common,
       valid: false,
-      problems: problemsOf(outcome.error),
-      source,
+      problems: errorsOf(outcome.error, tried.value),
       changes: [],
-      discovery,
     });
-  }
   return ok({
+    ...common,
     valid: true,
-    problems: parseProblems(outcome.value.answer.warnings, "warning"),
-    source,
+    problems: withCauses(parseProblems(outcome.value.answer.warnings, "warning"), tried.value),
     changes: await changesOf(target, outcome.value.bytes),
     changedSecrets: await changedSecrets(target, files),
-    discovery,
   });
 }
 
@@ -253,7 +259,10 @@ export async function installDraft(
   if (!tried.ok) return tried;
   const { discovery, outcome } = tried.value;
   if (outcome.ok) return ok({ ...outcome.value.answer, discovery });
-  if (outcome.error.code !== "badModule") return outcome;
-  const details = problemsOf(outcome.error).map((entry) => formatDraftProblem(entry).slice(0, 900));
-  return err({ ...failure("badModule", details[0] ?? "", "correct the draft"), details });
+  const problems = errorsOf(outcome.error, tried.value);
+  const fields = problems.flatMap(fieldErrorsOf);
+  if (outcome.error.code !== "badModule") return err(inFields(fields, outcome.error));
+  const details = problems.map((entry) => formatDraftProblem(entry).slice(0, 900));
+  const refusal = { ...failure("badModule", details[0] ?? "", "correct the draft"), details };
+  return err(inFields(fields, refusal));
 }

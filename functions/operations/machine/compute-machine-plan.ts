@@ -1,6 +1,6 @@
 /** Computes the plan for moving a whole system into a machine. */
 import { machineDeliveryOf } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
 import { type MachineQuestion, MachineSurvey } from "#model/contract/protect/machine.ts";
 import type { PlanRequest, ProtectionPlan } from "#model/contract/protect/protect.ts";
 import {
@@ -73,7 +73,7 @@ async function surveyAndPlan(
   }
   const unfit =
     from === undefined ? null : sourceRefusal(target, { address: from, isCloudVm }, name);
-  if (unfit !== null) return err(unfit);
+  if (unfit !== null) return err(inField("machine.from", unfit));
   const { settings } = target.cluster;
   const taken = isCloudVm ? undefined : from;
   const request = { ...given, vip: taken ?? given.vip ?? routedAddressOf(settings, name) };

@@ -97,9 +97,15 @@ export const DraftProblem = z.object({
   message: z.string(),
   /** Lines and columns count from 1, columns in code points. */
   location: z.optional(z.object({ file: Path, line: Count, column: Count })),
+  /** The parameter whose value caused the problem. */
   parameter: z.optional(Word),
+  /** Another field of the draft that caused it, such as `nodes`. */
+  field: z.optional(Sentence),
 });
 export type DraftProblem = z.infer<typeof DraftProblem>;
+
+export const SecretEdits = z.object({ values: z.array(Word), files: z.array(Path) });
+export type SecretEdits = z.infer<typeof SecretEdits>;
 
 export const DraftValidation = z.object({
   valid: z.boolean(),
@@ -109,6 +115,8 @@ export const DraftValidation = z.object({
   changes: z.array(Sentence),
   /** The secret parameters whose values differ from the newest version's. */
   changedSecrets: z.optional(z.array(Word)),
+  /** The draft's values and files that hold a secret, which a client should not store. */
+  secretEdits: z.optional(SecretEdits),
   discovery: z.optional(Discovery),
 });
 export type DraftValidation = z.infer<typeof DraftValidation>;

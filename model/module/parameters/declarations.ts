@@ -132,10 +132,15 @@ export function parseValue(parameter: Parameter, text: string): Result<string[],
     if (misread !== null) return err(`${quote(item)} ${misread}`);
     const parsed = TYPES[parameter.type].parse(item);
     if (!parsed.ok) return err(`${quote(item)} ${parsed.error}`);
-    if (choices.length > 0 && !choices.includes(item)) {
+    // As in the attribute that takes the value, the case of a keyword does not matter.
+    const choice = choices.includes(item)
+      ? item
+      : choices.find((one) => one === item.toLowerCase());
+    if (choices.length > 0 && choice === undefined) {
       return err(`${quote(item)} is not one of ${choices.join(", ")}`);
     }
-    normalized.add(typeof parsed.value === "string" ? parsed.value : item);
+    const text = typeof parsed.value === "string" ? parsed.value : item;
+    normalized.add(choice === undefined || choice === item ? text : choice);
   }
   return ok([...normalized]);
 }

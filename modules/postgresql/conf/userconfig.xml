@@ -12,7 +12,7 @@
   <parameter name="listen" type="text" default="" description="address to add to listen_addresses; a new module without vip gets *"/>
   <parameter name="start_timeout" type="duration" default="30m" description="time allowed for a start, including crash recovery"/>
   <parameter name="recovery_target" type="duration" default="0" description="lower max_wal_size so that a crash recovery takes about this long; 0: no limit; a new module gets 10s"/>
-  <parameter name="sync" type="name" default="disk" description="replication mode: disk, fsync or write; only write keeps data that was not flushed"/>
+  <parameter name="sync" type="name" choices="write,fsync,disk" default="disk" description="replication mode; only write keeps data that was not flushed"/>
   <!-- common parameters -->
   <parameter name="certificate" type="secret" default="" description="TLS key and certificate as PEM, written to server.pem in the data directory"/>
   <parameter name="network" type="name" default="default" description="cluster network for heartbeats"/>

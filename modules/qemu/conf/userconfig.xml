@@ -14,7 +14,7 @@
   <parameter name="shutdown_timeout" type="duration" default="2m" description="time allowed for an ACPI shutdown"/>
   <parameter name="options" type="text" default="" description="more options for QEMU"/>
   <parameter name="start_timeout" type="duration" default="10m" description="time allowed for a start, including crash recovery"/>
-  <parameter name="sync" type="name" default="disk" description="replication mode: disk, fsync or write; only write keeps data that was not flushed"/>
+  <parameter name="sync" type="name" choices="write,fsync,disk" default="disk" description="replication mode; only write keeps data that was not flushed"/>
   <!-- common parameters opt-in rehearsal -->
   <parameter name="network" type="name" default="default" description="cluster network for heartbeats"/>
   <service mode="mirror" boot="auto">

@@ -8,7 +8,7 @@
   <parameter name="client" type="text" default="redis-cli" description="client program"/>
   <parameter name="port" type="port" default="6379" description="port that the server is configured for"/>
   <parameter name="start_timeout" type="duration" default="10m" description="time allowed for a start, including crash recovery"/>
-  <parameter name="sync" type="name" default="disk" description="replication mode: disk, fsync or write; only write keeps data that was not flushed"/>
+  <parameter name="sync" type="name" choices="write,fsync,disk" default="disk" description="replication mode; only write keeps data that was not flushed"/>
   <!-- common parameters -->
   <parameter name="certificate" type="secret" default="" description="TLS key and certificate as PEM, written to server.pem in the data directory"/>
   <parameter name="network" type="name" default="default" description="cluster network for heartbeats"/>

@@ -4,7 +4,7 @@
   <parameter name="extra_directories" type="directory" list="yes" default="" description="other directories to replicate, such as transaction logs"/>
   <parameter name="port" type="port" default="1433" description="port that the server is configured for"/>
   <parameter name="start_timeout" type="duration" default="30m" description="time allowed for a start, including crash recovery"/>
-  <parameter name="sync" type="name" default="disk" description="replication mode: disk, fsync or write; only write keeps data that was not flushed"/>
+  <parameter name="sync" type="name" choices="write,fsync,disk" default="disk" description="replication mode; only write keeps data that was not flushed"/>
   <!-- common parameters opt-in rehearsal -->
   <parameter name="network" type="name" default="default" description="cluster network for heartbeats"/>
   <service mode="mirror" boot="auto">

@@ -39,7 +39,7 @@ const bystander = (version: number, file: string): string => `mkdir -p /tmp/byst
   chmod 755 /tmp/bystander/DEBIAN; dpkg-deb --build /tmp/bystander ${file}`;
 
 /** The last release whose template differs from the current one. */
-const TEMPLATE_VERSION = "0.4.0";
+const TEMPLATE_VERSION = "0.6.0";
 
 function earlierModule(isEdited: boolean): Promise<Uint8Array> {
   const templates = releasedTemplates(RELEASES[TEMPLATE_VERSION]);

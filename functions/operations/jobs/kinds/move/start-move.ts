@@ -1,5 +1,5 @@
 import type { Move } from "#model/contract/cluster/configuration.ts";
-import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { openDrains } from "#model/jobs/job-text.ts";
@@ -59,7 +59,12 @@ async function planMove(
   if (isAssigned) return ok({ tasks, move: { from, to, notes: [] } });
   const earlier = await listJobs(deps.cp, clusterId);
   if (openDrains(earlier, to).length > 0) {
-    return err(failure("refused", `${to} is drained`, `run mirrorfarm node undrain ${to} first`));
+    return err(
+      inField(
+        "to",
+        failure("refused", `${to} is drained`, `run mirrorfarm node undrain ${to} first`),
+      ),
+    );
   }
   const problem = stateProblem(view, request) ?? drainedTargetFailure(tasks, earlier);
   if (problem !== null) return err(problem);

@@ -2,7 +2,7 @@
 
 import { hash } from "node:crypto";
 import type { BaseVersion } from "#model/contract/cluster/versions.ts";
-import { failure, invalidField } from "#model/contract/errors.ts";
+import { failure, inField, invalidField } from "#model/contract/errors.ts";
 import { ROLLOUT_BATCH, ROLLOUT_WATCH_MS, type RolloutRequest } from "#model/contract/jobs/jobs.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { type ClusterRecord, EVERYWHERE } from "../../../../state/records.ts";
@@ -66,7 +66,9 @@ export async function rolloutPlan(
   const unfit = view === null ? null : cannotRestartReason(view);
   if (unfit !== null) {
     const text = `${canary} cannot be the canary: ${unfit.replace(/\.$/, "")}`.slice(0, 900);
-    return err(failure("refused", text, "choose a healthy cluster as the canary"));
+    return err(
+      inField("clusters.0", failure("refused", text, "choose a healthy cluster as the canary")),
+    );
   }
   const joined = request.pieces && (await joinPieces(cp, canary, request.pieces, new Uint8Array()));
   if (joined?.ok === false) return joined;
