@@ -86,8 +86,17 @@ const RELEASES: readonly Release[] = [
       sqlserver: "3cacb718aa31925d",
     },
   },
-  { release: "0.6.0", templates: {
- machine: "5bb17edcba7ebb85", postgresql: "ae8862439fb01e3c", mariadb: "45a3f3377fc34665", redis: "a9cefbf9fc813ab9", qemu: "c68ac71e78987006", sqlserver: "baad958722441f37" } },
+  {
+    release: "0.6.0",
+    templates: {
+      machine: "5bb17edcba7ebb85",
+      postgresql: "ae8862439fb01e3c",
+      mariadb: "45a3f3377fc34665",
+      redis: "a9cefbf9fc813ab9",
+      qemu: "c68ac71e78987006",
+      sqlserver: "baad958722441f37",
+    },
+  },
 ];
 
 /** Covers a module's files without its values. */

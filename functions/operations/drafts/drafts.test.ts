@@ -176,7 +176,7 @@ test("a mirror template that was edited to have no hostname parameter gets no ho
 
 const APP = { services: "app", directories: "/srv/app" };
 
-test.each([
+test.each<readonly [string, Record<string, string>, string]>([
   ["mirror", { ...APP, url: "health" }, "url"],
   ["mirror", { ...APP, vip: "0.0.0.0" }, "vip"],
   ["mirror", { ...APP, vip: "none" }, "vip"],
@@ -191,7 +191,8 @@ test.each([
 ])("%s with %j reports the parameter %s, and no line", async (template, values, parameter) => {
   const draft = { base: { template }, values };
   const { problems } = await validate("trial", draft);
-  expect(problems).toEqual([{ severity: "error", parameter, message: expect.any(String) }]);
+  const message = expect.stringMatching(/^[^<%]+$/);
+  expect(problems).toEqual([{ severity: "error", parameter, message }]);
   const { json } = await install("trial", draft);
   expect(json).toMatchObject({ fields: [{ field: `values.${parameter}` }] });
 });
@@ -200,9 +201,9 @@ test("a clash with another module names the parameter", async () => {
   const base = { template: "mirror" };
   const taken = { ...APP, vip: "10.0.7.5", directories: "/srv/taken" };
   expect((await install("first", { base, values: taken })).status).toBe(201);
-  for (const clash of [{ vip: taken.vip }, { files: "/srv/taken/a.conf" }]) {
-    const { problems } = await validate("trial", { base, values: { ...APP, ...clash } });
-    expect(problems.map(({ parameter }) => parameter)).toEqual(Object.keys(clash));
+  for (const [name, value] of Object.entries({ vip: taken.vip, files: "/srv/taken/a.conf" })) {
+    const { problems } = await validate("trial", { base, values: { ...APP, [name]: value } });
+    expect(problems.map(({ parameter }) => parameter)).toEqual([name]);
   }
 });
 

@@ -6,6 +6,9 @@ import { normalizeText } from "#model/module/xml.ts";
 import { CONFIGURATION_PATH, type ModuleFiles } from "#model/module-file/module-files.ts";
 import { parametersOf, textOf, valuesOf } from "#model/module-file/module-parameters.ts";
 
+/** The attribute and the macro in `<http url>: "health" (from "%url%") is not a URL`. */
+const XML_CONTEXT = /^<\w+ \w+>: | \(from "[^"]*"\)/gu;
+
 interface Item {
   readonly name: string;
   readonly type: string;
@@ -37,7 +40,9 @@ export function withCauses(problems: readonly DraftProblem[], source: DraftSourc
     const mentioned = firstMentioned(used, problem.message);
     // In the user's own XML, a line with a parameter can have any other mistake.
     if (!source.isTemplate) return withParameter(problem, mentioned);
-    return withParameter(unlocated, mentioned ?? used[0] ?? firstMentioned(items, problem.message));
+    const cause = mentioned ?? used[0] ?? firstMentioned(items, problem.message);
+    const message = cause ? problem.message.replace(XML_CONTEXT, "") : problem.message;
+    return withParameter({ ...unlocated, message }, cause);
   });
 }
 

@@ -188,7 +188,10 @@ describe.skipIf(!HAS_CHROMIUM)(`forms${SKIP_NOTE}`, () => {
     await page.goto(`${server.served.apiUrl}/account`);
     await page.getByRole("button", { name: /^Create (API )?key/ }).click();
     await field("Name").fill("k".repeat(200));
-    await page.getByRole("button", { name: /All clusters/ }).last().click();
+    await page
+      .getByRole("button", { name: /All clusters/ })
+      .last()
+      .click();
     await page.getByRole("option", { name: "Viewer" }).click();
     await click("Create key");
     await expectDialogError("Name", "use ");
