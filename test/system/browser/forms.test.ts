@@ -76,7 +76,7 @@ describe.skipIf(!HAS_CHROMIUM)(`forms${SKIP_NOTE}`, () => {
     }
     await page.getByRole("checkbox", { name: /^node2/ }).uncheck();
     await click("Next");
-    await visibleText(page, "A mirror module needs exactly two nodes, not 1.").first().waitFor();
+    await visibleText(page, "a mirror module needs exactly two nodes, not 1.").first().waitFor();
     expect(await problemsOn(page)).toEqual([]);
   });
 
@@ -148,11 +148,11 @@ describe.skipIf(!HAS_CHROMIUM)(`forms${SKIP_NOTE}`, () => {
     await page.getByRole("tab", { name: "Backups" }).click();
     await click("Enable backups");
     await click("Save");
-    await expectDialogError("Repository", "No repository is named.");
+    await expectDialogError("Repository", "no repository is named.");
     await field("Repository").fill("/srv/backups");
     await field("Interval in minutes").fill("0");
     await click("Save");
-    await expectDialogError("Interval in minutes", "Use at least 10s.");
+    await expectDialogError("Interval in minutes", "use at least 10s.");
     await field("Interval in minutes").fill("60");
     await field("Retention").fill("forever");
     await click("Save");
