@@ -42,6 +42,8 @@ export interface PageOptions {
   readonly width?: number;
   /** Messages that this test provokes on purpose. */
   readonly allowed?: RegExp;
+  /** The test's server has a certificate of its own CA, which Chromium does not know. */
+  readonly hasOwnCa?: boolean;
 }
 
 export interface WatchedPage {
@@ -57,6 +59,7 @@ export async function openPage(browser: Browser, options: PageOptions = {}): Pro
     colorScheme: options.colorScheme ?? "light",
     reducedMotion: "reduce",
     viewport: { width: options.width ?? 1280, height: 900 },
+    ignoreHTTPSErrors: options.hasOwnCa ?? false,
     locale: "en-GB",
     timezoneId: "UTC",
   });

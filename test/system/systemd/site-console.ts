@@ -24,7 +24,7 @@ export async function onControl<T>(site: Site, start: () => Promise<T>): Promise
 /** An empty page for one test, which fails if the page logs an error that is not `allowed`. */
 export async function openBrowser(site: Site, allowed: RegExp): Promise<Page> {
   const browser = await onControl(site, launch);
-  const { page, context, errors } = await openPage(browser, { allowed });
+  const { page, context, errors } = await openPage(browser, { allowed, hasOwnCa: true });
   context.setDefaultTimeout(WAIT_MS_MAX);
   onTestFinished(async ({ task }) => {
     if (task.result?.state === "fail") console.log(await page.locator("body").ariaSnapshot());
