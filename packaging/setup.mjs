@@ -65,7 +65,7 @@ const DEBIAN = {
   "man-db": { files: ["/usr/bin/mandb"], why: "checks the man page" },
   shellcheck: { files: ["/usr/bin/shellcheck"], why: "checks the shell scripts" },
   restic: { files: ["/usr/bin/restic"], why: "stores backups" },
-  rclone: { files: ["/usr/bin/rclone"], why: "serves append-only and SFTP backup targets" },
+  rclone: { files: ["/usr/bin/rclone"], why: "reaches Azure, and serves backup targets" },
   rsync: { files: ["/usr/bin/rsync"], why: "compares the copies after power cuts" },
   gcc: { files: ["/usr/bin/gcc"], why: "builds fsstress" },
   binutils: { files: ["/usr/bin/objdump"], why: "lists the versions of libc's symbols" },

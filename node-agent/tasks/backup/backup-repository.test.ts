@@ -1,13 +1,9 @@
 /** Runs the restic on PATH. A plain directory stands in for the mounted snapshot. */
 import { execSync, spawn } from "node:child_process";
-import { randomBytes } from "node:crypto";
-import { on, once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:http";
-import { connect } from "node:net";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pipeline } from "node:stream";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { nextStamp } from "#model/backup/timeline.ts";
 import type { Repository } from "#model/contract/jobs/backups.ts";
@@ -21,9 +17,6 @@ import { Restic } from "./restic.ts";
 import { withSnapshot } from "./take-backup.ts";
 import { plainSource } from "./testing/backup-rig.ts";
 import { installQuickKey } from "./testing/quick-key.ts";
-
-/** The program `azurite-blob` of Microsoft's npm package azurite. */
-const AZURITE = process.env["MIRRORFARM_AZURITE"] ?? "";
 
 const folder = mkdtempSync(join(tmpdir(), "backup-"));
 const path = `${folder}/app [1]`;
@@ -77,30 +70,6 @@ async function serve(...args: readonly string[]): Promise<number> {
   onTestFinished(() => void server.kill("SIGKILL"));
   await once(server.stderr, "data");
   return port;
-}
-
-/** rclone 1.60 always uses `https://ACCOUNT.DOMAIN`, so a proxy forwards it. Returns DOMAIN. */
-async function serveAzurite(key: string): Promise<string> {
-  const [port, proxyPort] = [await freePort("tcp"), await freePort("tcp")];
-  shell(`openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out cert.pem -subj /CN=azurite \
-    -addext subjectAltName=DNS:account.blob.test 2>&1`);
-  const options = `--blobPort ${port} --cert cert.pem --key key.pem --inMemoryPersistence --disableTelemetry`;
-  const env = { PATH: process.env["PATH"], AZURITE_ACCOUNTS: `account:${key}` };
-  const server = spawn(AZURITE, options.split(" "), { env, cwd: folder });
-  const proxy = createServer().listen(proxyPort, "127.0.0.1");
-  proxy.on("connect", (_request, client) => {
-    client.write("HTTP/1.1 200 OK\r\n\r\n");
-    pipeline(client, connect(port, "127.0.0.1"), client, () => undefined);
-  });
-  vi.stubEnv("HTTPS_PROXY", `http://127.0.0.1:${proxyPort}`);
-  vi.stubEnv("SSL_CERT_FILE", `${folder}/cert.pem`);
-  onTestFinished(() => {
-    server.kill("SIGKILL");
-    proxy.close();
-    vi.unstubAllEnvs();
-  });
-  for await (const output of on(server.stdout, "data")) if (/listens/.test(`${output}`)) break;
-  return "blob.test";
 }
 
 test("a restic snapshot of a failed or outdated source is listed as incomplete, not as a backup", async () => {
@@ -187,40 +156,4 @@ describe("backup targets", EXTRA, () => {
       open(`rest:http://127.0.0.1:${await freePort("tcp")}/app`).openOrCreate(),
     ).rejects.toThrow("unreachable");
   });
-
-  test.runIf(AZURITE)("Azure uses the account key (optional: MIRRORFARM_AZURITE)", async () => {
-    const key = randomBytes(32).toString("base64");
-    const endpoint = await serveAzurite(key);
-    shell(`echo blob >${file}`);
-    const url = "azure://account/backups/app";
-    const repository = await create(url, { AZURE_ACCOUNT_KEY: key, AZURE_ENDPOINT: endpoint });
-    expect(await restored(repository, (await backUp(repository)).id)).toBe("blob\n");
-    const credentials = { AZURE_ACCOUNT_KEY: btoa("another key"), AZURE_ENDPOINT: endpoint };
-    await expect(open(url, { credentials }).openOrCreate()).rejects.toThrow("refused access");
-  });
-
-  test.runIf(existsSync("/usr/bin/ssh"))(
-    "SFTP uses the given keys (optional: OpenSSH)",
-    async () => {
-      shell(
-        `for key in host user; do ssh-keygen -qt ed25519 -N '' -f $key; done; echo sent >${file}`,
-      );
-      const port = await serve(
-        "sftp",
-        "--dir-cache-time=0",
-        "--key=host",
-        "--authorized-keys=user.pub",
-      );
-      const repository = open(`sftp://backup@127.0.0.1:${port}//sftp`, {
-        credentials: {
-          SSH_KEY: shell("cat user"),
-          SSH_KNOWN_HOSTS: `[127.0.0.1]:${port} ${shell("cat host.pub")}`,
-        },
-      });
-      await expect(repository.list()).rejects.toThrow("no repository at this URL");
-      // rclone sends no exit status, which `restic init` takes for an error.
-      await create(`${folder}/sftp`);
-      expect(await restored(repository, (await backUp(repository)).id)).toBe("sent\n");
-    },
-  );
 });

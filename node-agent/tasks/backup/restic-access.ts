@@ -8,10 +8,23 @@ type Access = {
   readonly options: readonly string[];
   /** Contents by path. */
   readonly files: ReadonlyMap<string, string>;
+  /** Where ssh writes its errors, because restic can exit before it has passed them on. */
+  readonly logPath: string;
 };
 
+/** From this version on, rclone takes Azure's endpoint as the account's URL instead of a domain. */
+const RCLONE_MINOR_WITH_URL = 61;
+
+export const dependsOnRcloneVersion = ({ url, credentials }: Repository): boolean =>
+  url.startsWith("azure:") && credentials?.["AZURE_ENDPOINT"] !== undefined;
+
 /** `folder` is where the credentials that restic reads from files will be. */
-export function resticAccess({ url, key, credentials = {} }: Repository, folder: string): Access {
+export function resticAccess(
+  { url, key, credentials = {} }: Repository,
+  folder: string,
+  rcloneMinor = RCLONE_MINOR_WITH_URL,
+): Access {
+  const logPath = join(folder, "ssh.log");
   const environment: Record<string, string> = {
     ...credentials,
     RESTIC_REPOSITORY: url,
@@ -29,8 +42,10 @@ export function resticAccess({ url, key, credentials = {} }: Repository, folder:
     RESTIC_REST_PASSWORD: password = "",
   } = environment;
   const options = authority === undefined ? [] : ["--cacert", authority];
-  if (url.startsWith("sftp:")) options.push("-o", `sftp.command=${sshCommand(url, environment)}`);
-  if (url.startsWith("azure:")) Object.assign(environment, azureVariables(url, credentials));
+  if (url.startsWith("sftp:"))
+    options.push("-o", `sftp.command=${sshCommand(url, environment, logPath)}`);
+  if (url.startsWith("azure:"))
+    Object.assign(environment, azureVariables(url, credentials, rcloneMinor));
   // Older versions take these only from the URL.
   if (url.startsWith("rest:") && user !== undefined) {
     environment["RESTIC_REPOSITORY"] = url.replace(
@@ -38,17 +53,19 @@ export function resticAccess({ url, key, credentials = {} }: Repository, folder:
       `//${encodeURIComponent(user)}:${encodeURIComponent(password)}@`,
     );
   }
-  return { environment, options, files };
+  return { environment, options, files, logPath };
 }
 
 function sshCommand(
   url: string,
   { SSH_KEY: key, SSH_KNOWN_HOSTS: hosts }: Access["environment"],
+  logPath: string,
 ): string {
   const [, host = "", port] =
     /^sftp:\/\/([^/]+?)(?::(\d+))?\//.exec(url) ?? /^sftp:([^:]+)/.exec(url) ?? [];
   return [
     "ssh -o BatchMode=yes -o ConnectTimeout=20 -o ServerAliveInterval=20",
+    `-E '${logPath}'`,
     ...(key === undefined ? [] : [`-o IdentitiesOnly=yes -i '${key}'`]),
     ...(hosts === undefined ? [] : [`-o 'UserKnownHostsFile=${hosts}'`]),
     ...(port === undefined ? [] : [`-p ${port}`]),
@@ -57,13 +74,15 @@ function sshCommand(
 }
 
 /** Through rclone: Debian 13 builds restic without Azure, and earlier builds lack managed identities. */
-function azureVariables(url: string, credentials: Access["environment"]): Access["environment"] {
+function azureVariables(
+  url: string,
+  credentials: Access["environment"],
+  rcloneMinor: number,
+): Access["environment"] {
   const [account = "", ...path] = url.slice("azure://".length).split("/");
-  const {
-    AZURE_ACCOUNT_KEY: key,
-    AZURE_CLIENT_ID: clientId,
-    AZURE_ENDPOINT: endpoint,
-  } = credentials;
+  const { AZURE_ACCOUNT_KEY: key, AZURE_CLIENT_ID: clientId, AZURE_ENDPOINT: domain } = credentials;
+  const needsUrl = rcloneMinor >= RCLONE_MINOR_WITH_URL && domain?.includes("://") === false;
+  const endpoint = needsUrl ? `https://${account}.${domain}` : domain;
   return {
     RESTIC_REPOSITORY: `rclone::azureblob:${path.join("/")}`,
     RCLONE_CONFIG: "/dev/null",

@@ -2,18 +2,19 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, mkdtempDisposable, writeFile } from "node:fs/promises";
+import { mkdir, mkdtempDisposable, readFile, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import * as z from "zod/mini";
 import type { Repository } from "#model/contract/jobs/backups.ts";
+import { programOutput } from "../../platform/exec-file.ts";
 import { IN_BACKGROUND } from "../../platform/helper-priority.ts";
 import { readProgress } from "../../platform/proc/process-io.ts";
 import { commandOf, tuneProcess } from "../../platform/proc/process-table.ts";
 import { addSecrets } from "../../platform/redaction.ts";
 import { repositoryPrefix } from "./local-repository.ts";
-import { resticAccess } from "./restic-access.ts";
+import { dependsOnRcloneVersion, resticAccess } from "./restic-access.ts";
 import { hasSpareMemory, ResticCache, SHARED_MEMORY } from "./restic-cache.ts";
 import { hasCause, ResticError } from "./restic-error.ts";
 
@@ -27,6 +28,7 @@ const IDLE_BYTES_PER_SECOND = 300;
 const IDLE_TICKS_PER_SECOND = 0.3;
 /** The time that restic gets to remove its lock before it is killed. */
 const STOP_MS = 3_000;
+const VERSION_MS_MAX = 60_000;
 const FREE_SPACE_POLL_MS = 250;
 const LOCKS_READ_MAX = 100;
 const Lock = z.object({ hostname: z.string(), pid: z.number() });
@@ -152,7 +154,10 @@ export class Restic {
 
   async #runOnce(args: readonly string[], options: ResticOptions): Promise<Buffer> {
     await using temporary = await mkdtempDisposable(join(await this.scratch(""), "run-"));
-    const access = resticAccess(this.#repository, temporary.path);
+    const rcloneMinor = dependsOnRcloneVersion(this.#repository)
+      ? await rcloneMinorVersion()
+      : undefined;
+    const access = resticAccess(this.#repository, temporary.path, rcloneMinor);
     for (const [path, content] of access.files) await writeFile(path, content, { mode: 0o600 });
     const environment = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name))),
@@ -172,7 +177,7 @@ export class Restic {
       execute(
         [...program, ...args.toSpliced(1, 0, ...flags)],
         environment,
-        { cwd: temporary.path, ...options },
+        { cwd: temporary.path, ...options, logPath: access.logPath },
         cancel,
       );
     if (options.isUncached) return await run(["--no-cache"]);
@@ -193,10 +198,18 @@ export class Restic {
   }
 }
 
+/** Undefined if rclone is missing, which restic then reports. */
+async function rcloneMinorVersion(): Promise<number | undefined> {
+  const args = ["version", "--config=/dev/null"];
+  const output = await programOutput("rclone", args, { timeout: VERSION_MS_MAX }).catch(() => "");
+  const [, minor] = /^rclone v1\.(\d+)/.exec(output) ?? [];
+  return minor === undefined ? undefined : Number(minor);
+}
+
 async function execute(
   command: readonly string[],
   env: NodeJS.ProcessEnv,
-  options: ResticOptions,
+  options: ResticOptions & { readonly logPath: string },
   cancel: AbortSignal | undefined,
 ): Promise<Buffer> {
   const { cwd = "/", onLine, onWarning, discardsOutput, stallMs = STALL_MS } = options;
@@ -244,7 +257,8 @@ async function execute(
     error,
   ]);
   if (code === 0 && !isStopped) return Buffer.concat(output);
-  throw new ResticError(errors || `ended with ${signal ?? code}`);
+  const log = await readFile(options.logPath, "utf8").catch(() => "");
+  throw new ResticError(log.slice(-ERROR_LENGTH_MAX) + (errors || `ended with ${signal ?? code}`));
 }
 
 /** restic would skip a file that it cannot read or write, and retry errors that are permanent. */

@@ -1,10 +1,11 @@
-/** Third-party tools from conda-forge that check the cloud templates and drivers. */
+/** Third-party tools, most from conda-forge, that check the cloud templates, drivers and backup targets. */
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
+import { unpackDebianPackages } from "../../setup/debian-packages.ts";
 
 const PREFIX = process.env["MIRRORFARM_OUTSIDE_TOOLS"] ?? "/var/tmp/mirrorfarm-outside-tools";
 const PACKAGES = [
@@ -13,6 +14,7 @@ const PACKAGES = [
   "terraform-provider-azurerm=4.74.0",
   "terraform-provider-google=7.33.0",
 ];
+const AZURITE = "azurite@3.38.0";
 const INSTALL_TIMEOUT_MS = 280_000;
 const START_TIMEOUT_MS = 120_000;
 
@@ -52,6 +54,42 @@ async function ensureInstalled(prefix: string, packages: string[]): Promise<void
 export async function awsCli(): Promise<string> {
   await ensureInstalled(`${PREFIX}-awscli`, ["awscli=2.36.47"]);
   return `${PREFIX}-awscli/bin/aws`;
+}
+
+/** Returns the directory of the servers of backup targets, and of a recent restic and rclone. */
+export async function backupPrograms(): Promise<string> {
+  const prefix = `${PREFIX}-backup-targets`;
+  await ensureInstalled(prefix, [
+    "minio-client=2025.08.13.08.35.41",
+    "minio-server=2025.01.20.14.49.07",
+    "openssh=10.5p1",
+    "rclone=1.73.3",
+    "restic=0.18.1",
+  ]);
+  return join(prefix, "bin");
+}
+
+/** Returns the program `azurite-blob` of Microsoft's npm package, which is too large for the lockfile. */
+export async function azuriteBlob(): Promise<string> {
+  const prefix = `${PREFIX}-${AZURITE}`;
+  const install = `[ ! -d "$0" ] || exit 0
+    npm install --prefix "$0.new" --ignore-scripts --no-audit --no-fund "$1"
+    mv "$0.new" "$0"`;
+  await promisify(execFile)("flock", [`${prefix}.lock`, "sh", "-ec", install, prefix, AZURITE], {
+    timeout: INSTALL_TIMEOUT_MS,
+  });
+  return join(prefix, "node_modules/.bin/azurite-blob");
+}
+
+/** Returns restic's REST server, which Debian has from release 13 on. */
+export async function restServerProgram(): Promise<string> {
+  const root = `${PREFIX}-rest-server`;
+  if (!existsSync(root)) {
+    const unpacked = mkdtempSync(`${root}-`);
+    await unpackDebianPackages(unpacked, ["restic-rest-server"], "trixie");
+    renameSync(unpacked, root);
+  }
+  return join(root, "usr/bin/restic-rest-server");
 }
 
 export async function outsideTools(): Promise<OutsideTools> {

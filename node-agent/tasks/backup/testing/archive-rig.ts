@@ -63,6 +63,15 @@ export class ArchiveRig {
     mountDisks?: (pair: TestPair) => () => void,
   ): Promise<ArchiveRig> {
     const repository = await BackupRig.create({ archiveEveryMs: 200, keep });
+    return await ArchiveRig.using(repository, spoolBytesMax, mountDisks);
+  }
+
+  /** As `create`, for a repository whose settings have `archiveEveryMs`. */
+  static async using(
+    repository: BackupRig,
+    spoolBytesMax?: number,
+    mountDisks?: (pair: TestPair) => () => void,
+  ): Promise<ArchiveRig> {
     const rig = new ArchiveRig(repository, spoolBytesMax);
     const unmount = mountDisks?.(rig.pair);
     onTestFinished(async () => {

@@ -87,6 +87,13 @@ export class BackupRig {
     return rig;
   }
 
+  /** Connects to a repository on a server, as `backup enable` does. */
+  static async connect(changes: Partial<BackupSettings>): Promise<BackupRig> {
+    const rig = new BackupRig(changes);
+    await rig.backups.connect(rig.settings, false);
+    return rig;
+  }
+
   shell(script: string): string {
     const restic = {
       RESTIC_PASSWORD: KEY,
