@@ -1,6 +1,8 @@
 import type { Command } from "commander";
+import { setToUndo, undoArguments } from "#model/backup/undo-restore.ts";
 import { diagnosticApi } from "#model/contract/routes/diagnostic.ts";
 import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table, timeText } from "../shared/terminal.ts";
@@ -33,14 +35,16 @@ async function list(session: Session, only: string | undefined): Promise<void> {
   }
   failovers.sort((a, b) => b.startedAtMs - a.startedAtMs);
   if (session.json) return session.terminal.out(JSON.stringify({ failovers }));
-  const rows = failovers.map(({ id, startedAtMs, kind, fromNode, toNode, serviceDownMs }) => [
-    id,
-    timeText(startedAtMs, session.isUtc),
-    kind,
-    fromNode ?? "-",
-    toNode,
-    downText(serviceDownMs),
-  ]);
+  const rows = failovers.map(
+    ({ id, startedAtMs, kind, restore, fromNode, toNode, serviceDownMs }) => [
+      id,
+      timeText(startedAtMs, session.isUtc),
+      plain(restore?.text ?? kind),
+      fromNode ?? "-",
+      toNode,
+      downText(serviceDownMs),
+    ],
+  );
   const header = ["ID", "TIME", "KIND", "FROM", "TO", "SERVICE DOWN"];
   session.terminal.out(rows.length === 0 ? "No failovers." : table(header, rows));
 }
@@ -56,11 +60,13 @@ async function show(session: Session, idOrModule: string): Promise<void> {
     throw new CliError(EXIT.notFound, text, "list them with mirrorfarm failover ls");
   }
   const failover = await api.call(diagnosticApi.getFailover, { m: module.id, id });
-  session.terminal.out(session.json ? JSON.stringify(failover) : render(failover, session.isUtc));
+  session.terminal.out(
+    session.json ? JSON.stringify(failover) : render(failover, module, session.isUtc),
+  );
 }
 
-function render(failover: FailoverPicture, isUtc: boolean): string {
-  const { id, kind, fromNode, toNode, trigger, writesAtRisk } = failover;
+function render(failover: FailoverPicture, module: ModuleView, isUtc: boolean): string {
+  const { id, kind, restore, fromNode, toNode, trigger, writesAtRisk } = failover;
   const { riskReason = "forced by an operator" } = failover;
   const nodes =
     fromNode === null || fromNode === toNode ? `on ${toNode}` : `from ${fromNode} to ${toNode}`;
@@ -73,12 +79,17 @@ function render(failover: FailoverPicture, isUtc: boolean): string {
     node ?? "witness",
     plain(text),
   ]);
+  const set = setToUndo(module, failover);
+  const undo =
+    set === undefined ? [] : [`Undo:            mirrorfarm ${undoArguments(module.id, set)}`];
   return [
-    `${id}: ${kind} ${nodes}, epoch ${failover.epochBefore} to ${failover.epochAfter}`,
+    `${id}: ${restore === undefined ? `${kind} ${nodes}` : `restore on ${toNode}`}, epoch ${failover.epochBefore} to ${failover.epochAfter}`,
     `Started:         ${timeText(failover.startedAtMs, isUtc)}`,
     `Cause:           ${plain(trigger.reason)}${trigger.resource ? ` (${plain(trigger.resource)})` : ""}`,
     `Service down:    ${downText(failover.serviceDownMs)}${phases.length > 0 ? ` (${phases.join(", ")})` : ""}`,
-    `Writes at risk:  ${writesAtRisk ?? `unknown (${plain(riskReason)})`}`,
+    ...(restore === undefined
+      ? [`Writes at risk:  ${writesAtRisk ?? `unknown (${plain(riskReason)})`}`]
+      : [`Job:             ${restore.jobId}`, ...undo]),
     "",
     table(["TIME", "CLOCK ERROR", "NODE", "EVENT"], marks),
   ].join("\n");

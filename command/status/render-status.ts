@@ -1,4 +1,5 @@
 import { BACKUP_STYLES, backupErrorText, lastBackupText } from "#model/backup/backup-status.ts";
+import { setToUndo, undoArguments } from "#model/backup/undo-restore.ts";
 import { endpointText } from "#model/contract/cluster/configuration.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ClusterSnapshot, ModuleOnNode, ModuleView } from "#model/contract/status/snapshot.ts";
@@ -90,6 +91,15 @@ function backupLines({ id, backup, configuration }: ModuleView, nowMs: number): 
   return [`${id}: ${toned(tone, word)}, ${lastBackupText(backup, nowMs)}${error}`];
 }
 
+/** A restore is named until the primary changes again. */
+function restoreLines(module: ModuleView, nowMs: number): string[] {
+  const { id, lastFailover: last } = module;
+  if (last?.restore === undefined) return [];
+  const set = setToUndo(module, last);
+  const undo = set === undefined ? "" : ` -> to undo: mirrorfarm ${undoArguments(id, set)}`;
+  return [`${id}: ${plain(last.restore.text)}, ${age(last.startedAtMs, nowMs)} ago${undo}`];
+}
+
 /** Only a primary has writes. An idle mirror gets no line. */
 function trafficLines({ id, nodes }: ModuleView): string[] {
   return nodes.flatMap(({ nodeId, report, silent }) => {
@@ -118,6 +128,7 @@ function attentionLines(module: ModuleView, nowMs: number): string[] {
     backup.check?.warning === undefined;
   return [
     ...(isBackedUp ? [] : backupLines(module, nowMs)),
+    ...(setToUndo(module, module.lastFailover) ? restoreLines(module, nowMs) : []),
     ...(nodes.some(({ version }) => version?.pending) ? [versionLine(module)] : []),
   ];
 }
@@ -195,7 +206,10 @@ export function renderStatus(snapshot: ClusterSnapshot, isBrief = false): string
   const traffic = modules.flatMap(trafficLines);
   if (traffic.length > 0) lines.push("", "REPLICATION", ...traffic);
   lines.push("", usageTable(nodes));
-  const backups = modules.flatMap((module) => backupLines(module, nowMs));
+  const backups = modules.flatMap((module) => [
+    ...backupLines(module, nowMs),
+    ...restoreLines(module, nowMs),
+  ]);
   if (backups.length > 0) lines.push("", "BACKUPS", ...backups);
   lines.push("", "VERSIONS", ...modules.map(versionLine));
   const problems = moduleProblemLines(snapshot);

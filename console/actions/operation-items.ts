@@ -1,4 +1,5 @@
 /** Derives the flash bar from operations, so that it survives a reload and all users see it. */
+import { restoreOfReason } from "#model/backup/restore-reason.ts";
 import type { Operation } from "#model/contract/agent/commands.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { durationText } from "../view/format.ts";
@@ -99,11 +100,15 @@ function itemOf(operation: Operation): Omit<OperationItem, "atMs"> {
   const { id, kind, moduleId, node, state, text } = operation;
   const subject = `${moduleId}${node === undefined ? "" : ` (${node})`}`;
   if (!isUserOperation(kind)) return { id, type: "in-progress", header: subject, content: text };
+  const [running, done] =
+    restoreOfReason(operation.reason) === null
+      ? [RUNNING_LABELS[kind], DONE_LABELS[kind]]
+      : ["Starting the restored", "Started the restored"];
   if (state === "running") {
     return {
       id,
       type: "in-progress",
-      header: `${RUNNING_LABELS[kind]} ${subject}`,
+      header: `${running} ${subject}`,
       content: stepsText(operation),
     };
   }
@@ -111,7 +116,7 @@ function itemOf(operation: Operation): Omit<OperationItem, "atMs"> {
     return {
       id,
       type: "warning",
-      header: `${RUNNING_LABELS[kind]} ${subject}: outcome unknown`,
+      header: `${running} ${subject}: outcome unknown`,
       content: text,
     };
   }
@@ -119,7 +124,7 @@ function itemOf(operation: Operation): Omit<OperationItem, "atMs"> {
     return {
       id,
       type: "error",
-      header: `${RUNNING_LABELS[kind]} ${subject} failed`,
+      header: `${running} ${subject} failed`,
       content: text,
     };
   }
@@ -128,7 +133,7 @@ function itemOf(operation: Operation): Omit<OperationItem, "atMs"> {
       ? ""
       : ` It took ${durationText(operation.finishedAtMs - operation.createdAtMs)}.`;
   const content = `${text.replace(/[^.]$/, "$&.")}${took}`;
-  return { id, type: "success", header: `${DONE_LABELS[kind]} ${subject}`, content };
+  return { id, type: "success", header: `${done} ${subject}`, content };
 }
 
 /** `node1 done; node2 running: stop_prim`. */

@@ -51,6 +51,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
   "full-resync": "full resync",
   verify: "comparison",
   repair: "repair",
+  restore: "start on the restored data",
 };
 /** `switchover of shop`. */
 const commandText = (kind = "", module = ""): string =>

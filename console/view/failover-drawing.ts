@@ -100,9 +100,11 @@ const KIND = {
 /** `Failover from node1 to node2`. */
 export function failoverName({
   kind,
+  restore,
   fromNode,
   toNode,
-}: Pick<FailoverPicture, "kind" | "fromNode" | "toNode">): string {
+}: Pick<FailoverPicture, "kind" | "restore" | "fromNode" | "toNode">): string {
+  if (restore !== undefined) return `${restore.text} on ${toNode}`;
   const from = fromNode === null || fromNode === toNode ? "" : ` from ${fromNode}`;
   return `${KIND[kind]}${from} ${from === "" ? "on" : "to"} ${toNode}`;
 }
@@ -129,6 +131,7 @@ export function failoverSummary(picture: FailoverPicture): string {
   const verb = kind === "start" ? "answered after" : "was down for";
   const downtime =
     serviceDownMs === null ? "has not been restored" : `${verb} ${durationText(serviceDownMs)}`;
+  if (picture.restore !== undefined) return `${picture.restore.text}. The service ${downtime}.`;
   const loss =
     writesAtRisk === 0
       ? "No acknowledged write was at risk"

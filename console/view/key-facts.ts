@@ -50,9 +50,10 @@ function readinessFact(readiness: Sources["readiness"]): Fact {
 function failoverFact({ lastFailover }: ModuleView, nowMs: number): Fact {
   if (lastFailover === null || lastFailover.kind === "start")
     return { text: "none", detail: "test a failover" };
-  const [kind = ""] = failoverName(lastFailover)
+  const [change = ""] = failoverName(lastFailover)
     .toLowerCase()
     .split(/ (?:from|on) /);
+  const kind = lastFailover.restore?.text ?? change;
   const downtime = downText(lastFailover.serviceDownMs);
   return {
     text: ageText(lastFailover.startedAtMs, nowMs),

@@ -46,8 +46,8 @@ export interface AlertDecision {
   readonly dueAtMs: number;
 }
 
-/** Ends the summary of the incident that a restore raises in place of a failover. */
-export const RESTORED = "was restored to earlier data";
+/** Follows the module in the summary of the incident that a restore raises in place of a failover. */
+export const RESTORED = "was restored";
 const MAY_BE_DOWN = "may be down";
 export const DETAIL_LENGTH_MAX = 600;
 
@@ -209,7 +209,7 @@ function firingText(kind: AlertKind, health: Observation["health"]): string {
 }
 
 function resolvedText(kind: AlertKind, firingSummary: string): string {
-  if (firingSummary.endsWith(RESTORED)) return "after its restore";
+  if (firingSummary.includes(` ${RESTORED} `)) return "after its restore";
   return firingSummary.endsWith(MAY_BE_DOWN) ? "and serving" : RULES[kind].resolved;
 }
 

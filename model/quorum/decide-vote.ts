@@ -1,6 +1,8 @@
+import { restoreOfReason } from "../backup/restore-reason.ts";
 import { assertNever } from "../shared/assert.ts";
 import type { UnixMs } from "../shared/ids.ts";
 import { oneSentence } from "../shared/one-sentence.ts";
+import { forceText } from "./force-text.ts";
 import { highestEpochInUse, type WitnessRecord } from "./record.ts";
 import { isBehindRecord, recordWatermarks } from "./record-watermarks.ts";
 import {
@@ -267,11 +269,7 @@ function decideForce(context: VoteContext, request: ForceRequest): VoteDecision 
     isRecovering: false,
     reports: [],
   };
-  return grant(
-    context,
-    next,
-    `${request.by} forced ${request.nodeId} to be primary: ${request.reason}`,
-  );
+  return grant(context, next, forceText(request, request.nodeId));
 }
 
 function decideReport(context: VoteContext, request: Extract<VoteRequest, { kind: "report" }>) {
@@ -341,7 +339,8 @@ function grant(context: VoteContext, next: WitnessRecord, why: string): VoteDeci
     effects.push({ kind: "reconcile", epoch: record.epoch, primary: record.primary });
   }
   if (hasMoved && record.primary !== null) {
-    const isForced = context.request.kind === "force";
+    const isForced =
+      context.request.kind === "force" && restoreOfReason(context.request.reason) === null;
     const isLastResort = context.request.kind === "promote" && context.request.isLastResort;
     const severity = isForced || isLastResort ? "critical" : "event";
     effects.push({ kind: "report", severity, text: reason });

@@ -1,8 +1,14 @@
 import type * as z from "zod/mini";
+import { restoreOfReason } from "#model/backup/restore-reason.ts";
 import { commandPermission } from "#model/contract/access/permissions.ts";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import { Id } from "#model/contract/common.ts";
-import { type ApiFailure, failure, malformedRequest } from "#model/contract/errors.ts";
+import {
+  type ApiFailure,
+  failure,
+  invalidField,
+  malformedRequest,
+} from "#model/contract/errors.ts";
 import { operationApi } from "#model/contract/routes/operation.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { issueCommand } from "../../operations/commands/issue-command.ts";
@@ -70,6 +76,8 @@ async function command(
       request.version !== undefined ? "rollback" : isDiscard ? "--discard" : request.kind;
     return err(failure("forbidden", `permission denied: ${name} requires the role ${role}`));
   }
+  if (restoreOfReason(request.reason) !== null)
+    return err(invalidField("reason", "a reason of this form is reserved for restore jobs"));
   const found = await findModule(deps, clusterId, moduleId);
   if (!found.ok) return found;
   const refusal = await startRefusal(deps, clusterId, moduleId, request);

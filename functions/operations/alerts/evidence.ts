@@ -18,7 +18,7 @@ import { capacityFindings } from "../preflight/capacity-finding.ts";
 import { evaluatePreflight } from "../preflight/evaluate-preflight.ts";
 import type { Preflights } from "../preflight/preflights.ts";
 import { readStatus } from "../status/read-status.ts";
-import { labelRestores, withRunningRestore } from "./restores.ts";
+import { restoreIncident, withRunningRestore } from "./restores.ts";
 
 const EVENTS_PER_PASS_MAX = 1_000;
 /** How far back the cause of a failover is searched. */
@@ -62,10 +62,11 @@ export async function readIncidents(
         atMs,
         summary: summaryOf(timeline),
         detail: timeline.trigger.reason,
+        ...(timeline.restore && restoreIncident(moduleId, timeline.restore)),
       },
     ];
   });
-  return { incidents: [...restarts, ...(await labelRestores(cp, clusterId, failovers))], eventSeq };
+  return { incidents: [...restarts, ...failovers], eventSeq };
 }
 
 /** Any other action restarts the application: `restart`, `stopstart` or a module's own handler. */

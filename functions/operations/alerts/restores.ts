@@ -2,39 +2,22 @@
 
 import type { Finding, Observation } from "#model/alerts/conditions.ts";
 import { type Incident, RESTORED } from "#model/alerts/decide-alerts.ts";
-import type { Job, JobStep } from "#model/contract/jobs/jobs.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { FailoverSummary } from "#model/contract/status/failover.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
-import { exclusiveJob, listJobs } from "../jobs/engine/job-store.ts";
-import { backupScope } from "../jobs/kinds/backup/backup.ts";
+import { exclusiveJob } from "../jobs/engine/job-store.ts";
 
-const causeOf = ({ id, actor }: Job): string =>
+const causeOf = ({ id, actor }: Pick<Job, "id" | "actor">): string =>
   `${actor} started a restore: see mirrorfarm job ${id}.`;
 
-/** Relabels the failover incidents that were caused by a restore's forced promotion. */
-export async function labelRestores(
-  cp: ControlPlane,
-  clusterId: string,
-  failovers: readonly Incident[],
-): Promise<Incident[]> {
-  const jobs = failovers.length === 0 ? [] : await listJobs(cp, backupScope(clusterId));
-  return failovers.map((incident) => {
-    const { moduleId, atMs } = incident;
-    const isCause = ({ kind, startedAtMs, finishedAtMs = atMs }: JobStep): boolean =>
-      kind === "promote" &&
-      startedAtMs !== undefined &&
-      startedAtMs <= atMs &&
-      atMs <= finishedAtMs;
-    const job = jobs.find(
-      ({ subject, tasks }) => subject === moduleId && tasks[0]?.steps.some(isCause),
-    );
-    if (job === undefined) return incident;
-    return {
-      ...incident,
-      summary: `${moduleId} ${RESTORED}`,
-      detail: causeOf(job),
-    };
-  });
-}
+/** The texts of the incident that a restore raises in place of a failover. */
+export const restoreIncident = (
+  moduleId: string,
+  { text, jobId, actor }: NonNullable<FailoverSummary["restore"]>,
+): Pick<Incident, "summary" | "detail"> => ({
+  summary: text.replace(/^Restored/, `${moduleId} ${RESTORED}`),
+  detail: causeOf({ id: jobId, actor }),
+});
 
 /** Names a running restore as the cause of outage alerts, and suppresses the backup alert. */
 export async function withRunningRestore(

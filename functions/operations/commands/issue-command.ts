@@ -1,5 +1,6 @@
 /** Turns a user's or a job's command into an operation. The caller has checked the role. */
 
+import { commandName, restoreOfReason } from "#model/backup/restore-reason.ts";
 import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { ClusterSettings, ModuleEntry } from "#model/contract/cluster/configuration.ts";
@@ -57,7 +58,8 @@ export async function issueCommand(
   if (!change.ok) return change;
   const phases = plan.ok ? plan.value.phases : [];
   const { kind, node, dataFrom, forMs, reason } = request;
-  const loss = plan.ok ? plan.value.loss : undefined;
+  // The estimate compares the copies from before a restore, which has replaced both.
+  const loss = plan.ok && restoreOfReason(reason) === null ? plan.value.loss : undefined;
   const target = plan.ok ? (plan.value.node ?? node) : node;
   const lastKind = change.value?.phaseKinds?.at(-1) ?? kind;
   if (existing === null) await cancelOpposites(cp, clusterId, { moduleId, kind: lastKind, node });
@@ -91,7 +93,7 @@ export async function issueCommand(
     kind: "commandAsked",
     severity: "U",
     moduleId,
-    text: requestText(`${kind} ${moduleId}${on}${discarding}`, request, loss),
+    text: requestText(`${commandName(request)} ${moduleId}${on}${discarding}`, request, loss),
     actor,
     data: { operation: id, command: kind, node: target ?? null, ...lossData(loss) },
     dedupeKey: `asked/${id}`,

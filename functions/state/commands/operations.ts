@@ -5,6 +5,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { commandName } from "#model/backup/restore-reason.ts";
 import type {
   CommandRequest,
   CommandResult,
@@ -128,7 +129,7 @@ function newOperation(id: string, plan: Plan, nowMs: number): Operation {
     ),
   );
   const deadlineMs = nowMs + OPERATION_MS;
-  const text = `${plan.kind} ${plan.moduleId}: waiting for ${steps[0]?.nodeId ?? "no node"}`;
+  const text = `${commandName(plan)} ${plan.moduleId}: waiting for ${steps[0]?.nodeId ?? "no node"}`;
   const operation: Operation = {
     ...rest,
     id,
@@ -254,7 +255,7 @@ function settle(operation: Operation, nowMs: number, previous: Operation): Opera
   );
   const unresolved = operation.steps.find((step) => isUnknown(step) && !relayed.includes(step));
   const finished = { finishedAtMs: nowMs } as const;
-  const name = `${operation.kind} ${operation.moduleId}`;
+  const name = `${commandName(operation)} ${operation.moduleId}`;
   if (failed !== undefined) {
     return { ...operation, ...finished, state: "failed", text: `${name} failed: ${failed.text}` };
   }

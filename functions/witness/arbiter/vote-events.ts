@@ -1,5 +1,7 @@
+import { restoreOfReason } from "#model/backup/restore-reason.ts";
 import type { WitnessRecord } from "#model/quorum/record.ts";
 import type { VoteDecision, VoteRequest } from "#model/quorum/votes.ts";
+import { oneSentence } from "#model/shared/one-sentence.ts";
 import type { VoteEvent } from "./outbox.ts";
 
 const SEVERITY = { critical: "C", event: "S", info: "I" } as const;
@@ -44,7 +46,22 @@ function recordChanges(
   }
   const cause = request.kind === "promote" && request.release !== null ? "release" : request.kind;
   const fromNode = previous?.primary ?? null;
-  const data = { epochBefore, epoch, fromNode, toNode: primary, inSync, cause };
+  const data = {
+    epochBefore,
+    epoch,
+    fromNode,
+    toNode: primary,
+    inSync,
+    cause,
+    ...restoreData(request),
+  };
   const event: Draft = { kind: "epochChanged", severity: "S", text, data };
   return [primary === null ? event : { ...event, nodeId: primary }];
+}
+
+function restoreData(request: VoteRequest): Record<string, string> {
+  if (request.kind !== "force") return {};
+  const restore = restoreOfReason(request.reason);
+  if (restore === null) return {};
+  return { restored: oneSentence(restore.text), job: restore.jobId, by: oneSentence(request.by) };
 }

@@ -75,11 +75,12 @@ export function failoverTimelines(
 
 export function summaryOf(timeline: FailoverPicture): FailoverSummary {
   const { id, module, kind, fromNode, toNode, epochBefore, epochAfter } = timeline;
-  const { startedAtMs, serviceDownMs } = timeline;
+  const { startedAtMs, serviceDownMs, restore } = timeline;
   return {
     id,
     module,
     kind,
+    ...(restore && { restore }),
     fromNode,
     toNode,
     epochBefore,
@@ -189,6 +190,12 @@ function kindOf(change: EventRecord): FailoverPicture["kind"] {
   return text(fromNode) === null || fromNode === toNode ? "start" : "failover";
 }
 
+function restoreOf(change: EventRecord): FailoverPicture["restore"] {
+  const { restored, job, by } = data(change);
+  if (typeof restored !== "string") return undefined;
+  return { text: restored, jobId: String(job), actor: String(by) };
+}
+
 /** Drops earlier outages of the same epoch, which ended when a node reported serving again. */
 function sinceServing(before: readonly EventRecord[]): readonly EventRecord[] {
   const isServing = (event: EventRecord) => event.kind === "serviceUp" || hasEndedScripts(event);
@@ -292,7 +299,9 @@ function outageStartOf(window: Window): { atMs: number; trigger: EventRecord } {
 function timeline(window: Window): FailoverPicture {
   const { change, before, after } = window;
   const { epochBefore, epoch, fromNode, toNode } = data(change);
-  const { atMs: startedAtMs, trigger } = outageStartOf(window);
+  const restore = restoreOf(change);
+  const { atMs: startedAtMs, trigger: firstSign } = outageStartOf(window);
+  const trigger = restore === undefined ? firstSign : change;
   const up = outageEndOf(window);
   const detection = before.findLast((event) => ["peerLost", "promotionAsked"].includes(event.kind));
   const decidedMs = change.atMs;
@@ -310,13 +319,14 @@ function timeline(window: Window): FailoverPicture {
     id: `${module}-${count(epoch)}`,
     module,
     kind: isFailureHandover(window, trigger) ? "failover" : kindOf(change),
+    ...(restore && { restore }),
     fromNode: text(fromNode),
     toNode: text(toNode) ?? "",
     epochBefore: count(epochBefore),
     epochAfter: count(epoch),
     trigger: {
       kind: trigger.kind,
-      reason: trigger.text,
+      reason: restore?.text ?? trigger.text,
       ...(resource === null ? {} : { resource }),
     },
     startedAtMs,

@@ -12,7 +12,8 @@ export function writesAtRisk(
 }
 
 function riskReasonOf(change: EventRecord, events: readonly EventRecord[]): string | null {
-  const { cause, epoch, toNode } = change.data ?? {};
+  const { cause, epoch, toNode, restored } = change.data ?? {};
+  if (restored !== undefined) return "a restore has replaced the data";
   if (cause === "force") return "forced by an operator";
   // No write was acknowledged before the first epoch.
   if (epoch === 1) return null;

@@ -22,7 +22,7 @@ export const EVENT_KINDS = {
   peerBack: "peerBack",
   /** The node requested promotion from the witness [epoch]. */
   promotionAsked: "promotionAsked",
-  /** A new epoch began [epochBefore, epoch, fromNode, toNode, cause]. */
+  /** A new epoch began [epochBefore, epoch, fromNode, toNode, cause; of a restore: restored, job, by]. */
   epochChanged: "epochChanged",
   /** The node began to serve its copy; records the copy's prior state [epoch, copy, sync]. */
   copyPromoted: "copyPromoted",

@@ -34,6 +34,16 @@ export const FailoverPicture = z.object({
   id: Id,
   module: ModuleName,
   kind: z.enum(["failover", "switchover", "forced", "start"]),
+  /** With the kind `forced`: a restore in place made this change. Since 0.7.0. */
+  restore: z.optional(
+    z.object({
+      /** Such as `Restored from backup 53c5cf1e`. */
+      text: Sentence,
+      jobId: Id,
+      /** Who started the job, such as `person:ann`. */
+      actor: Sentence,
+    }),
+  ),
   fromNode: z.nullable(NodeName),
   toNode: NodeName,
   epochBefore: Epoch,
@@ -57,6 +67,7 @@ export const FailoverSummary = z.pick(FailoverPicture, {
   id: true,
   module: true,
   kind: true,
+  restore: true,
   fromNode: true,
   toNode: true,
   epochBefore: true,

@@ -1,5 +1,7 @@
+import { restoreOfReason } from "../../backup/restore-reason.ts";
 import { assertNever } from "../../shared/assert.ts";
 import type { BootMs } from "../../shared/ids.ts";
+import { forceText } from "../force-text.ts";
 import { localPossibleLoss } from "../possible-loss.ts";
 import type { Command } from "../types.ts";
 import { giveUpHistory, isDiverged } from "./diverged-copy.ts";
@@ -102,13 +104,15 @@ function forcePrimary(
       const { historyId, by, reason, withoutWitness } = c;
       const started = patchDurable(s, { isStartWanted: true, isStoppedCleanly: false });
       const purpose = { kind: "force", historyId, by, reason, withoutWitness } as const;
+      const forced = forceText(c, "this node");
+      if (restoreOfReason(reason) !== null)
+        return becomeCandidate(report(started, "event", forced), purpose, nowMs);
       // Based on local knowledge only. The control plane logs its own assessment.
       const { text } = localPossibleLoss(s.config.self, {
         ...s.durable,
         historyId: s.durable.copyHistoryId,
         hasLentVote: s.durable.lentVote !== undefined,
       });
-      const forced = `${by} forced this node to be primary: ${reason}`;
       const reported = report(started, "critical", `${forced}. ${text}`);
       return becomeCandidate(reported, purpose, nowMs);
     }

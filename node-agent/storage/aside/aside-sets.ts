@@ -6,6 +6,8 @@ import { createReadStream } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
+import * as z from "zod/mini";
+import { Id } from "#model/contract/common.ts";
 import type { AsideSet } from "#model/contract/status/aside.ts";
 import { LOST_WRITES_FILE } from "#model/replication/lost-writes-file.ts";
 import { fileOfStore } from "../../platform/file-stores.ts";
@@ -21,6 +23,8 @@ export const IN_MACHINE = "";
 
 /** Marks the set of a restore, whose parts only storage/restore/restore-sets.ts can read. */
 export const RESTORE_SET = "restore.json";
+
+const UndoableSet = z.object({ jobId: Id, isIncomplete: z.optional(z.literal(false)) });
 
 export type StoredSet = Pick<AsideSet, "id" | "atMs" | "folder">;
 
@@ -77,6 +81,14 @@ export async function partsOf({ folder }: StoredSet, tree: string): Promise<stri
   return (other === undefined ? [tree] : [other, tree]).map((name) => join(folder, name));
 }
 
+/** The job whose undo can use the set. */
+async function restoreJobOf({ folder }: StoredSet): Promise<string | undefined> {
+  const record = await readFile(join(folder, RESTORE_SET), "utf8")
+    .then((text) => UndoableSet.parse(JSON.parse(text)))
+    .catch(() => undefined);
+  return record?.jobId;
+}
+
 export async function describeSet(set: StoredSet, pathsMax: number): Promise<AsideSet> {
   const origins = await originsOf(set);
   const paths: string[] = [];
@@ -87,5 +99,6 @@ export async function describeSet(set: StoredSet, pathsMax: number): Promise<Asi
     entries += 1;
     if (paths.length < pathsMax) paths.push(`${origins.get(tree) ?? tree}/${path}`);
   }
-  return { ...set, entries, paths };
+  const restoreJobId = await restoreJobOf(set);
+  return { ...set, entries, paths, ...(restoreJobId && { restoreJobId }) };
 }

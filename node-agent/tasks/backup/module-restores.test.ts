@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { extraUnless } from "#model/testing/length.ts";
 import { writeRecord } from "../../platform/atomic-file.ts";
+import { describeSet, storedSets } from "../../storage/aside/aside-sets.ts";
 import { incompleteMarker } from "../../storage/change-log/incomplete-marker.ts";
 import { readRollbackState, writeRollbackState } from "../../storage/change-log/rollback-state.ts";
 import { digestAt } from "../../storage/engine/testing/disk-changes.ts";
@@ -242,6 +243,20 @@ test("an undo does not bring back the files of an unfinished resync", async () =
   await expect(rig.stage(rig.undo(job))).rejects.toThrow("no state to return to");
   expect(files(await rig.copySet(set))).toEqual(PREVIOUS);
 });
+
+test.each([true, false])(
+  "a set names its restore only if it can be undone (%s)",
+  async (canUndo) => {
+    const { base, rig } = createApp();
+    if (!canUndo) incompleteMarker(rig.folder).set();
+    const job = rig.fromDirectory(`${base}/base`);
+    await rig.restore(job);
+    const sets = await Promise.all(
+      (await storedSets(rig.folder)).map((set) => describeSet(set, 1)),
+    );
+    expect(sets.map(({ restoreJobId }) => restoreJobId)).toEqual([canUndo ? job.jobId : undefined]);
+  },
+);
 
 test("an undo returns the root's mtime, although the restore has created its hidden folder", async () => {
   const { base, rig, shell } = createApp();

@@ -25,8 +25,10 @@ const DAY_MS = 86_400_000;
 const CLOCK = new Intl.DateTimeFormat("en-GB", { timeStyle: "short" });
 const DAY = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" });
 
-const markColor = ({ kind }: FailoverSummary): string =>
-  kind === "switchover" ? token.colorChartsThresholdNeutral : token.colorChartsThresholdNegative;
+const markColor = ({ kind, restore }: FailoverSummary): string =>
+  kind === "switchover" || restore
+    ? token.colorChartsThresholdNeutral
+    : token.colorChartsThresholdNegative;
 
 export function MarkKey({ failover }: { readonly failover: FailoverSummary }): ReactNode {
   return (

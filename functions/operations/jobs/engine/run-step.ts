@@ -98,7 +98,7 @@ export async function performAction(
   const request = {
     ...action.request,
     ...(action.request.kind === "start" && { keepsVersion: true }),
-    reason: `${jobTitle(job)} (${job.id})`,
+    reason: `${action.request.reason ?? jobTitle(job)} (${job.id})`,
   };
   const issued = await issueCommand(deps, { cluster, module }, runId, job.actor, request);
   return issued.ok ? null : afterRejectedAction("failed", issued.error);

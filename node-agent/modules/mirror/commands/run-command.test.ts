@@ -99,6 +99,15 @@ test("force-primary logs the actor, the reason and the possible data loss", asyn
   expect(rig.record?.historyId).not.toBe("id1");
 });
 
+test("the promotion of a restore logs its source instead of a force and a data loss", async () => {
+  await startAlone();
+  await run("stop");
+  await run("force-primary", { reason: "Restored from backup 0123abcd (restore_1f)" });
+  const logged = rig.events.map(({ text }) => text).join("\n");
+  expect(logged).toContain("Restored from backup 0123abcd (restore_1f): this node becomes primary");
+  expect(logged).not.toMatch(/force|data loss/);
+});
+
 test("force-primary with withoutWitness succeeds while the witness is unreachable", async () => {
   await startAlone();
   await run("stop");

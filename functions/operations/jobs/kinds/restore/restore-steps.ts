@@ -1,3 +1,4 @@
+import { ROLLED_BACK, restoredText } from "#model/backup/restore-reason.ts";
 import type { BackupOrder } from "#model/contract/jobs/backups.ts";
 import type { JobStep } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
@@ -160,13 +161,14 @@ function checkPromote(context: StepContext): Verdict {
 
 /** A forced promotion starts a new data history, so no node with the old data can take over. */
 function checkServing(context: StepContext): Verdict {
-  const { view, step } = context;
+  const { view, job, step } = context;
   const { node } = step;
+  const reason = step.isUndo ? ROLLED_BACK : restoredText(job.restore ?? {});
   const pending = awaitCommand(
     context,
     (view.witness?.epoch ?? 0) === 0
-      ? { kind: "start", node, dataFrom: node }
-      : { kind: "force-primary", node, confirm: view.id },
+      ? { kind: "start", node, dataFrom: node, reason }
+      : { kind: "force-primary", node, confirm: view.id, reason },
   );
   if (pending !== null) return pending;
   const own = view.nodes.filter(({ nodeId }) => nodeId === node);

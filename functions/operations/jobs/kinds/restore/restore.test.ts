@@ -171,3 +171,31 @@ test.each([
     expect([site.primary, (await refusal()) !== null]).toEqual([primary, isRefused]);
   },
 );
+
+test.each([
+  ["a backup", REBUILD, ["Restored from backup 0123abcd"]],
+  [
+    "the archive",
+    { ...REBUILD, atMs: Date.UTC(2027, 0, 2, 3, 4, 5) },
+    ["Restored from backup 0123abcd and the archive up to 2027-01-02 03:04:05 UTC"],
+  ],
+  ["a directory", { fromDirectory: "/srv/base" }, ["Restored from the directory /srv/base"]],
+  ["a set", { undo: "a2f81fe1" }, ["Restored to its previous files by an undo"]],
+  [
+    "unusable files",
+    REBUILD,
+    ["Restored from backup 0123abcd", "Restored to its previous files by a rollback"],
+  ],
+])(
+  "a restore from %s says so in its promotion, and warns of no loss",
+  async (source, request, texts) => {
+    const { agents, restore, failGate } = await setUp("running");
+    if (source === "unusable files") failGate("node1");
+    const { id } = await agents.until(await restore(request));
+    const events = await agents.cp.events.after("prod", 0, 1_000);
+    const promotions = events.filter(({ data }) => data?.["command"] === "force-primary");
+    const asked = promotions.filter(({ kind }) => kind === "commandAsked").map(({ text }) => text);
+    expect(asked).toEqual(texts.map((text) => `restore shop (node1): ${text} (${id})`));
+    expect(promotions.map(({ text }) => text).join()).not.toContain("force");
+  },
+);
