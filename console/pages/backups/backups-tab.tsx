@@ -29,12 +29,14 @@ import { JobResult, JobSteps } from "../jobs/job-steps.tsx";
 import { useJobs } from "../jobs/use-jobs.ts";
 import { BackupsTable } from "./backups-table.tsx";
 import { ScheduleDialog } from "./schedule-dialog.tsx";
+import { RestoreNotice } from "./undo-restore.tsx";
 
 export function BackupsTab({ module }: { readonly module: ModuleView }) {
   const { value: jobs, problem, reload } = useJobs(module.id, backupApi.listJobs);
   const job = jobs?.find(({ state }) => state === "running") ?? jobs?.[0];
   return (
     <SpaceBetween size="l">
+      {module.lastFailover?.restore && <RestoreNotice module={module} onStarted={reload} />}
       <ScheduleSection module={module} onStarted={reload} />
       <ReadFailure subject="the jobs" problem={problem} />
       {job !== undefined && (

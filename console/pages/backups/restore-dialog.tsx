@@ -15,6 +15,7 @@ import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useSession } from "../../shell/session.tsx";
 import { useRequest } from "../../shell/use-request.ts";
 import { momentText } from "../../view/format.ts";
+import { isMachine } from "../../view/machine-facts.ts";
 import { useBackups } from "./use-backups.ts";
 
 interface RestoreDialogProps {
@@ -44,6 +45,7 @@ export function RestoreDialog({ module, backup, atMs, onStarted, onClose }: Rest
   const request = useRequest(useSession().api);
   const [destination, setDestination] = useState("directory");
   const [typed, setTyped] = useState("");
+  const [path, setPath] = useState("");
   const [discard, setDiscard] = useState(false);
   const isInPlace = destination === "module";
   const node = backup.nodes.find((id) => id === module.witness?.primary) ?? backup.nodes[0];
@@ -53,6 +55,7 @@ export function RestoreDialog({ module, backup, atMs, onStarted, onClose }: Rest
       atMs,
       node,
       discard: (isInPlace && discard) || undefined,
+      path: (!isInPlace && path.trim()) || undefined,
       [isInPlace ? "confirm" : "to"]: typed,
     };
     const input = { c: clusterId, m: module.id, body };
@@ -111,6 +114,20 @@ export function RestoreDialog({ module, backup, atMs, onStarted, onClose }: Rest
           onChange={({ detail }) => setTyped(detail.value)}
         />
       </Field>
+      {!isInPlace && (
+        <Field
+          name="path"
+          label="File or folder - optional"
+          description={`Restores only this path${isMachine(module) ? " inside the machine" : ""}.`}
+        >
+          <Input
+            value={path}
+            autoComplete={false}
+            spellcheck={false}
+            onChange={({ detail }) => setPath(detail.value)}
+          />
+        </Field>
+      )}
     </Dialog>
   );
 }

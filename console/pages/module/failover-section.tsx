@@ -7,7 +7,9 @@ import ExpandableSection from "@cloudscape-design/components/expandable-section"
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Spinner from "@cloudscape-design/components/spinner";
+import { setToUndo } from "#model/backup/undo-restore.ts";
 import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
+import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { describeProblem } from "../../api/client.ts";
 import { byPosition } from "../../shell/by-position.tsx";
 import { useCluster } from "../../shell/cluster-context.tsx";
@@ -19,11 +21,19 @@ import {
   isOrderUnsure,
 } from "../../view/failover-drawing.ts";
 import { momentText, offsetText } from "../../view/format.ts";
+import { UndoButton } from "../backups/undo-restore.tsx";
 import { FailoverLanes } from "./failover-picture.tsx";
 import { useFailover } from "./use-failover.ts";
 
 /** Loads its own data, so that an error affects only this section. */
-export function FailoverSection({ summary }: { readonly summary: FailoverSummary }) {
+export function FailoverSection({
+  module,
+  summary,
+}: {
+  readonly module: ModuleView;
+  readonly summary: FailoverSummary;
+}) {
+  const set = setToUndo(module, summary);
   const { clusterId } = useCluster();
   const { picture, problem, retry } = useFailover(clusterId, summary);
   return (
@@ -32,6 +42,7 @@ export function FailoverSection({ summary }: { readonly summary: FailoverSummary
         <Header
           variant="h2"
           description={`${momentText(summary.startedAtMs)}, epoch ${summary.epochBefore} to ${summary.epochAfter}`}
+          actions={set && <UndoButton module={module} set={set} />}
         >
           {failoverName(summary)}
         </Header>

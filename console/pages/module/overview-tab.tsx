@@ -26,6 +26,9 @@ const AVAILABILITY_POLL_MS = 60_000;
 const MachineSection = lazy(async () => ({
   default: (await import("./machine-section.tsx")).MachineSection,
 }));
+const RestoreNotice = lazy(async () => ({
+  default: (await import("../backups/undo-restore.tsx")).RestoreNotice,
+}));
 
 export function OverviewTab({ module }: { readonly module: ModuleView }): ReactNode {
   return (
@@ -70,6 +73,7 @@ function Summary({ module }: { readonly module: ModuleView }): ReactNode {
           jobs={jobs.value}
         />
         <Facts facts={facts} />
+        <Suspense>{module.lastFailover?.restore && <RestoreNotice module={module} />}</Suspense>
         {warnings.length + notices.length > 0 && (
           <SpaceBetween size="xxs">
             {byPosition(warnings, (text) => (

@@ -1,6 +1,10 @@
 import Alert from "@cloudscape-design/components/alert";
+import Box from "@cloudscape-design/components/box";
+import Button from "@cloudscape-design/components/button";
 import type { ReactNode } from "react";
+import { useNavigate } from "react-router";
 import type { LocatedProblem } from "#model/states/problems.ts";
+import { ASIDE_ANCHOR } from "../../shell/paths.ts";
 import { ProblemButtons } from "./remedies/remedy-context.tsx";
 
 export function problemAlert(problem: LocatedProblem): ReactNode {
@@ -14,7 +18,19 @@ export function problemAlert(problem: LocatedProblem): ReactNode {
         </div>
       )}
       <ProblemButtons problem={problem} />
+      {problem.code === "writesSetAside" && <AsideLink />}
     </Alert>
+  );
+}
+
+function AsideLink(): ReactNode {
+  const navigate = useNavigate();
+  return (
+    <Box margin={{ top: "xs" }}>
+      <Button onClick={() => void navigate({ search: "tab=replication", hash: ASIDE_ANCHOR })}>
+        Show set-aside files
+      </Button>
+    </Box>
   );
 }
 

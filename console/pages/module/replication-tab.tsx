@@ -2,6 +2,7 @@ import Box from "@cloudscape-design/components/box";
 import Container from "@cloudscape-design/components/container";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
+import { lazy, Suspense } from "react";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { Facts } from "../../shell/facts.tsx";
@@ -12,6 +13,10 @@ import { MoveSection } from "../jobs/move-section.tsx";
 import { ComparisonSection } from "./comparison-section.tsx";
 import { NodesTable } from "./nodes-table.tsx";
 import { Resync } from "./resync-progress.tsx";
+
+const AsideSection = lazy(async () => ({
+  default: (await import("./aside/aside-section.tsx")).AsideSection,
+}));
 
 export function ReplicationTab({ module }: { readonly module: ModuleView }) {
   const { isStale, nowMs, state } = useCluster();
@@ -28,6 +33,9 @@ export function ReplicationTab({ module }: { readonly module: ModuleView }) {
       ) : (
         <ComparisonSection module={module} />
       )}
+      <Suspense>
+        <AsideSection module={module} />
+      </Suspense>
       {entries.map((entry) => (
         <NodeReplication key={entry.nodeId} entry={entry} />
       ))}

@@ -106,7 +106,9 @@ export function FailoversTab({ module }: { readonly module: ModuleView }) {
         }
         empty={<Empty>The primary has not changed yet.</Empty>}
       />
-      {selected !== undefined && <FailoverSection key={selected.id} summary={selected} />}
+      {selected !== undefined && (
+        <FailoverSection key={selected.id} module={module} summary={selected} />
+      )}
       {value !== null && index < 0 && <Empty>Failover {urlId} is not in the event log.</Empty>}
       {isLinked && outlook}
     </SpaceBetween>
