@@ -53,7 +53,7 @@ describe.skipIf(LACKING !== "")(`the backup guide${LACKING}`, () => {
     // The full resync into another history would have replaced this marker.
     expect(await joinedAt()).toBe(joined);
     expect(await site.cli("replication aside ls db")).toContain(`${database.dataDirectory}/`);
-    await eventually(() => receivedAlerts(site.lab)).toContain("db was restored to earlier data");
+    await eventually(() => receivedAlerts(site.lab)).toContain("db was restored from backup ");
     await eventually(() => receivedAlerts(site.lab)).toContain("db is Protected after its restore");
   }, 600_000);
 
