@@ -83,7 +83,7 @@ describe("a mirror's topology", () => {
 
   test.each([
     ["normal", ["Runs the application", "Standing by"]],
-    ["failing-over", ["Last report 42 s ago", "Running start_prim"]],
+    ["failing-over", ["Last report 42 s ago", "running start_prim"]],
     ["down", ["Last report 42 s ago", ""]],
   ] as const)("%s: a node's activity does not repeat the module's reason", (scenario, texts) => {
     expect(topology(scenario).nodes.map(({ activity }) => activity)).toEqual(texts);
