@@ -60,6 +60,9 @@ async function machine(path: string) {
   const site = await agents.addSite("prod", "vip=10.0.0.50");
   const { cp, validateModule } = agents.deps;
   unwrap(await putCluster(cp, "prod", { nodes: NODES }, "test"));
+  const capabilities = ["patch", "upgrade", "machinePatch", "machineRuntime", "rehearsal"];
+  site.overrideNodeReport = () => ({ capabilities });
+  await agents.act();
   const cluster = async () =>
     ClusterRecord.parse((await cp.clusters.read(EVERYWHERE, "prod"))?.value);
   const draft = { base: { template: "machine" }, values: { address: "10.0.0.12/24" } };
@@ -76,7 +79,6 @@ async function machine(path: string) {
     machine: { image: IMAGE, hasDisk: true, isRunning: state === "PRIM", inside: INSIDE },
     ...(nodeId === "node2" && standby),
   });
-  site.overrideNodeReport = () => ({ capabilities: ["patch", "machinePatch"] });
   await agents.act();
   site.commands.length = 0;
   async function answer(nodeId: string): Promise<void> {
