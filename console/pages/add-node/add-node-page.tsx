@@ -18,7 +18,11 @@ import { useRequest } from "../../shell/use-request.ts";
 import { JoiningNode } from "./joining-node.tsx";
 import { NodeForm } from "./node-form.tsx";
 
-export const AddNodePage = gatedPage("Add node", nodeApi.createToken, supportedPage("Add node", "addNode", AddNode));
+export const AddNodePage = gatedPage(
+  "Add node",
+  nodeApi.createToken,
+  supportedPage("Add node", "addNode", AddNode),
+);
 
 function AddNode() {
   const { clusterId, state } = useCluster();

@@ -1,7 +1,7 @@
 import { useEffect } from "react";
 import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
-import { backupApi } from "#model/contract/routes/backup.ts";
-import { jobApi, protectApi } from "#model/contract/routes/job.ts";
+import type { backupApi } from "#model/contract/routes/backup.ts";
+import { jobApi, type protectApi } from "#model/contract/routes/job.ts";
 import { useCluster } from "../../shell/cluster-context.tsx";
 import { type Polled, usePolledRoute } from "../../shell/use-polled-route.ts";
 

@@ -4,7 +4,7 @@ import { ROLLOUT_CLUSTERS_MAX } from "#model/contract/jobs/jobs.ts";
 import { statusApi } from "#model/contract/routes/status.ts";
 import { FLEET_PAGE_MAX, type FleetRow } from "#model/contract/status/fleet.ts";
 import { ok, type Result } from "#model/shared/result.ts";
-import { type ApiClient, type ApiProblem } from "../../api/client.ts";
+import type { ApiClient, ApiProblem } from "../../api/client.ts";
 import { useSession } from "../../shell/session.tsx";
 
 const RETRY_MS = 5_000;

@@ -10,7 +10,7 @@ import Spinner from "@cloudscape-design/components/spinner";
 import { type ReactNode, useEffect, useState } from "react";
 import type { SignInWays } from "#model/contract/access/users.ts";
 import { sessionApi } from "#model/contract/routes/session.ts";
-import { type ApiClient, type ApiProblem } from "../../api/client.ts";
+import type { ApiClient, ApiProblem } from "../../api/client.ts";
 import { Field, RequestForm } from "../../shell/form.tsx";
 import { ProblemAlert } from "../../shell/problem-alert.tsx";
 import { useRequest } from "../../shell/use-request.ts";

@@ -27,7 +27,10 @@ const LAST_USE_INTERVAL_MS = 3_600_000;
 /** Keys of an identity provider's user stop working this long after the user's last sign-in. */
 const PROVIDER_CLAIMS_TTL_MS = 30 * 24 * 3_600_000;
 
-const viewOf = ({ accountId, accountSerial, lineage, share, ...key }: KeyRecord): KeyView => ({ ...key, ownerId: accountId });
+const viewOf = ({ accountId, accountSerial, lineage, share, ...key }: KeyRecord): KeyView => ({
+  ...key,
+  ownerId: accountId,
+});
 
 /**
  * A user has one share of keys, and so has a key that a global admin issues to a customer. Keys
@@ -58,10 +61,14 @@ export class ApiKeys {
   /** Omits the keys of removed accounts, which an interrupted removal or a release before 0.7.0 has left. */
   async #stored(accountId: string | null): Promise<readonly Versioned<KeyRecord>[]> {
     const { accounts, keys } = this.#deps.records;
-    const owners = accountId === null ? await accounts.list(EVERYWHERE) : [await accounts.read(EVERYWHERE, accountId)];
+    const owners =
+      accountId === null
+        ? await accounts.list(EVERYWHERE)
+        : [await accounts.read(EVERYWHERE, accountId)];
     const serials = new Set([MACHINE.id, ...owners.map((owner) => owner?.value.serial)]);
     return (await keys.list(EVERYWHERE)).filter(
-      ({ value }) => serials.has(value.accountSerial) && (accountId === null || value.accountId === accountId),
+      ({ value }) =>
+        serials.has(value.accountSerial) && (accountId === null || value.accountId === accountId),
     );
   }
 

@@ -8,7 +8,8 @@ import { Users } from "./users.ts";
 
 const grants = { prod: "viewer" } as const;
 const passwordCost = { cost: 1024, blockSize: 8, parallelization: 1 };
-const openUsers = (): Users => new Users(memoryControlPlane(), { machineSecret: null, passwordCost });
+const openUsers = (): Users =>
+  new Users(memoryControlPlane(), { machineSecret: null, passwordCost });
 
 async function addWithKey(users: Users, name: string, keyName: string): Promise<User> {
   const { person } = unwrap(await users.accounts.invite(name, grants));
@@ -21,7 +22,9 @@ test("removing a user deletes their keys, and no others", async () => {
   const users = openUsers();
   await addWithKey(users, "ann", "kept");
   unwrap(await users.accounts.remove((await addWithKey(users, "bob", "old")).id));
-  expect(await users.deps.records.keys.list(EVERYWHERE)).toMatchObject([{ value: { name: "kept" } }]);
+  expect(await users.deps.records.keys.list(EVERYWHERE)).toMatchObject([
+    { value: { name: "kept" } },
+  ]);
 });
 
 test("a key that outlived its owner is listed neither for a later user of that name nor for admins", async () => {

@@ -1,7 +1,7 @@
 /** `GET /openapi.json`: the route table, as OpenAPI 3.1 (which takes JSON Schema as it is). */
 
 import * as z from "zod/mini";
-import { type RouteRole, type RouteScope } from "#model/contract/access/permissions.ts";
+import type { RouteRole, RouteScope } from "#model/contract/access/permissions.ts";
 import { Id } from "#model/contract/common.ts";
 import { ApiError, ERROR_STATUS } from "#model/contract/errors.ts";
 import { declareRoute } from "#model/contract/routes/route.ts";

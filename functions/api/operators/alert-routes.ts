@@ -1,7 +1,6 @@
 /** Alerts and their channels. No response and no audit entry holds a channel's secret. */
 
 import { ADMIN_OF_ALL_CLUSTERS } from "#model/contract/access/permissions.ts";
-import { readOpenAlerts } from "../../operations/alerts/evidence.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { alertApi, fleetChannelApi } from "#model/contract/routes/alert.ts";
 import { type ChannelSettings, FLEET } from "#model/contract/status/alerts.ts";
@@ -20,6 +19,7 @@ import {
   testChannel,
   withChannel,
 } from "../../operations/alerts/channels.ts";
+import { readOpenAlerts } from "../../operations/alerts/evidence.ts";
 import { alertSettings, readFleetAlerts } from "../../operations/alerts/records.ts";
 import { newestFirst, pageOf } from "../../state/paging.ts";
 import { EVERYWHERE } from "../../state/records.ts";

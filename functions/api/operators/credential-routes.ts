@@ -36,12 +36,15 @@ const tokenRoutes = (deps: ApiDeps): readonly Route[] => [
           id,
           node,
           createdBy: madeBy,
- createdAtMs,
+          createdAtMs,
           expiresAtMs,
         }))
         .sort((a, b) => a.expiresAtMs - b.expiresAtMs);
       const { items, next } = pageOf(tokens, query, ({ id }) => id);
-      const marked = await markRemovedActors(deps.users.accounts, items, (token) => ({ actor: token.createdBy, atMs: token.createdAtMs }));
+      const marked = await markRemovedActors(deps.users.accounts, items, (token) => ({
+        actor: token.createdBy,
+        atMs: token.createdAtMs,
+      }));
       return ok({ tokens: marked, next });
     },
   }),

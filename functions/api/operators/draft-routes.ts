@@ -57,7 +57,10 @@ const versionsRoute = (deps: ApiDeps): Route =>
       if (!found.ok) return found;
       const all = storedVersions(targetOf(deps, found.value.cluster, m));
       const { items, next } = pageOf(all, query, ({ version }) => newestFirst(version, m));
-      const versions = await markRemovedActors(deps.users.accounts, items, (entry) => ({ actor: entry.uploadedBy, atMs: entry.uploadedAtMs }));
+      const versions = await markRemovedActors(deps.users.accounts, items, (entry) => ({
+        actor: entry.uploadedBy,
+        atMs: entry.uploadedAtMs,
+      }));
       return ok({ versions, next });
     },
   });

@@ -1,7 +1,5 @@
 /** Tests alerts end to end, from reports and events to a real receiver, with a fake clock. */
-import { assert } from "vitest";
-import { readOpenAlerts } from "./evidence.ts";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, assert, beforeEach, expect, test } from "vitest";
 import { ATTEMPTS_MAX, HISTORY_MAX } from "#model/alerts/delivery.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { Preflight } from "#model/contract/diagnostics/preflight.ts";
@@ -15,6 +13,7 @@ import { LOOPBACK, WEBHOOK_SECRET, WebhookReceiver } from "../../testing/webhook
 import { processReport } from "../../witness/reports.ts";
 import { runAlertPass } from "./alert-pass.ts";
 import { changeSettings, readAlerting, withChannel } from "./channels.ts";
+import { readOpenAlerts } from "./evidence.ts";
 
 type Reports = readonly [Partial<ModuleReport>?, Partial<ModuleReport>?];
 const PROTECTED: Reports = [];

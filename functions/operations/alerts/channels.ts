@@ -1,5 +1,5 @@
 /** Manages the channels of a cluster, or those of all clusters if the cluster's name is `FLEET`. */
-import { withRetired } from "./retired-channels.ts";
+
 import { isIP } from "node:net";
 import { newDelivery } from "#model/alerts/delivery.ts";
 import { type ApiFailure, failure, inField, invalidField } from "#model/contract/errors.ts";
@@ -31,6 +31,7 @@ import {
   STATE,
   stateOf,
 } from "./records.ts";
+import { withRetired } from "./retired-channels.ts";
 import { type SendDeps, send } from "./send.ts";
 
 type Outcome<T> = Promise<Result<T, ApiFailure>>;

@@ -2,7 +2,7 @@
  * Claims the messages that are due in one conditional write, and then sends them. Passes may run
  * concurrently, and a message arrives at least once.
  */
-import { destinationsOf, isFor } from "./retired-channels.ts";
+
 import {
   type AlertLog,
   ATTEMPTS_MAX,
@@ -31,6 +31,7 @@ import {
   STATE,
   stateOf,
 } from "./records.ts";
+import { destinationsOf, isFor } from "./retired-channels.ts";
 import { type SendDeps, send } from "./send.ts";
 
 export const NEVER = Number.POSITIVE_INFINITY;

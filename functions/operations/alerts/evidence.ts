@@ -1,23 +1,22 @@
 /** Reads the inputs for alerts: unplanned changes of primary, restarts and module status. */
 
-import { openAlerts } from "#model/alerts/decide-alerts.ts";
-import type { Alert } from "#model/contract/status/alerts.ts";
-import { EVERYWHERE } from "../../state/records.ts";
-import type { AlertState } from "./records.ts";
 import { type Finding, type Observation, observe } from "#model/alerts/conditions.ts";
-import { DETAIL_LENGTH_MAX, type Incident } from "#model/alerts/decide-alerts.ts";
+import { DETAIL_LENGTH_MAX, type Incident, openAlerts } from "#model/alerts/decide-alerts.ts";
 import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
+import type { Alert } from "#model/contract/status/alerts.ts";
 import type { EventRecord } from "#model/contract/status/events.ts";
 import type { FailoverPicture } from "#model/contract/status/failover.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { isRedundant } from "#model/states/module-health.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
+import { EVERYWHERE } from "../../state/records.ts";
 import { failoverTimelines } from "../../witness/failovers/failover-timeline.ts";
 import { capacityFindings } from "../preflight/capacity-finding.ts";
 import { evaluatePreflight } from "../preflight/evaluate-preflight.ts";
 import type { Preflights } from "../preflight/preflights.ts";
 import { readStatus } from "../status/read-status.ts";
+import type { AlertState } from "./records.ts";
 import { restoreIncident, withRunningRestore } from "./restores.ts";
 
 const EVENTS_PER_PASS_MAX = 1_000;

@@ -2,7 +2,7 @@
  * Alerts for the channels of all clusters. Each cluster's pass stores its new alerts in its outbox,
  * and then appends them to one log. The fleet's pass delivers that log.
  */
-import { destinationsOf } from "./retired-channels.ts";
+
 import { FLEET_PENDING_MAX } from "#model/alerts/delivery.ts";
 import { type Alert, FLEET, SentAlert } from "#model/contract/status/alerts.ts";
 import { ok } from "#model/shared/result.ts";
@@ -20,6 +20,7 @@ import {
   STATE,
   stateOf,
 } from "./records.ts";
+import { destinationsOf } from "./retired-channels.ts";
 
 /** Reached only while the fleet's log rejects writes. */
 const OUTBOX_MAX = 300;

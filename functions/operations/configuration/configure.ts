@@ -47,9 +47,9 @@ import { cloudArpRefusal } from "./cloud-arp-refusal.ts";
 import { creationRefusal } from "./creation-refusal.ts";
 import { startedModules } from "./node-configuration.ts";
 import { machineRefusal, publicDriverRefusal, releaseRefusal } from "./release-refusal.ts";
-import { playgroundRefusal } from "./support-refusal.ts";
 import { repeatedVersion } from "./repeated-upload.ts";
 import { completeSecrets } from "./secret-parameters.ts";
+import { playgroundRefusal } from "./support-refusal.ts";
 import { type SystemRefusals, systemRefusal } from "./system-refusal.ts";
 
 interface ValidatedModule {

@@ -58,7 +58,7 @@ export const StoredVersions = z.object({
   versions: z.array(
     z.extend(z.omit(ModuleEntry, { nodes: true, rollout: true }), {
       status: z.enum(["pending", "active", "earlier"]),
-...ACTOR_STATUS,
+      ...ACTOR_STATUS,
     }),
   ),
 });

@@ -3,13 +3,13 @@
  * probe.
  */
 
-import { isMachine } from "#model/machine/machine-status.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ModuleReport, ProbeSwitchoverFacts } from "#model/contract/agent/report.ts";
 import { servicePortsOf } from "#model/health/probe-plan.ts";
 import { missingProbeSetting } from "#model/health/probe-setting.ts";
 import { PROBE_UNCONFIRMED } from "#model/health/probe-switchover.ts";
+import { isMachine } from "#model/machine/machine-status.ts";
 import type { ModuleConfig } from "#model/module/config.ts";
 import type { PortScope } from "#model/module/port-scope.ts";
 import { settingText } from "#model/module/variables.ts";

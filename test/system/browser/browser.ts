@@ -16,7 +16,9 @@ export const HAS_CHROMIUM = whyNoChromium() === null;
 export const SKIP_NOTE = lacking("Chromium", whyNoChromium());
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
-const PAGE_SCRIPTS = ["checks.js", "duplicate-keys.js"].map((name) => readFileSync(join(import.meta.dirname, "page-scripts", name), "utf8"));
+const PAGE_SCRIPTS = ["checks.js", "duplicate-keys.js"].map((name) =>
+  readFileSync(join(import.meta.dirname, "page-scripts", name), "utf8"),
+);
 /** Generous, because the browser runs at a low priority beside other system tests. */
 export const STEP_MS_MAX = 45_000;
 

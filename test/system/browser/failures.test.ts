@@ -20,7 +20,12 @@ const SHOWN = /Error: node1 sent a malformed answer\./;
 const fail = (route: Route): Promise<void> =>
   route.fulfill({
     status: 503,
-    json: { code: "unavailable", message: "node1 sent a malformed answer", remedy: "", requestId: "req_1" },
+    json: {
+      code: "unavailable",
+      message: "node1 sent a malformed answer",
+      remedy: "",
+      requestId: "req_1",
+    },
   });
 
 async function visit(path: string): Promise<Page> {
@@ -89,7 +94,8 @@ describe.skipIf(!HAS_CHROMIUM)(`failed requests${SKIP_NOTE}`, () => {
 
   test("a page whose script fails to load offers a reload, and the other pages still work", async () => {
     const page = await visit("/c/prod");
-    const follow = (name: string) => page.getByRole("navigation").getByRole("link", { name }).click();
+    const follow = (name: string) =>
+      page.getByRole("navigation").getByRole("link", { name }).click();
     await page.route("**/assets/tokens-page-*.js", (route) => route.abort(), { times: 1 });
     await follow("Join tokens");
     await visibleText(page, "This page could not be shown").waitFor();

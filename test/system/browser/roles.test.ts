@@ -47,21 +47,27 @@ const FOR_CLUSTER_ADMINS = ["Add channel", "Add node", "Create token", "Uninstal
 const FOR_ADMINS = ["Add user", "Create cluster"];
 
 describe.skipIf(!HAS_CHROMIUM)(`roles${SKIP_NOTE}`, { timeout: 240_000 }, () => {
-  test("dialogs offer only the clusters, roles and channels that the user may choose", EXTRA, async () => {
-    const { page } = await openPage();
-    await signInAs(page, server, "carl", { prod: "admin", test: "viewer" });
-    const walker = new Walker(page);
-    await page.getByRole("button", { name: "Create API key" }).click();
-    await page.getByRole("button", { name: /Cluster test/ }).click();
-    const options = page.getByRole("option", { disabled: false });
-    await expect.poll(() => options.allInnerTexts()).toEqual([/^No role/, /^Viewer/].map((text) => expect.stringMatching(text)));
-    await walker.open("/patches");
-    await page.getByRole("button", { name: "Start a patch" }).click();
-    await visibleText(page, "0 of 1 selected").waitFor();
-    await walker.open("/c/prod/notifications");
-    await page.getByRole("button", { name: "Add channel" }).click();
-    expect(await page.getByRole("radio", { name: /SNS/ }).isDisabled()).toBe(true);
-  });
+  test(
+    "dialogs offer only the clusters, roles and channels that the user may choose",
+    EXTRA,
+    async () => {
+      const { page } = await openPage();
+      await signInAs(page, server, "carl", { prod: "admin", test: "viewer" });
+      const walker = new Walker(page);
+      await page.getByRole("button", { name: "Create API key" }).click();
+      await page.getByRole("button", { name: /Cluster test/ }).click();
+      const options = page.getByRole("option", { disabled: false });
+      await expect
+        .poll(() => options.allInnerTexts())
+        .toEqual([/^No role/, /^Viewer/].map((text) => expect.stringMatching(text)));
+      await walker.open("/patches");
+      await page.getByRole("button", { name: "Start a patch" }).click();
+      await visibleText(page, "0 of 1 selected").waitFor();
+      await walker.open("/c/prod/notifications");
+      await page.getByRole("button", { name: "Add channel" }).click();
+      expect(await page.getByRole("radio", { name: /SNS/ }).isDisabled()).toBe(true);
+    },
+  );
 
   test("a refusal reloads the roles of a user who has lost one", EXTRA, async () => {
     const { page } = await openPage();
@@ -75,32 +81,36 @@ describe.skipIf(!HAS_CHROMIUM)(`roles${SKIP_NOTE}`, { timeout: 240_000 }, () => 
     await page.getByRole("button", { name: "Create token", disabled: true }).waitFor();
   });
 
-  test("a new user does not inherit the keys or changes of a removed one of that name", EXTRA, async () => {
-    const [old, ann] = [await openPage(), await openPage()];
-    await signInAs(old.page, server, "bob", { prod: "viewer" });
-    await old.page.getByRole("button", { name: "Create API key" }).click();
-    await old.page.getByRole("dialog").getByLabel("Name").fill("laptop");
-    await old.page.getByRole("button", { name: /Cluster prod/ }).click();
-    await old.page.getByRole("option", { name: /Viewer/ }).click();
-    await old.page.getByRole("button", { name: "Create key" }).click();
-    await visibleText(old.page, "It will not be shown again.").waitFor();
+  test(
+    "a new user does not inherit the keys or changes of a removed one of that name",
+    EXTRA,
+    async () => {
+      const [old, ann] = [await openPage(), await openPage()];
+      await signInAs(old.page, server, "bob", { prod: "viewer" });
+      await old.page.getByRole("button", { name: "Create API key" }).click();
+      await old.page.getByRole("dialog").getByLabel("Name").fill("laptop");
+      await old.page.getByRole("button", { name: /Cluster prod/ }).click();
+      await old.page.getByRole("option", { name: /Viewer/ }).click();
+      await old.page.getByRole("button", { name: "Create key" }).click();
+      await visibleText(old.page, "It will not be shown again.").waitFor();
 
-    await signInAs(ann.page, server, "ann", { "*": "admin" });
-    const walker = new Walker(ann.page);
-    await walker.open("/people");
-    await ann.page.getByRole("rowheader", { name: "laptop" }).waitFor();
-    await ann.page.getByRole("button", { name: "Actions for bob" }).click();
-    await ann.page.getByRole("menuitem", { name: "Remove user…" }).click();
-    await ann.page.getByRole("button", { name: "Remove user" }).click();
-    await visibleText(ann.page, "No API keys.").waitFor();
+      await signInAs(ann.page, server, "ann", { "*": "admin" });
+      const walker = new Walker(ann.page);
+      await walker.open("/people");
+      await ann.page.getByRole("rowheader", { name: "laptop" }).waitFor();
+      await ann.page.getByRole("button", { name: "Actions for bob" }).click();
+      await ann.page.getByRole("menuitem", { name: "Remove user…" }).click();
+      await ann.page.getByRole("button", { name: "Remove user" }).click();
+      await visibleText(ann.page, "No API keys.").waitFor();
 
-    const next = await openPage();
-    await signInAs(next.page, server, "bob", { prod: "viewer" });
-    await visibleText(next.page, "No API keys.").waitFor();
-    await walker.open("/audit");
-    const row = ann.page.getByRole("row", { name: "key create laptop" });
-    await row.getByText("bob (removed)").waitFor();
-  });
+      const next = await openPage();
+      await signInAs(next.page, server, "bob", { prod: "viewer" });
+      await visibleText(next.page, "No API keys.").waitFor();
+      await walker.open("/audit");
+      const row = ann.page.getByRole("row", { name: "key create laptop" });
+      await row.getByText("bob (removed)").waitFor();
+    },
+  );
 
   test("a viewer is offered no change on any page", async () => {
     const offered = await walkAs("vera", { prod: "viewer" });

@@ -11,8 +11,10 @@ import { STEP_MS_MAX } from "./browser.ts";
 import { DIST } from "./built-console.ts";
 
 export const MODULE = "/c/prod/modules/shop";
-const TABS = "replication events configuration nodes backups charts checkers failovers availability logs";
-const CLUSTER_PAGES = "nodes events alerts notifications tokens certificates audit settings add-node create-module protect";
+const TABS =
+  "replication events configuration nodes backups charts checkers failovers availability logs";
+const CLUSTER_PAGES =
+  "nodes events alerts notifications tokens certificates audit settings add-node create-module protect";
 const OTHER_PAGES = "rollouts patches upgrades notifications clusters/create account people audit";
 
 export const PAGES = [
@@ -96,7 +98,8 @@ export class Walker {
   /** Waits until the page has its responses. */
   async settle(): Promise<void> {
     this.#activeAtMs = performance.now();
-    const isQuiet = () => this.#pending.size === 0 && performance.now() - this.#activeAtMs > QUIET_MS;
+    const isQuiet = () =>
+      this.#pending.size === 0 && performance.now() - this.#activeAtMs > QUIET_MS;
     await expect.poll(isQuiet, { timeout: STEP_MS_MAX }).toBe(true);
   }
 

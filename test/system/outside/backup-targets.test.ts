@@ -41,7 +41,7 @@ describe.skipIf(LACKING !== "").each([
   afterEach(() => void vi.unstubAllEnvs());
 
   /** Selects restic, rclone and ssh. The host may have no ssh. */
-  function useClients(clients: (typeof CLIENTS)[number]): void {
+  function selectClients(clients: (typeof CLIENTS)[number]): void {
     const path = [process.env["PATH"], programs];
     vi.stubEnv("PATH", (clients === "a recent" ? path.toReversed() : path).join(":"));
     for (const [name, value] of Object.entries(target.environment ?? {})) vi.stubEnv(name, value);
@@ -68,7 +68,7 @@ describe.skipIf(LACKING !== "").each([
   }
 
   test.each(CLIENTS)("%s restic takes, expires and restores scheduled backups", async (clients) => {
-    useClients(clients);
+    selectClients(clients);
     const rig = await enable(target, { keep: "1,1s" });
     await runSchedule(rig);
     const id = await runSchedule(rig);
@@ -77,7 +77,7 @@ describe.skipIf(LACKING !== "").each([
   });
 
   test.each(CLIENTS)("%s restic reports rejected credentials as such", async (clients) => {
-    useClients(clients);
+    selectClients(clients);
     for (const [what, changes] of Object.entries(target.rejected)) {
       const credentials = { ...target.credentials, ...changes };
       const error = await enable({ ...target, credentials }).catch(String);
@@ -89,7 +89,7 @@ describe.skipIf(LACKING !== "").each([
   test.skipIf(!canMount)(
     `a continuous backup restores a time between two writes${NEEDS_MOUNT}`,
     async () => {
-      useClients("the host's");
+      selectClients("the host's");
       const rig = await ArchiveRig.using(await enable(target, { archiveEveryMs: 200 }));
       const write = () => {
         writeFileSync(`${rig.live()}/orders`, randomBytes(100_000));
@@ -103,7 +103,7 @@ describe.skipIf(LACKING !== "").each([
 
   if (!hasAppendOnly) return;
   test("an append-only target takes backups, and a node cannot delete them", async () => {
-    useClients("the host's");
+    selectClients("the host's");
     assert(target.appendOnly);
     const rig = await enable(target.appendOnly, { isAppendOnly: true });
     const id = await runSchedule(rig);

@@ -86,7 +86,10 @@ describe.skipIf(!HAS_CHROMIUM)(`a service in the console${SKIP_NOTE}`, () => {
   });
 
   test("after a release on the primary, a rehearsal fails until the standby is synced", async () => {
-    await site.on("node1", `sed -i /format-2/d ${PROGRAM}; date >/var/lib/shop/format-2; sync -f /var/lib/shop`);
+    await site.on(
+      "node1",
+      `sed -i /format-2/d ${PROGRAM}; date >/var/lib/shop/format-2; sync -f /var/lib/shop`,
+    );
     const page = await openConsole(site, "/c/prod/modules/shop");
     await page.getByRole("tab", { name: "Failovers" }).click();
     const panel = page.getByRole("tabpanel");

@@ -1,8 +1,8 @@
 import type { Stranded } from "#model/contract/agent/report.ts";
 import type { Divergence, LoneCopy } from "#model/quorum/divergence.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
-import { divergenceOf } from "#model/quorum/node/diverged-copy.ts";
 import { awaitsCopyChoice } from "#model/quorum/node/copy.ts";
+import { divergenceOf } from "#model/quorum/node/diverged-copy.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
 import { loneCopyOf } from "#model/quorum/node/lone-copy.ts";
 import { type WaitCause, waitCause } from "#model/quorum/node/promotion-intent.ts";

@@ -4,11 +4,11 @@ import {
   unmanagedRemedy,
   unmanagedText,
 } from "#model/contract/agent/capabilities.ts";
-import { whyUnsupported } from "#model/states/supported-actions.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { PatchRun } from "#model/contract/jobs/patching.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle, openDrains } from "#model/jobs/job-text.ts";
+import { whyUnsupported } from "#model/states/supported-actions.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { isReportStale } from "../../../../witness/reports.ts";
 import { type JobDeps, readViews } from "../../engine/job-deps.ts";
