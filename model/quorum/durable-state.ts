@@ -90,6 +90,8 @@ export type DurableState = {
   readonly isStoppedCleanly: boolean;
   /** Whether the last start or stop command was a start. */
   readonly isStartWanted: boolean;
+  /** Secondary: a boot has ended its stop, and no operator has started it since. Since 0.7.0. */
+  readonly isStartedByBoot?: true;
   /** The longest lease that this node has granted. After a restart, promotion waits that long. */
   readonly longestPromiseMs: number;
   /** The witness store that last answered this node. */

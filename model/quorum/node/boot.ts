@@ -105,9 +105,11 @@ function bootDurable(
     durable.hasForgotten &&
     e.watermarks !== undefined &&
     (durable.outdated || e.watermarks.historyId !== null);
+  const endsStop = isStartWanted && !durable.isStartWanted;
   return {
     ...withChoiceOfForce(durable),
     ...(hasLostState ? { mayBeLoneCopy: true } : {}),
+    ...(endsStop && durable.primary === config.peers[0] ? { isStartedByBoot: true } : {}),
     standingVotes,
     bootId: e.bootId,
     maintenance: carryOver(durable.maintenance, isSameBoot, nowMs, e.nowUnixMs ?? null, isPrimary),

@@ -8,7 +8,7 @@ import { giveUpHistory, isDiverged } from "./diverged-copy.ts";
 import { livePeers } from "./facts.ts";
 import { firstHandoverStep, successorOf } from "./lead.ts";
 import { beginMaintenance, endMaintenance } from "./maintenance.ts";
-import { noteJointCommand } from "./module-stop.ts";
+import { endBootStart, noteJointCommand } from "./module-stop.ts";
 import { becomeCandidate } from "./promote.ts";
 import {
   type NodeState,
@@ -25,7 +25,7 @@ import { isFencedPrimary } from "./stranded.ts";
 export function command(s: NodeState, c: Command, nowMs: BootMs): NodeState {
   switch (c.kind) {
     case "start": {
-      const noted = noteJointCommand(s, c.withPeer === true, nowMs);
+      const noted = noteJointCommand(endBootStart(s), c.withPeer === true, nowMs);
       // A start also retries a failed disk.
       return patchDurable(patch(noted, { dataFrom: c.dataFrom ?? s.dataFrom, fault: null }), {
         isStartWanted: true,

@@ -3,8 +3,8 @@
  * will not take over, but receives until the primary has stopped its application and flushed. At
  * the next start, the last primary goes first, because its files may have been edited meanwhile.
  *
- * Nothing here is durable, and no guarantee depends on it. A node that forgets it falls back to the
- * ordinary rules: a detached secondary leaves the in-sync set before a write is acknowledged.
+ * Only `isStartedByBoot` is durable, and no guarantee depends on the rest. A node that forgets it falls
+ * back to the ordinary rules: a detached secondary leaves the in-sync set before a write is acknowledged.
  */
 import type { BootMs } from "../../shared/ids.ts";
 import type { PeerState } from "../peer-state.ts";
@@ -32,6 +32,16 @@ export function endJointCommand(s: NodeState): NodeState {
   return ended;
 }
 
+/** An operator has started this node, or it has found a primary. */
+export function endBootStart(s: NodeState): NodeState {
+  const { isStartedByBoot, ...durable } = s.durable;
+  return isStartedByBoot ? { ...s, durable } : s;
+}
+
+/** Secondary: its boot alone must not end the stop, because the last primary may be under repair. */
+export const yieldsToStoppedPrimary = (s: NodeState, peer: PeerState): boolean =>
+  s.durable.isStartedByBoot === true && !peer.isStartWanted && peer.fault === null;
+
 /** Secondary: stopped, but still receiving. A primary that has begun to stop may take any time. */
 export function awaitsPrimaryStop(s: NodeState, nowMs: BootMs): boolean {
   const { peerCommandDueMs, durable, role } = s;
@@ -50,10 +60,11 @@ export function stopsWithPeer(s: NodeState, nowMs: BootMs): boolean {
 
 /** Secondary: the reachable last primary is being started too, and has a usable copy. */
 export function yieldsToStartingPrimary(s: NodeState, peer: PeerState, nowMs: BootMs): boolean {
-  if (s.peerCommandDueMs === undefined || peer.fault !== null) return false;
+  const dueMs = s.peerCommandDueMs ?? (s.durable.isStartedByBoot ? nowMs : undefined);
+  if (dueMs === undefined || peer.fault !== null) return false;
   if (s.copy?.kind === "added" && s.dataFrom === s.config.self) return false;
   // Its `prestart` and directory check may take any time, and it then needs only this node's lease.
-  return (isAvailable(peer) && peer.hearsPeer) || nowMs < s.peerCommandDueMs;
+  return (isAvailable(peer) && peer.hearsPeer) || nowMs < dueMs;
 }
 
 /** Primary: its application has stopped. Returns null once the in-sync set is right for the stop. */

@@ -20,7 +20,7 @@ import {
   viewOf,
 } from "./facts.ts";
 import { isInMaintenance } from "./maintenance.ts";
-import { yieldsToStartingPrimary } from "./module-stop.ts";
+import { yieldsToStartingPrimary, yieldsToStoppedPrimary } from "./module-stop.ts";
 import { isKeptFromLeading } from "./resync-source.ts";
 import type { NodeState, Purpose } from "./state.ts";
 import { mayReturnVote } from "./tie-breaker.ts";
@@ -272,6 +272,8 @@ function withLiveLastPrimary(s: NodeState, peer: PeerState, nowMs: BootMs): Prom
     return wait(`waiting for ${id} to record this copy as in sync`);
   }
   const goesFirst = !peer.outdated && (!peer.isUnclean || s.durable.isUnclean);
+  if (goesFirst && yieldsToStoppedPrimary(s, peer))
+    return wait(`the last primary ${id} is stopped: run \`module start ${s.config.moduleId}\``);
   const isWorse = s.durable.isUnclean && !peer.isUnclean;
   const isDue = isAvailable(peer) && (isWorse || !hasWaitedBootWait(s, nowMs));
   if (goesFirst && (isDue || yieldsToStartingPrimary(s, peer, nowMs))) {

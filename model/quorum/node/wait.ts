@@ -14,7 +14,7 @@ import {
 } from "./facts.ts";
 import { acceptInheritedCopy } from "./inherited-copy.ts";
 import { isInMaintenance } from "./maintenance.ts";
-import { awaitsPrimaryStop, endJointCommand } from "./module-stop.ts";
+import { awaitsPrimaryStop, endBootStart, endJointCommand } from "./module-stop.ts";
 import { becomeCandidate, becomePrimary } from "./promote.ts";
 import { promotionIntent } from "./promotion-intent.ts";
 import { isKeptFromLeading } from "./resync-source.ts";
@@ -37,7 +37,8 @@ export function stepWaiting(s: NodeState, nowMs: BootMs): NodeState {
   if (primaryToFollow(s, nowMs) !== null && !isDiverged(s)) {
     // `bootWait` must not delay a failover once a primary has been found.
     const bootWaitUntilMs = Math.min(s.bootWaitUntilMs, nowMs);
-    return withRole(patch(s, { bootWaitUntilMs }), { kind: "following", epoch: s.durable.epoch });
+    const found = patch(endBootStart(s), { bootWaitUntilMs });
+    return withRole(found, { kind: "following", epoch: s.durable.epoch });
   }
   const inherited = acceptInheritedCopy(s, nowMs);
   if (inherited !== s) return inherited;

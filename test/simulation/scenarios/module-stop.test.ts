@@ -166,3 +166,39 @@ describe("the start after it", () => {
     await untilServing(w, w.a);
   });
 });
+
+describe('a reboot of the stopped secondary with boot="on"', () => {
+  async function rebooted(): Promise<Scenario> {
+    const w = await stopped({ boot: "on" });
+    w.allowWaiting();
+    w.a.replica.disk.isEdited = true;
+    w.b.losePower();
+    await w.b.boot();
+    await w.runFor(60_000);
+    return w;
+  }
+
+  test("leaves the module stopped, and the last primary goes first at its start", async () => {
+    const w = await rebooted();
+    expect(w.leader()).toBeNull();
+    expect(w.b.reason).toContain("`module start shop`");
+    w.b.losePower();
+    await w.b.boot();
+    await w.runFor(60_000);
+    w.a.command({ kind: "start", dataFrom: null });
+    await w.runUntilInSync();
+    expect(w.record).toMatchObject({ epoch: 1, primary: "a" });
+    w.a.command({ kind: "stop" });
+    await untilServing(w, w.b);
+  });
+
+  test.each<[string, (w: Scenario) => void]>([
+    ["an operator starts it", (w) => w.b.command({ kind: "start", dataFrom: null })],
+    ["the last primary is lost", (w) => w.a.losePower()],
+  ])("lets the secondary serve once %s", async (_, act) => {
+    const w = await rebooted();
+    expect(w.leader()).toBeNull();
+    act(w);
+    await untilServing(w, w.b);
+  });
+});

@@ -6,6 +6,7 @@ export type ModuleOptions = {
   readonly maxLoop?: number | null;
   readonly sync?: "write" | "fsync" | "disk";
   readonly hasFailover?: boolean;
+  readonly boot?: "auto" | "on";
   readonly checks?: MirrorConfig["checks"];
 };
 
@@ -15,6 +16,7 @@ export const moduleConfig = ({
   maxLoop = null,
   sync = "write",
   hasFailover = true,
+  boot = "auto",
   checks = [],
 }: ModuleOptions): MirrorConfig => ({
   mode: "mirror",
@@ -52,7 +54,7 @@ export const moduleConfig = ({
     flow: null,
   },
   service: {
-    boot: "auto",
+    boot,
     bootDelayMs: 0,
     failover: hasFailover,
     defaultPrim:
