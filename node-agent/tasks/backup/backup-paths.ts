@@ -8,6 +8,7 @@ import { isWithin } from "../../storage/fuse/mount-table.ts";
 import type { OriginPath } from "../../storage/restore/origin.ts";
 
 export type BackupPath = Omit<OriginPath, "bytes">;
+type Snapshot = { readonly tags: readonly string[]; readonly paths: readonly string[] };
 
 /** restic splits a tag at commas, and trims it. */
 const encode = (path: string): string => encodeURIComponent(path).replaceAll("%2F", "/");
@@ -66,12 +67,22 @@ function onThisNode(
   return path.ok ? { ...saved, path: path.value } : saved;
 }
 
+/** A restore joins these paths to its own folders, which `..` would leave. */
+const isContained = ({ storedAt }: BackupPath): boolean =>
+  storedAt.startsWith("/") && !storedAt.split("/").includes("..");
+
 /** `ownStores`: where this node stores single files. `environment`: its values for `%X%`. */
 export function pathsOf(
-  snapshot: { readonly tags: readonly string[]; readonly paths: readonly string[] },
+  snapshot: Snapshot,
   ownStores: string | undefined,
   environment: ReadonlyMap<string, string> = new Map(),
 ): BackupPath[] {
+  return recordedPaths(snapshot, ownStores)
+    .filter(isContained)
+    .map((one) => onThisNode(one, snapshot.tags, environment));
+}
+
+function recordedPaths(snapshot: Snapshot, ownStores: string | undefined): BackupPath[] {
   const values = (name: string): string[] =>
     snapshot.tags.flatMap((tag) =>
       tag.startsWith(`${name}=`) ? decode(tag.slice(name.length + 1)) : [],
@@ -81,7 +92,7 @@ export function pathsOf(
     ...values("directory").map((path) => describe(path, [])),
     ...values("file").map((path) => describe(stores + path, [stores])),
   ];
-  if (tagged.length > 0) return tagged.map((one) => onThisNode(one, snapshot.tags, environment));
+  if (tagged.length > 0) return tagged;
   // Earlier releases wrote no such tags. restic has recorded each path below STATE/modules/NAME/view.
   return snapshot.paths.flatMap((mounted) => {
     const [, state, path] = /^(.*?)\/modules\/[^/]+\/view(\/.*)$/s.exec(mounted) ?? [];

@@ -1,13 +1,15 @@
 /** Restores on a node whose environment gives the module other paths than those in the backup. */
 
-import { writeFileSync } from "node:fs";
-import { describe, expect, test } from "vitest";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { CONFIGURATION_PATH } from "#model/module-file/module-files.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
 import { storeOf } from "../../platform/file-stores.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import { pathsOf, pathTags } from "./backup-paths.ts";
 import { restoreToDirectory } from "./fetch-files.ts";
+import { relocate } from "./relocated-paths.ts";
 import { BackupRig, plainSource } from "./testing/backup-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
@@ -20,10 +22,13 @@ const XML = `<safe><macro name="CONF" value="app.conf"/><service mode="mirror">
 async function createApp() {
   const backups = await BackupRig.create();
   const { base } = backups;
+  // No module can declare a path in the rig's folder, which is below /dev.
+  const homes = mkdtempSync(`${tmpdir()}/homes-`);
+  onTestFinished(() => rmSync(homes, { recursive: true }));
   const folder = `${base}/state/modules/app`;
   const treesIn = (home: string) => [
-    `${base}/${home}/data`,
-    storeOf(folder, `${base}/${home}/app.conf`),
+    `${homes}/${home}/data`,
+    storeOf(folder, `${homes}/${home}/app.conf`),
   ];
   const fill = (root: string, [data, store]: string[], text: string) =>
     backups.shell(`mkdir -p ${root}${data}/sub ${root}${store}
@@ -35,13 +40,13 @@ async function createApp() {
   backups.source = plainSource(`${base}/view`, treesIn("two"));
   backups.shell(`mkdir -p ${treesIn("two").join(" ")}`);
   const id = await backups.backUp();
-  backups.environment = new Map([["HOME_OF_APP", `${base}/one`]]);
+  backups.environment = new Map([["HOME_OF_APP", `${homes}/one`]]);
   const rig = new RestoreRig(folder, "");
   rig.trees = treesIn("one").map((path) => ({ path, notReplicated: [] }));
   rig.repository = backups.read();
   const [data, store] = rig.paths;
   const contents = () => backups.shell(`cat ${data}/{file,sub/file} ${store}/app.conf | xargs`);
-  return { backups, rig, id, contents };
+  return { backups, homes, rig, id, contents };
 }
 
 describe.runIf(canMount)(
@@ -58,19 +63,19 @@ describe.runIf(canMount)(
     });
 
     test("is restored to a directory under this node's paths", async () => {
-      const { backups, id } = await createApp();
+      const { backups, homes, id } = await createApp();
       const { base } = backups;
       const repository = backups.read();
       const source = { backup: await repository.find(id) };
       const restored = async (part?: string) => {
         backups.shell("rm -rf out");
-        const path = part && `${base}/${part}`;
+        const path = part && `${homes}/${part}`;
         await restoreToDirectory(repository, source, `${base}/out`, "node1", { path });
-        return backups.shell(`cd out${base}; find * -type f -not -path 'state/*' | sort | xargs`);
+        return backups.shell(`cd out${homes}; find * -type f | sort | xargs`);
       };
       const all = "one/app.conf one/data/file one/data/sub/file";
       expect(await restored()).toBe(all);
-      expect(backups.shell(`ls out${base}`)).not.toContain("two");
+      expect(backups.shell(`ls out${homes}`)).not.toContain("two");
       expect(await restored("one")).toBe(all);
       expect(await restored("one/data/sub")).toBe("one/data/sub/file");
       expect(await restored("one/app.conf")).toBe("one/app.conf");
@@ -89,4 +94,34 @@ test.each([
   expect(pathsOf({ tags, paths: [] }, undefined, environment)).toEqual([
     { path, kind: "directory", storedAt },
   ]);
+});
+
+describe("a backup whose paths lead out of its copy", () => {
+  function createCopy() {
+    const base = mkdtempSync(`${tmpdir()}/relocate-`);
+    onTestFinished(() => rmSync(base, { recursive: true }));
+    for (const folder of ["work/files", "outside/data"])
+      mkdirSync(`${base}/${folder}`, { recursive: true });
+    return { files: `${base}/work/files`, outside: `${base}/outside` };
+  }
+
+  test.each([
+    [["directory=/../../outside/data", "declared=/../../outside/data=/srv/data"]],
+    [["directory=/%2E%2E/outside"]],
+    [["directory=relative"]],
+    [["stores=/state/files", "file=/../../../outside"]],
+    [["stores=/../outside", "file=/app.conf"]],
+  ])("the tags %j name no path", (tags) => {
+    expect(pathsOf({ tags, paths: [] }, undefined)).toEqual([]);
+  });
+
+  test("a directory behind a symlink is not moved", async () => {
+    const { files, outside } = createCopy();
+    symlinkSync(outside, `${files}/two`);
+    const saved = { kind: "directory", path: "/one/data", storedAt: "/two/data" } as const;
+    const moved = relocate(files, [saved]);
+    await moved.catch(() => undefined);
+    expect(readdirSync(outside)).toEqual(["data"]);
+    await expect(moved).rejects.toThrow("a parent of /two/data is no directory");
+  });
 });

@@ -47,6 +47,8 @@ export async function relocate(files: string, relocated: readonly BackupPath[]):
   // All are moved out first, because one may take the path of another.
   for (const { path, storedAt } of relocated) {
     if (!(await exists(join(files, storedAt)))) continue;
+    // A symlink among the parents would lead out of the copy.
+    await makeParents(files, storedAt);
     const folder = join(files, `../relocated-${parked.size}`);
     await rename(join(files, storedAt), folder);
     await removeEmptyParents(files, storedAt);
