@@ -58,8 +58,13 @@ export function copyObstacle(
   if (copy === null) return null;
   if (copy.kind === "checking" || isCopyInvalid(s)) return { reason: copy.reason };
   if (copy.kind !== "added" || dataFrom === config.self) return null;
-  if (dataFrom !== null)
-    return { reason: `${copy.reason}: waiting for ${dataFrom}, named as the good copy` };
+  if (dataFrom !== null) {
+    const named = livePeer(s, dataFrom, nowMs);
+    if (named?.outdated !== true || copy.areAllNew)
+      return { reason: `${copy.reason}: waiting for ${dataFrom}, named as the good copy` };
+    const reason = `${copy.reason} and ${dataFrom} cannot serve: ${copyChoiceText(s, named)}`;
+    return { reason, cause: "addedCopy" };
+  }
   for (const id of config.peers) {
     const peer = livePeer(s, id, nowMs);
     const added = peer?.addedData;

@@ -146,6 +146,19 @@ describe("the start after it", () => {
     expect(await untilServing(w, w.b)).toBeLessThan(w.timers.bootWaitMs);
   });
 
+  test("a version that adds a path advises the secondary's copy if the other is lost", async () => {
+    const w = await stopped();
+    w.allowWaiting();
+    const added = { kind: "added", path: "/new", text: "added", hasFiles: false } as const;
+    w.a.replica.disk.findings = [...findingsOf("replaced"), added];
+    w.b.replica.disk.findings = [...findingsOf("same"), added];
+    for (const node of w.nodes) node.command({ ...START, dataFrom: "a" });
+    await w.runFor(20_000);
+    expect(w.b.reason).toContain("`module start shop --data-from b`");
+    for (const node of w.nodes) node.command({ ...START, dataFrom: "b" });
+    await untilServing(w, w.b);
+  });
+
   test("the secondary serves if the last primary never gets its start", async () => {
     const w = await stopped();
     w.allowWaiting();
