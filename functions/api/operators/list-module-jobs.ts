@@ -14,7 +14,7 @@ export async function listModuleJobs(
   kind: "move" | "protect" | "grow",
   clusterId: string,
   { module, ...page }: Query,
-): Promise<Result<{ jobs: Job[]; next: string | null }, ApiFailure>> {
+): Promise<Result<{ jobs: Job[]; next: string | null | undefined }, ApiFailure>> {
   const cluster = await findCluster(deps, clusterId);
   if (!cluster.ok) return cluster;
   const all = await listJobs(deps.cp, clusterScope(clusterId, kind));
