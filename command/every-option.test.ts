@@ -149,6 +149,7 @@ const CASES: readonly Case[] = [
     '"dataFrom":"node1"',
   ),
   ...operation("module start shop --discard node2", '"aside":{"discard":"node2"}'),
+  ...operation("module start shop --keep-version", '"keepsVersion":true'),
   ...operation("module stop shop --node node2", '"node":"node2"'),
   ...operation(
     "module restart shop --node node2 --data-from node1",

@@ -258,7 +258,7 @@ describe.skipIf(!HAS_CHROMIUM)(`machines${SKIP_NOTE}`, () => {
     await click(page, "Cancel");
     await click(page, "Dismiss error");
     await check(page, "dismiss");
-    await click(page, "Dismiss");
+    await button(dialogOf(page), "Dismiss").click();
     await dialogOf(page).waitFor({ state: "detached" });
     await agents.act();
     expect(site.commands).toEqual(["start node2"]);

@@ -13,10 +13,7 @@ import { fetchTransport, OperatorClient } from "../../../demo/operator-client.ts
 import { shopApplication } from "../../../demo/shop-client.ts";
 import type { Shown } from "../../../demo/supervisor.ts";
 import { cgroupOf } from "../../../node-agent/platform/proc/cgroups.ts";
-import {
-  hasEnvironmentEntry,
-  processIds,
-} from "../../../node-agent/platform/proc/process-table.ts";
+import { processIds } from "../../../node-agent/platform/proc/process-table.ts";
 import { IS_PRIVILEGED } from "../../../node-agent/platform/testing/privileges.ts";
 import { CGROUP_ROOT } from "../../lab/control-groups.ts";
 import { readIfThere } from "../../lab/read-if-there.ts";
@@ -165,7 +162,8 @@ describe.skipIf(!CAN_RUN)(`the playground's console${SKIP_NOTE}`, () => {
       await visibleText(page, reason).waitFor();
     }
     await visit("/c/playground/modules/shop?tab=replication");
-    await button(page, "Move to another node").and(page.locator("[aria-disabled=true]")).waitFor();
+    await page.getByRole("tabpanel").getByRole("heading").first().waitFor();
+    expect(await button(page, "Move to another node").count()).toBe(0);
     for (const path of ["protect", "add-node", "create-module"]) {
       await visit(`/c/playground/${path}`);
       await visibleText(page, reason).waitFor();
@@ -274,7 +272,7 @@ describe.skipIf(!CAN_RUN)(`the playground's console${SKIP_NOTE}`, () => {
       const second = await startShop(NETWORK + 2);
       const applicationsOf = ({ folder }: { folder: string }) =>
         processIds().filter(
-          (id) => hasEnvironmentEntry(id, `PLAYGROUND=${folder}`) && /\/shop$/.test(cgroupOf(id)),
+          (id) => readIfThere(`/proc/${id}/environ`).includes(`${folder}/`) && /\/shop\b/.test(cgroupOf(id)),
         );
       const [own = [], others = []] = [second, playground].map(applicationsOf);
       const cgroups = own.map(cgroupOf);
