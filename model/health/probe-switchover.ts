@@ -84,7 +84,7 @@ export function decideSwitchover(evidence: SwitchoverEvidence): SwitchoverDecisi
     ? { state: "switching", text: `switching over to ${peer}` }
     : {
         state: "waiting",
-        text: `a switchover to ${peer} follows 30 s without a client, unless a checker fails first`,
+        text: `switching over to ${peer} after 30 s without a client, unless a checker fails first`,
       };
 }
 

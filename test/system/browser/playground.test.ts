@@ -100,7 +100,7 @@ async function injectFaults(page: Page): Promise<void> {
   await waitForText(page, first, "in sync");
   await press(page, "Switch over");
   await waitForText(page, first, "serving clients");
-  await page.getByText(`switchover from ${second} to ${first}`).waitFor(bounded);
+  await page.getByText(`switchover from ${second} to ${first}: `).waitFor(bounded);
   await serving(page);
   await expectNewOrders(page);
 
