@@ -101,8 +101,7 @@ describe.skipIf(LACKING !== "").each([
     },
   );
 
-  if (!hasAppendOnly) return;
-  test("an append-only target takes backups, and a node cannot delete them", async () => {
+  test.runIf(hasAppendOnly)("an append-only target takes backups, and a node cannot delete them", async () => {
     selectClients("the host's");
     assert(target.appendOnly);
     const rig = await enable(target.appendOnly, { isAppendOnly: true });
