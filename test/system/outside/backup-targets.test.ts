@@ -101,7 +101,7 @@ describe.skipIf(LACKING !== "").each([
     },
   );
 
-  test.runIf(hasAppendOnly)("an append-only target takes backups, and a node cannot delete them", async () => {
+  if (hasAppendOnly) test("an append-only target takes backups, and a node cannot delete them", async () => {
     selectClients("the host's");
     assert(target.appendOnly);
     const rig = await enable(target.appendOnly, { isAppendOnly: true });
