@@ -96,9 +96,10 @@ describe.skipIf(!HAS_CHROMIUM)(`failed requests${SKIP_NOTE}`, () => {
     const page = await visit("/c/prod");
     const follow = (name: string) =>
       page.getByRole("navigation").getByRole("link", { name }).click();
-    await page.route("**/assets/tokens-page-*.js", (route) => route.abort(), { times: 1 });
+    await page.route("**/assets/tokens-page-*.js", (route) => route.abort());
     await follow("Join tokens");
     await visibleText(page, "This page could not be shown").waitFor();
+    await page.unrouteAll();
     await follow("Certificates");
     await page.getByRole("heading", { level: 1, name: "Certificates" }).waitFor();
     await follow("Join tokens");
@@ -123,8 +124,8 @@ describe.skipIf(!HAS_CHROMIUM)(`failed requests${SKIP_NOTE}`, () => {
       await walker.settle();
       for (const read of [...walker.reads]) {
         await open(() => page.route(({ pathname }) => pathname === read, fail));
+        await visibleText(page, SHOWN).waitFor().catch(() => silent.push(`${path}: ${read}`));
         await walker.settle();
-        if (!(await visibleText(page, SHOWN).isVisible())) silent.push(`${path}: ${read}`);
         await page.unrouteAll();
       }
     }
