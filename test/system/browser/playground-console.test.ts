@@ -175,7 +175,7 @@ describe.skipIf(!CAN_RUN)(`the playground's console${SKIP_NOTE}`, () => {
     ] as const) {
       await visit(path);
       await button(page, name).first().click();
-      await visibleText(page, "0 of 0 selected").click();
+      await visibleText(page, "0 of 1 selected").click();
       await page.getByRole("option", { name: /playground/, disabled: true }).waitFor();
       await visibleText(page, reason).waitFor();
     }
