@@ -97,6 +97,8 @@ describe.skipIf(!HAS_CHROMIUM)(`failed requests${SKIP_NOTE}`, () => {
     const follow = (name: string) =>
       page.getByRole("navigation").getByRole("link", { name }).click();
     await page.route("**/assets/tokens-page-*.js", (route) => route.abort());
+    // This link moves the others when it appears.
+    await page.getByRole("navigation").getByRole("link", { name: "shop" }).waitFor();
     await follow("Join tokens");
     await visibleText(page, "This page could not be shown").waitFor();
     await page.unrouteAll();
