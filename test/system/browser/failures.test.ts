@@ -122,11 +122,15 @@ describe.skipIf(!HAS_CHROMIUM)(`failed requests${SKIP_NOTE}`, () => {
         await before();
         await click(page, button);
       };
+      const differences = page.getByRole("button", { name: /^Differences from/ });
       await open(async () => {});
       await walker.settle();
       for (const read of [...walker.reads]) {
         await open(() => page.route(({ pathname }) => pathname === read, fail));
-        await visibleText(page, SHOWN).waitFor().catch(() => silent.push(`${path}: ${read}`));
+        if (button?.startsWith("Roll back") && read.endsWith("/source")) await differences.click();
+        await visibleText(page, SHOWN)
+          .waitFor()
+          .catch(() => silent.push(`${path}: ${read}`));
         await walker.settle();
         await page.unrouteAll();
       }

@@ -84,7 +84,12 @@ describe.skipIf(!HAS_CHROMIUM)(`forms${SKIP_NOTE}`, () => {
     await startWizard("db", "postgresql");
     await page.getByRole("button", { name: /^sync/ }).click();
     const options = await page.getByRole("option").allInnerTexts();
-    expect(options.map((text) => text.trim().split("\n")[0])).toEqual(["Default", "write", "fsync", "disk"]);
+    expect(options.map((text) => text.trim().split("\n")[0])).toEqual([
+      "Default",
+      "write",
+      "fsync",
+      "disk",
+    ]);
   });
 
   test("a reload keeps the draft of a template, and Cancel discards it", EXTRA, async () => {

@@ -272,7 +272,9 @@ describe.skipIf(!CAN_RUN)(`the playground's console${SKIP_NOTE}`, () => {
       const second = await startShop(NETWORK + 2);
       const applicationsOf = ({ folder }: { folder: string }) =>
         processIds().filter(
-          (id) => readIfThere(`/proc/${id}/environ`).includes(`${folder}/`) && /\/shop\b/.test(cgroupOf(id)),
+          (id) =>
+            readIfThere(`/proc/${id}/environ`).includes(`${folder}/`) &&
+            /\/shop\b/.test(cgroupOf(id)),
         );
       const [own = [], others = []] = [second, playground].map(applicationsOf);
       const cgroups = own.map(cgroupOf);

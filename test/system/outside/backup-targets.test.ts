@@ -101,14 +101,15 @@ describe.skipIf(LACKING !== "").each([
     },
   );
 
-  if (hasAppendOnly) test("an append-only target takes backups, and a node cannot delete them", async () => {
-    selectClients("the host's");
-    assert(target.appendOnly);
-    const rig = await enable(target.appendOnly, { isAppendOnly: true });
-    const id = await runSchedule(rig);
-    const { restic } = rig.read();
-    await expect(restic.run(["forget", id])).rejects.toThrow("refused access");
-    expect(await rig.ids()).toEqual([id]);
-    expect(await rig.restore(id)).toBe("");
-  });
+  if (hasAppendOnly)
+    test("an append-only target takes backups, and a node cannot delete them", async () => {
+      selectClients("the host's");
+      assert(target.appendOnly);
+      const rig = await enable(target.appendOnly, { isAppendOnly: true });
+      const id = await runSchedule(rig);
+      const { restic } = rig.read();
+      await expect(restic.run(["forget", id])).rejects.toThrow("refused access");
+      expect(await rig.ids()).toEqual([id]);
+      expect(await rig.restore(id)).toBe("");
+    });
 });
