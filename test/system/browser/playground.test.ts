@@ -78,9 +78,11 @@ const acknowledged = async (page: Page): Promise<number> =>
 
 /** Waits until the pair is in sync, and returns the serving node. */
 async function serving(page: Page): Promise<string> {
-  await page.getByText("in sync", { exact: true }).waitFor(bounded);
-  await page.getByText("serving clients", { exact: true }).waitFor(bounded);
-  return (await box(page, "node1").getByText("serving clients").count()) === 1 ? "node1" : "node2";
+  // Both nodes show "in sync" while neither serves.
+  const nodeWith = (text: string) =>
+    page.locator("#node1, #node2").filter({ has: page.getByText(text, { exact: true }) });
+  await expect.poll(() => nodeWith("in sync").count(), bounded).toBe(1);
+  return (await nodeWith("serving clients").getAttribute("id", bounded)) ?? "";
 }
 const otherThan = (name: string) => (name === "node1" ? "node2" : "node1");
 
