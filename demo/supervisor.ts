@@ -322,13 +322,14 @@ export class Supervisor {
       resyncPercent: percent,
     });
     const serves = ["PRIM", "ALONE"].includes(report.state) && !entry.silent;
+    const isOutdated = report.quorum?.outdated ?? false;
     return {
       name,
       shape: appearance.shape,
       word: appearance.word,
       tone: TONES[appearance.tone] ?? "",
       serves: serves && report.readiness === "Ready",
-      replication: replicationText(serves, attached, percent, report.quorum?.outdated ?? false),
+      replication: entry.silent ? "" : replicationText(serves, attached, percent, isOutdated),
     };
   }
 

@@ -78,7 +78,6 @@ const acknowledged = async (page: Page): Promise<number> =>
 
 /** Waits until the pair is in sync, and returns the serving node. */
 async function serving(page: Page): Promise<string> {
-  // Both nodes show "in sync" while neither serves.
   const nodeWith = (text: string) =>
     page.locator("#node1, #node2").filter({ has: page.getByText(text, { exact: true }) });
   await expect.poll(() => nodeWith("in sync").count(), bounded).toBe(1);
