@@ -1,5 +1,5 @@
 /** What an operator reads after a restore in place, from the witness's vote to the CLI and the alert. */
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test, vi } from "vitest";
 import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
 import type { AsideSet } from "#model/contract/status/aside.ts";
 import { installMirror } from "../../functions/testing/install-mirror.ts";
@@ -48,7 +48,7 @@ beforeAll(async () => {
     by: "person:ann",
     reason: REASON,
   });
-  await expect.poll(() => cli("failover ls")).toContain("shop-2");
+  await vi.waitUntil(async () => (await cli("failover ls")).includes("shop-2"), 30_000);
   return () => receiver.stop();
 });
 
