@@ -20,8 +20,9 @@ const SET = { id: "a2f81fe100000000", atMs: 1, folder: "/sets", entries: 1, path
 const server = await serverForFile({ alertAllow: LOOPBACK });
 const node1 = await TestNode.enrolled(server, "node1");
 const cli = async (line: string) => (await runCli(line.split(" "), server.environment)).all;
+const quorum = { ...report("ALONE").modules[0]?.quorum, epoch: 2 };
 const reportSets = (...newest: AsideSet[]) =>
-  node1.report(report("ALONE", { aside: { count: newest.length, newest } }));
+  node1.report(report("ALONE", { quorum, aside: { count: newest.length, newest } } as never));
 
 async function vote(id: string, request: object): Promise<void> {
   const send = async (body: object) => {
