@@ -53,7 +53,9 @@ describe.skipIf(LACKING !== "")(`the backup guide${LACKING}`, () => {
     // The full resync into another history would have replaced this marker.
     expect(await joinedAt()).toBe(joined);
     expect(await site.cli("replication aside ls db")).toContain(`${database.dataDirectory}/`);
-    await eventually(() => receivedAlerts(site.lab)).toContain("db was restored from backup ");
+    await eventually(() => receivedAlerts(site.lab)).toContainEqual(
+      expect.stringMatching(/^db was restored from backup [0-9a-f]{8}$/),
+    );
     await eventually(() => receivedAlerts(site.lab)).toContain("db is Protected after its restore");
   }, 600_000);
 
