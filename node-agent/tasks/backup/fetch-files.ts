@@ -1,6 +1,6 @@
 /** Restores a backup to a directory, without changing the application's data. */
 import { lstat, mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { areNested } from "#model/backup/match-paths.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import { DIRECTORY, openSafely } from "../../platform/safe-path.ts";
@@ -24,10 +24,9 @@ import {
 import { NEEDS_COPY } from "../../storage/restore/source-tree.ts";
 import { EMPTY_TALLY } from "../../storage/restore/tally.ts";
 import { PARTIAL } from "../../storage/tree/copy.ts";
-import type { BackupPath } from "./backup-paths.ts";
 import type { BackupRepository } from "./backup-repository.ts";
 import { copyFromImage, copyFromMountedImage, imageWith, recordRestore } from "./machine-files.ts";
-import { makeParents, relocate, relocatedIn, storedPartOf } from "./relocated-paths.ts";
+import { copySingleFile, relocate, relocatedIn, storedPartOf } from "./relocated-paths.ts";
 import { backupOrigin } from "./restore-origins.ts";
 import { nameOf, type RestoreSource } from "./restore-source.ts";
 
@@ -118,18 +117,6 @@ async function fetchInto(
   );
   await removeTree(work);
   return text ?? (await copy());
-}
-
-/** Puts a single file at its own path. */
-async function copySingleFile(
-  { path, storedAt }: BackupPath,
-  from: string,
-  files: string,
-): Promise<void> {
-  const stored = join(from, storedAt, basename(storedAt));
-  if (!(await exists(stored))) return;
-  await makeParents(files, path);
-  await runTool("cp", "-aT", "--", stored, join(files, path));
 }
 
 async function requireEmpty(folder: string, path: string): Promise<void> {

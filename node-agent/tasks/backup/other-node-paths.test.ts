@@ -9,7 +9,7 @@ import { storeOf } from "../../platform/file-stores.ts";
 import { canMount } from "../../storage/engine/testing/pair.ts";
 import { pathsOf, pathTags } from "./backup-paths.ts";
 import { restoreToDirectory } from "./fetch-files.ts";
-import { relocate } from "./relocated-paths.ts";
+import { copySingleFile, relocate } from "./relocated-paths.ts";
 import { BackupRig, plainSource } from "./testing/backup-rig.ts";
 import { RestoreRig } from "./testing/restore-rig.ts";
 
@@ -100,9 +100,9 @@ describe("a backup whose paths lead out of its copy", () => {
   function createCopy() {
     const base = mkdtempSync(`${tmpdir()}/relocate-`);
     onTestFinished(() => rmSync(base, { recursive: true }));
-    for (const folder of ["work/files", "outside/data"])
+    for (const folder of ["copy/files", "outside/data"])
       mkdirSync(`${base}/${folder}`, { recursive: true });
-    return { files: `${base}/work/files`, outside: `${base}/outside` };
+    return { files: `${base}/copy/files`, outside: `${base}/outside` };
   }
 
   test.each([
@@ -113,6 +113,15 @@ describe("a backup whose paths lead out of its copy", () => {
     [["stores=/../outside", "file=/app.conf"]],
   ])("the tags %j name no path", (tags) => {
     expect(pathsOf({ tags, paths: [] }, undefined)).toEqual([]);
+  });
+
+  test("a single file behind a symlink is not copied", async () => {
+    const { files, outside } = createCopy();
+    writeFileSync(`${outside}/data/data`, "secret");
+    symlinkSync(outside, `${files}/two`);
+    const saved = { kind: "file", path: "/app.conf", storedAt: "/two/data" } as const;
+    await expect(copySingleFile(saved, files, files)).rejects.toThrow("is no directory");
+    expect(readdirSync(files)).toEqual(["two"]);
   });
 
   test("a directory behind a symlink is not moved", async () => {

@@ -1,9 +1,9 @@
 /** A copy of a backup from a node whose environment gives the replicated directories other paths. */
 import { lstat, mkdir, readdir, rename, rmdir } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { areNested } from "#model/backup/match-paths.ts";
 import { isWithin } from "../../storage/fuse/mount-table.ts";
-import { exists } from "../../storage/restore/restore-disk.ts";
+import { exists, runTool } from "../../storage/restore/restore-disk.ts";
 import type { BackupPath } from "./backup-paths.ts";
 
 /** The directories that are stored under another path, and have anything of `only`. */
@@ -58,4 +58,18 @@ export async function relocate(files: string, relocated: readonly BackupPath[]):
     await makeParents(files, path);
     await rename(folder, join(files, path));
   }
+}
+
+/** Puts a single file at its own path. */
+export async function copySingleFile(
+  { path, storedAt }: BackupPath,
+  from: string,
+  files: string,
+): Promise<void> {
+  const stored = join(storedAt, basename(storedAt));
+  if (!(await exists(join(from, stored)))) return;
+  // A symlink among the parents would lead out of the copy.
+  await makeParents(from, stored);
+  await makeParents(files, path);
+  await runTool("cp", "-aT", "--", join(from, stored), join(files, path));
 }
