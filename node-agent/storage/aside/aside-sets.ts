@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import * as z from "zod/mini";
 import { Id } from "#model/contract/common.ts";
+import { readRecord } from "../../platform/atomic-file.ts";
 import type { AsideSet } from "#model/contract/status/aside.ts";
 import { LOST_WRITES_FILE } from "#model/replication/lost-writes-file.ts";
 import { fileOfStore } from "../../platform/file-stores.ts";
@@ -82,11 +83,9 @@ export async function partsOf({ folder }: StoredSet, tree: string): Promise<stri
 }
 
 /** The job whose undo can use the set. */
-async function restoreJobOf({ folder }: StoredSet): Promise<string | undefined> {
-  const record = await readFile(join(folder, RESTORE_SET), "utf8")
-    .then((text) => UndoableSet.parse(JSON.parse(text)))
-    .catch(() => undefined);
-  return record?.jobId;
+function restoreJobOf({ folder }: StoredSet): string | undefined {
+  const record = readRecord(join(folder, RESTORE_SET));
+  return UndoableSet.safeParse(record.kind === "read" ? record.value : null).data?.jobId;
 }
 
 export async function describeSet(set: StoredSet, pathsMax: number): Promise<AsideSet> {
@@ -99,6 +98,6 @@ export async function describeSet(set: StoredSet, pathsMax: number): Promise<Asi
     entries += 1;
     if (paths.length < pathsMax) paths.push(`${origins.get(tree) ?? tree}/${path}`);
   }
-  const restoreJobId = await restoreJobOf(set);
+  const restoreJobId = restoreJobOf(set);
   return { ...set, entries, paths, ...(restoreJobId && { restoreJobId }) };
 }
