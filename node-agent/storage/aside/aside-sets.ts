@@ -8,9 +8,9 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import * as z from "zod/mini";
 import { Id } from "#model/contract/common.ts";
-import { readRecord } from "../../platform/atomic-file.ts";
 import type { AsideSet } from "#model/contract/status/aside.ts";
 import { LOST_WRITES_FILE } from "#model/replication/lost-writes-file.ts";
+import { readRecord } from "../../platform/atomic-file.ts";
 import { fileOfStore } from "../../platform/file-stores.ts";
 
 /** Suffix of the symlink from a set to its files on the data disk, as in `1.disk`. */
