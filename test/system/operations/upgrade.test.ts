@@ -305,3 +305,33 @@ for (const { version, route } of UPGRADES)
       });
     },
   );
+
+for (const upgraded of NODES)
+  describe.skipIf(!hasReleases)(
+    `a pair with ${LAST_VERSION} beside an upgraded ${upgraded} (optional: Git history)`,
+    partUnless(false),
+    () => {
+      const ownSite: BareSite = new BareSite(() => {
+        site = ownSite;
+        return startRelease(LAST_VERSION);
+      });
+      beforeAll(() => installDependencies(LAST_VERSION), INSTALL_MS_MAX);
+      useSite(ownSite);
+
+      test("a stop and a start of the whole mirror lose no write", async () => {
+        await startModules();
+        await stopControlPlane(site.lab);
+        startControlPlane(site.lab, "default");
+        await upgradeNode(upgraded);
+        await site.waitForHealth("shop", "Protected");
+        await site.cli("module stop shop");
+        const acknowledged = await site.on("node1", "tail -n 1 /srv/acknowledged");
+        await site.cli("module start shop");
+        expect((await site.waitForHealth("shop", "Protected")).witness?.primary).toBe("node1");
+        await site.cli("module switch shop");
+        expect((await site.on("node2", "cat /srv/shop/ledger-node1")).split("\n")).toContain(
+          acknowledged,
+        );
+      });
+    },
+  );
