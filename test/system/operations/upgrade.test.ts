@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { EXTRA, partUnless } from "#model/testing/length.ts";
+import { EXTRA, PART, partUnless } from "#model/testing/length.ts";
 import { dataProcessIds } from "../../lab/agent-process.ts";
 import { BareSite } from "../../lab/bare-site.ts";
 import { LabCluster, machineIdOf, startControlPlane, stopControlPlane } from "../../lab/cluster.ts";
@@ -309,7 +309,7 @@ for (const { version, route } of UPGRADES)
 for (const upgraded of NODES)
   describe.skipIf(!hasReleases)(
     `a pair with ${LAST_VERSION} beside an upgraded ${upgraded} (optional: Git history)`,
-    partUnless(false),
+    PART,
     () => {
       const ownSite: BareSite = new BareSite(() => {
         site = ownSite;

@@ -11,7 +11,10 @@ describe.skipIf(!HAS_CHROMIUM)(`the console's restores${SKIP_NOTE}`, () => {
   const site = useSite();
   const expectOrders = async (text: string): Promise<void> => {
     await eventually(() => site.onNodes("cat /srv/app/orders")).toEqual([text, text]);
-    await site.waitForView("app", ({ health, job }) => health === "Protected" && job === undefined);
+    await eventually(async () =>
+      JSON.stringify(await site.api.call("GET", "/v1/clusters/prod/backup-jobs")),
+    ).not.toContain('"state":"running"');
+    await site.waitForHealth("app", "Protected");
   };
 
   test("a restore in place is named and undone, and its sets are copied out and purged", async () => {

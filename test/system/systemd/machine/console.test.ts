@@ -58,7 +58,7 @@ describe.skipIf(!HAS_CHROMIUM)(`a machine in the console${SKIP_NOTE}`, () => {
     await click(page, "Patch machine");
     await field(page, "Script").fill("echo ran >>/srv/delivered\nlogger release 2 is delivered");
     await click(dialogOf(page), "Patch");
-    await page.waitForURL("**/patches/*");
+    await page.getByRole("tab", { name: "Overview" }).waitFor({ state: "detached" });
     expect(await jobResult(page)).toMatch(/^Succeeded/);
     expect(await box.run("cat /srv/delivered")).toBe("ran");
     await page.goto(new URL(`${MODULE}?tab=logs`, page.url()).href);
