@@ -39,7 +39,9 @@ export async function openConsole(site: Site, path: string): Promise<Page> {
   const page = await openBrowser(site, /status of 409/);
   const context = await site.on("control", `cat ${SYSTEM_SERVER_STATE}/${SERVER_CONTEXT_FILE}`);
   const { url, secret } = JSON.parse(context);
-  await page.goto(`${url}${path}?secret=${secret}`);
+  const link = new URL(path, url);
+  link.searchParams.set("secret", secret);
+  await page.goto(link.href);
   return page;
 }
 
