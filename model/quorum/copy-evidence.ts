@@ -8,7 +8,9 @@ import type { CopyStatus } from "./copy-status.ts";
 export type CopyEvidence = "live" | "restarted" | "unchecked" | "edited" | "replaced";
 
 export function copyEvidence(status: CopyStatus | null, wasLive: boolean): CopyEvidence {
-  if (status === null) return wasLive ? "live" : "restarted";
+  // The check has found nothing wrong with the directories that were replicated before.
+  if (status === null || (status.kind === "added" && !status.areAllNew))
+    return wasLive ? "live" : "restarted";
   if (status.kind === "checking") return "unchecked";
   return status.kind === "edited" ? "edited" : "replaced";
 }

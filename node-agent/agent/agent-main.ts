@@ -323,7 +323,10 @@ function nodeTasks(
         agent,
       )
     : null;
-  const inventory = new NodeInventory(() => agent().modules.values());
+  const inventory = new NodeInventory(
+    () => agent().modules.values(),
+    () => [...agent().modules.keys()].flatMap((id) => backups?.directoryOf(id) ?? []),
+  );
   const logins = (): NodeTask =>
     new NodeLoginsTask(resolve(stateDirectory), node.nodeId, agent, () =>
       new Adoption(resolve(stateDirectory)).read(),

@@ -23,9 +23,9 @@ function send(method: string, path: string, type: string, body: string | Uint8Ar
   };
   return call(method, `${server.served.apiUrl}${path}`, { headers, body });
 }
-async function install(directory: string, module = MODULE) {
+async function install(directory: string, module = MODULE, more = "") {
   const bytes = Buffer.from(`<safe><service mode="mirror"><heart><heartbeat name="default"/></heart>
-    <rfs><replicated dir="${directory}"/></rfs></service></safe>`);
+    <rfs><replicated dir="${directory}"/>${more}</rfs></service></safe>`);
   const archive = await writeModuleArchive([{ path: "conf/userconfig.xml", bytes, mode: 0o644 }]);
   return send("PUT", `${module}/configuration`, "application/zip", archive);
 }
@@ -134,6 +134,15 @@ test.each([
   const response = await node2.call("GET", "/v1/nodes/self/commands?waitMs=0");
   const stops = NodeCommands.parse(response.json).commands.filter(({ kind }) => kind === "stop");
   expect(stops.map((stop) => stop.withPeer)).toEqual([withPeer]);
+});
+
+test("an added path cannot come from a node that could not serve", async () => {
+  await electNode1();
+  await install("/srv/one", MODULE, '<replicated dir="/srv/added"/>');
+  const refused = await command({ kind: "restart", dataFrom: "node2" });
+  expect(refused.json).toMatchObject({ fields: [{ field: "dataFrom" }] });
+  expect(await versionSentToNodes()).toBe(1);
+  expect(await stepsOf({ kind: "restart", dataFrom: "node1" })).toContain("start node1");
 });
 
 test("a node that an operator has stopped stays stopped", async () => {

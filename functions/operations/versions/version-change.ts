@@ -1,6 +1,7 @@
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
+import { replicatedPathsOf } from "#model/module/contents.ts";
 import { differenceNames, versionText } from "#model/module-file/difference-text.ts";
 import { differenceOf } from "#model/module-file/version-difference.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
@@ -109,6 +110,29 @@ async function sourceOfAddedPaths(
   return isAdding ? source.id : undefined;
 }
 
+/** The named node must become primary, or the service would stop and wait for it. */
+async function sourceProblem(
+  { cp, validateModule }: VersionDeps,
+  clusterId: string,
+  { active, nodes, primary }: ModuleVersionState,
+  target: ModuleEntry,
+  dataFrom: string | undefined,
+): Promise<ApiFailure | null> {
+  if (dataFrom === undefined || primary === null) return null;
+  const from = await storedConfig(cp, validateModule, active.sha256);
+  const to = await storedConfig(cp, validateModule, target.sha256);
+  if (!from.ok || !to.ok || !addsPath(describeDifferences(from.value, to.value))) return null;
+  const remedy = `wait until ${active.id} is Protected, or copy the added files to ${primary} and choose that node`;
+  if (nodes.some(({ id, isUnreachable }) => id === dataFrom && isUnreachable))
+    return invalidField("dataFrom", `${dataFrom} is unreachable`, remedy);
+  const kept = new Set(replicatedPathsOf(from.value));
+  const keepsData = replicatedPathsOf(to.value).some((path) => kept.has(path));
+  const isCurrent = (await readInSync(cp, clusterId, active.id))?.includes(dataFrom) === true;
+  return keepsData && !isCurrent
+    ? invalidField("dataFrom", `${dataFrom} is out of sync, so it cannot serve`, remedy)
+    : null;
+}
+
 /** Activates the version that a command applies and returns its steps; null if it applies none. */
 export async function beginVersionChange(
   deps: VersionDeps,
@@ -139,6 +163,7 @@ export async function beginVersionChange(
   const clusterId = found.cluster.settings.id;
   const problem =
     (await storedVersionProblem(cp, validateModule, found.cluster, target)) ??
+    (await sourceProblem(deps, clusterId, state, target, request.dataFrom)) ??
     (await capacityProblem(cp, clusterId));
   if (problem !== null) return err(problem);
   const dataFrom = await sourceOfAddedPaths(deps, state, target, kind);

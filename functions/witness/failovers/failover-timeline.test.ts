@@ -62,6 +62,35 @@ const primaryCrash = (): EventRecord[] => [
 ];
 
 describe("a failover timeline", () => {
+  test.for([
+    [[], { kind: "start", writesAtRisk: 0, serviceDownMs: 11_000 }],
+    [["serviceUp"], { kind: "failover", writesAtRisk: null }],
+  ] as const)("the other node's start after a stop and %j is %o", ([later, expected]) => {
+    const startMs = 7_200_000;
+    const timeline = latestTimeline([
+      event(0, "serviceDown", "node1", { isFailure: false }),
+      event(100, "writesFlushed", "node1", { epoch: 1 }),
+      ...later.map((kind) => event(200, kind, "node1")),
+      event(startMs - 9_000, "peerLost", "node2", { peer: "node1" }),
+      event(startMs, "commandAsked", null, { command: "start" }),
+      change(startMs + 10_000, 2, "node1", "node2"),
+      event(startMs + 10_100, "copyPromoted", "node2", { epoch: 2, copy: "live", sync: "disk" }),
+      event(startMs + 11_000, "serviceUp", "node2"),
+    ]);
+    expect(timeline).toMatchObject(expected);
+  });
+
+  test("a restore's downtime begins with its stop, and not with an earlier loss of the peer", () => {
+    const restore = change(30_000, 2, "node1", "node1", "force");
+    const timeline = latestTimeline([
+      event(0, "peerLost", "node1", { peer: "node2" }),
+      event(20_000, "serviceDown", "node1", { isFailure: false }),
+      { ...restore, data: { ...restore.data, restored: "Restored", job: "restore_1", by: "ann" } },
+      event(31_000, "serviceUp", "node1"),
+    ]);
+    expect(timeline?.serviceDownMs).toBe(11_000);
+  });
+
   test("orders the new primary's start after its promotion despite clock error", () => {
     const events = primaryCrash().map((entry) =>
       entry.nodeId === "node2" && entry.atMs > T0 + 1700

@@ -5,7 +5,7 @@
 import type { EventRecord } from "#model/contract/status/events.ts";
 import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
 import { buildLanes } from "./failover-lanes.ts";
-import { writesAtRisk } from "./writes-at-risk.ts";
+import { lastFlush, writesAtRisk } from "./writes-at-risk.ts";
 
 /** How far back to search for a failover's cause, but never past the previous failover. */
 const BEFORE_MS_MAX = 60_000;
@@ -59,6 +59,8 @@ interface Window {
   readonly after: readonly EventRecord[];
   /** The old primary's report that its service stopped answering, if it could send one. */
   readonly down: EventRecord | undefined;
+  /** The whole module had stopped, and the other node had every write. */
+  readonly isAfterStop: boolean;
 }
 
 /** Every failover of a module, newest first. `events` are one cluster's, in order of `seq`. */
@@ -99,8 +101,11 @@ function windows(events: readonly EventRecord[]): readonly Window[] {
     if (!isDuplicate) changes.push(event);
   }
   return changes.map((change, index) => {
-    const down = lastServiceDown(events, change, changes[index - 1]);
+    const earlier = events.filter(({ atMs }) => atMs <= change.atMs);
+    const flush = kindOf(change) === "failover" ? lastFlush(change, earlier) : undefined;
+    const down = flush ? undefined : lastServiceDown(events, change, changes[index - 1]);
     const fromMs = Math.max(
+      flush?.atMs ?? 0,
       (down ?? change).atMs - BEFORE_MS_MAX,
       endTimeOf(changes[index - 1], events),
     );
@@ -111,7 +116,8 @@ function windows(events: readonly EventRecord[]): readonly Window[] {
     const near = events.filter((event) => event.atMs >= fromMs && event.atMs < toMs);
     const byTime = inCausalOrder(near, change).sort((a, b) => a.atMs - b.atMs || a.seq - b.seq);
     const position = byTime.indexOf(change);
-    return { change, down, before: byTime.slice(0, position), after: byTime.slice(position + 1) };
+    const [before, after] = [byTime.slice(0, position), byTime.slice(position + 1)];
+    return { change, down, before, after, isAfterStop: flush !== undefined };
   });
 }
 
@@ -127,7 +133,7 @@ function lastServiceDown(
       (kind === "serviceUp" || kind === "serviceDown") &&
       nodeId === data(change)["fromNode"] &&
       atMs >= fromMs &&
-      atMs <= change.atMs + PROBE_DELAY_MS_MAX,
+      atMs <= change.atMs + (kind === "serviceDown" ? PROBE_DELAY_MS_MAX : 0),
   );
   return last?.kind === "serviceDown" ? last : undefined;
 }
@@ -282,7 +288,11 @@ function estimatedStartOf({ change, before: all }: Window): { atMs: number; trig
  * was unreachable even earlier.
  */
 function outageStartOf(window: Window): { atMs: number; trigger: EventRecord } {
-  const { change, down } = window;
+  const { change, down, before, isAfterStop } = window;
+  if (isAfterStop) {
+    const trigger = before.findLast(({ kind }) => kind === "commandAsked") ?? change;
+    return { atMs: trigger.atMs, trigger };
+  }
   const estimate = estimatedStartOf(window);
   const { trigger } = estimate;
   // A switchover on a failed probe: clients lost the service long before it was stopped.
@@ -291,7 +301,8 @@ function outageStartOf(window: Window): { atMs: number; trigger: EventRecord } {
   }
   if (down === undefined) return estimate;
   const atMs = Math.min(change.atMs, down.atMs - count(data(down)["agoMs"]));
-  if (kindOf(change) !== "switchover" && estimate.atMs < atMs) return estimate;
+  const isPlanned = kindOf(change) === "switchover" || restoreOf(change) !== undefined;
+  if (!isPlanned && estimate.atMs < atMs) return estimate;
   const isCause = data(down)["isFailure"] === true && estimate.trigger.kind !== "commandAsked";
   return { atMs, trigger: isCause ? down : estimate.trigger };
 }
@@ -315,10 +326,11 @@ function timeline(window: Window): FailoverPicture {
   const endMs = up?.atMs ?? shown.at(-1)?.atMs ?? decidedMs;
   const module = change.moduleId ?? "unknown";
   const resource = text(data(trigger)["resource"]);
+  const kind = isFailureHandover(window, trigger) ? "failover" : kindOf(change);
   return {
     id: `${module}-${count(epoch)}`,
     module,
-    kind: isFailureHandover(window, trigger) ? "failover" : kindOf(change),
+    kind: window.isAfterStop ? "start" : kind,
     ...(restore && { restore }),
     fromNode: text(fromNode),
     toNode: text(toNode) ?? "",
@@ -331,7 +343,7 @@ function timeline(window: Window): FailoverPicture {
     },
     startedAtMs,
     serviceDownMs: up === undefined ? null : Math.max(0, up.atMs - startedAtMs),
-    ...writesAtRisk(change, [...before, ...after]),
+    ...writesAtRisk(change, [...before, ...after], window.isAfterStop),
     phases: [
       { kind: "detect", fromMs: startedAtMs, toMs: detectedMs },
       { kind: "decide", fromMs: detectedMs, toMs: decidedMs },

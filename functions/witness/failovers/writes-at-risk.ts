@@ -6,12 +6,17 @@ import { copyUncertainty, syncModeUncertainty } from "#model/quorum/copy-evidenc
 export function writesAtRisk(
   change: EventRecord,
   events: readonly EventRecord[],
+  isAfterStop = false,
 ): Pick<FailoverPicture, "writesAtRisk" | "riskReason"> {
-  const riskReason = riskReasonOf(change, events);
+  const riskReason = riskReasonOf(change, events, isAfterStop);
   return riskReason === null ? { writesAtRisk: 0 } : { writesAtRisk: null, riskReason };
 }
 
-function riskReasonOf(change: EventRecord, events: readonly EventRecord[]): string | null {
+function riskReasonOf(
+  change: EventRecord,
+  events: readonly EventRecord[],
+  isAfterStop: boolean,
+): string | null {
   const { cause, epoch, toNode, restored } = change.data ?? {};
   if (restored !== undefined) return "a restore has replaced the data";
   if (cause === "force") return "forced by an operator";
@@ -26,16 +31,19 @@ function riskReasonOf(change: EventRecord, events: readonly EventRecord[]): stri
   if (typeof copy !== "string" || typeof sync !== "string") {
     return `${node} has not reported the state of its copy`;
   }
-  const isFlushed = cause === "release" && wasFlushed(change, events);
+  const isFlushed = isAfterStop || (cause === "release" && lastFlush(change, events) !== undefined);
   return copyUncertainty(node, copy) ?? (isFlushed ? null : syncModeUncertainty(node, sync));
 }
 
-/** A primary whose disk has failed releases its role without a flush. */
-function wasFlushed(change: EventRecord, events: readonly EventRecord[]): boolean {
+/** The flush with which the old primary has ended its service. There is none if its disk has failed. */
+export function lastFlush(
+  change: EventRecord,
+  events: readonly EventRecord[],
+): EventRecord | undefined {
   const { epochBefore, fromNode } = change.data ?? {};
   // After an aborted switchover, the application runs again in the same epoch.
   const last = events.findLast(
     ({ kind, nodeId }) => nodeId === fromNode && (kind === "writesFlushed" || kind === "serviceUp"),
   );
-  return last?.kind === "writesFlushed" && last.data?.["epoch"] === epochBefore;
+  return last?.kind === "writesFlushed" && last.data?.["epoch"] === epochBefore ? last : undefined;
 }

@@ -2,7 +2,7 @@
 
 import { rmSync } from "node:fs";
 import { uptime } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { isDirectoryUrl } from "#model/backup/repository-url.ts";
 import type { NodeOrder, Question } from "#model/contract/agent/node-queries.ts";
 import type { BackupRun, ModuleReport, NodeReport } from "#model/contract/agent/report.ts";
@@ -140,6 +140,12 @@ export class NodeBackups implements NodeTask {
       this.#queues.has(`${moduleId}/${name}`),
     );
     return isQueued || this.#restores.get(moduleId)?.isWatching === true;
+  }
+
+  /** Null unless the module's repository is a directory. */
+  directoryOf(moduleId: string): string | null {
+    const url = this.#settingsOf(moduleId)?.repository.url ?? "";
+    return isDirectoryUrl(url) ? resolve(url) : null;
   }
 
   /** The module's own repository. Null if backups are not enabled. */

@@ -1,7 +1,7 @@
 /** A stop of the whole module leaves both copies current. The tests build on each other. */
 import { expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
-import { useSite } from "../../site/use-site.ts";
+import { eventually, useSite } from "../../site/use-site.ts";
 
 const site = useSite({ controlPlane: "lambda" });
 
@@ -26,6 +26,7 @@ test("the secondary starts with the stop script's writes, and the lost primary r
   await site.cli("module wait app --node node2 --state ALONE");
   expect(await site.on("node2", "md5sum </srv/app/last")).toBe(sum);
 
+  await eventually(() => site.cli("failover ls")).toMatch(/start +node1 +node2/);
   await site.on("node2", "echo later >/srv/app/file");
   await site.boot("node1");
   await site.cli("module start app");

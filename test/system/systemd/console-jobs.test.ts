@@ -86,6 +86,8 @@ describe.skipIf(!HAS_CHROMIUM)(`a service in the console${SKIP_NOTE}`, () => {
   });
 
   test("after a release on the primary, a rehearsal fails until the standby is synced", async () => {
+    await site.cli("backup enable shop --to /srv/backups");
+    await site.on("node1", "useradd visitor");
     await site.on(
       "node1",
       `sed -i /format-2/d ${PROGRAM}; date >/var/lib/shop/format-2; sync -f /var/lib/shop`,
@@ -101,9 +103,13 @@ describe.skipIf(!HAS_CHROMIUM)(`a service in the console${SKIP_NOTE}`, () => {
 
     await click(panel, "Sync standby");
     await inDialog(page, PROGRAM);
+    await inDialog(page, "user visitor is missing (with the whole node)");
+    expect(await dialogOf(page).innerText()).not.toMatch(/\/srv\/backups|--all\)/);
+    await page.getByRole("checkbox", { name: "Sync the whole node" }).check();
     await click(dialogOf(page), "Sync");
     await click(page, "Done");
     expect(await site.on("node2", `cat ${PROGRAM}`)).not.toContain("format-2");
+    await site.on("node2", "id visitor");
 
     await click(panel, "Rehearse");
     await click(page, "Start the rehearsal");

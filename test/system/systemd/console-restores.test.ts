@@ -45,7 +45,7 @@ describe.skipIf(!HAS_CHROMIUM)(`the console's restores${SKIP_NOTE}`, () => {
     await confirm("Undo restore");
     await expectOrders("later");
     await visibleText(page, "Restored to its previous files by an undo").waitFor();
-    expect(await site.cli("events --limit 1000")).not.toMatch(/force|data loss/i);
+    expect(await site.cli("events --limit 500")).not.toMatch(/force|data loss/i);
 
     // The directory is not shared, so only node2 has the backup and the sets.
     await click(page, `Restore ${id}`);

@@ -1,16 +1,21 @@
 /** A rehearsal and a sync. Each runs on the standby, and continues if its dialog is closed. */
+
 import Alert from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
+import Checkbox from "@cloudscape-design/components/checkbox";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
+import Textarea from "@cloudscape-design/components/textarea";
 import { type ReactNode, useEffect, useEffectEvent, useState } from "react";
-import type { StartedRun } from "#model/contract/protect/standby.ts";
+import type { StartedRun, SyncRequest } from "#model/contract/protect/standby.ts";
 import { standbyApi } from "#model/contract/routes/standby.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { hasCode } from "#model/problems/problem.ts";
+import { shellWord } from "#model/shared/shell-word.ts";
 import { problemsOf } from "#model/states/problems.ts";
 import { useCluster } from "../../../shell/cluster-context.tsx";
 import { CommandLine } from "../../../shell/command-line.tsx";
 import { Dialog, type DialogProps } from "../../../shell/dialog.tsx";
+import { Field } from "../../../shell/form.tsx";
 import { useSession } from "../../../shell/session.tsx";
 import { usePolledRoute } from "../../../shell/use-polled-route.ts";
 import { useRequest } from "../../../shell/use-request.ts";
@@ -23,6 +28,12 @@ const INDICATORS = {
   skipped: "warning",
 } as const;
 
+/** A difference names the CLI option that selects it. */
+const SELECTIONS: Readonly<Record<string, string>> = {
+  "--all": " (with the whole node)",
+  "--path": " (if you add its path)",
+};
+
 interface StandbyDialogProps {
   readonly module: ModuleView;
   readonly onClose: () => void;
@@ -31,7 +42,7 @@ interface StandbyDialogProps {
 interface FollowedRun {
   readonly run: StartedRun | null;
   readonly request: DialogProps["request"];
-  readonly start: (kind: "rehearse" | "sync", body?: { readonly dryRun?: boolean }) => void;
+  readonly start: (kind: "rehearse" | "sync", body?: SyncRequest) => void;
 }
 
 function useRun(m: string): FollowedRun {
@@ -60,7 +71,9 @@ function RunResult({ run }: { readonly run: StartedRun | null }): ReactNode {
       )}
       <ul className="marks">
         {[...new Set(run?.details)].map((line) => (
-          <li key={line}>{line}</li>
+          <li key={line}>
+            {line.replace(/ \((--all|--path)\)$/, (_, option) => SELECTIONS[option] ?? "")}
+          </li>
         ))}
       </ul>
     </div>
@@ -94,6 +107,13 @@ export function SyncDialog({ module: { id, nodes }, onClose }: StandbyDialogProp
   const [comparison, sync] = [useRun(id), useRun(id)];
   const compare = useEffectEvent(() => comparison.start("sync", { dryRun: true }));
   useEffect(() => compare(), []);
+  const [all, setAll] = useState(false);
+  const [pathText, setPathText] = useState("");
+  const paths = pathText
+    .split("\n")
+    .map((path) => path.trim())
+    .filter(Boolean);
+  const options = [all ? " --all" : "", ...paths.map((path) => ` --path ${shellWord(path)}`)];
   const isDone = sync.run?.state === "done";
   const isNewer = problemsOf(nodes).some(
     (problem) =>
@@ -106,19 +126,48 @@ export function SyncDialog({ module: { id, nodes }, onClose }: StandbyDialogProp
       button={isDone ? "Done" : "Sync"}
       request={{ ...sync.request, problem: sync.request.problem ?? comparison.request.problem }}
       isIncomplete={comparison.run === null || comparison.run.state === "running"}
-      onSend={isDone ? onClose : () => sync.start("sync")}
+      onSend={
+        isDone
+          ? onClose
+          : () => sync.start("sync", { ...(all && { all }), ...(paths.length > 0 && { paths }) })
+      }
       onClose={onClose}
     >
       <Box variant="p">
-        The standby gets the packages, units, programs and accounts of the serving node.
+        The standby gets the application's packages, units, programs and accounts from the serving
+        node.
       </Box>
+      {!isDone && (
+        <Checkbox
+          checked={all}
+          description="Also its settings, and the packages and accounts of other services."
+          onChange={({ detail }) => setAll(detail.checked)}
+        >
+          Sync the whole node
+        </Checkbox>
+      )}
+      {!isDone && (
+        <Field
+          name="paths"
+          label="Additional paths"
+          description="Optional, one path per line. The standby's own files there are replaced."
+        >
+          <Textarea
+            rows={2}
+            value={pathText}
+            onChange={({ detail }) => setPathText(detail.value)}
+          />
+        </Field>
+      )}
       {isNewer && (
         <Alert type="warning">
           The standby has newer changes, which a sync leaves open. To apply them, switch over first.
         </Alert>
       )}
       <RunResult run={sync.run ?? comparison.run} />
-      <CommandLine line={`mirrorfarm --cluster ${clusterId} module sync ${id}`} />
+      <CommandLine
+        line={`mirrorfarm --cluster ${clusterId} module sync ${id}${options.join("")}`}
+      />
     </Dialog>
   );
 }

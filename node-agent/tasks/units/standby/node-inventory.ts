@@ -16,13 +16,16 @@ type Kind = keyof InventoryHandlers;
 
 export class NodeInventory {
   readonly #modules: () => Iterable<HostedModule>;
+  readonly #repositories: () => string[];
   #child: ChildProcess | null = null;
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(modules: () => Iterable<HostedModule>) {
+  /** `repositories` are the node's own backups, which no sync may replace with the other node's. */
+  constructor(modules: () => Iterable<HostedModule>, repositories: () => string[] = () => []) {
     this.#modules = modules;
+    this.#repositories = repositories;
   }
 
   /** `scope` is that of a module which the node may not have yet. `isFresh`: even on a busy node. */
@@ -41,9 +44,9 @@ export class NodeInventory {
         .concat(scope ?? []);
       const union = (key: keyof Scope): string[] =>
         [...new Set(scopes.flatMap((one) => one[key]))].sort();
-      const ignored = union("ignored").filter((path) =>
-        scopes.every((one) => one.ignored.includes(path)),
-      );
+      const ignored = union("ignored")
+        .filter((path) => scopes.every((one) => one.ignored.includes(path)))
+        .concat(this.#repositories());
       const request = { kind, input, isFresh, scope: { replicated: union("replicated"), ignored } };
       return this.#send<ReturnType<InventoryHandlers[K]>>(request);
     });

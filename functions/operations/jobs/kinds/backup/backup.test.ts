@@ -70,6 +70,13 @@ test("the key is shown until backups are enabled, and then reaches only the modu
   expect(await listJobs(agents.cp, "prod")).toEqual([]);
 });
 
+test("a repository in a replicated directory is refused before a key is shown", async () => {
+  const { agents, call } = await setUp();
+  expect(await startEnable(agents.deps, await call(), { url: "/data/backups" })).toMatchObject({
+    error: { fields: [{ field: "url" }] },
+  });
+});
+
 test("an older agent is refused", async () => {
   const { agents, site, enable } = await setUp();
   site.patchRuns = null;

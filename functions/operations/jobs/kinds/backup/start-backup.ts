@@ -1,10 +1,11 @@
 /** Starts the jobs that concern backups. The routes have checked the caller's role. */
 
 import { agentSupports } from "#model/contract/agent/capabilities.ts";
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
 import type { EnableRequest, JobSecrets, RestoreSpec } from "#model/contract/jobs/backups.ts";
 import type { EnableAnswer, Job } from "#model/contract/jobs/jobs.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
+import { isInside } from "#model/module/directory.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import type { ClusterRecord } from "../../../../state/records.ts";
 import {
@@ -58,9 +59,20 @@ export async function startEnable(
   const job = await startBackupJob(deps, call, {
     kind: "schedule",
     secrets: { settings: settings.value },
-    plan: planEnable,
+    plan: (view) => {
+      const problem = locationProblem(view, settings.value.repository.url);
+      return problem === null ? planEnable(view) : err(problem);
+    },
   });
   return job.ok ? ok({ job: job.value, recoveryKey: known === undefined ? key.value : null }) : job;
+}
+
+/** The nodes check this too, with links resolved, but only once the job has begun. */
+function locationProblem({ nodes }: ModuleView, url: string): ApiFailure | null {
+  const trees = nodes.flatMap(({ report }) => report?.replication?.trees ?? []);
+  const tree = trees.find((path) => isInside(url, path));
+  if (tree === undefined) return null;
+  return invalidField("url", `${url} is in the replicated directory ${tree}`, "use another path");
 }
 
 export async function startBackup(
