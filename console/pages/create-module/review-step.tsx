@@ -36,6 +36,7 @@ export function ReviewStep({ wizard }: { readonly wizard: WizardState }) {
   const usesArp =
     state?.cluster.settings.addressDriver === "arp" &&
     resources.some((entry) => entry.startsWith("virtual IP"));
+  if (validation.result === null) return <ProblemList validation={validation} />;
   return (
     <SpaceBetween size="l">
       <Container>

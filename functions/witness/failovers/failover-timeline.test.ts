@@ -80,6 +80,11 @@ describe("a failover timeline", () => {
     expect(timeline).toMatchObject(expected);
   });
 
+  test("a takeover after a flush is a failover unless a command has started the module", () => {
+    const flushed = event(100, "writesFlushed", "node1", { epoch: 1 });
+    expect(latestTimeline([flushed, change(9_000, 2, "node1", "node2")])?.kind).toBe("failover");
+  });
+
   test("a restore's downtime begins with its stop, and not with an earlier loss of the peer", () => {
     const restore = change(30_000, 2, "node1", "node1", "force");
     const timeline = latestTimeline([

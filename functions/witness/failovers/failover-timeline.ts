@@ -101,8 +101,7 @@ function windows(events: readonly EventRecord[]): readonly Window[] {
     if (!isDuplicate) changes.push(event);
   }
   return changes.map((change, index) => {
-    const earlier = events.filter(({ atMs }) => atMs <= change.atMs);
-    const flush = kindOf(change) === "failover" ? lastFlush(change, earlier) : undefined;
+    const flush = flushOfStop(events, change);
     const down = flush ? undefined : lastServiceDown(events, change, changes[index - 1]);
     const fromMs = Math.max(
       flush?.atMs ?? 0,
@@ -119,6 +118,16 @@ function windows(events: readonly EventRecord[]): readonly Window[] {
     const [before, after] = [byTime.slice(0, position), byTime.slice(position + 1)];
     return { change, down, before, after, isAfterStop: flush !== undefined };
   });
+}
+
+/** The old primary's last flush, if a start or restart of the module has then chosen the other node. */
+function flushOfStop(events: readonly EventRecord[], change: EventRecord): EventRecord | undefined {
+  if (kindOf(change) !== "failover") return undefined;
+  const earlier = events.filter(({ atMs }) => atMs <= change.atMs);
+  const isStarted = sinceServing(earlier).some(
+    (event) => event.kind === "commandAsked" && /^(re)?start$/.test(String(data(event)["command"])),
+  );
+  return isStarted ? lastFlush(change, earlier) : undefined;
 }
 
 function lastServiceDown(
