@@ -80,3 +80,31 @@ test("the secondary serves if the last primary has lost its files", EXTRA, async
   expect(await primary()).toBe("node2");
   expect(await site.onNodes("cat /srv/app/file")).toEqual(["edited", "edited"]);
 });
+
+test(
+  "an added path comes only from a node that can serve, and no write is at risk",
+  EXTRA,
+  async () => {
+    await site.onNodes("mkdir /srv/third; hostname >/srv/third/whose");
+    await site.install("app", sourceOf("/srv/app", "/srv/added", "/srv/third"));
+    await site.powerOff("node1");
+    await site.cli("module wait app --node node2 --state ALONE");
+    const refused = await site.tryCli("module restart app --data-from node1");
+    expect(refused.stderr).toMatch(/node1 is (unreachable|out of sync)/);
+    await site.on("node2", "echo served >/srv/app/file");
+    await site.boot("node1");
+    expect(await primary()).toBe("node2");
+
+    await site.cli("module restart app --data-from node1");
+    expect(await primary()).toBe("node1");
+    const own = await site.on("node1", "hostname");
+    expect(await site.on("node2", "cat /srv/app/file /srv/third/whose")).toBe(`served\n${own}`);
+    await eventually(async () =>
+      JSON.parse(await site.cli("failover show app --json")),
+    ).toMatchObject({
+      kind: "start",
+      toNode: "node1",
+      writesAtRisk: 0,
+    });
+  },
+);
