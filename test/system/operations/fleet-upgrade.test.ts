@@ -38,8 +38,8 @@ const bystander = (version: number, file: string): string => `mkdir -p /tmp/byst
   printf 'Package: bystander\\nVersion: ${version}\\nArchitecture: all\\nMaintainer: test\\nDescription: test\\n' >/tmp/bystander/DEBIAN/control
   chmod 755 /tmp/bystander/DEBIAN; dpkg-deb --build /tmp/bystander ${file}`;
 
-/** The last release whose template differs from the current one. */
-const TEMPLATE_VERSION = "0.6.0";
+/** The nodes report an earlier template, so it must precede that of their own release. */
+const TEMPLATE_VERSION = "0.4.0";
 
 function earlierModule(isEdited: boolean): Promise<Uint8Array> {
   const templates = releasedTemplates(RELEASES[TEMPLATE_VERSION]);

@@ -39,9 +39,7 @@ export async function openConsole(site: Site, path: string): Promise<Page> {
   const page = await openBrowser(site, /status of 409/);
   const context = await site.on("control", `cat ${SYSTEM_SERVER_STATE}/${SERVER_CONTEXT_FILE}`);
   const { url, secret } = JSON.parse(context);
-  const link = new URL(path, url);
-  link.searchParams.set("secret", secret);
-  await page.goto(link.href);
+  await page.goto(`${url}${path}?secret=${secret}`);
   return page;
 }
 

@@ -67,7 +67,8 @@ describe.skipIf(!HAS_CHROMIUM)(`a machine in the console${SKIP_NOTE}`, () => {
   });
 
   test("after the uninstall, the page's command starts the machine with all its orders", async () => {
-    const page = await openConsole(site, `${MODULE}?tab=configuration`);
+    const page = await openConsole(site, MODULE);
+    await page.getByRole("tab", { name: "Configuration" }).click();
     await click(page, "Uninstall module");
     await field(page, "Type box to confirm").fill("box");
     await click(dialogOf(page), "Uninstall");
