@@ -1,4 +1,5 @@
 /** A mirror whose copy is in sync, but whose failover would lose other state or miss a release. */
+
 import { expect, test } from "vitest";
 import { observe } from "#model/alerts/conditions.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
@@ -8,6 +9,8 @@ import { readViews } from "./engine/job-deps.ts";
 import { startJob } from "./engine/start-job.ts";
 import { drainPlan } from "./kinds/drain/drain.ts";
 import { patchPlan } from "./kinds/patch/patch.ts";
+import { stepsFor } from "./kinds/patch/plan-patch.ts";
+import { unsafeSwitchover } from "./steps/unsafe-switchover.ts";
 
 /** As an agent of 0.6.0 reports it. */
 const reported = (code: string, failsDoctor = true): NodeProblem => ({
@@ -92,4 +95,19 @@ test("a patch updates an older package, and continues through the differences th
   await report(reported("standbyDiffers"), reported("configurationDiffers"));
   expect((await agents.until(job)).state).toBe("done");
   expect(site.commands).toContain("upgrade node1");
+});
+
+test("a failed rehearsal blocks a job's switchover unless the job repeats or waives it", async () => {
+  const { view } = await setUp(reported("rehearsalFailed"));
+  const isSafe = (kinds: readonly ("rehearse" | "switch")[], isWaived = false) =>
+    unsafeSwitchover(
+      [view],
+      kinds.flatMap((kind) => stepsFor([view], kind, "node2")),
+      isWaived,
+    ) === null;
+  expect([isSafe(["switch"]), isSafe(["rehearse", "switch"]), isSafe(["switch"], true)]).toEqual([
+    false,
+    true,
+    true,
+  ]);
 });

@@ -67,9 +67,9 @@ describe(`an upgrade of three clusters of ${LAST_VERSION}`, () => {
       })),
     };
   };
-  const expected = (release: string, primary: string, version: unknown) => ({
+  const expected = (release: string, primary: string, version: unknown, health = "Protected") => ({
     releases: [release, release],
-    modules: [{ id: "db", health: "Protected", primary, versions: [version, version] }],
+    modules: [{ id: "db", health, primary, versions: [version, version] }],
   });
   const pending = async (): Promise<Record<string, string>> => {
     const { clusters } = FleetPage.parse(JSON.parse(await site.cli("api GET /v1/fleet")));
@@ -175,7 +175,7 @@ describe(`an upgrade of three clusters of ${LAST_VERSION}`, () => {
       });
       expect(disconnected).toEqual([0, 0, 0]);
       await eventually(() => stateOf(CANARY)).toEqual(
-        expected(manifest.version, CANARY.primary, 1),
+        expected(manifest.version, CANARY.primary, 1, "Unprotected"),
       );
       for (const cluster of CLUSTERS.slice(1))
         expect(await stateOf(cluster)).toEqual(expected(LAST_VERSION, cluster.primary, 1));

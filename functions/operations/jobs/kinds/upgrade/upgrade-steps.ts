@@ -106,7 +106,7 @@ const plan = planningStep((found, views, { job }) => {
     behind: found.behind,
     rehearses: job.upgrade?.rehearses ?? true,
   });
-  const risk = unsafeSwitchover(views, steps);
+  const risk = unsafeSwitchover(views, steps, job.upgrade?.rehearses === false);
   if (risk !== null) return provisional(failed(risk));
   const order = steps.filter(({ kind }) => kind === "restart" || kind === "template");
   const names = [...new Set(order.flatMap(({ node }) => node ?? []))];
