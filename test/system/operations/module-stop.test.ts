@@ -85,7 +85,7 @@ test(
   "an added path comes only from a node that can serve, and no write is at risk",
   EXTRA,
   async () => {
-    await site.onNodes("mkdir /srv/third; hostname >/srv/third/whose");
+    await site.onNodes("mkdir /srv/third; hostname >/srv/third/whose; sync -f /srv");
     await site.install("app", sourceOf("/srv/app", "/srv/added", "/srv/third"));
     await site.powerOff("node1");
     await site.cli("module wait app --node node2 --state ALONE");
