@@ -82,7 +82,7 @@ test("the secondary serves if the last primary has lost its files", EXTRA, async
 });
 
 test(
-  "an added path comes only from a node that can serve, and no write is at risk",
+  "an added path comes only from a node that can serve, whose start is no failover",
   EXTRA,
   async () => {
     await site.onNodes("mkdir /srv/third; hostname >/srv/third/whose; sync -f /srv");
@@ -104,7 +104,7 @@ test(
     ).toMatchObject({
       kind: "start",
       toNode: "node1",
-      writesAtRisk: 0,
+      riskReason: expect.stringContaining("node1 restarted"),
     });
   },
 );
