@@ -5,6 +5,7 @@ import {
   FenceTracker,
   HELD_MS_MAX,
   HUNG_AGENT_KILL_MS,
+  isPause,
   LIVE_AGENT_GRACE_MS,
 } from "./fence-tracker.ts";
 
@@ -283,4 +284,9 @@ describe("the guard may sleep", () => {
     hung.note({ isMainHung: true, modules: [shop()] }, 9_000);
     expect([held.isQuietUntil(9_001), hung.isQuietUntil(9_001)]).toEqual([false, false]);
   });
+});
+
+test.each([50, 300])("with a tick of %i ms, only its own delay makes a pause", (tickMs) => {
+  const lateBy = (ms: number) => isPause({ fromBootMs: 0, toBootMs: tickMs + ms }, tickMs);
+  expect([lateBy(0), lateBy(450), lateBy(451)]).toEqual([false, false, true]);
 });

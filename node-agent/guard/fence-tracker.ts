@@ -20,6 +20,8 @@ export const HELD_MS_MAX = 30_000;
 const ADOPTING_FACTOR = 3;
 /** A main thread that hangs for this much longer than `hangAfterMs` is not expected to recover. */
 export const HUNG_AGENT_KILL_MS = 10_000;
+/** A tick that is later than this means that the guard itself was paused. */
+const TICK_LATE_MS_MAX = 450;
 
 type Entry = {
   readonly module: GuardedModule;
@@ -38,6 +40,11 @@ type Entry = {
 
 /** A period in which the guard itself was paused. */
 export type Pause = { readonly fromBootMs: BootMs; readonly toBootMs: BootMs };
+
+/** A pause gives the agent more time, so the wait for a tick must not count towards one. */
+export function isPause({ fromBootMs, toBootMs }: Pause, tickMs: number): boolean {
+  return toBootMs - fromBootMs - tickMs > TICK_LATE_MS_MAX;
+}
 
 /**
  * A module to fence now. `hold` freezes it, so that an agent can still resume it. `takeDown` kills

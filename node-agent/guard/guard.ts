@@ -3,7 +3,7 @@ import { parseGuardReport, STEADY_REPORT_MS } from "../platform/fence-order.ts";
 import { bootMs } from "../platform/linux/clock.ts";
 import { type RunningTimeout, runningTimeout } from "../platform/running-timeout.ts";
 import { AgentProcess } from "./agent-process.ts";
-import { type DueFence, FenceTracker } from "./fence-tracker.ts";
+import { type DueFence, FenceTracker, isPause } from "./fence-tracker.ts";
 import { LOADED_LINE, PRELOAD_OPTION, START_BYTE } from "./preload.ts";
 import { hold, suspendUnits, takeDown } from "./take-down.ts";
 
@@ -13,8 +13,6 @@ export const USAGE_STATUS = 2;
 const TICK_MS = 50;
 /** The wait for the agent's next report, if nothing can become due before then. */
 const QUIET_MS = STEADY_REPORT_MS + TICK_MS;
-/** A tick that is later than this means that the guard itself was paused. */
-const PAUSE_MS_MIN = 500;
 /** The interval between attempts to fence a module. */
 const REPEAT_MS = 500;
 /** The first restart is immediate, because the modules' leases are running out. */
@@ -188,9 +186,8 @@ export class Guard {
   /** Also detects a pause of the guard. */
   #readClock(): number {
     const nowBootMs = bootMs();
-    if (nowBootMs - this.#checkedAtBootMs > PAUSE_MS_MIN) {
-      this.#tracker.notePause({ fromBootMs: this.#checkedAtBootMs, toBootMs: nowBootMs });
-    }
+    const gap = { fromBootMs: this.#checkedAtBootMs, toBootMs: nowBootMs };
+    if (isPause(gap, this.#isQuiet ? QUIET_MS : TICK_MS)) this.#tracker.notePause(gap);
     this.#checkedAtBootMs = nowBootMs;
     return nowBootMs;
   }
