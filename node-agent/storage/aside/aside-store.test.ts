@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { beforeEach, describe, expect, test } from "vitest";
 import { folderForTest } from "../../../test/setup/temporary-folder.ts";
 import { IS_PRIVILEGED } from "../../platform/testing/privileges.ts";
+import { LoopDisk } from "../engine/testing/disk-changes.ts";
 import { OPEN_TO_READ, Tree } from "../tree/tree.ts";
 import { withDirectory } from "../tree/with-directory.ts";
 import { Aside } from "./aside.ts";
@@ -198,4 +199,17 @@ describe.skipIf(!IS_PRIVILEGED)("with a data disk (needs root)", () => {
     expect((await store.restore({}, true)).text).toContain("mount its disk");
     expect((await store.purge({})).text).toContain("sets deleted: 1; not found");
   });
+});
+
+test.skipIf(!IS_PRIVILEGED)("a power cut does not undo a purge (needs root)", async () => {
+  const disk = new LoopDisk(join(folder, "state"), "ext4", 16);
+  try {
+    setAside("abc", "note");
+    sh("sync -f state");
+    expect((await store.purge({})).text).toContain("sets deleted: 1");
+    disk.cutPower();
+    expect(sh("ls state/aside")).toBe("");
+  } finally {
+    disk.unmount();
+  }
 });
