@@ -4,6 +4,7 @@
  */
 import {
   closeSync,
+  constants,
   fstatSync,
   mkdirSync,
   openSync,
@@ -53,7 +54,8 @@ function digestOf({ ino, size, ctimeMs }: Stats, code: Uint8Array): Buffer {
 }
 
 function withFile<T>(path: string, use: (descriptor: number, stats: Stats) => T): T {
-  const descriptor = openSync(path, "r");
+  // A FIFO would block the open.
+  const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     return use(descriptor, fstatSync(descriptor));
   } finally {

@@ -1,4 +1,4 @@
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
@@ -106,6 +106,7 @@ test.each<[string, (cache: string) => void]>([
     (cache) => fs.writeFileSync(cache, fs.readFileSync(cache).fill(7, 9_000, 90_000)),
   ],
   ["is writable by others", (cache) => fs.chmodSync(cache, 0o666)],
+  ["is a FIFO", (cache) => void execFileSync("sh", ["-c", 'rm "$0"; mkfifo "$0"', cache])],
   ["is older than the script", () => fs.writeFileSync(CLIENT, fs.readFileSync(CLIENT))],
 ])("a code cache that %s is replaced once", async (_, damage) => {
   const { cache, rewrites } = await cachedHome();

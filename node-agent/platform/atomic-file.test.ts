@@ -1,8 +1,17 @@
-import { linkSync, lstatSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import {
+  linkSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { folderForTest } from "../../test/setup/temporary-folder.ts";
 import { readRecord, writeRecord } from "./atomic-file.ts";
+import { IS_PRIVILEGED } from "./testing/privileges.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -41,4 +50,19 @@ test("a missing file is distinguished from a modified, truncated or empty one", 
   expect(readRecord(path).kind).toBe("damaged");
   writeFileSync(path, "");
   expect(readRecord(path).kind).toBe("damaged");
+});
+
+test.runIf(IS_PRIVILEGED)("a record that does not fit leaves no partial file (needs root)", () => {
+  const path = join(folder, "record");
+  execFileSync("mount", ["-t", "tmpfs", "-o", "size=64k", "none", folder]);
+  try {
+    writeRecord(path, 1);
+    expect(() => writeRecord(path, "x".repeat(100_000))).toThrow("ENOSPC");
+    expect([readdirSync(folder), readRecord(path)]).toEqual([
+      ["record"],
+      { kind: "read", value: 1 },
+    ]);
+  } finally {
+    execFileSync("umount", [folder]);
+  }
 });

@@ -19,6 +19,14 @@ export function replaceFile(path: string, content: string | Uint8Array, options:
     if (options.ignoresUmask) fs.fchmodSync(descriptor, mode);
     fs.writeFileSync(descriptor, content);
     if (options.flush) fs.fsyncSync(descriptor);
+  } catch (error) {
+    // On a full disk, the partial file would keep the last free blocks.
+    try {
+      fs.unlinkSync(temporary);
+    } catch {
+      // The first error is the cause, and the next call removes the file.
+    }
+    throw error;
   } finally {
     fs.closeSync(descriptor);
   }
