@@ -30,7 +30,7 @@ const keyFor = async (grants: string): Promise<string> =>
 test.each([
   ["", 2, "either --clusters"],
   [" --all", 2, "--canary"],
-  [" --clusters a,nope", 3, "not found in cluster nope"],
+  [" --clusters a,nope", 3, "cluster nope not found"],
   [" --clusters a,B_", 2, "clusters"],
   [" --clusters a --name other", 3, "module other not found"],
   [" --clusters a --batch 0", 2, "1 to 20"],

@@ -54,6 +54,8 @@ export async function rolloutPlan(
   const clusterIds = [...new Set(request.clusters)];
   const [canary = ""] = clusterIds;
   const clusters = await readEach(clusterIds, (id) => cp.clusters.read(EVERYWHERE, id));
+  const unknown = clusterIds[clusters.indexOf(null)];
+  if (unknown !== undefined) return err(failure("notFound", `cluster ${unknown} not found`));
   const bases = clusters.map((cluster) => cluster && baseOf(cluster.value, moduleId));
   const missing = clusterIds.find((_, index) => !bases[index]);
   if (missing !== undefined) return moduleNotFound(missing, moduleId);
