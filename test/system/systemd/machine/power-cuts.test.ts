@@ -13,6 +13,8 @@ import { type AddressWatch, watchAddress } from "./address-watch.ts";
 import { prepareNodes, TestMachine } from "./test-machine.ts";
 
 const ACKNOWLEDGED = "/srv/acknowledged";
+/** The image is fragmented, and the host's disk may be busy. */
+const COPY_MS_MAX = 300_000;
 /** Keeps pages and metadata dirty. */
 const CHURN = `printf '%s\\n' [Service] 'ExecStart=sh -c "while sleep 0.5; do rm -rf /srv/churn; cp -a /etc /srv/churn; head -c 2M /dev/urandom >/srv/churn/noise; done"' \\
   [Install] WantedBy=multi-user.target >/etc/systemd/system/churn.service; systemctl enable --now churn; sync -f /`;
@@ -91,8 +93,9 @@ describe.each(["direct", "routed"])("in %s mode", (mode) => {
     const copy = join(site.lab.folder, "checked-disk");
     const machineRoot = "/proc/$(pgrep -P $(systemctl show -P MainPID machine-box))/root";
     await site.on(primary, `fsfreeze --freeze ${machineRoot}/`);
-    await must("cp", ["--sparse=always", site.machine(secondary).path(box.image), copy]).finally(
-      () => site.on(primary, `fsfreeze --unfreeze ${machineRoot}/`),
+    const args = ["--sparse=always", site.machine(secondary).path(box.image), copy];
+    await must("cp", args, { limitMs: COPY_MS_MAX }).finally(() =>
+      site.on(primary, `fsfreeze --unfreeze ${machineRoot}/`),
     );
     await must("e2fsck", ["-p", "-E", "journal_only", copy]);
     expect(await run("e2fsck", ["-fn", copy])).toMatchObject({ code: 0 });
