@@ -328,6 +328,14 @@ write_condition() {
   sync "$folder/$drop_in" "$folder"
 }
 
+# Before the module's first start here, a stopped server's configuration may be a default that the resync replaces.
+# The standby's checker then checks the replicated one.
+may_replace_configuration() {
+  [ -n "${REBUILT_DIRECTORIES-}" ] || return 1
+  for claim in /etc/systemd/system/*.d/"$drop_in"; do [ ! -e "$claim" ] || return 1; done
+  ! systemctl is-active --quiet "$SERVICES"
+}
+
 starts_on_demand() {
   [ "${1##*.}" = service ] && [ -f "$unit_list" ] && ! essential_units | grep -qxF -- "$1"
 }

@@ -88,7 +88,13 @@ const RELEASES: readonly Release[] = [
   },
   {
     release: "0.6.0",
+    common: "e7625cf15b18bb91",
     templates: {
+      mirror: "f9c70971808ead83",
+      farm: "e3c3cb55a46aebcd",
+      apache: "a520554002dfe127",
+      nginx: "995edf72de26364e",
+      podman: "a1bb5c4dfd25ce51",
       machine: "5bb17edcba7ebb85",
       postgresql: "ae8862439fb01e3c",
       mariadb: "45a3f3377fc34665",

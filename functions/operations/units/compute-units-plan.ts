@@ -3,6 +3,7 @@ import { addressDriverOf, isUsableAsSource } from "#model/contract/cluster/confi
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import { Inspection, Survey, type SurveyQuestion } from "#model/contract/protect/inspection.ts";
 import type { PlanRequest, ProtectionPlan } from "#model/contract/protect/protect.ts";
+import { newModuleValues } from "#model/health/probe-setting.ts";
 import { replicatedPathsOf } from "#model/module/contents.ts";
 import { applyValues, parametersOf } from "#model/module-file/module-parameters.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
@@ -138,12 +139,13 @@ async function readyTemplate(
   const template = candidate && templates.find(candidate.template);
   if (candidate === null || !template?.ok) return null;
   const files = templates.files(template.value);
+  const declared = parametersOf(files);
   const archive = await applyValues(await writeModuleArchive(files), {
     moduleId: moduleNameOf(request),
-    given: new Map(Object.entries(candidate.values)),
+    given: new Map([...newModuleValues(declared), ...Object.entries(candidate.values)]),
   });
   const validated = archive.ok ? await validateModule(archive.value) : null;
   if (!validated?.ok) return null;
-  const parameters = parametersOf(files).map(({ name }) => name);
+  const parameters = declared.map(({ name }) => name);
   return { ...candidate, parameters, paths: replicatedPathsOf(validated.value.config) };
 }

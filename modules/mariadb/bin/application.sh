@@ -12,6 +12,7 @@ setting() {
 
 check_node() {
   require_command my_print_defaults mariadb-server
+  if may_replace_configuration; then return; fi
   require_replicated "$(setting datadir /var/lib/mysql)" "use it as the parameter data"
   for name in innodb_data_home_dir innodb_log_group_home_dir innodb_undo_directory log_bin; do
     path=$(setting "$name" .)

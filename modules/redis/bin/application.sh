@@ -23,6 +23,7 @@ check_node() {
   command -v "$CLIENT" > /dev/null || fail "$CLIENT not found: install it, or use --set client=PROGRAM"
   # The unit names the user who reads the file.
   require_units
+  if may_replace_configuration; then return; fi
   require_readable_configuration
   require_replicated "$(setting dir /)" "use it as the parameter data"
   for address in 127.0.0.1 "$VIP"; do require_listener "$(setting bind '*')" "$address" "bind in $CONFIG"; done

@@ -29,6 +29,8 @@ export type Application = {
   readonly processes: readonly RegExp[];
   /** Units of the node itself, which must keep running on both nodes. */
   readonly nodeUnits?: readonly string[];
+  /** It gets a ready template, which keeps the nodes' host names and replicates this configuration. */
+  readonly readyConfiguration?: string;
   /** A path of another user, which the plan must list only as a difference between the nodes. */
   readonly notReplicated?: string;
   /** For the serving node: succeeds only if a ready template's setting applies to a part of the stack. */

@@ -87,6 +87,8 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
       0,
       expect.stringMatching(/In a rehearsal on node2, \S+ started/),
     ]);
+    if (application.readyConfiguration)
+      expect(stdout.split("Not replicated")[0]).toContain(application.readyConfiguration);
     if (notReplicated) {
       const [plan, differences] = stdout.split("Other differences between the nodes");
       expect(plan).not.toContain(notReplicated);
@@ -117,7 +119,10 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
   /** Without the module, only node1 has the host name under which the application keeps its data. */
   async function checkRemoval(module: string): Promise<void> {
     const unconfirmed = await site.tryCli(`module uninstall ${module}`);
-    expect(unconfirmed.stderr).toContain("switch over to node1");
+    const needsNode1 = application.readyConfiguration === undefined;
+    expect(unconfirmed.stderr.includes("switch over to node1"), unconfirmed.stderr).toBe(
+      needsNode1,
+    );
     await site.cli(`module switch ${module}`);
     await site.cli(`module uninstall ${module} --yes --confirm ${module}`);
     const leftovers = `findmnt -rno TARGET -t fuse.mirrorfarm || true
