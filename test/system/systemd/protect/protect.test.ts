@@ -68,6 +68,7 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
   if (application === undefined)
     throw new Error(`no application "${name}"; there are ${Object.keys(APPLICATIONS).join(", ")}`);
   const { units, processes, nodeUnits = [], notReplicated, isTuned, release } = application;
+  const { readyConfiguration } = application;
   const root: Record<string, string> = {};
   const site = useSite(
     { ...siteOptions(application), ...(application.isMinimal && { root }) },
@@ -87,8 +88,7 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
       0,
       expect.stringMatching(/In a rehearsal on node2, \S+ started/),
     ]);
-    if (application.readyConfiguration)
-      expect(stdout.split("Not replicated")[0]).toContain(application.readyConfiguration);
+    if (readyConfiguration) expect(stdout.split("Not replicated")[0]).toContain(readyConfiguration);
     if (notReplicated) {
       const [plan, differences] = stdout.split("Other differences between the nodes");
       expect(plan).not.toContain(notReplicated);
@@ -119,7 +119,7 @@ describe.each(Object.keys(APPLICATIONS))("%s", (name) => {
   /** Without the module, only node1 has the host name under which the application keeps its data. */
   async function checkRemoval(module: string): Promise<void> {
     const unconfirmed = await site.tryCli(`module uninstall ${module}`);
-    const needsNode1 = application.readyConfiguration === undefined;
+    const needsNode1 = readyConfiguration === undefined;
     expect(unconfirmed.stderr.includes("switch over to node1"), unconfirmed.stderr).toBe(
       needsNode1,
     );
