@@ -111,11 +111,14 @@ export class ConnectionWait {
   /** This node has removed the addresses after a graceful stop. */
   onReleased(addresses: readonly HeldAddress[]): void {
     if (this.#parts.isAddressRouted()) return;
-    const isWanted = (): boolean =>
-      !isServing(this.#service.view().target) &&
-      this.#change !== null &&
-      this.#change.stage !== "peer up" &&
-      this.#change.hasServed;
+    const isWanted = (): boolean => {
+      const change = this.#isClosed ? this.#parts.memory.change : this.#change;
+      return (
+        !isServing(this.#service.view().target) &&
+        change?.hasServed === true &&
+        change.stage !== "peer up"
+      );
+    };
     for (const address of addresses) this.#parts.announceGap(address, isWanted);
   }
 

@@ -13,6 +13,7 @@ import { runProgram } from "../../platform/exec-file.ts";
 import { errnoName } from "../../platform/linux/errno.ts";
 import { inNetwork } from "../../platform/linux/network-namespace.ts";
 import { interfaceIndex } from "../../platform/linux/packet-socket.ts";
+import { endGap } from "./announce-gap.ts";
 import { announce, findOtherHolder } from "./announcement.ts";
 import { chooseInterface } from "./choose-interface.ts";
 import { macText } from "./frames.ts";
@@ -127,6 +128,7 @@ export class VirtualAddress {
     const { address, prefixLength: length } = this.plan;
     const bytes = addressBytes(address);
     if (bytes === null) return err(`${address} is not an IP address`);
+    endGap(address);
     const { directLink } = this.#ports;
     const direct = directLink === undefined ? null : directLink();
     // The node's own servers would answer at the address.

@@ -73,6 +73,13 @@ test("no connection is refused during a switchover, a restart or a reboot", EXTR
   await eventually(() => connectionError(site, box.address, 8099)).toBe("Connection refused");
 });
 
+test("a machine keeps its clients after a restart with a new version", EXTRA, async () => {
+  await site.cli("module set box start_timeout=9m --restart");
+  await box.primary();
+  const script = `for _ in $(seq 30); do timeout 2 bash -c ': </dev/tcp/${box.address}/8080'; sleep 0.1; done`;
+  await site.on("client", `set -e; ${script}`);
+});
+
 test("an idle node with a machine starts hardly any program, and rarely wakes", EXTRA, async () => {
   // The first minute ends the checks that follow a boot.
   await site.on("node1", "sleep 65");
