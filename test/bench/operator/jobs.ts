@@ -60,7 +60,7 @@ async function timeJobs({ files, gib }: Size, log: (text: string) => void): Prom
     await site.up();
     await prepareNodes(site, root);
     await serveRepository(site, ["restic", "fuse3"]);
-    await site.onNodes("apt-get -q update; apt-get install -yqq --no-install-recommends restic");
+    await site.onNodes("apt-get -q update; apt-get install -yqq restic fuse3");
     await box.create(`--set vip=${box.address}`, `${sizeGib}G`);
     await box.run(
       `mkdir /srv/files; ${makeFiles(files)}; head -c ${gib}G /dev/urandom >/srv/database; sync -f /`,
