@@ -10,13 +10,13 @@ export const DIFFERENCES: Readonly<Record<string, string>> = {
   "heart@timeout":
     "the cluster's timer profile sets the default, and a failover also needs a quorum",
   "virtual_addr@where":
-    "`one_side` acts as `one_side_alias`; with `SEND_FROM_VIP=on`, it changes the [source address](identity.md#source-address) of the application, but not of the whole node",
+    "`one_side` acts as `one_side_alias`; with `SEND_FROM_VIP=on`, it changes the [source address](units.md#source-address) of the application, but not of the whole node",
   "virtual_addr@connections": "counted on request, even if `off`",
   "virtual_interface@type": "`vmac_directed` acts as `vmac_invisible`",
   "rfs@async": 'both values mean `sync="write"`; see [Durability](durability.md)',
   "replicated@mode": "a secondary is always read-only",
   virtualhostname:
-    "the role's scripts, any that mention `envfile`, and with `VHOST_UNITS=on` the module's systemd units run in a [UTS namespace](identity.md#host-name); needs root",
+    "the role's scripts, any that mention `envfile`, and with `VHOST_UNITS=on` the module's systemd units run in a [UTS namespace](units.md#host-name); needs root",
   heartbeat: "heartbeats use every network that both nodes share",
   splitbrain: "pings only, and can only withhold a promotion; there is no `splitbrain.uptodate`",
   module: "a restart of the other module is noticed only if a check sees it down",
@@ -33,7 +33,7 @@ export const SCRIPTS: Readonly<Record<string, string>> = {
   "confcheck config postconfig deconfig": "works",
   "state level": "works",
   update:
-    "differs: only `safekit update` runs it, because a new [version](../guides/versions.md) restarts the module",
+    "differs: only `safekit update` runs it, because a new [version](../guides/write-a-module.md#versions) restarts the module",
   "_rfs_*": "ignored: they are callbacks of SafeKit's replication engine",
   "AM_start_wrapper AM_stop_wrapper": "ignored: they would run the application without fencing",
 };

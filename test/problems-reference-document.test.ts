@@ -82,7 +82,7 @@ ${problems.join("\n")}
 
 ## Blockers and warnings
 
-The plan of \`mirrorfarm protect\` prints each [finding](inspection.md#blockers-and-warnings) with its cause and remedy. Its JSON has these codes, some of which have either impact.
+The plan of \`mirrorfarm protect\` prints each [finding](units.md#inspection) with its cause and remedy. Its JSON has these codes, some of which have either impact.
 
 | impact | codes |
 | --- | --- |

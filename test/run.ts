@@ -1,5 +1,5 @@
 /**
- * The test runner; see docs/internals/testing.md. The last line counts the tests that passed, failed
+ * The test runner; see test/README.md. The last line counts the tests that passed, failed
  * and were left out, or starts with NOT RUN and names what this machine could not run.
  */
 import { execFileSync } from "node:child_process";

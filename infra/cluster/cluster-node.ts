@@ -65,7 +65,7 @@ export class ClusterNode extends Construct implements NodeOnAws {
   readonly name: string;
   readonly interfaceId: string;
   readonly privateIp: string;
-  /** Identifies the instance when it joins (docs/guides/nodes.md). It cannot move addresses. */
+  /** Identifies the instance when it joins (docs/guides/operate.md). It cannot move addresses. */
   readonly role: Role;
   readonly roleName: string;
   readonly dataVolume: Volume | null;

@@ -1,5 +1,5 @@
 /**
- * Every run registers every test. Tags decide which tests run (docs/internals/testing.md).
+ * Every run registers every test. Tags decide which tests run (test/README.md).
  * `npm run test:long` also raises counts and durations.
  */
 

@@ -25,7 +25,7 @@ export type HostOptions = {
 type RunningAgent = { readonly hears: readonly NodeId[]; stop(): Promise<void> };
 
 /**
- * Ensures that only one machine acts as this node (docs/internals/quorum.md, "One node, one machine").
+ * Ensures that only one host acts as this node (docs/internals/quorum.md, "Cloned nodes").
  * Resolves at once, unless the state directory was last used on another machine or was refused as a
  * duplicate; it then waits until the control plane admits this machine.
  *

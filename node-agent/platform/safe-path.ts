@@ -1,6 +1,6 @@
 /**
  * Opens a path that another account may control: any path outside the state directory and the
- * system's own folders. docs/reference/directories.md has the rule, and path-walk.ts applies it.
+ * system's own folders. docs/reference/durability.md has the rule, and path-walk.ts applies it.
  */
 import { closeSync, constants, existsSync, mkdirSync, openSync } from "node:fs";
 import { type FileHandle, open, readFile, readlink } from "node:fs/promises";

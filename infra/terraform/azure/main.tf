@@ -1,4 +1,4 @@
-# The nodes of one cluster behind an internal Standard Load Balancer. See docs/guides/azure.md.
+# The nodes of one cluster behind an internal Standard Load Balancer. See docs/guides/cloud-providers.md.
 # The ignore_changes lists include what Azure Policy commonly sets, such as tags. To manage such an
 # attribute here, remove it from its list.
 terraform {

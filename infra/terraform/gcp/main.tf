@@ -1,4 +1,4 @@
-# The nodes of one cluster: docs/guides/gcp.md. Never applied to a live project.
+# The nodes of one cluster: docs/guides/cloud-providers.md. Never applied to a live project.
 # The ignore_changes lists include what a company's policies commonly set, such as logging. To manage
 # such an attribute here, remove it from its list.
 terraform {

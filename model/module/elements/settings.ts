@@ -48,7 +48,7 @@ export const SETTINGS = {
   SERVICES: list("names", splitList, "The application's systemd units or Windows services."),
   SERVICE_PORTS: optional(
     PORTS,
-    "The TCP ports that are [probed](../guides/availability.md#service-probes). Default: those of <service ports>.",
+    "The TCP ports that are [probed](../guides/alerts.md#service-probes). Default: those of <service ports>.",
   ),
   READY_PROTOCOL: optional(
     oneOf("postgresql", "redis"),
@@ -63,19 +63,19 @@ export const SETTINGS = {
   VHOST_UNITS: defaulted(
     ON_OFF,
     "off",
-    "The units get the [host name](identity.md#host-name) of <vhost>.",
+    "The units get the [host name](units.md#host-name) of <vhost>.",
   ),
   SEND_FROM_VIP: defaulted(
     ON_OFF,
     "off",
-    "A one_side virtual IP is the application's [source address](identity.md#source-address).",
+    "A one_side virtual IP is the application's [source address](units.md#source-address).",
   ),
   REPLICATED_FILES: paths(
-    "The replicated paths that are [single files](directories.md#single-files), even if they exist on neither node.",
+    "The replicated paths that are [single files](durability.md#single-files), even if they exist on neither node.",
     () => "has no <replicated>, so it is not replicated",
   ),
   MOUNTED_FILES: paths(
-    "The single files that the application [writes in place](directories.md#files-that-are-written-in-place), which are mounted while it runs.",
+    "The single files that the application [writes in place](durability.md#files-that-are-written-in-place), which are mounted while it runs.",
     () => "has no <replicated>, so it is not replicated",
   ),
   REBUILT_DIRECTORIES: paths(
@@ -92,7 +92,7 @@ export const SETTINGS = {
   PATH_WATCH: defaulted(
     oneOf("alert", "warn", "off"),
     "warn",
-    "How the [path watch](path-watch.md) reports its findings.",
+    "How the [path watch](../guides/standby.md#the-path-watch) reports its findings.",
   ),
   IGNORED_PATHS: paths("Files and directories that the path watch ignores.", (path) =>
     path.includes("*") ? "has a wildcard: name the directory instead" : null,
@@ -100,7 +100,7 @@ export const SETTINGS = {
   LOGIN_USERS: defaulted(
     ON_OFF,
     "off",
-    "Reports [system passwords](../guides/protect.md#system-passwords) that differ between the nodes.",
+    "Reports [system passwords](../guides/standby.md#login-users) that differ between the nodes.",
   ),
   START_CHECK_ON_CHANGE: defaulted(
     ON_OFF,
@@ -120,7 +120,7 @@ export const SETTINGS = {
   REHEARSAL: defaulted(
     oneOf("on", "off", "never"),
     "off",
-    "The secondary [rehearses](../guides/rehearse.md) weekly, after a change and during a patch. Use never if the application cannot start without another server.",
+    "The secondary [rehearses](../guides/standby.md#rehearse-a-module) weekly, after a change and during a patch. Use never if the application cannot start without another server.",
   ),
 };
 export type SettingName = keyof typeof SETTINGS;

@@ -1,7 +1,7 @@
 /**
  * A checksummed record that a module must be able to save even if the state disk is full or
  * read-only. A write goes to the first location that makes it durable: a new file, the record's
- * spare, or a copy on the data disk. See docs/internals/state-disk.md.
+ * spare, or a copy on the data disk. See README.md in this folder.
  */
 import { hash, randomBytes } from "node:crypto";
 import {

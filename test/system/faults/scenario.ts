@@ -1,7 +1,7 @@
 import type { NodeName } from "../../lab/cluster.ts";
 import type { World } from "./world.ts";
 
-/** One scenario of the fault matrix (docs/internals/lab.md). It begins with the pair in sync. */
+/** One scenario of the fault matrix (test/lab/README.md). It begins with the pair in sync. */
 export type Scenario = {
   /** Such as `C05`, or a word for a scenario that is not in the fault matrix. */
   readonly id: string;

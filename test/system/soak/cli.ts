@@ -1,4 +1,4 @@
-/** `npm run soak`: see "Soak test" in docs/internals/lab.md. */
+/** `npm run soak`: see "Soak test" in test/lab/README.md. */
 
 import { execFileSync } from "node:child_process";
 import { existsSync, globSync, mkdtempSync, rmSync } from "node:fs";

@@ -1,4 +1,4 @@
-/** The Windows package under Wine, used as docs/guides/windows.md describes. The tests build on each other. */
+/** The Windows package under Wine, used as docs/guides/farm.md describes. The tests build on each other. */
 // @module-tag extra
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

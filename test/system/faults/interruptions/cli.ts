@@ -1,4 +1,4 @@
-/** `npm run interruptions`: see docs/internals/testing.md. */
+/** `npm run interruptions`: see "Interrupted resyncs" in test/README.md. */
 import { Command, InvalidArgumentError, Option } from "commander";
 import { describeError } from "#model/shared/describe-error.ts";
 import { randomOf } from "../../../../node-agent/storage/resync/testing/random-writer.ts";
