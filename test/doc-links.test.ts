@@ -7,7 +7,7 @@ import { anchorOf } from "../packaging/lambda/doc-pages.ts";
 import { folderForTest } from "./setup/temporary-folder.ts";
 
 const ROOT = join(import.meta.dirname, "..");
-const PAGES = ["*.md", "docs/**/*.md", "{model,functions,node-agent,console,infra,test}/**/*.md"];
+const PAGES = ["*.md", "{docs,model,functions,node-agent,console,infra,packaging,test}/**/*.md"];
 
 const anchorsOf = (file: string): readonly string[] =>
   [...readFileSync(file, "utf8").matchAll(/^#{1,6} (.+)$/gm)].map(([, text = ""]) =>
@@ -43,7 +43,7 @@ test("the index lists every page of the manual", () => {
 });
 
 test("the map of the storage code names only files that exist", () => {
-  const page = readFileSync(join(ROOT, "docs/internals/storage.md"), "utf8");
+  const page = readFileSync(join(ROOT, "node-agent/storage/README.md"), "utf8");
   const files = page.match(/(?<=`)[\w/-]+\.ts(?=`)/g) ?? [];
   expect(files).toContain("engine-port.ts");
   expect(files.filter((file) => !existsSync(join(ROOT, "node-agent/storage", file)))).toEqual([]);

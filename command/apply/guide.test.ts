@@ -1,4 +1,4 @@
-/** Runs the commands of docs/guides/apply.md in a shell. */
+/** Runs the commands of docs/guides/fleet.md in a shell. */
 import { execFile } from "node:child_process";
 import { chmodSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { shellBlocks } from "../../test/site/shell-blocks.ts";
 import { FleetRig } from "./testing/fleet-rig.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
-const PAGE = readFileSync(join(ROOT, "docs/guides/apply.md"), "utf8");
+const PAGE = readFileSync(join(ROOT, "docs/guides/fleet.md"), "utf8");
 
 test("the guide's commands work as written", { timeout: 300_000 }, async () => {
   await using rig = await FleetRig.start();

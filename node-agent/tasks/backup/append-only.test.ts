@@ -2,10 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { BackupRig } from "./testing/backup-rig.ts";
 
-const GUIDE = readFileSync(
-  `${import.meta.dirname}/../../../docs/guides/continuous-backups.md`,
-  "utf8",
-);
+const GUIDE = readFileSync(`${import.meta.dirname}/../../../docs/guides/backups.md`, "utf8");
 
 test("the guide's commands for a trusted machine keep recent snapshots, whatever a compromised node adds", async () => {
   const rig = await BackupRig.create();

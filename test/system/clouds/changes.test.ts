@@ -50,7 +50,7 @@ for (const { name, region, retained, ...values } of CLOUDS)
   describe(`a mirror on ${name}`, longUnless(name === "aws"), () => {
     const cloud = useCloud(name === "aws" ? "npm" : "deb");
     const { site } = cloud;
-    const guide = new Guide("cloud-changes", cloud);
+    const guide = new Guide("cloud-projects", cloud);
     const type = (commands: string): Promise<string> => cloud.workstation.type(commands);
     const boots = (): number[] => site.nodes.map((node) => node.boots);
     const mainFile = `mirrorfarm-shop/${name === "aws" ? "app.cjs" : "main.tf"}`;
@@ -221,7 +221,7 @@ for (const { name, region } of CLOUDS)
       await eventually(() => cloud.healthyNodes()).toEqual(["node1", "node2"]);
       expect(await request()).toBe("");
       let isRunning = true;
-      const guide = new Guide("cloud-changes", cloud);
+      const guide = new Guide("cloud-projects", cloud);
       const resize = async (): Promise<void> => {
         await guide.follow("Resize a farm");
         await eventually(() => cloud.healthyNodes()).toContain("node3");

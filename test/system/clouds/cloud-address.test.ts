@@ -72,7 +72,7 @@ for (const [cloud, lastRequest, driver, options] of [
 
     test("the guide's command opens the ports between the nodes", async () => {
       if (cloud === "aws") own.workstation.install("aws", await awsCli());
-      await own.account.openPorts(new Guide(cloud, own));
+      await own.account.openPorts(new Guide("cloud-providers", own));
     });
   });
 

@@ -25,6 +25,12 @@ type State = {
 /** The range that the VMs' own rules admit. */
 export const NETWORKS = { aws: "10.60.0.0/16", azure: "10.60.0.0/16", gcp: "10.132.0.0/20" };
 
+const OPEN_PORTS = {
+  aws: "Open the ports on AWS",
+  azure: "Open the ports on Azure",
+  gcp: "Open the ports on Google Cloud",
+};
+
 export class ExistingAccount {
   readonly #workstation: Workstation;
   readonly #cloud: Vm["cloud"];
@@ -45,7 +51,7 @@ export class ExistingAccount {
   async openPorts(guide: Guide): Promise<void> {
     const addresses = EXISTING_NODES.map(addressOf);
     const values = { NODES: addresses.join(" "), RANGES: addresses.join() };
-    await guide.follow("Open the ports between the nodes", values);
+    await guide.follow(OPEN_PORTS[this.#cloud], values);
     expect((await this.state()).ingress).toEqual([
       "tcp 7401-7473 from nodes",
       `udp ${this.#cloud === "azure" ? "7401-7473" : "7402-7403"} from nodes`,

@@ -15,6 +15,11 @@ import { useCloud } from "./use-cloud.ts";
 const NODE1 = "10.77.0.11";
 const ROUTED = "10.99.0.50";
 const TEST_MS_MAX = 1_500_000;
+const PROTECT = {
+  aws: "Protect the application on AWS",
+  azure: "Protect the application on Azure",
+  gcp: "Protect the application on Google Cloud",
+};
 
 for (const [name, endpoint] of [
   ["aws", BALANCER],
@@ -25,7 +30,7 @@ for (const [name, endpoint] of [
   describe(`existing VMs on ${name} at ${endpoint}`, longUnless(name === "azure"), () => {
     const cloud = useCloud(name === "aws" ? "npm" : "deb", 2, "/var/lib/postgresql");
     const { site } = cloud;
-    const guide = new Guide(name, cloud);
+    const guide = new Guide("cloud-providers", cloud);
     const protect = new Guide("protect", cloud);
     const type = (commands: string): Promise<string> => cloud.workstation.type(commands);
 
@@ -76,7 +81,7 @@ for (const [name, endpoint] of [
           const output = await guide.follow(
             name === "aws" && endpoint === BALANCER
               ? "Protect it behind a load balancer"
-              : "Protect the application",
+              : PROTECT[name],
           );
           expect(output).toMatch(/(USD a month|free of charge).*db is Protected/s);
           expect(output).toContain(`Endpoint: ${endpoint}:5432`);

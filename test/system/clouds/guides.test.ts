@@ -7,10 +7,10 @@ import { eventually } from "../../site/use-site.ts";
 import { Guide } from "./guide.ts";
 import { useCloud } from "./use-cloud.ts";
 
-const CREATE = "Create a cluster";
+const CREATE = { azure: "Create a cluster on Azure", gcp: "Create a cluster on Google Cloud" };
 const DELETE = "Delete a cluster";
-/** existing-vms.test.ts runs these sections. */
-const EXISTING_VMS = ["Open the ports between the nodes", "Protect the application"];
+/** routed-address.test.ts and existing-vms.test.ts run these sections. */
+const RUN_ELSEWHERE = /^(Use a routed address|Open the ports|Protect )/;
 const WAIT = "mirrorfarm --cluster shop module wait db --health Protected";
 const DATA_DISKS = ["shop-node1-data", "shop-node2-data"];
 
@@ -19,8 +19,7 @@ describe("the guides", () => {
   const { site } = cloud;
   const deploy = new Guide("deploy", cloud);
   const projects = new Guide("cloud-projects", cloud);
-  const changes = new Guide("cloud-changes", cloud);
-  const aws = new Guide("aws", cloud);
+  const providers = new Guide("cloud-providers", cloud);
   const type = (commands: string): Promise<string> => cloud.workstation.type(commands);
   let sql: SqlClient;
 
@@ -57,9 +56,8 @@ describe("the guides", () => {
   ] as const)(
     "%s: a replaced VM takes over with all commits",
     async (name, template, region, subnets, retainedResources) => {
-      const guide = new Guide(name, cloud);
       const values = { CLOUD: name, TEMPLATE: template, REGION: region, SUBNETS: subnets };
-      const create = () => guide.follow(CREATE);
+      const create = () => providers.follow(CREATE[name]);
       const applyProject = () => projects.follow("Apply a Terraform project", values);
       // The first method creates the cluster and the second must change nothing. Each cloud tests one order.
       const [first, second] = name === "azure" ? [create, applyProject] : [applyProject, create];
@@ -67,21 +65,20 @@ describe("the guides", () => {
       const repeated = await second();
       expect(repeated).toContain("No changes.");
       sql = cloud.sqlClient(created + repeated);
-      await sql.underLoad(() => changes.follow("Replace a VM"));
+      await sql.underLoad(() => projects.follow("Replace a VM"));
       await survivesLossOf("node1");
-      await changes.follow(DELETE);
+      await projects.follow(DELETE);
       await type("rm -r mirrorfarm-shop");
       expect(await cloud.workstation.resources(name)).toEqual(retainedResources);
-      expect([...guide.remaining]).toEqual(EXISTING_VMS);
     },
   );
 
   test("aws: commits survive the loss of the primary, and then of both instances", async () => {
-    sql = cloud.sqlClient(await aws.follow("Use a load balancer"));
+    sql = cloud.sqlClient(await providers.follow("Use a load balancer"));
     expect(await projects.follow("Apply a CDK project")).toContain("db is Protected");
     await sql.underLoad(() => site.powerOff("node1"));
     await cloud.replaceVms("node2", "node1");
-    await aws.follow("Recover from the loss of both instances");
+    await providers.follow("Recover from the loss of both instances");
     await eventually(() => sql.verify()).toBe(true);
   });
 
@@ -99,7 +96,7 @@ describe("the guides", () => {
 
   test("aws: deleting everything leaves the disks", async () => {
     const { existingTable, existingKey } = await recreationSettings();
-    expect(await changes.follow(DELETE)).toMatch(/Still billed:.*data disk/s);
+    expect(await projects.follow(DELETE)).toMatch(/Still billed:.*data disk/s);
     await deploy.follow("Delete");
     await deploy.follow("Delete the table and the key", {
       TABLE: existingTable.name,
@@ -109,12 +106,8 @@ describe("the guides", () => {
     expect(remaining).toEqual(expect.arrayContaining(DATA_DISKS));
     for (const name of ["mirrorfarm", "mirrorfarm-cluster-shop", existingTable.name, existingKey])
       expect(remaining).not.toContain(name);
-    // routed-address.test.ts runs that section.
-    expect([...aws.remaining, ...deploy.remaining]).toEqual([
-      "Use a routed address",
-      ...EXISTING_VMS,
-      "Protect it behind a load balancer",
-    ]);
+    const notRun = [...providers.remaining, ...deploy.remaining];
+    expect(notRun.filter((heading) => !RUN_ELSEWHERE.test(heading))).toEqual([]);
   });
 });
 

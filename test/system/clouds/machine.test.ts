@@ -35,7 +35,7 @@ for (const [name, endpoint, option, source] of [
       await site.lab.network.refuseOtherMacs();
       await cloud.startServer();
       const metadataUrls = await account.create();
-      await account.openPorts(new Guide(name, cloud));
+      await account.openPorts(new Guide("cloud-providers", cloud));
       await cloud.enableRouting();
       await serveRepository(site, [...TOOLS, "rsync"]);
       await site.onNodes(APT_SOURCE);

@@ -63,7 +63,7 @@ for (const [subject, command, shell] of [
       await site.lab.network.refuseOtherMacs();
       await (shell === "" ? type("mirrorfarm deploy") : cloud.startServer());
       const metadataUrls = await account.create({ node1: "static", node2: "fixed" });
-      await account.openPorts(new Guide("aws", cloud));
+      await account.openPorts(new Guide("cloud-providers", cloud));
       await cloud.enableInternet();
       await startOrders();
       await cloud.joinExistingVms("aws", metadataUrls);

@@ -11,7 +11,7 @@ test("the route follows the primary, and no commit is lost", async () => {
   const { site, workstation } = cloud;
   await cloud.startServer();
   await cloud.enableRouting();
-  const output = await new Guide("aws", cloud).follow("Use a routed address");
+  const output = await new Guide("cloud-providers", cloud).follow("Use a routed address");
   expect(output).toContain("Endpoint: 10.99.0.50:5432");
   const sql = cloud.sqlClient(output);
   await sql.underLoad(() => site.powerOff("node1"));

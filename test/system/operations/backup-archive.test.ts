@@ -62,8 +62,8 @@ describe.skipIf(LACKING !== "" && WEED === undefined)(`the guide${LACKING}`, () 
   const site = useSite({ disks: ["/var/lib/postgresql"] });
   const [database] = databases;
   assert(database);
-  const follow = (page: string, heading: string, at = ""): Promise<string> =>
-    new Guide(site, page, { "s3://": S3, "2026-12-27 22:45:10": at }).follow(heading);
+  const follow = (heading: string, at = ""): Promise<string> =>
+    new Guide(site, "backups", { "s3://": S3, "2026-12-27 22:45:10": at }).follow(heading);
   const query = (sql: string) =>
     site.lab.machine("client").mustExec([...database.client, "-c", sql]);
 
@@ -74,8 +74,8 @@ describe.skipIf(LACKING !== "" && WEED === undefined)(`the guide${LACKING}`, () 
       serveOnClient(site, 9000, await s3Server()),
       protectDatabase(site, database, "db"),
     ]);
-    await follow("backups", "Enable backups");
-    await follow("continuous-backups", "Enable continuous backups");
+    await follow("Enable backups");
+    await follow("Enable continuous backups");
     await archivedUpTo(site, "db", 0);
     const sql = new SqlClient(database, site.lab.network.namespacePath("client"));
     await sql.underLoad(async () => {
@@ -86,7 +86,7 @@ describe.skipIf(LACKING !== "" && WEED === undefined)(`the guide${LACKING}`, () 
     const second = new Date().toISOString().replace(/\.\d+/, "");
     await query("DROP TABLE commits");
     expect(await sql.verify()).toBe(false);
-    expect(await follow("continuous-backups", "Undo a mistake", second)).toContain("restorable");
+    expect(await follow("Restore to any second", second)).toContain("restorable");
     expect(await sql.verify(), sql.lastError).toBe(true);
     await archivedUpTo(site, "db");
     expect(await site.cli("status")).toMatch(/db: Current, restorable up to .* ago/);
@@ -102,7 +102,7 @@ describe.skipIf(LACKING !== "" && WEED === undefined)(`the guide${LACKING}`, () 
     // Without the module, the cluster knows the repository as little as a new one.
     await site.cli("module uninstall db --yes --confirm db");
     await site.onNodes(`rm -rf ${database.dataDirectory}/base`);
-    await follow("backups", "Rebuild a lost site");
+    await follow("Rebuild a lost site");
     expect(await sql.verify(), sql.lastError).toBe(true);
   });
 });

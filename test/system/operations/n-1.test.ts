@@ -81,7 +81,7 @@ test.each([
 test("moving a secondary keeps the application, its connections and all existing files", async () => {
   await site.on("node1", "mkdir -p /srv/stock; echo precious >/srv/stock/notes");
   await site.on("control", `systemd-run --unit=client bash -c '${CLIENT}'`);
-  const output = await new Guide(site, "move").follow("Move a mirror");
+  const output = await new Guide(site, "operate").follow("Move a mirror");
   expect(await site.on("control", "systemctl is-active client")).toBe("active");
   expect(output).toContain("node1 already has files in /srv/stock");
   await stock.expectServing("node2", "PRIM");

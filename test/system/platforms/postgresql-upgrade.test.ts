@@ -1,5 +1,5 @@
 /**
- * Follows docs/guides/postgresql-upgrade.md on nodes that resemble Debian 12 after its upgrade to
+ * Follows docs/guides/ready-modules.md on nodes that resemble Debian 12 after its upgrade to
  * 13: they run PostgreSQL 15, and apt offers 17. The tests build on each other.
  */
 // @module-tag extra
@@ -24,7 +24,7 @@ beforeAll(async () => {
   root.node2 = root.node1;
 });
 const site = useSite({ root, disks: ["/var/lib/postgresql"] });
-const guide = new Guide(site, "postgresql-upgrade");
+const guide = new Guide(site, "ready-modules");
 const serverVersion = () => site.on("client", `${CLIENT.join(" ")} -c 'SHOW server_version'`);
 let sql: SqlClient;
 
@@ -44,11 +44,10 @@ beforeAll(async () => {
 });
 
 test("version 15 keeps serving when 17 is installed", async () => {
-  const readyModules = new Guide(site, "ready-modules");
-  await readyModules.follow("Create the module");
+  await guide.follow("Create the module");
   await sql.underLoad(async () => {
     await guide.follow("1. Install the new version");
-    await readyModules.follow("Change a value");
+    await guide.follow("Change a value");
   });
   expect(await serverVersion()).toMatch(/^15\./);
 });

@@ -27,7 +27,7 @@ describe("the guides", () => {
   }
 
   test("the example module keeps a note through a switchover", async () => {
-    const example = guide("example-module");
+    const example = guide("write-a-module");
     await example.follow("1. Install the application");
     await site.on("node2", "echo older >/srv/notes/draft");
     await example.follow("2. Write the configuration");
@@ -40,7 +40,7 @@ describe("the guides", () => {
 
   test("a file that the first start set aside is restored", async () => {
     const sets = await site.cli("replication aside ls notes");
-    await guide("data", {
+    await guide("operate", {
       ...confirming("aside purge notes", "notes"),
       "3fa81c20": /\b[0-9a-f]{8}/.exec(sets)?.[0],
     }).follow("Manage set-aside files");
@@ -51,13 +51,13 @@ describe("the guides", () => {
     await site.powerOff("node2");
     await eventually(readNotes).toBe(NOTE);
     await site.replaceMachine("node2");
-    await guide("example-module").follow("1. Install the application", "node2");
-    const nodes = guide("nodes", confirming("node replace node2", "node2"));
-    await site.join(await nodes.follow("Replace a machine"));
+    await guide("write-a-module").follow("1. Install the application", "node2");
+    const nodes = guide("operate", confirming("node replace node2", "node2"));
+    await site.join(await nodes.follow("Replace a node"));
     await expectProtected("node1");
     await guide("operate").follow("Switch over");
     await expectProtected("node2");
-    expect(await guide("availability").follow("Measure availability")).toContain(
+    expect(await guide("alerts").follow("Measure availability")).toContain(
       "node2 became unreachable",
     );
   });
@@ -79,7 +79,7 @@ describe("the guides", () => {
   });
 
   test("the secondary's copy is held, resynced and verified", async () => {
-    const data = guide("data", confirming("resync notes", "notes"));
+    const data = guide("operate", confirming("resync notes", "notes"));
     await site.on("node1", "echo good >/srv/notes/ledger; sync /srv/notes/ledger");
     await site.on(
       "node1",
@@ -106,11 +106,11 @@ describe("the guides", () => {
       "control",
       "cd; echo 'echo second version' >>notes/bin/start_prim; mirrorfarm module package notes",
     );
-    await guide("versions").follow("Apply a version");
+    await guide("write-a-module").follow("Apply a version");
     expect(await guide("troubleshooting").follow("Module logs")).toContain(
       "start_prim | second version",
     );
-    expect(await guide("versions").follow("Roll back")).toContain("Version 1 is active");
+    expect(await guide("write-a-module").follow("Roll back")).toContain("Version 1 is active");
     await expectProtected("node1");
   });
 
@@ -159,7 +159,7 @@ describe("the guides", () => {
   test("a patch upgrades both nodes", async () => {
     for (const { name } of site.nodes) site.write(name, "/srv/publish-upgrade", PUBLISH_UPGRADE);
     const versions = await site.onNodes("bash /srv/publish-upgrade hostname");
-    await guide("patch").follow("Patch a cluster");
+    await guide("upgrade").follow("Patch a cluster");
     expect(await site.onNodes("dpkg-query --show hostname | cut -f 2")).toEqual(versions);
     await expectProtected("node2");
   });
@@ -205,6 +205,6 @@ describe("the guides", () => {
   });
 
   test("a further node gets a join line", async () => {
-    expect(await guide("nodes").follow("Join with a token")).toMatch(/^f=.* node3$/m);
+    expect(await guide("operate").follow("Join with a token")).toMatch(/^f=.* node3$/m);
   });
 });

@@ -134,7 +134,7 @@ test("on a terminal, status and doctor show only the verdict and what needs atte
 
 test("a command in the copy sees today's data, and changes and reaches nothing", async () => {
   await site.on("node1", "echo second >/var/lib/shop/order");
-  const guide = new Guide(site, "rehearse");
+  const guide = new Guide(site, "standby");
   expect(await guide.follow("Rehearse a module")).toContain("started in");
   expect(await guide.follow("Run a command in the copy")).toContain("second");
   await site.on(
@@ -160,7 +160,7 @@ test("a rehearsal of a backup has that time's data, and leaves no copy", EXTRA, 
   await site.cli(`backup enable shop --to ${await appendOnlyTarget(site)}/shop --append-only`);
   await site.cli("backup now shop");
   await site.on("node1", "echo third >/var/lib/shop/order; sync /var/lib/shop/order");
-  expect(await new Guide(site, "rehearse").follow("Rehearse a backup")).toMatch(
+  expect(await new Guide(site, "standby").follow("Rehearse a backup")).toMatch(
     /started in .*Source: Backup/,
   );
   const command = "curl -s 10.77.0.50:8080/order";

@@ -1,4 +1,4 @@
-/** The control plane, the examples and the app in docs/guides/aws.md, checked by schemas and moto. */
+/** The control plane, the examples and the app in docs/guides/cloud-providers.md, checked by schemas and moto. */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -48,7 +48,7 @@ function controlPlaneIn(region: string): Template {
 }
 
 function guideTemplate(): Template {
-  const guide = readFileSync(join(ROOT, "docs/guides/aws.md"), "utf8");
+  const guide = readFileSync(join(ROOT, "docs/guides/cloud-providers.md"), "utf8");
   const app = /```ts\n(.*?)```/s.exec(guide)?.[1] ?? "";
   const construct = join(ROOT, "infra/cluster/mirrorfarm-cluster.ts");
   writeFileSync(join(folder, "app.mts"), app.replace("mirrorfarm/cdk", construct));

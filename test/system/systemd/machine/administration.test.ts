@@ -34,7 +34,7 @@ test("a vendor's package arrives in a machine that was given no size", STEP, asy
   orders.startClient(box.address);
   const before = await bootId();
   await site.on("control", "echo 'echo migrated >> /srv/migrations' > ~/migrate.sh");
-  await new Guide(site, "patch").follow("Deliver software to a machine");
+  await new Guide(site, "upgrade").follow("Deliver software to a machine");
   expect([await running(), await bootId()]).toEqual(["1", before]);
   expect(await box.run("cat /srv/migrations")).toBe("migrated");
 });
