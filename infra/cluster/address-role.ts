@@ -51,7 +51,7 @@ export function createAddressRole(
   }
   Annotations.of(scope).addInfoV2(
     "mirrorfarm:sharedRoles",
-    'controlPlane.account is not set, so this cluster adds its permissions to the control plane\'s roles, which hold about 20 clusters. See "Shared AWS roles" in docs/guides/upgrade.md.',
+    'controlPlane.account is not set, so this cluster adds its permissions to the control plane\'s roles, which hold about 20 clusters. See "Shared AWS roles" in CHANGELOG.md.',
   );
   return settings;
 }

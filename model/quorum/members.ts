@@ -1,4 +1,4 @@
-/** Rules for replacing one node of a mirror: see "Moving a mirror" in docs/internals/quorum.md. */
+/** Rules for replacing one node of a mirror: see "Moving a mirror" in README.md. */
 import type { NodeId } from "../shared/ids.ts";
 import { type DurableState, WITNESS } from "./durable-state.ts";
 import type { WitnessRecord } from "./record.ts";

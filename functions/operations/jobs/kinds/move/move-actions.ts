@@ -1,4 +1,4 @@
-/** The writes of a move, each safe to repeat. See "Moving a mirror" in docs/internals/quorum.md. */
+/** The writes of a move, each safe to repeat. See "Moving a mirror" in model/quorum/README.md. */
 import * as z from "zod/mini";
 import type { ModuleEntry, Move } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
