@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { AGENT_USAGE, readSettings } from "../node-agent/cluster/configuration/settings.ts";
 import { fail, launch } from "./launch.ts";
 import { ROOT } from "./programs.ts";
+import { installedCommand } from "../node-agent/platform/installation.ts";
 
 const args = process.argv.slice(2);
 if (args.includes("--help") || args.includes("-h")) {
@@ -10,6 +11,6 @@ if (args.includes("--help") || args.includes("-h")) {
 } else {
   const settings = readSettings(args);
   if (!settings.ok) fail(settings.error, 2);
-  const agent = [process.execPath, join(ROOT, "node-agent/main.ts"), ...args];
+  const agent = [...installedCommand(join(ROOT, "node-agent/main.ts")), ...args];
   await launch(join(ROOT, "node-agent/guard/guard-main.ts"), ["--", ...agent]);
 }

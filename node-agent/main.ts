@@ -6,9 +6,16 @@
 import { readSettings } from "./cluster/configuration/settings.ts";
 import { enableCodeCache } from "./platform/compiled-code/compiled-code.ts";
 import { prioritize } from "./platform/overload/priority.ts";
+import { INSTALLATION } from "./platform/installation.ts";
+import { isUnsupportedGuard } from "./guard/unsupported-guard.ts";
 
 // Raised before the agent's code loads, because leases are expiring meanwhile.
 prioritize(process.pid);
+if (isUnsupportedGuard(process.ppid, INSTALLATION.root)) {
+  process.stderr.write("cannot run under a guard of 0.5.0 or earlier: restarting the service\n");
+  // The guard takes the modules down and exits, and systemd starts a new one.
+  process.exit(2);
+}
 const settings = readSettings(process.argv.slice(2));
 if (settings.ok) enableCodeCache(settings.value.stateDirectory);
 await import("./agent/agent-main.ts");

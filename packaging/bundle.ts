@@ -1,6 +1,6 @@
 /**
  * Each entry point becomes one self-contained file at its source's path. There are no shared
- * chunks, because an upgrade would delete them under a running process.
+ * chunks, because an upgrade of the npm package would delete them under a running process.
  */
 import { readFileSync } from "node:fs";
 import { dirname, relative, sep } from "node:path";
@@ -57,7 +57,7 @@ export async function bundlePrograms(
       outbase: ROOT,
       outdir: folder,
       format: "esm",
-      // After an upgrade, the last release's data process runs these workers in its own Node.
+      // After an upgrade, a data process of 0.6.0 runs these workers in its own Node.
       target: "node24",
       external: ["koffi", "pg-native"],
       plugins: [...plugins],

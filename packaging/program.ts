@@ -66,7 +66,9 @@ function addSystemFiles(folder: string): void {
     join(ROOT, "functions/access/nodes/package-functions.sh"),
     join(folder, "system/usr/lib/mirrorfarm/package-functions"),
   );
-  cpSync(join(ROOT, "packaging/scripts/mirrorfarm"), join(folder, "bin/mirrorfarm"));
+  for (const path of ["bin/mirrorfarm", "libexec/check-guard"]) {
+    cpSync(join(ROOT, "packaging/scripts", basename(path)), join(folder, path));
+  }
 }
 
 function addHelp(folder: string): void {

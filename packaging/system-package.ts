@@ -32,8 +32,12 @@ This package contains the node agent, the control plane and the CLI.`;
 
 export const MAINTAINER_SCRIPTS = ["preinst", "postinst", "prerm", "postrm"] as const;
 
+/** Inlines each line `. packaging/scripts/NAME`, because preinst runs before any file is unpacked. */
 export const readScript = (name: string): string =>
-  readFileSync(join(import.meta.dirname, "scripts", name), "utf8");
+  readFileSync(join(import.meta.dirname, "scripts", name), "utf8").replace(
+    /^\. packaging\/scripts\/(\S+)\n/gm,
+    (_, included: string) => readScript(included).replace(/^#!.*\n/, ""),
+  );
 
 export const fileEntry = (path: string, content: string | Buffer, mode = 0o644): Entry => ({
   path,

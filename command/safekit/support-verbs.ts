@@ -5,6 +5,7 @@ import { writeSafely } from "../../node-agent/platform/safe-path.ts";
 import { EXIT } from "../shared/exit.ts";
 import type { Invocation } from "./invocation.ts";
 import { SOME_WORDS, type Verb } from "./verb.ts";
+import { INSTALLATION } from "../../node-agent/platform/installation.ts";
 
 const DUMPS_KEPT = 3;
 
@@ -78,7 +79,7 @@ export const SUPPORT_VERBS: readonly Verb[] = [
     name: "-p",
     run: (call) =>
       call.print([
-        `SAFE=${join(import.meta.dirname, "..", "..")}`,
+        `SAFE=${INSTALLATION.root}`,
         `SAFEVAR=${call.ports.stateDirectory}`,
         `SAFEBIN=${join(call.ports.stateDirectory, "commands")}`,
       ]),

@@ -18,6 +18,16 @@ export function isOlderRelease(version: string, than: string): boolean {
   return keyOf(version) < keyOf(than);
 }
 
+/**
+ * Why no package may be installed on the node; null if one may. An agent of 0.6.0 does not report the
+ * release of its old processes, and later agents cannot work with those of 0.5.0.
+ */
+export function oldProcessObstacle(nodeId: string, report: UpgradeReport): string | null {
+  const { agentVersion, oldProcesses = [] } = report;
+  if (oldProcesses.length === 0 || !agentVersion.startsWith("0.6.")) return null;
+  return `${nodeId} still runs processes from before its installation of ${agentVersion}: switch its modules over to the other node, and run systemctl restart mirrorfarm on ${nodeId}.`;
+}
+
 function pendingOnNode(release: string, subject: string, report: UpgradeReport): PendingUpgrade[] {
   const { agentVersion, oldProcesses = [] } = report;
   if (isOlderRelease(agentVersion, release)) {

@@ -99,6 +99,7 @@ import { reportPushFailure } from "./push-problem.ts";
 import { reportUnreachableRegion } from "./region-problem.ts";
 import { claimNodeIdentity } from "./shared-host-watch.ts";
 import { watchStateDisk } from "./state-disk-watch.ts";
+import { INSTALLATION, installedCommand } from "../platform/installation.ts";
 
 const BOOT_ID = host.bootId();
 const linuxMachine = ({ isPlayground, stateDirectory }: AgentSettings): MirrorPorts["machine"] =>
@@ -112,7 +113,6 @@ const IS_SYSTEMD_SERVICE = host.name === "linux" && systemReboot() !== undefined
 const VERSION = "0.7.0";
 /** Folder of the state directory that modules' scripts find first on their PATH. */
 const COMMANDS = "commands";
-const INSTALLATION = join(import.meta.dirname, "..", "..");
 const ADDRESS_CHECK_MS = 2_000;
 const NAME_CHECK_MS = 10_000;
 /** The service log is often forwarded to other machines. */
@@ -405,7 +405,7 @@ const modulePorts = ({ identity, settings, publicFiles }: Runtime): ModulePorts 
   timers: systemTimers,
   machine: SYSTEM.machine(settings),
   stateDirectory: settings.stateDirectory,
-  productDirectory: INSTALLATION,
+  productDirectory: INSTALLATION.root,
   publicFiles,
   reboot: systemReboot(),
   commandsDirectory: join(settings.stateDirectory, COMMANDS),
@@ -467,8 +467,7 @@ function writeScriptFiles(stateDirectory: string): PublicFiles | undefined {
   const writeCommands = (directory: string): void =>
     writeCommandDirectory(
       directory,
-      process.execPath,
-      join(import.meta.dirname, "..", "cli", "safekit", "safekit-main.ts"),
+      ...installedCommand(join(import.meta.dirname, "..", "cli", "safekit", "safekit-main.ts")),
       join(stateDirectory, "agent.sock"),
     );
   try {
@@ -478,7 +477,7 @@ function writeScriptFiles(stateDirectory: string): PublicFiles | undefined {
   }
   if (!IS_SYSTEMD_SERVICE) return undefined;
   try {
-    const publicFiles = new PublicFiles(`${resolve(stateDirectory)}-public`, INSTALLATION, (text) =>
+    const publicFiles = new PublicFiles(`${resolve(stateDirectory)}-public`, INSTALLATION.root, (text) =>
       log(`E agent ${text}`),
     );
     writeCommands(publicFiles.commands);

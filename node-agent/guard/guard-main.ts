@@ -1,12 +1,14 @@
 /** `node guard-main.ts -- COMMAND ARGS…` starts the agent with that command and supervises it. */
 import { join } from "node:path";
 import { hasCompiledCode, restartCompiled } from "../platform/compiled-code/compiled-code.ts";
+import { installedPath } from "../platform/installation.ts";
 
-const AGENT = join(import.meta.dirname, "..", "main");
+const OWN_AGENT = join(import.meta.dirname, "..", "main");
+const AGENTS = [OWN_AGENT, installedPath(OWN_AGENT)];
 
 /** Null if the command is not the agent, or its options are invalid. */
 async function stateDirectoryOf([, program, ...args]: readonly string[]): Promise<string | null> {
-  if (program?.replace(/\.[jt]s$/, "") !== AGENT) return null;
+  if (!AGENTS.includes(program?.replace(/\.[jt]s$/, "") ?? "")) return null;
   // Imported only before the restart, because it would double the guard's memory permanently.
   const { readSettings } = await import("../cluster/configuration/settings.ts");
   const settings = readSettings(args);

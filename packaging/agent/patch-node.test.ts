@@ -15,6 +15,7 @@ const TOOLS = {
   "dpkg-query": 'case $* in *Version*) echo "$INSTALLED" ;; *Status*) echo "$STATUS" ;; esac',
   curl: 'printf "$CONTENT" > download',
   systemctl: 'echo "systemctl $1" >> calls',
+  releases: 'echo "releases $1" >> calls',
   uname: "echo x86_64",
   sync: "",
 };
@@ -24,7 +25,7 @@ test.each([
   [{ HELD: "mirrorfarm" }, /^failed .*apt-mark unhold/, ""],
   [{ CONTENT: "damaged" }, /^failed Wrong checksum/, ""],
   [{ PACKAGES: "rpm-x86_64,0,new.rpm" }, /^failed The control plane has no deb package/, ""],
-  [{ INSTALLED: "0.6.0" }, /^done/, "systemctl reload"],
+  [{ INSTALLED: "0.6.0" }, /^done/, "releases activate\nsystemctl reload"],
   [{ INSTALLED: "0.6.0", STATUS: "half-configured" }, /^done/, "dpkg --configure mirrorfarm"],
 ])("with %j, reports %s after the calls '%s'", (variables, result, calls) => {
   const folder = folderForTest("patch-node-");

@@ -5,8 +5,9 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { extractSync } from "tar";
 import lock from "../../package-lock.json" with { type: "json" };
+import { readScript } from "../system-package.ts";
 import type { Architecture } from "./architecture.ts";
-import { listFiles, withStaging } from "./files.ts";
+import { listFiles, withStaging, writeFile } from "./files.ts";
 import { cacheFolder, runNpm } from "./npm.ts";
 
 type RuntimePackage =
@@ -19,9 +20,10 @@ export function addRuntime(folder: string, architecture: Architecture): void {
   copyRuntime(
     folder,
     `node-linux-${architecture}`,
-    "bin/node",
+    "libexec/node",
     `@koromix/koffi-linux-${architecture}`,
   );
+  writeFile(join(folder, "bin/node"), readScript("node"));
 }
 
 export function addWindowsRuntime(folder: string): void {

@@ -102,7 +102,8 @@ function publishPackages(source: string | undefined, version: string): void {
       renameSync(partial, join(PACKAGES, name));
     }
   } else if (findPackages(PACKAGES, version).length === 0) {
-    execFileSync("tar", ["-I", "gzip -1", "-cf", partial, "-C", "/opt/mirrorfarm", "."]);
+    const contents = ["-C", "/opt/mirrorfarm", "--exclude=./releases", "."];
+    execFileSync("tar", ["-I", "gzip -1", "-cf", partial, ...contents]);
     renameSync(partial, join(PACKAGES, `mirrorfarm-${version}-linux-${process.arch}.tar.gz`));
   }
 }

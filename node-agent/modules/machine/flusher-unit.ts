@@ -10,6 +10,7 @@ import { systemdRun } from "../../platform/systemd/tools.ts";
 import { untilTick } from "../../platform/timers.ts";
 import { Lines } from "../../storage/process/lines.ts";
 import { type FlusherReply, type FlusherRequest, flusherSocket } from "./flusher-protocol.ts";
+import { installedCommand } from "../../platform/installation.ts";
 
 const PROGRAM = join(import.meta.dirname, "flusher-main.ts");
 const CHECK_MS = 3_000;
@@ -97,7 +98,7 @@ export class FlusherUnit {
     const unit = [`--unit=mirrorfarm-flush-${moduleId}`, `--description=Flusher of ${moduleId}`];
     const properties = PROPERTIES.map((property) => `--property=${property}`);
     const paths = [resolve(folder), image].map((path) => path.replaceAll("$", "$$$$"));
-    const command = [process.execPath, PROGRAM, moduleId, ...paths];
+    const command = [...installedCommand(PROGRAM), moduleId, ...paths];
     return await systemdRun.output([...unit, "--collect", ...properties, ...command]).then(
       () => "its flusher is not running",
       (error: unknown) => describeError(error),

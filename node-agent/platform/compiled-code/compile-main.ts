@@ -1,9 +1,10 @@
 /** Compiles the agent's code into the folder NODE_COMPILE_CACHE; see compiled-code.ts. */
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { flushCompileCache, getCompileCacheDir } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { IS_IN_RELEASE } from "../installation.ts";
 
 const AGENT = join(import.meta.dirname, "..", "..");
 const MODEL = join(AGENT, "..", "model");
@@ -53,12 +54,20 @@ async function compile(files: readonly string[]): Promise<void> {
   await import(module).catch(() => undefined);
 }
 
+/** Node names an entry after a hash of its source's path, so each release would add a full set. */
+function deleteEntries(folder: string): void {
+  for (const name of readdirSync(folder)) {
+    if (/^[0-9a-f]{8}$/u.test(name)) rmSync(join(folder, name), { force: true });
+  }
+}
+
 const folder = getCompileCacheDir();
 if (folder !== undefined) {
   const files = IS_BUNDLED ? bundlesBelow(AGENT) : sourcesBelow(AGENT);
   const marker = join(folder, "complete");
   const fingerprint = fingerprintOf(IS_BUNDLED ? files : [...files, ...sourcesBelow(MODEL)]);
   if (!isDone(marker, fingerprint)) {
+    if (IS_IN_RELEASE) deleteEntries(folder);
     await compile(files);
     flushCompileCache();
     writeFileSync(marker, fingerprint);

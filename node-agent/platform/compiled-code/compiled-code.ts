@@ -7,6 +7,7 @@ import { mkdirSync } from "node:fs";
 import { enableCompileCache } from "node:module";
 import { join } from "node:path";
 import { runProgram, runProgramSync } from "../exec-file.ts";
+import { installedCommand } from "../installation.ts";
 
 /** Node reads this at startup, also in threads (nodejs.org, "Module compile cache"). */
 const VARIABLE = "NODE_COMPILE_CACHE";
@@ -65,7 +66,8 @@ export function restartCompiled(stateDirectory: string): void {
   process.execve?.(process.execPath, argv, env);
 }
 
-/** Updates the cache after an upgrade. Also resolves after a failure or a timeout. */
+/** Compiles the current release after an upgrade. Also resolves after a failure or a timeout. */
 export async function refreshCodeCache(): Promise<void> {
-  if (hasCompiledCode()) await runProgram(process.execPath, [PROGRAM], { timeout: COMPILE_MS_MAX });
+  const [node, program] = installedCommand(PROGRAM);
+  if (hasCompiledCode()) await runProgram(node, [program], { timeout: COMPILE_MS_MAX });
 }

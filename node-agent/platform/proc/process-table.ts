@@ -63,9 +63,15 @@ export const threadsOf = (processId: number): number[] => listProc(`${processId}
 /** Empty if the process has exited. */
 export const commandOf = (processId: number): string => readProc(`${processId}/comm`).trim();
 
-/** The process's program has been replaced since it started, as by a package. */
-export const hasReplacedProgram = (processId: number): boolean =>
-  readProcLink(`${processId}/exe`).endsWith(" (deleted)");
+/** Ends in " (deleted)" once the file is replaced. Empty if the process has exited. */
+export const programOf = (processId: number): string => readProcLink(`${processId}/exe`);
+
+/** The process's program has been replaced since it started, or is the Node of another release. */
+export function hasReplacedProgram(processId: number): boolean {
+  const program = programOf(processId);
+  const isOtherRelease = program.endsWith("/libexec/node") && program !== process.execPath;
+  return isOtherRelease || program.endsWith(" (deleted)");
+}
 
 /** Unlike `process.argv`, also complete in a worker thread. */
 export const ownArguments = (): string[] =>

@@ -109,11 +109,13 @@ function memoryOf(processId: number): ModuleMemory | null {
 }
 
 /** Why the process cannot be adopted, e.g. because the directories or the address have changed. */
-function findMismatch(
-  { spoken, options: { bindsTrees: _bindsTrees, ...options }, standing }: Hello,
+export function findMismatch(
+  { spoken, options: { bindsTrees: _bindsTrees, ...options }, opened, standing }: Hello,
   { leaseCell: _, ...open }: OpenOptions,
-) {
+): string | null {
   if (commonProtocol(spoken) === null) return incompatibilityText("the previous agent", spoken);
+  // Release 0.6.0 added this capability, without a new protocol version.
+  if (!opened.capabilities?.includes("loneCopy")) return "it is of release 0.5.0 or earlier";
   // Only a secondary accepts connections, and a demoted primary gets a new data process.
   const { host } = standing.role === "primary" ? options.listen : open.listen;
   // A changed timer profile applies to the next data process; it does not justify a restart.

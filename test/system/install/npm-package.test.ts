@@ -118,7 +118,7 @@ describe("in a CDK project", () => {
     const template = read("app/out/plane.template.json");
     expect(template).toContain(basename(archive));
     expect(template).toContain(hashFile(archive));
-    const elfMachine = await shell(`tar -xzOf ${archive} bin/node | od -An -j18 -N2 -tu2`);
+    const elfMachine = await shell(`tar -xzOf ${archive} libexec/node | od -An -j18 -N2 -tu2`);
     expect(elfMachine).toBe("183");
     const stem = archive.replace(/\.tar\.gz$/, "");
     expect(template).toContain(hashFile(`${stem}.deb`));

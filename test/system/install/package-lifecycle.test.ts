@@ -5,10 +5,11 @@ import { EXTRA } from "#model/testing/length.ts";
 import { IS_PRIVILEGED } from "../../../node-agent/platform/testing/privileges.ts";
 import manifest from "../../../package.json" with { type: "json" };
 import { DEFAULT_ARCHITECTURE } from "../../../packaging/agent/architecture.ts";
+import { download } from "../../../packaging/agent/runtime.ts";
 import { buildPackages } from "../../../packaging/packages.ts";
 import { ROOT } from "../../../packaging/sources.ts";
 import { must, waitFor } from "../../lab/command.ts";
-import { LAST_VERSION } from "../../setup/last-release.ts";
+import { LAST_VERSION, RELEASES } from "../../setup/last-release.ts";
 import { lacking } from "../../setup/needs.ts";
 import { checkOutRelease } from "../../setup/release-checkout.ts";
 import { folderForFile } from "../../setup/temporary-folder.ts";
@@ -24,6 +25,9 @@ const SERVER_OPTIONS =
 const INSTALL_DEB = "dpkg -i /srv/mirrorfarm*.deb";
 // This Debian machine's RPM database is empty, so it satisfies no dependency.
 const RPM = "rpm --dbpath /srv/rpmdb --nodeps";
+const CURRENT = "cat /opt/mirrorfarm/releases/current";
+const GUARD = "systemctl show -P MainPID mirrorfarm";
+const SURVIVORS = `${GUARD}; pgrep -f 'data-process-main[.]ts /var/lib'; pgrep -fx 'sleep 7771'`;
 
 const folder = folderForFile("packages-");
 let machine: SystemdMachine;
@@ -44,7 +48,7 @@ const untilProtected = (): Promise<string> =>
 
 async function copyPackages(): Promise<void> {
   await buildPackages(folder, {
-    formats: ["deb", "rpm"],
+    formats: ["deb", "rpm", "tar"],
     architectures: [DEFAULT_ARCHITECTURE],
     compress: false,
   });
@@ -68,6 +72,38 @@ async function copyReleasedRpm(): Promise<void> {
   await must("sh", ["-ec", script], { limitMs: BUILD_MS_MAX });
 }
 
+/** Installs the previous release's files with the Node of 0.5.0, by which an old guard is recognized. */
+async function copyWithOldNode(): Promise<void> {
+  const lockfile = await must("git", ["-C", ROOT, "show", `${RELEASES["0.5.0"]}:package-lock.json`]);
+  const name = `node-linux-${DEFAULT_ARCHITECTURE}`;
+  const { version, integrity } = JSON.parse(lockfile).packages[`node_modules/${name}`];
+  download(`${name}@${version}`, integrity, `${folder}/old-node`);
+  const script = `cd "${folder}"; mkdir -p "$0"; cp -a mirrorfarm/. "$0"; cp old-node/bin/node "$0/bin"`;
+  await must("sh", ["-ec", script, machine.path("/opt/mirrorfarm")], { limitMs });
+}
+
+async function startOnNode1(): Promise<void> {
+  await until("mirrorfarm --local status | grep shop");
+  await waitFor("node1", () => cli("module start shop --node node1"), limitMs, 500);
+}
+
+/** Runs as `mirrorfarm agent`, on a directory of its own. */
+async function startOnNode2(): Promise<void> {
+  const agent = "mirrorfarm agent --state /srv/node2 --platform none --machine two --probe off";
+  await machine.service("node2", [
+    `ExecStart=unshare --mount sh -ec 'umount -l /srv/shop; mount --bind /srv/shop2 /srv/shop; exec ${agent}'`,
+    "Delegate=yes",
+    "KillMode=mixed",
+  ]);
+  await waitFor("node2", () => cli("module start shop --node node2"), limitMs, 500);
+  await untilProtected();
+}
+
+async function stopNode2(): Promise<void> {
+  await cli("module stop shop --node node2");
+  await shell("systemctl stop node2");
+}
+
 async function joinNode(node: string, address: string, state: string): Promise<void> {
   const create = () => cli(`--json token create ${node} --address default=${address}`);
   const { token } = JSON.parse(await waitFor("the server", create, limitMs, 500));
@@ -76,15 +112,13 @@ async function joinNode(node: string, address: string, state: string): Promise<v
 
 /** The agent must be replaced, while the guard, the data process and the application survive. */
 async function expectReloadOnly(upgrade: string): Promise<void> {
-  const guard = "systemctl show -P MainPID mirrorfarm";
-  const survivors = `${guard}; pgrep -f 'data-process-main[.]ts /var/lib'; pgrep -fx 'sleep 7771'`;
-  const agent = `pgrep -o -P $(${guard}) -f node-agent/main`;
-  const [before, oldAgent] = [await until(survivors), await shell(agent)];
+  const agent = `pgrep -o -P $(${GUARD}) -f node-agent/main`;
+  const [before, oldAgent] = [await until(SURVIVORS), await shell(agent)];
   await shell(upgrade);
   await until(`${agent} | grep -vx ${oldAgent}`);
   await until("mirrorfarm --local status | grep -E 'ALONE|PRIM'");
   await shell("echo upgraded >> /srv/shop/log; sync /srv/shop/log");
-  expect(await shell(survivors)).toBe(before);
+  expect(await shell(SURVIVORS)).toBe(before);
 }
 
 async function expectCleanRemoval(remove: string): Promise<void> {
@@ -94,7 +128,7 @@ async function expectCleanRemoval(remove: string): Promise<void> {
   await shell(remove);
   expect(await shell(data)).toBe(before);
   const leftovers = `set +e; pgrep -af '/opt/[m]irrorfarm|^sleep 7771'; grep /srv/shop /proc/mounts
-    command -v mirrorfarm; find /etc/systemd/system /usr/lib/systemd/system -name 'mirrorfarm*'`;
+    ls -d /opt/mirrorfarm/releases; command -v mirrorfarm; find /etc/systemd/system /usr/lib/systemd/system -name 'mirrorfarm*'`;
   expect(await shell(leftovers)).toBe("");
 }
 
@@ -134,24 +168,16 @@ describe.skipIf(LACKING !== "")(`system packages${LACKING}`, () => {
   });
 
   test("the old data process loads the new workers to resync a node that runs as `mirrorfarm agent`", async () => {
-    const agent = "mirrorfarm agent --state /srv/node2 --platform none --machine two --probe off";
-    await machine.service("node2", [
-      `ExecStart=unshare --mount sh -ec 'umount -l /srv/shop; mount --bind /srv/shop2 /srv/shop; exec ${agent}'`,
-      "Delegate=yes",
-      "KillMode=mixed",
-    ]);
-    await waitFor("node2", () => cli("module start shop --node node2"), limitMs, 500);
-    await untilProtected();
+    await startOnNode2();
     expect(await shell("cat /srv/shop2/log")).toBe("first\nupgraded");
-    await cli("module stop shop --node node2");
-    await shell("systemctl stop node2");
+    await stopNode2();
   });
 
   test("dpkg, systemd and man accept the installed files", async () => {
     expect(await shell("dpkg --verify mirrorfarm")).toBe("");
     expect(
       await shell(
-        "systemd-analyze verify mirrorfarm{,-join,-server,-hold@dbus.service}.service 2>&1",
+        "systemd-analyze verify mirrorfarm{,-join,-server,-releases,-hold@dbus.service}.service 2>&1",
       ),
     ).not.toContain("mirrorfarm");
     expect(await shell("LANG=C.UTF-8 man --warnings mirrorfarm 2>&1 >/dev/null")).toBe("");
@@ -179,13 +205,43 @@ describe.skipIf(LACKING !== "")(`system packages${LACKING}`, () => {
     expect(await until(`/opt/mirrorfarm/bin/node -e '${get}'`)).toContain("assets/");
   });
 
+  test("after a reinstallation, old processes load their own release's workers, and it goes with them", async () => {
+    await shell("systemctl restart mirrorfarm");
+    await startOnNode1();
+    await startOnNode2();
+    const cacheSize = "find /var/lib/mirrorfarm/code-cache -type f | wc -l";
+    const [old, cacheBefore] = [await shell(CURRENT), Number(await shell(cacheSize))];
+    await expectReloadOnly(INSTALL_DEB);
+    const current = await shell(CURRENT);
+    expect(current).not.toBe(old);
+    expect(Number(await shell(cacheSize))).toBeLessThan(1.5 * cacheBefore);
+    await waitFor("the report", async () => (await cli("doctor || true")).includes("before the last upgrade"), limitMs, 500);
+
+    const record = `process.getBuiltinModule("fs").appendFileSync("/run/workers", import.meta.dirname + "\\\\n");`;
+    const workers = "node-agent/storage/engine";
+    await shell(`sed -i '1i ${record}' /opt/mirrorfarm/{,releases/*/}${workers}/comparison-thread.js`);
+    await untilProtected();
+    await cli("replication verify shop");
+    expect(await shell("sort -u /run/workers")).toBe(`/opt/mirrorfarm/releases/${old}/${workers}`);
+
+    const stored = "/etc/{mirrorfarm,systemd} /var/lib/mirrorfarm{,-public}";
+    const naming = `set +e; grep -rlI /opt/mirrorfarm/releases/ ${stored}
+      find ${stored} -lname '/opt/mirrorfarm/releases/*'`;
+    expect(await shell(naming)).toBe("");
+
+    await stopNode2();
+    await shell("systemctl restart mirrorfarm");
+    await startOnNode1();
+    await until("! systemctl is-active mirrorfarm-releases && echo ended");
+    expect(await shell("cd /opt/mirrorfarm/releases; echo */")).toBe(`${current}/`);
+  });
+
   test("a purge stops the services and keeps the data", () =>
     expectCleanRemoval("dpkg --purge mirrorfarm"));
 
   test("the .rpm resumes the node, upgrades it and is removed in the same way", EXTRA, async () => {
     await shell(`rm -r /opt/mirrorfarm; ${RPM} -i /srv/mirrorfarm*.rpm`);
-    await until("mirrorfarm --local status | grep shop");
-    await waitFor("node1", () => cli("module start shop --node node1"), limitMs, 500);
+    await startOnNode1();
     await expectReloadOnly(`${RPM} -U --replacepkgs /srv/mirrorfarm*.rpm`);
     await shell(`${RPM} --verify mirrorfarm`);
     await expectCleanRemoval(`${RPM} -e mirrorfarm`);
@@ -197,8 +253,7 @@ describe.skipIf(LACKING !== "")(`system packages${LACKING}`, () => {
     expect(await shell("rpm --dbpath /srv/rpmdb -K /srv/mirrorfarm*.rpm")).toMatch(/: digests OK$/);
     await shell(`${RPM} -i /srv/released.rpm`);
     expect(await shell("mirrorfarm --version")).toBe(LAST_VERSION);
-    await until("mirrorfarm --local status | grep shop");
-    await waitFor("node1", () => cli("module start shop --node node1"), limitMs, 500);
+    await startOnNode1();
     const settings = "/etc/needrestart/conf.d/mirrorfarm.conf";
     await shell(`echo '# edited' >> ${settings}`);
     await expectReloadOnly(`${RPM} -U /srv/mirrorfarm*.rpm`);
@@ -206,5 +261,30 @@ describe.skipIf(LACKING !== "")(`system packages${LACKING}`, () => {
     expect(await shell(`${RPM} --verify mirrorfarm || true`)).toBe(`S.5....T.  c ${settings}`);
     await expectCleanRemoval(`${RPM} -e mirrorfarm`);
     expect(await shell("ls /opt")).not.toContain("mirrorfarm");
+  });
+
+  test("no package is installed while a guard of 0.5.0 runs, and a reload replaces it", EXTRA, async () => {
+    await shell("rm -rf /opt/mirrorfarm");
+    await copyWithOldNode();
+    await shell("/opt/mirrorfarm/install");
+    await startOnNode1();
+    const before = await until(SURVIVORS);
+    const expectRefusal = async (install: string): Promise<void> => {
+      expect(await shell(`! (${install}) 2>&1`)).toContain("systemctl restart mirrorfarm");
+      expect(await shell(SURVIVORS)).toBe(before);
+    };
+    await expectRefusal(INSTALL_DEB);
+    await expectRefusal(`${RPM} -i /srv/mirrorfarm*.rpm`);
+    expect(await shell("mirrorfarm --version")).toBe(LAST_VERSION);
+    await expectRefusal("tar -xzf /srv/mirrorfarm*.tar.gz -C /opt/mirrorfarm && /opt/mirrorfarm/install");
+
+    const guard = await shell(GUARD);
+    await shell("systemctl reload mirrorfarm");
+    await until(`${GUARD} | grep -vxe 0 -e ${guard}`);
+    await startOnNode1();
+    await expectReloadOnly("/opt/mirrorfarm/install");
+    expect(await shell(`readlink /proc/$(pgrep -n -P $(${GUARD}) -f node-agent/main)/exe`)).toBe(
+      `/opt/mirrorfarm/releases/${await shell(CURRENT)}/libexec/node`,
+    );
   });
 });

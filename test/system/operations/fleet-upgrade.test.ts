@@ -215,7 +215,7 @@ describe(`an upgrade of three clusters of ${LAST_VERSION}`, () => {
       );
       const facts = await site.onNodes(`dpkg-query --show --showformat '\${Version} ' bystander
       apt-get --simulate upgrade | grep -c '^Inst bystander'
-      readlink /proc/[0-9]*/exe | grep '^/opt/mirrorfarm/.* (deleted)$' || true`);
+      readlink /proc/[0-9]*/exe | grep ^/opt/mirrorfarm/ | grep -vF "/$(cat /opt/mirrorfarm/releases/current)/" || true`);
       expect(facts).toEqual(site.nodes.map(() => "1 1"));
       for (const cluster of CLUSTERS) await cli(cluster, "replication verify db");
     },

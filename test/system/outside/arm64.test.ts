@@ -35,7 +35,7 @@ test.skipIf(!existsSync(QEMU))("system calls work on arm64 (needs qemu-user)", a
   await unpackDebianPackages(folder, LIBRARIES);
   const node = `#!/bin/sh
     export NODE_PATH=${folder}/node_modules
-    exec ${QEMU} -cpu neoverse-n1 -L ${folder}/usr/aarch64-linux-gnu ${folder}/bin/node \\
+    exec ${QEMU} -cpu neoverse-n1 -L ${folder}/usr/aarch64-linux-gnu ${folder}/libexec/node \\
       --require ${folder}/record.cjs "$@"`;
   writeFileSync(join(folder, "node"), node, { mode: 0o755 });
   writeFileSync(

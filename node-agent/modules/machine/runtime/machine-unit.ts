@@ -14,6 +14,7 @@ import { permitPath } from "../../processes/unit-list.ts";
 import { installMissingPackages } from "../machine-packages.ts";
 import { RUNTIME } from "../machine-paths.ts";
 import { removeStandalone, requireNoStandalone } from "../standalone/remove-standalone.ts";
+import { installedCommand } from "../../../platform/installation.ts";
 
 const filesOf = ({
   moduleId,
@@ -38,7 +39,7 @@ export async function installUnit(spec: MachineSpec): Promise<void> {
   await removeStandalone(spec);
   await requireUnused(image, { isBeneathMount: true });
   const [files, permit] = [filesOf(spec), permitPath(moduleId)];
-  update(files.unit, unitText(spec, [process.execPath, RUNTIME], compiledCodeVariables()));
+  update(files.unit, unitText(spec, installedCommand(RUNTIME), compiledCodeVariables()));
   update(
     files.condition,
     `# Start with: mirrorfarm module start ${moduleId}\n[Unit]\nConditionPathExists=${permit}\n`,

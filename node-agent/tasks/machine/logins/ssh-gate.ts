@@ -19,6 +19,7 @@ import { query } from "../../system/tools.ts";
 import { readNodeFiles } from "./login-reports.ts";
 import { endUngatedTransfers } from "./sessions.ts";
 import { writeFile } from "./write-file.ts";
+import { INSTALLATION } from "../../../platform/installation.ts";
 
 const SSHD = "/usr/sbin/sshd";
 const SSHD_CONFIG = "/etc/ssh/sshd_config";
@@ -101,7 +102,7 @@ export async function installGate(gate: Gate): Promise<void> {
   const script = readFileSync(join(import.meta.dirname, "ssh-gate.sh"), "utf8");
   await update(
     GATE_PATH,
-    script.replace("@NODE@", () => shellWord(process.execPath)),
+    script.replace("@NODE@", () => shellWord(INSTALLATION.node)),
   );
   const changes = [await update(SETTINGS, text), await includeSettings()];
   if (!changes.includes(true) && existsSync(LOADED)) return;

@@ -18,7 +18,7 @@ const ROOT = join(import.meta.dirname, "../../../..");
 const MAIN = relative(ROOT, join(import.meta.dirname, "../../../cli/source-main.ts"));
 /** The server gets this node's own files, so both run the same release. */
 const PROGRAM = [
-  ...["bin/node", "package.json", "node_modules", MAIN],
+  ...["libexec/node", "package.json", "node_modules", MAIN],
   ...["node-agent/tasks/adoption", "node-agent/tasks/machine/source"],
 ];
 /** Node needs it, and many servers lack it. */

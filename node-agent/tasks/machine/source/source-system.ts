@@ -1,7 +1,6 @@
 /** The steps of an adoption that run on its source. Their arguments and results can cross a network. */
 import { accessSync, constants, statfsSync } from "node:fs";
 import { hostname } from "node:os";
-import { resolve } from "node:path";
 import { type Division, divideUnits } from "#model/machine/adoption/divide-units.ts";
 import { type Change, heldBack } from "#model/machine/adoption/node-system.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
@@ -23,6 +22,7 @@ import { readRunningSystem } from "./running-system.ts";
 import { startUnits, stopUnits } from "./source-units.ts";
 import { adopt, flushView, SOURCE_VIEW } from "./views.ts";
 import { recordWorkload } from "./workload.ts";
+import { INSTALLATION } from "../../../platform/installation.ts";
 
 /** For the records, and for the services' start. */
 const SPARE_BYTES = 8 * 2 ** 20;
@@ -141,7 +141,7 @@ export class SourceSystem {
     appended: readonly string[],
   ): Promise<string[]> {
     const packaged = await readPackagedPaths();
-    const program = [process.execPath, resolve(import.meta.dirname, "../../../..")];
+    const program = [INSTALLATION.node, INSTALLATION.root];
     return heldBack(changes, {
       needed: record.from === undefined ? [...program, record.data] : [],
       movedUnits: record.before?.running ?? [],

@@ -49,11 +49,11 @@ exec 3>&-
 tar -xf program.tar
 rm program.tar
 export LD_LIBRARY_PATH=$FOLDER
-bin/node --version > /dev/null || fail "This system is too old: Mirrorfarm needs glibc 2.28 or later."
+libexec/node --version > /dev/null || fail "This system is too old: Mirrorfarm needs glibc 2.28 or later."
 # After a crash, the program starts the services that it has stopped, or keeps its address silent.
 # shellcheck disable=SC2016
 setsid systemd-cat --identifier=mirrorfarm \
-  sh -c 'for _ in $(seq 20); do "$@" < token && exit; sleep 1; done' sh bin/node "$MAIN" "$ADDRESS" "$NODE" < /dev/null > /dev/null 2>&1 &
+  sh -c 'for _ in $(seq 20); do "$@" < token && exit; sleep 1; done' sh libexec/node "$MAIN" "$ADDRESS" "$NODE" < /dev/null > /dev/null 2>&1 &
 for _ in $(seq 300); do
   if [ -e connected ]; then
     echo "Connected to $NODE. Continue where you started mirrorfarm protect."

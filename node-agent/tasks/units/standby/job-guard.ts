@@ -10,6 +10,7 @@ import { permitPath } from "../../../modules/processes/unit-list.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
 import { replaceFile } from "../../../platform/files/replace-file.ts";
 import { systemctl } from "../../../platform/systemd/tools.ts";
+import { installedCommand } from "../../../platform/installation.ts";
 
 export const CRON_PROGRAM = join(import.meta.dirname, "../../standby/cron-main.ts");
 const INSTALL = "[Install]\nWantedBy=multi-user.target\n";
@@ -21,7 +22,7 @@ const unitsOf = (moduleId: string): [string, string] => [
 
 export async function installJobGuard(moduleId: string, stateDirectory: string): Promise<void> {
   const [service, path] = unitsOf(moduleId);
-  const command = [process.execPath, CRON_PROGRAM, stateDirectory, moduleId].map((word) =>
+  const command = [...installedCommand(CRON_PROGRAM), stateDirectory, moduleId].map((word) =>
     JSON.stringify(word),
   );
   const head = `[Unit]\nDescription=Stop the cron jobs of ${moduleId}\nStartLimitIntervalSec=0\n`;

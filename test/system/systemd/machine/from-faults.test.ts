@@ -55,7 +55,7 @@ for (const [victim, outcomes] of Object.entries(MOVES))
           const [, job] = /mirrorfarm job (\S+) --wait/.exec(stdout) ?? [];
           await site.on(host, until(condition));
           if (victim === "program")
-            await site.on(SERVER, "pkill -KILL -f '^bin/node .*source-main'");
+            await site.on(SERVER, "pkill -KILL -f '^libexec/node .*source-main'");
           else {
             await site.powerOff(victim);
             await (victim === SERVER && moves ? server.bootMoved() : site.boot(victim));

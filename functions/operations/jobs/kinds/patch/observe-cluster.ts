@@ -8,6 +8,7 @@ import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { PatchRun } from "#model/contract/jobs/patching.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle, openDrains } from "#model/jobs/job-text.ts";
+import { oldProcessObstacle } from "#model/jobs/pending-upgrades.ts";
 import { whyUnsupported } from "#model/states/supported-actions.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
 import { isReportStale } from "../../../../witness/reports.ts";
@@ -59,6 +60,8 @@ export async function patchObstacle(
       return `${nodeId} cannot patch a machine before release 0.7.0: run mirrorfarm upgrade first, or add --only nodes.`;
     if (openDrains(earlier, nodeId).length > 0)
       return `${nodeId} is drained: run mirrorfarm node undrain ${nodeId}.`;
+    const oldProcesses = oldProcessObstacle(nodeId, record.report);
+    if (oldProcesses !== null) return oldProcesses;
   }
   return null;
 }

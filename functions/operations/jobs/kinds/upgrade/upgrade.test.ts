@@ -154,6 +154,22 @@ describe.runIf(HAS_HISTORY)("an upgrade from 0.5.0 (needs the Git history)", () 
     },
   );
 
+  test("refuses a node of 0.6.0 with older processes, until its service has restarted", async () => {
+    const { fleet, prod, start, run } = await setUp();
+    const other = await fleet.add("other");
+    const node = other.nodes.get("node2");
+    assert(node !== undefined, "the cluster has that node");
+    Object.assign(node, { release: "0.6.0", hasOldGuard: true });
+    await fleet.act();
+    const remedy = "run systemctl restart mirrorfarm on node2";
+    await expect(start({ clusters: ["other"] })).rejects.toThrow(remedy);
+    expect((await run()).tasks[1]?.text).toContain(remedy);
+    expect([switchovers(prod), other.log]).toEqual([["switchover db node2"], []]);
+    node.hasOldGuard = false;
+    await fleet.act();
+    expect((await run({ clusters: ["other"] })).text).toBe("1 of 1 clusters upgraded.");
+  });
+
   test("after a failed installation of the package, stops nothing", async () => {
     const { prod, run } = await setUp();
     prod.failing.add("package node2");
