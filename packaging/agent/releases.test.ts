@@ -124,7 +124,8 @@ test("a repeated activation keeps the release", () => {
 test("a release that does not run is deleted, and the previous one stays current", () => {
   const installation = new Installation();
   const name = installation.install("first");
-  installation.unpack("second", "process.exit(1)");
+  installation.unpack("second");
+  replace(join(installation.root, "libexec/node"), "#!/bin/sh\nexit 126\n");
   const { status, stderr } = spawnSync(installation.script, ["activate"], { encoding: "utf8" });
   expect([status, installation.names, installation.build]).toEqual([1, [name], "first"]);
   expect(stderr).toContain("repeat the installation");
