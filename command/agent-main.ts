@@ -1,9 +1,9 @@
 /** `mirrorfarm agent`: the agent under its guard, as mirrorfarm.service runs it. */
 import { join } from "node:path";
 import { AGENT_USAGE, readSettings } from "../node-agent/cluster/configuration/settings.ts";
+import { installedCommand } from "../node-agent/platform/installation.ts";
 import { fail, launch } from "./launch.ts";
 import { ROOT } from "./programs.ts";
-import { installedCommand } from "../node-agent/platform/installation.ts";
 
 const args = process.argv.slice(2);
 if (args.includes("--help") || args.includes("-h")) {

@@ -4,10 +4,10 @@
  */
 
 import { readSettings } from "./cluster/configuration/settings.ts";
-import { enableCodeCache } from "./platform/compiled-code/compiled-code.ts";
-import { prioritize } from "./platform/overload/priority.ts";
-import { INSTALLATION } from "./platform/installation.ts";
 import { isUnsupportedGuard } from "./guard/unsupported-guard.ts";
+import { enableCodeCache } from "./platform/compiled-code/compiled-code.ts";
+import { INSTALLATION } from "./platform/installation.ts";
+import { prioritize } from "./platform/overload/priority.ts";
 
 // Raised before the agent's code loads, because leases are expiring meanwhile.
 prioritize(process.pid);

@@ -1,11 +1,11 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { logDirectory, logFileNames } from "../../node-agent/modules/installed/log-files.ts";
+import { INSTALLATION } from "../../node-agent/platform/installation.ts";
 import { writeSafely } from "../../node-agent/platform/safe-path.ts";
 import { EXIT } from "../shared/exit.ts";
 import type { Invocation } from "./invocation.ts";
 import { SOME_WORDS, type Verb } from "./verb.ts";
-import { INSTALLATION } from "../../node-agent/platform/installation.ts";
 
 const DUMPS_KEPT = 3;
 

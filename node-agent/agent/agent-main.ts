@@ -53,6 +53,7 @@ import { agentHost, bootMs } from "../platform/agent-host.ts";
 import type { NodeClock } from "../platform/clock.ts";
 import { host } from "../platform/host.ts";
 import { hostNames } from "../platform/host-names.ts";
+import { INSTALLATION, installedCommand } from "../platform/installation.ts";
 import { logLine } from "../platform/log-line.ts";
 import { ModuleLog } from "../platform/module-log.ts";
 import { watchPressure } from "../platform/overload/pressure-watch.ts";
@@ -99,7 +100,6 @@ import { reportPushFailure } from "./push-problem.ts";
 import { reportUnreachableRegion } from "./region-problem.ts";
 import { claimNodeIdentity } from "./shared-host-watch.ts";
 import { watchStateDisk } from "./state-disk-watch.ts";
-import { INSTALLATION, installedCommand } from "../platform/installation.ts";
 
 const BOOT_ID = host.bootId();
 const linuxMachine = ({ isPlayground, stateDirectory }: AgentSettings): MirrorPorts["machine"] =>
@@ -477,8 +477,10 @@ function writeScriptFiles(stateDirectory: string): PublicFiles | undefined {
   }
   if (!IS_SYSTEMD_SERVICE) return undefined;
   try {
-    const publicFiles = new PublicFiles(`${resolve(stateDirectory)}-public`, INSTALLATION.root, (text) =>
-      log(`E agent ${text}`),
+    const publicFiles = new PublicFiles(
+      `${resolve(stateDirectory)}-public`,
+      INSTALLATION.root,
+      (text) => log(`E agent ${text}`),
     );
     writeCommands(publicFiles.commands);
     return publicFiles;

@@ -143,7 +143,9 @@ test.runIf(IS_PRIVILEGED)(
       "$1" activate || echo refused; "$0/bin/node" "$0/command/main.js"
       rm filler; "$1" activate; "$0/bin/node" "$0/command/main.js"`;
     const args = ["--mount", "sh", "-ec", script, installation.root, installation.script];
-    expect(spawnSync("unshare", args, { encoding: "utf8" }).stdout).toBe("refused\nfirst\nsecond\n");
+    expect(spawnSync("unshare", args, { encoding: "utf8" }).stdout).toBe(
+      "refused\nfirst\nsecond\n",
+    );
   },
 );
 
@@ -153,10 +155,9 @@ test("bin/node redirects only the program, and only one of the installation", ()
   installation.unpack("first", "console.log(JSON.stringify(process.argv.slice(1)))");
   execFileSync(installation.script, ["activate"]);
   const args = [join(root, "service.js"), "", "two words", "*"];
-  expect(JSON.parse(installation.node("--no-warnings", `${root}/command/main.js`, ...args))).toEqual([
-    join(releases, ...installation.names, "command/main.js"),
-    ...args,
-  ]);
+  expect(
+    JSON.parse(installation.node("--no-warnings", `${root}/command/main.js`, ...args)),
+  ).toEqual([join(releases, ...installation.names, "command/main.js"), ...args]);
   for (const path of [join(folder, "other.js"), join(root, "added.js")]) {
     replace(path, "console.log(__filename)");
     expect(installation.node(path)).toBe(path);

@@ -4,13 +4,13 @@ import { connect } from "node:net";
 import { join, resolve } from "node:path";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { installedCommand } from "../../platform/installation.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import type { ProblemList } from "../../platform/reports/problem-list.ts";
 import { systemdRun } from "../../platform/systemd/tools.ts";
 import { untilTick } from "../../platform/timers.ts";
 import { Lines } from "../../storage/process/lines.ts";
 import { type FlusherReply, type FlusherRequest, flusherSocket } from "./flusher-protocol.ts";
-import { installedCommand } from "../../platform/installation.ts";
 
 const PROGRAM = join(import.meta.dirname, "flusher-main.ts");
 const CHECK_MS = 3_000;

@@ -74,7 +74,12 @@ async function copyReleasedRpm(): Promise<void> {
 
 /** Installs the previous release's files with the Node of 0.5.0, by which an old guard is recognized. */
 async function copyWithOldNode(): Promise<void> {
-  const lockfile = await must("git", ["-C", ROOT, "show", `${RELEASES["0.5.0"]}:package-lock.json`]);
+  const lockfile = await must("git", [
+    "-C",
+    ROOT,
+    "show",
+    `${RELEASES["0.5.0"]}:package-lock.json`,
+  ]);
   const name = `node-linux-${DEFAULT_ARCHITECTURE}`;
   const { version, integrity } = JSON.parse(lockfile).packages[`node_modules/${name}`];
   download(`${name}@${version}`, integrity, `${folder}/old-node`);
@@ -215,11 +220,18 @@ describe.skipIf(LACKING !== "")(`system packages${LACKING}`, () => {
     const current = await shell(CURRENT);
     expect(current).not.toBe(old);
     expect(Number(await shell(cacheSize))).toBeLessThan(1.5 * cacheBefore);
-    await waitFor("the report", async () => (await cli("doctor || true")).includes("before the last upgrade"), limitMs, 500);
+    await waitFor(
+      "the report",
+      async () => (await cli("doctor || true")).includes("before the last upgrade"),
+      limitMs,
+      500,
+    );
 
     const record = `process.getBuiltinModule("fs").appendFileSync("/run/workers", import.meta.dirname + "\\\\n");`;
     const workers = "node-agent/storage/engine";
-    await shell(`sed -i '1i ${record}' /opt/mirrorfarm/{,releases/*/}${workers}/comparison-thread.js`);
+    await shell(
+      `sed -i '1i ${record}' /opt/mirrorfarm/{,releases/*/}${workers}/comparison-thread.js`,
+    );
     await untilProtected();
     await cli("replication verify shop");
     expect(await shell("sort -u /run/workers")).toBe(`/opt/mirrorfarm/releases/${old}/${workers}`);
@@ -263,28 +275,34 @@ describe.skipIf(LACKING !== "")(`system packages${LACKING}`, () => {
     expect(await shell("ls /opt")).not.toContain("mirrorfarm");
   });
 
-  test("no package is installed while a guard of 0.5.0 runs, and a reload replaces it", EXTRA, async () => {
-    await shell("rm -rf /opt/mirrorfarm");
-    await copyWithOldNode();
-    await shell("/opt/mirrorfarm/install");
-    await startOnNode1();
-    const before = await until(SURVIVORS);
-    const expectRefusal = async (install: string): Promise<void> => {
-      expect(await shell(`! (${install}) 2>&1`)).toContain("systemctl restart mirrorfarm");
-      expect(await shell(SURVIVORS)).toBe(before);
-    };
-    await expectRefusal(INSTALL_DEB);
-    await expectRefusal(`${RPM} -i /srv/mirrorfarm*.rpm`);
-    expect(await shell("mirrorfarm --version")).toBe(LAST_VERSION);
-    await expectRefusal("tar -xzf /srv/mirrorfarm*.tar.gz -C /opt/mirrorfarm && /opt/mirrorfarm/install");
+  test(
+    "no package is installed while a guard of 0.5.0 runs, and a reload replaces it",
+    EXTRA,
+    async () => {
+      await shell("rm -rf /opt/mirrorfarm");
+      await copyWithOldNode();
+      await shell("/opt/mirrorfarm/install");
+      await startOnNode1();
+      const before = await until(SURVIVORS);
+      const expectRefusal = async (install: string): Promise<void> => {
+        expect(await shell(`! (${install}) 2>&1`)).toContain("systemctl restart mirrorfarm");
+        expect(await shell(SURVIVORS)).toBe(before);
+      };
+      await expectRefusal(INSTALL_DEB);
+      await expectRefusal(`${RPM} -i /srv/mirrorfarm*.rpm`);
+      expect(await shell("mirrorfarm --version")).toBe(LAST_VERSION);
+      await expectRefusal(
+        "tar -xzf /srv/mirrorfarm*.tar.gz -C /opt/mirrorfarm && /opt/mirrorfarm/install",
+      );
 
-    const guard = await shell(GUARD);
-    await shell("systemctl reload mirrorfarm");
-    await until(`${GUARD} | grep -vxe 0 -e ${guard}`);
-    await startOnNode1();
-    await expectReloadOnly("/opt/mirrorfarm/install");
-    expect(await shell(`readlink /proc/$(pgrep -n -P $(${GUARD}) -f node-agent/main)/exe`)).toBe(
-      `/opt/mirrorfarm/releases/${await shell(CURRENT)}/libexec/node`,
-    );
-  });
+      const guard = await shell(GUARD);
+      await shell("systemctl reload mirrorfarm");
+      await until(`${GUARD} | grep -vxe 0 -e ${guard}`);
+      await startOnNode1();
+      await expectReloadOnly("/opt/mirrorfarm/install");
+      expect(await shell(`readlink /proc/$(pgrep -n -P $(${GUARD}) -f node-agent/main)/exe`)).toBe(
+        `/opt/mirrorfarm/releases/${await shell(CURRENT)}/libexec/node`,
+      );
+    },
+  );
 });

@@ -7,6 +7,7 @@ import { compiledCodeVariables } from "../../../platform/compiled-code/compiled-
 import { toolOutput } from "../../../platform/exec-file.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
 import { replaceFile } from "../../../platform/files/replace-file.ts";
+import { installedCommand } from "../../../platform/installation.ts";
 import { systemctl } from "../../../platform/systemd/tools.ts";
 import { DISK_WORK } from "../../../storage/image/image-file.ts";
 import { requireUnused } from "../../../storage/image/loop-devices.ts";
@@ -14,7 +15,6 @@ import { permitPath } from "../../processes/unit-list.ts";
 import { installMissingPackages } from "../machine-packages.ts";
 import { RUNTIME } from "../machine-paths.ts";
 import { removeStandalone, requireNoStandalone } from "../standalone/remove-standalone.ts";
-import { installedCommand } from "../../../platform/installation.ts";
 
 const filesOf = ({
   moduleId,

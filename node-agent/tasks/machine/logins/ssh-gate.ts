@@ -14,12 +14,12 @@ import { shellWord } from "#model/shared/shell-word.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { isRunning, readUnits } from "../../../modules/processes/unit-facts.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
+import { INSTALLATION } from "../../../platform/installation.ts";
 import { systemctl } from "../../../platform/systemd/tools.ts";
 import { query } from "../../system/tools.ts";
 import { readNodeFiles } from "./login-reports.ts";
 import { endUngatedTransfers } from "./sessions.ts";
 import { writeFile } from "./write-file.ts";
-import { INSTALLATION } from "../../../platform/installation.ts";
 
 const SSHD = "/usr/sbin/sshd";
 const SSHD_CONFIG = "/etc/ssh/sshd_config";

@@ -7,6 +7,7 @@ import { bytesText } from "#model/shared/quantity-text.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { RetiredUnits } from "../../../modules/retirement/retired-units.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
+import { INSTALLATION } from "../../../platform/installation.ts";
 import { bootId } from "../../../platform/proc/host-state.ts";
 import { readMounts } from "../../../platform/proc/mounts.ts";
 import { systemctl } from "../../../platform/systemd/tools.ts";
@@ -22,7 +23,6 @@ import { readRunningSystem } from "./running-system.ts";
 import { startUnits, stopUnits } from "./source-units.ts";
 import { adopt, flushView, SOURCE_VIEW } from "./views.ts";
 import { recordWorkload } from "./workload.ts";
-import { INSTALLATION } from "../../../platform/installation.ts";
 
 /** For the records, and for the services' start. */
 const SPARE_BYTES = 8 * 2 ** 20;

@@ -9,8 +9,8 @@ import { LOCAL_UNITS } from "#model/units/standby/inventory.ts";
 import { permitPath } from "../../../modules/processes/unit-list.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
 import { replaceFile } from "../../../platform/files/replace-file.ts";
-import { systemctl } from "../../../platform/systemd/tools.ts";
 import { installedCommand } from "../../../platform/installation.ts";
+import { systemctl } from "../../../platform/systemd/tools.ts";
 
 export const CRON_PROGRAM = join(import.meta.dirname, "../../standby/cron-main.ts");
 const INSTALL = "[Install]\nWantedBy=multi-user.target\n";
