@@ -133,7 +133,7 @@ async function expectCleanRemoval(remove: string): Promise<void> {
   await shell(remove);
   expect(await shell(data)).toBe(before);
   const leftovers = `set +e; pgrep -af '/opt/[m]irrorfarm|^sleep 7771'; grep /srv/shop /proc/mounts
-    ls -d /opt/mirrorfarm/releases; command -v mirrorfarm; find /etc/systemd/system /usr/lib/systemd/system -name 'mirrorfarm*'`;
+    ls -d /opt/[m]irrorfarm/releases; command -v mirrorfarm; find /etc/systemd/system /usr/lib/systemd/system -name 'mirrorfarm*'`;
   expect(await shell(leftovers)).toBe("");
 }
 
@@ -271,6 +271,12 @@ describe.skipIf(LACKING !== "")(`system packages${LACKING}`, () => {
     await expectReloadOnly(`${RPM} -U /srv/mirrorfarm*.rpm`);
     expect(await shell("mirrorfarm --version")).toBe(manifest.version);
     expect(await shell(`${RPM} --verify mirrorfarm || true`)).toBe(`S.5....T.  c ${settings}`);
+
+    await shell("systemctl restart mirrorfarm");
+    await startOnNode1();
+    await expectReloadOnly(`${RPM} -U --oldpackage /srv/released.rpm`);
+    expect(await shell("mirrorfarm --version")).toBe(LAST_VERSION);
+    await expectReloadOnly(`${RPM} -U /srv/mirrorfarm*.rpm`);
     await expectCleanRemoval(`${RPM} -e mirrorfarm`);
     expect(await shell("ls /opt")).not.toContain("mirrorfarm");
   });
