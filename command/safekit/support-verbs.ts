@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { logDirectory, logFileNames } from "../../node-agent/modules/installed/log-files.ts";
+import { INSTALLATION } from "../../node-agent/platform/installation.ts";
 import { writeSafely } from "../../node-agent/platform/safe-path.ts";
 import { EXIT } from "../shared/exit.ts";
 import type { Invocation } from "./invocation.ts";
@@ -78,7 +79,7 @@ export const SUPPORT_VERBS: readonly Verb[] = [
     name: "-p",
     run: (call) =>
       call.print([
-        `SAFE=${join(import.meta.dirname, "..", "..")}`,
+        `SAFE=${INSTALLATION.root}`,
         `SAFEVAR=${call.ports.stateDirectory}`,
         `SAFEBIN=${join(call.ports.stateDirectory, "commands")}`,
       ]),

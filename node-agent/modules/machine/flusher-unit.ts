@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { join, resolve } from "node:path";
 import { newProblem } from "#model/problems/problem.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { installedCommand } from "../../platform/installation.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
 import type { ProblemList } from "../../platform/reports/problem-list.ts";
 import { systemdRun } from "../../platform/systemd/tools.ts";
@@ -97,7 +98,7 @@ export class FlusherUnit {
     const unit = [`--unit=mirrorfarm-flush-${moduleId}`, `--description=Flusher of ${moduleId}`];
     const properties = PROPERTIES.map((property) => `--property=${property}`);
     const paths = [resolve(folder), image].map((path) => path.replaceAll("$", "$$$$"));
-    const command = [process.execPath, PROGRAM, moduleId, ...paths];
+    const command = [...installedCommand(PROGRAM), moduleId, ...paths];
     return await systemdRun.output([...unit, "--collect", ...properties, ...command]).then(
       () => "its flusher is not running",
       (error: unknown) => describeError(error),

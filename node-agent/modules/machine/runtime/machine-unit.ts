@@ -7,6 +7,7 @@ import { compiledCodeVariables } from "../../../platform/compiled-code/compiled-
 import { toolOutput } from "../../../platform/exec-file.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
 import { replaceFile } from "../../../platform/files/replace-file.ts";
+import { installedCommand } from "../../../platform/installation.ts";
 import { systemctl } from "../../../platform/systemd/tools.ts";
 import { DISK_WORK } from "../../../storage/image/image-file.ts";
 import { requireUnused } from "../../../storage/image/loop-devices.ts";
@@ -38,7 +39,7 @@ export async function installUnit(spec: MachineSpec): Promise<void> {
   await removeStandalone(spec);
   await requireUnused(image, { isBeneathMount: true });
   const [files, permit] = [filesOf(spec), permitPath(moduleId)];
-  update(files.unit, unitText(spec, [process.execPath, RUNTIME], compiledCodeVariables()));
+  update(files.unit, unitText(spec, installedCommand(RUNTIME), compiledCodeVariables()));
   update(
     files.condition,
     `# Start with: mirrorfarm module start ${moduleId}\n[Unit]\nConditionPathExists=${permit}\n`,

@@ -14,6 +14,7 @@ import { shellWord } from "#model/shared/shell-word.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { isRunning, readUnits } from "../../../modules/processes/unit-facts.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
+import { INSTALLATION } from "../../../platform/installation.ts";
 import { systemctl } from "../../../platform/systemd/tools.ts";
 import { query } from "../../system/tools.ts";
 import { readNodeFiles } from "./login-reports.ts";
@@ -101,7 +102,7 @@ export async function installGate(gate: Gate): Promise<void> {
   const script = readFileSync(join(import.meta.dirname, "ssh-gate.sh"), "utf8");
   await update(
     GATE_PATH,
-    script.replace("@NODE@", () => shellWord(process.execPath)),
+    script.replace("@NODE@", () => shellWord(INSTALLATION.node)),
   );
   const changes = [await update(SETTINGS, text), await includeSettings()];
   if (!changes.includes(true) && existsSync(LOADED)) return;

@@ -1,13 +1,13 @@
 /** The steps of an adoption that run on its source. Their arguments and results can cross a network. */
 import { accessSync, constants, statfsSync } from "node:fs";
 import { hostname } from "node:os";
-import { resolve } from "node:path";
 import { type Division, divideUnits } from "#model/machine/adoption/divide-units.ts";
 import { type Change, heldBack } from "#model/machine/adoption/node-system.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { retiredPath } from "#model/states/retirement.ts";
 import { RetiredUnits } from "../../../modules/retirement/retired-units.ts";
 import { readOrEmpty } from "../../../platform/files/read-or-empty.ts";
+import { INSTALLATION } from "../../../platform/installation.ts";
 import { bootId } from "../../../platform/proc/host-state.ts";
 import { readMounts } from "../../../platform/proc/mounts.ts";
 import { systemctl } from "../../../platform/systemd/tools.ts";
@@ -141,7 +141,7 @@ export class SourceSystem {
     appended: readonly string[],
   ): Promise<string[]> {
     const packaged = await readPackagedPaths();
-    const program = [process.execPath, resolve(import.meta.dirname, "../../../..")];
+    const program = [INSTALLATION.node, INSTALLATION.root];
     return heldBack(changes, {
       needed: record.from === undefined ? [...program, record.data] : [],
       movedUnits: record.before?.running ?? [],
