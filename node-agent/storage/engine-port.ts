@@ -69,8 +69,8 @@ export type Opened = {
   /** True when every tree was found without a single entry (a fresh pair may start by itself). */
   readonly dataIsEmpty: boolean;
   /** `changed`: a directory has offline changes (made while unmounted) that are not resynced. */
-  readonly uncovered?: "unchanged" | "changed";
-  /** Read it with `dataCapabilities`, because a data process exits on an unknown call. */
+  readonly uncovered: "unchanged" | "changed";
+  /** For an agent that adopts the data process, which exits on an unknown call. */
   readonly capabilities?: readonly string[];
 };
 
@@ -84,12 +84,10 @@ export type ArchiveOptions = {
 export type ArchiveState = {
   /** The log that is being written. Null on a secondary, and while a primary needs a base. */
   readonly log: string | null;
-  /** Where that log joins the previous one. Since 0.6.0. */
+  /** Where that log joins the previous one. */
   readonly start?: { readonly fromMs: number; readonly follows: string };
   /** Why the last log ended early. */
   readonly failure?: string;
-  /** No base would start a log. */
-  readonly isUnsupported?: boolean;
 };
 
 /** The module's directories at one stream position, mounted read-only. */
@@ -156,8 +154,8 @@ export type EngineMetrics = {
   readonly bytesUnacknowledged: number;
   /** Time from submission to reply, for operations that waited for the peer. */
   readonly latencies: LatencyCounts;
-  /** The time during which a change, not a flush, waited for the peer. Since 0.5.0. */
-  readonly changeWaitMs?: number;
+  /** The time during which a change, not a flush, waited for the peer. */
+  readonly changeWaitMs: number;
   /** Primary: changes made without the peer, and bytes they wrote; its copy may lack them. */
   readonly changesAlone: number;
   readonly bytesAlone: number;
@@ -324,7 +322,7 @@ export type CopyNotice =
       readonly kind: "checkProgress";
       readonly checked: number;
       readonly expected: number;
-      /** A flag instead of a new kind, because the previous release fails on an unknown kind. */
+      /** The progress is that of a rollback. */
       readonly isRollback?: boolean;
     }
   /** `rolledBackToMs`: a rollback has undone the resync that began at this time. */

@@ -136,7 +136,7 @@ export const UNCHANGED_ID = 0xffff_ffff;
 
 /**
  * Names the directory of the next `orphan`, which can be linked only within that file system. It
- * has the form of a change without effect, which is how release 0.2.0 applies it.
+ * has the form of a change without effect.
  */
 export const orphanDirectory = (id: FileId): Operation => ({
   kind: "setattr",

@@ -91,7 +91,7 @@ export function writeRootXattr(rootFd: number, point: string, name = SYNC_POINT_
   return file.setxattr(file.descriptorPath(rootFd), withNul(name), bytes, bytes.length, 0);
 }
 
-/** Release 0.2.0 would take this xattr for the application's attribute. */
+/** Otherwise a journal on a restored state disk could still match the directory. */
 export function removeCheckpointXattr(rootFd: number): void {
   file.removexattr(file.descriptorPath(rootFd), withNul(CHECKPOINT_XATTR));
 }

@@ -182,8 +182,7 @@ export function openMirror(
           listen: ports.replicationListen,
           stateDirectory: folder,
           syncMode: config.rfs?.sync ?? "write",
-          // Absent otherwise: a data process of an earlier release is kept only if its options
-          // match.
+          // Absent otherwise: a data process of 0.6.0 is adopted only if its options match.
           ...(config.rfs?.sync === "disk" && config.rfs.writeback === true
             ? { cachesWrites: true }
             : {}),

@@ -67,10 +67,6 @@ export const commandOf = (processId: number): string => readProc(`${processId}/c
 export const hasReplacedProgram = (processId: number): boolean =>
   readProcLink(`${processId}/exe`).endsWith(" (deleted)");
 
-/** Unlike `process.argv`, also complete in a worker thread. */
-export const ownArguments = (): string[] =>
-  readFileSync("/proc/self/cmdline", "utf8").split("\0").slice(0, -1);
-
 export const readArguments = async (processId: number): Promise<string[]> =>
   (await readProcAsync(`${processId}/cmdline`)).split("\0");
 

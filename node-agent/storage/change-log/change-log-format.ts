@@ -10,9 +10,8 @@
  * block. An incomplete last batch ends the log, because its changes were not made yet. An
  * incomplete batch with a valid one after it means corruption, and the log is not trusted.
  *
- * Release 0.2.0 refuses a newer version, so the activity log extends version 1 in ways that 0.2.0
- * skips after a downgrade: tree numbers that no module has (`TREE`, `METADATA`), and modes that it
- * reads as "not flushed".
+ * The activity log extends version 1 with tree numbers that no module has (`TREE`, `METADATA`), and
+ * with a bit of the mode.
  */
 
 import { crc32 } from "node:zlib";
@@ -127,7 +126,7 @@ export function encodeStart(start: LogStart, bootId: string): Buffer {
   putAppend(to, start, start.activity === undefined ? 0 : MODE.withActivity);
   if (start.partialPoints) {
     putInodeRecord(to, METADATA.partialPoints, start.partialPoints);
-    // Release 0.2.0 ignores that metadata, and would trust the log. This makes it compare everything.
+    // The reader requires this record after that metadata, and skips it.
     to.u8(RECORD.everything);
   }
   return batchOf(0, to.written);
@@ -319,7 +318,7 @@ class LogReader {
     return { kind: "record", record: { ...record, activity, partialPoints }, endBytes };
   }
 
-  /** Release 0.2.0 copies the extensions into its own logs, where they are stale. */
+  /** A log that release 0.2.0 has rewritten lacks the bit, and its activity records are stale. */
   #hasActivity(): boolean {
     return (this.#mode & MODE.withActivity) !== 0;
   }

@@ -26,7 +26,7 @@ export type Intent = Extract<Operation, { kind: "touch" }>;
 const NO_CONTENT: ByteRange = { startBytes: 0, endBytes: 0 };
 /**
  * Makes the secondary flush its log before it acknowledges the intent. The request is encoded in
- * the range, which only `content` intents use otherwise. Release 0.2.0 ignores it.
+ * the range, which only `content` intents use otherwise.
  */
 const FLUSH_REQUEST: ByteRange = { startBytes: 0, endBytes: 1 };
 

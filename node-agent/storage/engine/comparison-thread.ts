@@ -1,11 +1,9 @@
 /** Entry point of a verification thread, which compares both copies as source or target. */
 
-import { dirname } from "node:path";
 import type { ComparisonResult } from "#model/contract/status/comparison.ts";
 import { EVERYTHING } from "#model/replication/dirty-set.ts";
 import type { Result } from "#model/shared/result.ts";
 import { bootMs } from "../../platform/linux/clock.ts";
-import { ownArguments } from "../../platform/proc/process-table.ts";
 import type { ResyncError } from "../resync/resync.ts";
 import { SealedChannel } from "../transport/sealed-channel.ts";
 import type { ComparisonCalls } from "../verify/comparison.ts";
@@ -29,7 +27,7 @@ function compareAsSource(spec: SourceSpec, link: DataThreadLink): ResyncFailure 
   if (!(channel instanceof SealedChannel)) return channel;
   const result = runComparisonSource({
     trees: spec.trees,
-    stateDirectory: stateDirectoryOf(spec),
+    stateDirectory: spec.stateDirectory,
     channel,
     dataThread: dataThreadCalls(link),
     clock: threadClock,
@@ -45,16 +43,11 @@ function compareAsTarget(spec: TargetSpec, link: DataThreadLink): ResyncFailure 
   const channel = new SealedChannel(spec.established, isCancelled);
   const result = runComparisonTarget({
     trees: spec.trees,
-    stateDirectory: stateDirectoryOf(spec),
+    stateDirectory: spec.stateDirectory,
     channel,
     isCancelled,
   });
   return reportResult(result, "targetFault", link);
-}
-
-/** A data process before 0.4.0 omits the directory, but its last argument is a socket in it. */
-function stateDirectoryOf({ stateDirectory }: SourceSpec | TargetSpec): string {
-  return stateDirectory ?? dirname(ownArguments().at(-1) ?? "");
 }
 
 function reportResult(

@@ -4,13 +4,13 @@ import { promises as fs } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
-import { LAST_VERSION, RELEASES } from "../../../test/setup/last-release.ts";
+import { LAST_RELEASE, LAST_VERSION } from "../../../test/setup/last-release.ts";
 import { checkOutRelease, INSTALL_MS_MAX } from "../../../test/setup/release-checkout.ts";
 import type { ReplicationEngine } from "../engine-port.ts";
 import { canMount, TestNode, TestPair } from "./testing/pair.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
-const hasRelease = spawnSync("git", ["-C", ROOT, "cat-file", "-e", RELEASES["0.3.0"]]).status === 0;
+const hasRelease = spawnSync("git", ["-C", ROOT, "cat-file", "-e", LAST_RELEASE]).status === 0;
 const PAGE_BYTES = 8192;
 const COMMITS = 50;
 
@@ -58,21 +58,14 @@ describe.skipIf(!canMount)("the live stream (needs root and FUSE)", { timeout: 6
   });
 
   test.skipIf(!hasRelease).each([
-    ["not compressed", "primary", "0.3.0"],
-    ["not compressed", "secondary", "0.3.0"],
-    ["compressed", "primary", LAST_VERSION],
-    ["compressed", "secondary", LAST_VERSION],
+    ["primary", LAST_VERSION],
+    ["secondary", LAST_VERSION],
   ] as const)(
-    "is %s if the %s's engine is %s (optional: Git history)",
+    "is compressed if the %s's engine is %s (optional: Git history)",
     { ...EXTRA, timeout: INSTALL_MS_MAX },
-    async (result, role, version) => {
+    async (role, version) => {
       const node = role === "primary" ? "a" : "b";
       await checkOutRelease(version, pair.folder, ["package.json", "model", "node-agent"]);
-      // Such an engine has survived upgrades, and loads the installed release's resync thread.
-      if (version !== LAST_VERSION) {
-        const thread = "node-agent/storage/engine/resync-thread.ts";
-        await fs.writeFile(join(pair.folder, thread), `import "${join(ROOT, thread)}";`);
-      }
       const released: { newReplicationEngine(): ReplicationEngine } = process
         .getBuiltinModule("node:module")
         .createRequire(import.meta.url)(
@@ -85,8 +78,7 @@ describe.skipIf(!canMount)("the live stream (needs root and FUSE)", { timeout: 6
       );
       await pair.open();
       await pair.attach();
-      if (result === "compressed") expect(await commitToLog()).toBeLessThan(0.2);
-      else expect(await commitToLog()).toBeGreaterThan(1);
+      expect(await commitToLog()).toBeLessThan(0.2);
     },
   );
 });

@@ -35,6 +35,7 @@ export type TreeSpec = {
 };
 
 type SourceJob = {
+  readonly stateDirectory: string;
   readonly moduleId: string;
   readonly nodeId: string;
   readonly address: PeerAddress;
@@ -50,11 +51,7 @@ export type ResyncSpec = {
   /** From `newSharedState`. A data process of the previous release sends this key, so it stays. */
   readonly words: SharedArrayBuffer;
 } & (
-  | ({
-      readonly role: "source";
-      /** Absent when a data process of the previous release loads the thread after an upgrade. */
-      readonly stateDirectory?: string;
-    } & SourceJob)
+  | ({ readonly role: "source" } & SourceJob)
   | {
       readonly role: "target";
       readonly established: Established;
@@ -62,10 +59,10 @@ export type ResyncSpec = {
       readonly stateDirectory: string;
     }
   /** A verification, which changes neither copy (../verify). */
-  | ({ readonly role: "comparisonSource"; readonly stateDirectory?: string } & SourceJob)
+  | ({ readonly role: "comparisonSource" } & SourceJob)
   | {
       readonly role: "comparisonTarget";
-      readonly stateDirectory?: string;
+      readonly stateDirectory: string;
       readonly established: Established;
     }
 );
@@ -81,7 +78,6 @@ export type ResyncCall =
   /** `mark` notes the stream's current end. `isMarkReached`: has the peer applied that much? */
   | { readonly kind: "mark" | "isMarkReached" }
   | { readonly kind: "plan"; readonly target: TargetRecord }
-  /** A data thread of release 0.2.0 returns false for the backfill and checkpoint calls. */
   | { readonly kind: "canBackfill" | "endBackfill" }
   /** A *checkpoint* lets a retry continue. It builds on a point, which the first two return. */
   | { readonly kind: "newestPoint" | "beginCheckpoint" | "commitCheckpoint" }

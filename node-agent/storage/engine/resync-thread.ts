@@ -22,20 +22,17 @@ function runSource(spec: SourceSpec, link: DataThreadLink): ResyncFailure | null
   const channel = connectSource(spec, "resync", link);
   if (!(channel instanceof SealedChannel)) return channel;
   const { stateDirectory } = spec;
-  const offlineChanges = stateDirectory === undefined ? null : readOfflineChanges(stateDirectory);
+  const offlineChanges = readOfflineChanges(stateDirectory);
   const rootFds = spec.trees.map(({ rootFd }) => rootFd);
-  const onOfflineChangesHandled = (): void => {
-    if (stateDirectory !== undefined) clearOfflineChanges(stateDirectory);
-  };
+  const onOfflineChangesHandled = (): void => clearOfflineChanges(stateDirectory);
   const result = runResyncSource({
     trees: spec.trees,
     channel,
     dataThread: dataThreadCalls(link),
     offlineChanges: offlineChanges ?? NO_OFFLINE_CHANGES,
     onOfflineChangesHandled,
-    endedStream: stateDirectory === undefined ? [] : readStreamEnd(stateDirectory, rootFds),
-    powerCutMs: (point) =>
-      stateDirectory === undefined ? undefined : powerCutAfter(stateDirectory, point)?.atMs,
+    endedStream: readStreamEnd(stateDirectory, rootFds),
+    powerCutMs: (point) => powerCutAfter(stateDirectory, point)?.atMs,
     clock: threadClock,
     bandwidthBytesPerSecond: spec.bytesPerSecond,
     progress: (progress) => link.report({ kind: "progress", progress }),

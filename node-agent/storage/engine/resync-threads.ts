@@ -4,7 +4,7 @@ import type { ThreadStart } from "./thread-job.ts";
 
 /** A preloaded thread that gets no job within this time is terminated. */
 const IDLE_MS_MAX = 30_000;
-/** After a downgrade, a thread never reports that it has loaded. */
+/** The longest wait for a thread to load before it is terminated. */
 const LOAD_MS_MAX = 3_000;
 
 /** Starts resync and verification threads for a data thread, which has no event loop to do so. */

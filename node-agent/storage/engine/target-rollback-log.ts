@@ -22,9 +22,7 @@ export function withRollbackLog(
   if (set === null) return run({ trees, marker });
   try {
     // The data thread applies the backfill and the live stream.
-    if (link.call({ kind: "keepFallback", undo: set.shared }) === false) {
-      set.fail("the data process is of the previous release");
-    }
+    link.call({ kind: "keepFallback", undo: set.shared });
     // No time limit: if the source stops waiting, the next attempt cancels this one and continues.
     const writers = set.logs.map((log) => new UndoWriter(set, log, () => link.isCancelled));
     const failure = run({

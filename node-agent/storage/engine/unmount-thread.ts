@@ -5,10 +5,6 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { type OwnMount, unmountOwn } from "../fuse/unmount.ts";
 
-const mounts: readonly (OwnMount | string)[] = workerData;
-for (const mount of mounts) {
-  // A data process of the previous release passes paths, and afterwards unmounts each path itself
-  // without checking: if ours were gone by then, it would unmount the disk beneath.
-  if (typeof mount !== "string") unmountOwn(mount, "detach");
-}
+const mounts: readonly OwnMount[] = workerData;
+for (const mount of mounts) unmountOwn(mount, "detach");
 parentPort?.postMessage("done");

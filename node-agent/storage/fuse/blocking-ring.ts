@@ -1,7 +1,7 @@
 /** The shared memory between `BlockingPool` and its threads: one ring of jobs per thread. */
 import type { BlockingKind } from "./ports.ts";
 
-/** A job's kind is its index in this list. Data processes of older releases rely on the order. */
+/** A job's kind is its index in this list. A data process of the previous release relies on the order. */
 export const BLOCKING_KINDS: readonly (BlockingKind | "read" | "dropPages")[] = [
   "fsync",
   "fdatasync",

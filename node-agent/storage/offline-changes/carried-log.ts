@@ -29,7 +29,7 @@ type MountedDirectory = {
   readonly notReplicated: readonly string[];
 };
 
-/** Names the last mount, so that a log is never used after one that ignored it, as 0.3.0 does. */
+/** Names the last mount, so that a log is never used after a later mount. */
 function parkedPath(stateDirectory: string): string | null {
   const [mount, checked] = [readMountRecord(stateDirectory), readOfflineChanges(stateDirectory)];
   if (mount === null || checked === null) return null;

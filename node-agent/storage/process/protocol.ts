@@ -60,7 +60,7 @@ export type ToHost =
   | {
       readonly call: "setPeer";
       readonly addresses: readonly PeerAddress[];
-      /** This node's changed address. A field, because the previous release ends on an unknown call. */
+      /** This node's changed address. */
       readonly listenHost?: string | undefined;
     }
   | {
@@ -87,7 +87,7 @@ export type FromHost =
   | Hello
   /** `text`: the engine's result, as JSON. */
   | { readonly kind: "reply"; readonly id: number; readonly text: string }
-  /** An older agent ignores a `notice`, but would fail on an `event` that it does not know. */
+  /** A `notice` is a `copyNotice` event. It extends the timeouts of the pending calls. */
   | { readonly kind: "event" | "notice"; readonly event: EngineEvent };
 
 export const keyText = ({ sessionId, replicationKey, peerId }: SessionKey): KeyText => ({

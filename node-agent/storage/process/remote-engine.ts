@@ -1,7 +1,6 @@
 import { spawn } from "node:child_process";
 import { Socket } from "node:net";
 import { join } from "node:path";
-import { DATA_CAPABILITIES, type DataCapability } from "#model/contract/agent/capabilities.ts";
 import type { LoneCopy } from "#model/quorum/divergence.ts";
 import { assert } from "#model/shared/assert.ts";
 import type { Epoch } from "#model/shared/ids.ts";
@@ -38,8 +37,6 @@ export const PROCESS_MARKER = "data-process-main.ts"; // verbatim
 export const SOCKET_NAME = "data.sock";
 
 const PROCESS_EXITED: EngineError = { kind: "threadFailed", detail: "the data process has exited" };
-const NO_SNAPSHOTS =
-  "the module's data process is still of the previous release: stop and start the module on this node";
 
 export type DataLink = { readonly lines: Lines<FromHost>; readonly processId: number };
 
@@ -64,20 +61,14 @@ export class RemoteEngine implements ReplicationEngine {
   #cell: LeaseCell | null = null;
   #nextId = 1;
   #isClosing = false;
-  #capabilities: readonly DataCapability[] = DATA_CAPABILITIES;
 
   constructor(onProcess: (processId: number) => void) {
     this.#onProcess = onProcess;
   }
 
   /** Adopts a data process that an earlier agent started. */
-  static takeOver(
-    link: DataLink,
-    memory: ModuleMemory,
-    capabilities: readonly DataCapability[],
-  ): RemoteEngine {
+  static takeOver(link: DataLink, memory: ModuleMemory): RemoteEngine {
     const engine = new RemoteEngine(() => undefined);
-    engine.#capabilities = capabilities;
     engine.#use(link, memory);
     return engine;
   }
@@ -121,7 +112,7 @@ export class RemoteEngine implements ReplicationEngine {
   }
 
   setLoneCopy(copy: LoneCopy | null): void {
-    if (this.#capabilities.includes("loneCopy")) this.#post({ call: "setLoneCopy", copy });
+    this.#post({ call: "setLoneCopy", copy });
   }
 
   /** Overrides the address given to `open`, before or after it. */
@@ -198,12 +189,10 @@ export class RemoteEngine implements ReplicationEngine {
   }
 
   openSnapshot(options?: { readonly isWatch: boolean }): Promise<Result<MountedSnapshot, string>> {
-    if (!this.#capabilities.includes("snapshots")) return Promise.resolve(err(NO_SNAPSHOTS));
     return this.#request({ call: "openView", ...options }, err("the data process did not respond"));
   }
 
   closeSnapshot(snapshotId: string): Promise<Result<void, string>> {
-    if (!this.#capabilities.includes("snapshots")) return Promise.resolve(err(NO_SNAPSHOTS));
     return this.#request(
       { call: "closeView", viewId: snapshotId },
       err("the data process did not respond"),
@@ -211,8 +200,6 @@ export class RemoteEngine implements ReplicationEngine {
   }
 
   archive(options: ArchiveOptions | null): Promise<ArchiveState | null> {
-    if (!this.#capabilities.includes("archive"))
-      return Promise.resolve({ log: null, failure: NO_SNAPSHOTS, isUnsupported: true });
     return this.#request<ArchiveState | null>({ call: "archive", options }, null);
   }
 
@@ -224,12 +211,7 @@ export class RemoteEngine implements ReplicationEngine {
     this.#isClosing = true;
     const link = this.#link;
     if (link === null) return;
-    // Unless lazy, a process without `ownUnmount` unmounts twice: our mount, then the data disk.
-    await this.#request<unknown>(
-      { call: "close", lazy: lazy || !this.#capabilities.includes("ownUnmount") },
-      null,
-      this.#cell?.giveUpAfterMs,
-    );
+    await this.#request<unknown>({ call: "close", lazy }, null, this.#cell?.giveUpAfterMs);
     this.#link = null;
     link.lines.socket.destroy();
     // The process exits by itself. If it hangs, it is killed so that the next one can mount.

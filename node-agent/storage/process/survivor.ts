@@ -1,6 +1,5 @@
 import { connect } from "node:net";
 import { join } from "node:path";
-import { dataCapabilities } from "#model/contract/agent/capabilities.ts";
 import { commonProtocol, incompatibilityText } from "#model/contract/agent/protocol.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { LeaseCell } from "../../platform/lease-cell.ts";
@@ -88,7 +87,7 @@ export class DataProcesses {
           return await end(mismatch);
         }
         const link = { lines, processId };
-        const engine = RemoteEngine.takeOver(link, memory, dataCapabilities(hello.opened));
+        const engine = RemoteEngine.takeOver(link, memory);
         this.#add(processId, engine);
         return { engine, standing: hello.standing, ...hello.opened };
       },

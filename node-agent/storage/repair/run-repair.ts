@@ -93,7 +93,8 @@ class Repair {
     const { from } = this.#job;
     for (let round = 1; ; round += 1) {
       const unguarded = await this.#call("begin");
-      if (unguarded !== null && from === "secondary") return refused(unguardedText(unguarded));
+      if (unguarded !== null && from === "secondary")
+        return refused(`cannot repair: the primary's mount is not usable (${unguarded})`);
       this.#files.request({ paths, from, isFirst: round === 1 });
       const compared = await this.#job.compare();
       if (!compared.ok) return this.#incomplete(compared.error);
@@ -177,14 +178,9 @@ class Repair {
 
 const asResync = ({ tree, path }: RepairStep): RepairStep => ({ kind: "resync", tree, path });
 
-const unguardedText = (cause: string): string =>
-  /NOTSUP/.test(cause)
-    ? "the primary's data process is still of the previous release: switch over, then repeat the repair"
-    : `cannot repair: the primary's mount is not usable (${cause})`;
-
 function addToNextResync(stateDirectory: string, locations: readonly FileLocation[]): void {
   const stored = readOfflineChanges(stateDirectory);
-  if (stored === null) throw new Error("a data process of 0.1.0 needs a full resync instead");
+  if (stored === null) throw new Error("the record of offline changes is missing");
   const entries = locations.map(({ tree, path }) => subtreeEntry(tree, path));
   writeOfflineChanges(stateDirectory, {
     ...stored,

@@ -22,7 +22,6 @@ import {
 } from "./journal-format.ts";
 import { LEGACY_FILES, readLegacyFiles } from "./legacy-files.ts";
 
-/** A data process of release 0.3.0 also deletes a file of this name when it is promoted. */
 const FILE = "resync-started";
 
 export const journalPath = (stateDirectory: string): string => join(stateDirectory, FILE);

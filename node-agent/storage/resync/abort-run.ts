@@ -4,6 +4,7 @@ import { ChannelClosed } from "../transport/record-channel.ts";
 import { FileFailure } from "../tree/tree.ts";
 import { SaveInterrupted } from "../undo-port.ts";
 import type { ResyncError } from "./resync.ts";
+import { RESYNC_VERSION } from "./wire.ts";
 
 export class Stop extends Error {
   override readonly name = "Stop";
@@ -14,6 +15,12 @@ export class Stop extends Error {
     this.error = error;
   }
 }
+
+export const versionMismatch = (peer: "primary" | "secondary", version: number): Stop =>
+  new Stop({
+    kind: "incompatible",
+    detail: `the ${peer} uses resync protocol ${version}, and this node ${RESYNC_VERSION}`,
+  });
 
 /** Turns the expected failures of `run` into a Result, and rethrows other errors. */
 export function outcomeOf<T>(

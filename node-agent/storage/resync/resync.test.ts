@@ -426,11 +426,11 @@ describe("a peer of another release", () => {
   test.each([
     ["primary", "hello", "target"],
     ["secondary", "welcome", "source"],
-  ] as const)("a %s before 0.4.0 is refused with the upgrade path", async (peer, kind, side) => {
+  ] as const)("a %s with an earlier resync protocol is refused", async (peer, kind, side) => {
     write(inSource("file"), 100);
     for (const version of [2, 3, 4]) {
       const outcome = await pair.run({ channel: withVersion(kind, version) });
-      const detail = expect.stringContaining(`upgrade the ${peer} to 0.4.0 first`);
+      const detail = expect.stringContaining(`the ${peer} uses resync protocol ${version}`);
       expect(outcome[side]).toEqual({ ok: false, error: { kind: "incompatible", detail } });
       expect([fs.readdirSync(pair.target), pair.isMarked]).toEqual([[], false]);
     }

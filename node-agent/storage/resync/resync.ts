@@ -65,7 +65,7 @@ export interface DataThreadCalls {
    */
   attach(backlog: readonly PinnedFile[] | null): boolean;
   requestCount(): number;
-  /** Null if writes wait for the target anyway, or if the data thread is of release 0.2.0. */
+  /** Null if writes wait for the target anyway. */
   readonly backfill: BackfillCalls | null;
 }
 

@@ -64,6 +64,7 @@ import { afterOperation, beforeOperation, prepareOperations, undoOf } from "./op
 
 const PERMISSIONS = 0o7777;
 const SETUID_AND_SETGID = 0o6000;
+const FIRST_ROOT: FileId = 1;
 const PATH_FLAGS = O_PATH | O_NOFOLLOW | O_CLOEXEC;
 const CREATE_FLAGS = O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC;
 const CURRENT_DIRECTORY = cString(".");
@@ -86,7 +87,7 @@ export class Applier {
   readonly #exclusions: readonly Exclusions[];
   readonly #images: readonly (Buffer | null)[];
   readonly #undo: UndoSwitch;
-  #orphanDirectory: FileId | null = null;
+  #orphanDirectory = FIRST_ROOT;
 
   /** `roots`: readable descriptors of the real directories, in the order of the trees. */
   constructor(
@@ -122,7 +123,7 @@ export class Applier {
   /** Drops all file ids except the roots', for a new attachment. */
   reset(): void {
     this.files.clear();
-    this.#orphanDirectory = null;
+    this.#orphanDirectory = FIRST_ROOT;
     this.#reports.reset();
   }
 
@@ -359,18 +360,14 @@ export class Applier {
 
   #orphan(op: OperationOf<"orphan">): number {
     if (this.files.has(op.id)) return -ERRNO.EEXIST;
-    // A primary of release 0.2.0 names no directory and sends no inherited ACL.
-    const directory = this.files.descriptor(this.#orphanDirectory ?? 1);
+    const directory = this.files.descriptor(this.#orphanDirectory);
     if (directory < 0) return directory;
     const fd = openAnonymous(directory, op.id, op.birth.mode & PERMISSIONS);
     if (fd < 0) return fd;
     this.files.addOpen(op.id, fd);
-    if (this.#orphanDirectory !== null) {
-      // The file's own ACL follows; the directory's default may have changed since it was created.
-      const removed = removexattr(descriptorPath(fd), ACCESS_ACL);
-      if (removed < 0 && removed !== -ERRNO.ENODATA && removed !== -ERRNO.EOPNOTSUPP)
-        return removed;
-    }
+    // The file's own ACL follows; the directory's default may have changed since it was created.
+    const removed = removexattr(descriptorPath(fd), ACCESS_ACL);
+    if (removed < 0 && removed !== -ERRNO.ENODATA && removed !== -ERRNO.EOPNOTSUPP) return removed;
     return this.#setOwnerAndMode(fd, op.birth);
   }
 

@@ -1,6 +1,6 @@
 /**
  * Keeps idle files as file handles instead of descriptors. A primary forgets the ids of its idle
- * files beyond a limit, but keeps those of all open files, and before 0.6.0 those of all cached ones.
+ * files beyond a limit, but keeps those of all open files.
  * A handle does not keep its inode alive. A file must therefore be unparked before it loses its last
  * name, as the application may still write to it.
  */

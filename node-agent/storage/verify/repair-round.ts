@@ -1,6 +1,6 @@
 /**
  * How the agent and the verification thread exchange one round of a repair. They use files, because
- * a data process of release 0.3.0 starts the new thread but forwards no new arguments to it.
+ * the data process starts that thread as for any verification.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,5 @@
 /** The primary's side of a comparison: walks its directories, and confirms the differences. */
 
-import { tooOldText } from "#model/contract/agent/capabilities.ts";
 import {
   type ComparisonResult,
   DIFFERENCES_MAX,
@@ -138,11 +137,8 @@ class Comparison implements ResponseHandlers {
     const { outbox, trees } = this.#deps;
     const hello = { kind: "hello", version: VERIFY_VERSION, trees: trees.length } as const;
     const welcome = outbox.roundTrip(hello);
-    if (welcome.kind === "welcome" && welcome.trees === trees.length) {
-      if (welcome.version === VERIFY_VERSION) return;
-      if (welcome.version < VERIFY_VERSION)
-        throw new Stop({ kind: "incompatible", detail: tooOldText("the secondary") });
-    }
+    const isWelcome = welcome.kind === "welcome" && welcome.trees === trees.length;
+    if (isWelcome && welcome.version === VERIFY_VERSION) return;
     throw new Stop({ kind: "incompatible", detail: "the peer runs a different version" });
   }
 

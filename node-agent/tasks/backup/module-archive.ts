@@ -21,8 +21,6 @@ import { BrokenLog, LostSegments, Spool, type SpooledLog } from "./upload-log.ts
 const SPOOL_BYTES_MAX = 4 * 1024 ** 3;
 /** After a switchover, the previous primary gets this long to upload the end of its log. */
 const HANDOVER_MS = 5_000;
-/** A data process before 0.6.0 shows where its log starts only in the first upload. */
-const OLD_HANDOVER_MS = 30_000;
 const RELIST_MS = 1_000;
 const RETRY_MS = 5_000;
 const UPLOAD_WAIT_MS_MAX = 120_000;
@@ -273,7 +271,7 @@ export class ModuleArchive {
 
   #needsBase(settings: BackupSettings): boolean {
     const [state, listing] = [this.#state, this.#listing];
-    if (state === null || state.isUnsupported) return false;
+    if (state === null) return false;
     if (state.log === null || state.log === this.#brokenLog) return true;
     if (listing?.key !== this.#listingKey(settings)) return false;
     const chain = this.#chainTo(state.log);
@@ -290,7 +288,7 @@ export class ModuleArchive {
 
   /** The end of the previous log may have been uploaded after this listing. */
   #isHandover({ atMs }: Listing): boolean {
-    return atMs - this.#logSinceMs <= (this.#state?.start ? HANDOVER_MS : OLD_HANDOVER_MS);
+    return atMs - this.#logSinceMs <= HANDOVER_MS;
   }
 
   /** The logs from the newest base, if they include the current log `id` or lead to its start. */

@@ -1,7 +1,7 @@
 /**
  * The archive's logs in a restic repository. Each upload is a snapshot of one whole log, which
- * supersedes the previous upload. The snapshots lack the tag `mirrorfarm=`, so that release 0.3.0
- * neither counts nor deletes them.
+ * supersedes the previous upload. The snapshots lack the tag `mirrorfarm=`, so that they are
+ * neither counted nor expired as backups.
  */
 import { LogSummary } from "#model/backup/archive-logs.ts";
 

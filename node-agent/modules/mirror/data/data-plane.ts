@@ -360,7 +360,7 @@ export class DataPlane {
     }
     if (this.#loneCopy !== undefined) engine.setLoneCopy(this.#loneCopy);
     const { port, dataIsComplete } = opened.value;
-    this.#changesWhileUnmounted = opened.value.uncovered ?? "unchanged";
+    this.#changesWhileUnmounted = opened.value.uncovered;
     this.#options.onEvent({ kind: "opened", port, dataIsComplete });
     return engine;
   }

@@ -46,7 +46,8 @@ export class FakeEngine implements ReplicationEngine {
 
   async open(): Promise<Result<Opened, EngineError>> {
     const done = await this.#call("open", "");
-    return done.ok ? ok({ port: 7410, dataIsComplete: true, dataIsEmpty: true }) : done;
+    if (!done.ok) return done;
+    return ok({ port: 7410, dataIsComplete: true, dataIsEmpty: true, uncovered: "unchanged" });
   }
   addSession(): void {}
   dropSession(): void {}

@@ -10,7 +10,6 @@
  *   overwrites them without saving it.
  */
 
-import { tooOldText } from "#model/contract/agent/capabilities.ts";
 import {
   type ResyncPlan,
   type TargetRecord,
@@ -26,7 +25,7 @@ import {
 import { isSharedPowerCut, possibleLoss, supersededPaths } from "#model/replication/superseded.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { Tree } from "../../tree/tree.ts";
-import { outcomeOf, Stop } from "../abort-run.ts";
+import { outcomeOf, Stop, versionMismatch } from "../abort-run.ts";
 import type {
   ResyncError,
   ResyncSourceOptions,
@@ -138,11 +137,7 @@ class ResyncSource {
     const welcome = outbox.roundTrip(hello);
     if (welcome.kind !== "welcome")
       throw incompatible("the secondary did not complete the handshake");
-    const { version } = welcome;
-    if (version < RESYNC_VERSION) throw incompatible(tooOldText("the secondary"));
-    if (version > hello.version) {
-      throw incompatible(`the secondary uses resync protocol ${version}, which was not offered`);
-    }
+    if (welcome.version !== RESYNC_VERSION) throw versionMismatch("secondary", welcome.version);
     if (welcome.trees !== trees.length) {
       throw incompatible(`the secondary has ${welcome.trees} directories, not ${trees.length}`);
     }

@@ -112,8 +112,7 @@ function applyEntries(
   return entries.map((entry) => {
     markListed(listing, entry.name);
     const path = joinPath(listing.path, entry.name);
-    // Exclusion patterns are left to the source, because a 0.1.0 data process replicates such
-    // files.
+    // The source has already applied the exclusion patterns.
     if (listing.tree.exclusions.excludesByPath(path)) return VERDICT.equal;
     const applier = new EntryApplier(run, listing.tree, fd, path, entry);
     return run.shortage.attempt(listing.tree, path, () => applier.apply(compare)) ?? VERDICT.equal;

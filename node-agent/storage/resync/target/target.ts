@@ -9,7 +9,6 @@
  * another pass.
  */
 
-import { tooOldText } from "#model/contract/agent/capabilities.ts";
 import {
   concatenated,
   type DirtySnapshot,
@@ -22,7 +21,7 @@ import { ok, type Result } from "#model/shared/result.ts";
 import { Aside } from "../../aside/aside.ts";
 import { RESERVING } from "../../image/reserve-copy.ts";
 import { check, Tree } from "../../tree/tree.ts";
-import { outcomeOf, Stop } from "../abort-run.ts";
+import { outcomeOf, versionMismatch } from "../abort-run.ts";
 import { findNames } from "../find-names.ts";
 import type {
   ResyncError,
@@ -241,8 +240,7 @@ export class ResyncTarget {
     const version = RESYNC_VERSION;
     // An older source rejects this version, so both nodes report the mismatch.
     this.#source.send({ kind: "welcome", version, trees: this.#run.trees.length });
-    if (offered < version)
-      throw new Stop({ kind: "incompatible", detail: tooOldText("the primary") });
+    if (offered < version) throw versionMismatch("primary", offered);
   }
 
   /** Call once all parts of the source's list have arrived. */
