@@ -282,7 +282,7 @@ describe("following the configuration", () => {
   });
 
   test.each([
-    ["an older control plane", {}],
+    ["a stored entry without a rollout", {}],
     ["an unfinished rollout", { rollout: ["node1"] }],
   ])("a new agent keeps its version under %s", async (_case, fields) => {
     const first = await startWithModule("farm");

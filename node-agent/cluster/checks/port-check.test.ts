@@ -2,7 +2,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { PortCheck } from "./port-check.ts";
 import { probeTcp, probeUdp } from "./port-probes.ts";
 
-// The heartbeat port is silent, as that of a 0.4.0 agent or one behind a firewall.
+// The heartbeat port is silent, as behind a firewall.
 vi.mock(import("./port-probes.ts"), async (original) => ({
   ...(await original()),
   probeTcp: vi.fn<typeof probeTcp>(async () => "open"),

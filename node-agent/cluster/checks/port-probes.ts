@@ -27,7 +27,7 @@ export async function probeTcp(
     .finally(() => socket.destroy());
 }
 
-/** `silent` means filtered, or the heartbeat port of an agent before 0.5.0, which does not respond. */
+/** `silent` means filtered, or a listener that does not respond to the probe. */
 export function probeUdp({ localAddress, host }: Route, port: number): Promise<PortState> {
   const socket = createSocket(isIPv6(host) ? "udp6" : "udp4");
   let resend: NodeJS.Timeout | undefined;

@@ -111,12 +111,10 @@ function describeDirection(
   }
   for (const name of ["heartbeatPort", "farmPort"] as const) {
     const port = `UDP ${facts.ports[name]}`;
-    const isHeartbeat = name === "heartbeatPort";
     // A pair's heartbeats have their own check.
-    if (isHeartbeat && isPair && probes[name] !== "blocked") continue;
-    const fix = `${allow(port, to)}${isHeartbeat ? "; an agent before 0.5.0 does not answer this probe" : ""}`;
+    if (name === "heartbeatPort" && isPair && probes[name] !== "blocked") continue;
     if (probes[name] === "closed" || probes[name] === "open") reached.push(port);
-    else problems.push(warning(`${direction}: ${port} may be blocked`, fix));
+    else problems.push(warning(`${direction}: ${port} may be blocked`, allow(port, to)));
   }
   return reached.length === 0
     ? problems

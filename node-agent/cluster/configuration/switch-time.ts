@@ -15,7 +15,7 @@ export type SwitchInputs = {
 /** When a node that runs another version switches to the configured one. */
 export function switchTime(facts: SwitchInputs): "now" | "whenStopped" | "onCommand" {
   if (facts.isOrdered || facts.isBehindPeer) return "now";
-  // An older control plane sends every upload at once, so the version may still be pending.
+  // An early release stored no rollout, and its version may still be pending.
   if (facts.rollout === undefined) return facts.isHeld ? "onCommand" : "whenStopped";
   return facts.rollout.includes(facts.nodeId) ? "onCommand" : "now";
 }

@@ -3,8 +3,8 @@ import { ProblemList } from "../../platform/reports/problem-list.ts";
 import type { SessionKey } from "../../storage/engine-port.ts";
 import { VersionAgreement } from "./version-agreement.ts";
 
-const V1 = { version: 1, sha256: "1".repeat(64) };
-const V2 = { version: 2, sha256: "2".repeat(64) };
+const V1 = { version: 1, sha256: "1".repeat(64), layout: "a" };
+const V2 = { version: 2, sha256: "2".repeat(64), layout: "a" };
 const session = (id: number): SessionKey => ({
   sessionId: Uint8Array.of(id),
   replicationKey: Uint8Array.of(id),
@@ -70,7 +70,6 @@ test.each([
   ["the peer's archive replaces a third", 0, {}, { layout: "a", replaces: "3".repeat(64) }],
   ["the peer's replaced archive has other paths", 0, { replaces: V2.sha256 }, { layout: "b" }],
   ["the peer's new archive has other paths", 0, {}, { layout: "b", replaces: V1.sha256 }],
-  ["a peer of 0.4.0 runs the replaced archive", 0, { replaces: V2.sha256 }, {}],
 ])("if %s, the data plane has %i session keys", (_, count, own, peer) => {
   const { agreement, keys } = open(own);
   agreement.onPeerVersion({ ...V2, ...peer });

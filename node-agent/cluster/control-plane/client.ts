@@ -12,9 +12,9 @@ import type { QueryAnswer } from "#model/contract/agent/node-queries.ts";
 import { type NodeReport, NodeReportAnswer } from "#model/contract/agent/report.ts";
 import { VoteAnswerSchema } from "#model/contract/agent/votes.ts";
 import {
-  ARCHIVE_BYTES_MAX,
   type ModuleEntry,
   NodeConfiguration,
+  PIECE_BYTES_MAX,
   PIECES_MAX,
 } from "#model/contract/cluster/configuration.ts";
 import { agentApi } from "#model/contract/routes/agent.ts";
@@ -259,8 +259,7 @@ export class ControlPlaneClient {
         path,
         timeoutMs: ARCHIVE_MS_MAX,
         signal,
-        // An older control plane sends the whole archive at once.
-        responseBytesMax: ARCHIVE_BYTES_MAX,
+        responseBytesMax: PIECE_BYTES_MAX,
       });
       if (!response.ok) return response;
       archive = Buffer.concat([archive, response.value]);

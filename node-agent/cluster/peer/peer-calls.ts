@@ -1,4 +1,4 @@
-/** Requests to the peer's agent, over the link. An agent before 0.5.0 does not answer. */
+/** Requests to the peer's agent, over the link. */
 import * as z from "zod/mini";
 import { describeError } from "#model/shared/describe-error.ts";
 import type { PeerLink } from "./link.ts";

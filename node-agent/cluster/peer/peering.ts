@@ -21,9 +21,9 @@ import { PeerCalls } from "./peer-calls.ts";
 const RunningVersion = z.extend(VersionId, {
   /** The indexes of the module's paths that are single files. */
   files: z.optional(z.array(z.number())),
-  /** The hash of the replicated paths and their exclusions. Since 0.5.0. */
-  layout: z.optional(z.string()),
-  /** The archive that this one replaces on one node at a time. Since 0.5.0. */
+  /** The hash of the replicated paths and their exclusions. */
+  layout: z.string(),
+  /** The archive that this one replaces on one node at a time. */
   replaces: z.optional(z.string()),
 });
 type RunningVersion = z.infer<typeof RunningVersion>;
