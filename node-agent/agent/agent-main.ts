@@ -600,7 +600,7 @@ async function run(
   const machineDisks = tasks.find((task) => task instanceof MachineDisks);
   const { settings, identity, stopping } = runtime;
   if (IS_SYSTEMD_SERVICE) {
-    protectAgent(runtime.guard !== null, log);
+    protectAgent(log);
     watchPressure(agent.problems);
     watchAccounts(agent);
   }

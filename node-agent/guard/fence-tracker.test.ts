@@ -9,7 +9,7 @@ import {
   LIVE_AGENT_GRACE_MS,
 } from "./fence-tracker.ts";
 
-const TARGETS = { addresses: [], cgroupPath: "/c", processMark: null, mounts: [] };
+const TARGETS = { addresses: [], cgroupPath: "/c", processMark: null, ownMounts: [] };
 const LEASE_END = 10_000;
 
 const shop = (change: Partial<GuardedModule> = {}): GuardedModule => ({

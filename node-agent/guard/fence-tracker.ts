@@ -13,7 +13,7 @@ export const DEAD_AGENT_GRACE_MS = 100;
 const REPORT_TIMEOUT_MS = 500;
 /**
  * A held module is taken down if no agent adopts it within this time. It is the default `giveUpAfter`,
- * for agents that do not report their `giveUpMs`. Nothing runs and nothing is answered meanwhile.
+ * for a module without a `giveUpMs`. Nothing runs and nothing is answered meanwhile.
  */
 export const HELD_MS_MAX = 30_000;
 /** A new agent that already reports may still be waiting for a slow data process. */
@@ -161,17 +161,12 @@ export class FenceTracker {
     // An agent that still reports keeps its other modules running, and resumes the held one.
     const sinceReportMs = nowBootMs - this.#afterPause(this.#lastReportBootMs);
     return [...this.#entries.values()].some(({ stage, isOrphan, module }) => {
-      if (isOrphan || module.pauseMs === undefined) return false;
-      if (stage === "held") return sinceReportMs > module.pauseMs;
+      if (isOrphan) return false;
+      if (stage === "held") return sinceReportMs > (module.pauseMs ?? 0);
       // A standing vote never expires, and only an agent can learn that its primary was deposed.
       const isLive = nowBootMs < (module.leaseUntilBootMs ?? 0);
       return isLive && sinceReportMs > (module.giveUpMs ?? HELD_MS_MAX);
     });
-  }
-
-  /** An agent of 0.2.0 does not read the guard's notices of held modules. */
-  canAgentResume(moduleId: ModuleId): boolean {
-    return this.#entries.get(moduleId)?.module.pauseMs !== undefined;
   }
 
   #isDue(entry: Entry, isAgentActive: boolean, nowBootMs: BootMs): boolean {

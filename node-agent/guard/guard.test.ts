@@ -9,6 +9,8 @@ import { openContainment } from "../modules/processes/open-containment.ts";
 import type { FenceTargets } from "../platform/fence-order.ts";
 import { bootMs } from "../platform/linux/clock.ts";
 import { readCgroupFiles } from "../platform/proc/cgroups.ts";
+import { mountTargets } from "../modules/mirror/data/mount-targets.ts";
+import { readMounts } from "../platform/proc/mounts.ts";
 import { readProcess } from "../platform/proc/process-table.ts";
 import { IS_PRIVILEGED } from "../platform/testing/privileges.ts";
 import { leaveDeadMount } from "../storage/fuse/testing/dead-mount.ts";
@@ -61,7 +63,7 @@ class Node {
       addresses: [{ address: "10.9.8.7", prefixLength: 32, interfaceName: "vip0" }],
       cgroupPath: this.containment.cgroupPath,
       processMark: this.containment.cgroupPath === null ? mark : null,
-      mounts: [this.mountPoint],
+      ...mountTargets(readMounts(), [this.mountPoint]),
     };
   }
 
@@ -106,7 +108,7 @@ class Node {
   }
 
   async start(
-    mode: "renews" | "silent" | "old",
+    mode: "renews" | "silent" | "noPreload",
     leaseMs: number,
     agent = "stub-agent",
   ): Promise<void> {
@@ -175,8 +177,8 @@ describe.runIf(IS_PRIVILEGED)("the guard (needs root)", () => {
     expect(node.isUntouched).toBe(true);
   });
 
-  test("reloads into an agent of an earlier release", async () => {
-    const node = await startNode("old", 60_000);
+  test("reloads even if the next agent cannot be loaded in advance", async () => {
+    const node = await startNode("noPreload", 60_000);
     node.guard?.kill("SIGHUP");
     await until(() => node.agents.length === 2, "another agent runs");
     expect(node.isUntouched).toBe(true);

@@ -126,7 +126,7 @@ export class Guard {
 
   #start(): void {
     this.#startedAtBootMs = bootMs();
-    // It may be of an earlier release, whose usage error would end the guard.
+    // An agent that has not loaded yet may be hung, or end the guard with a usage error.
     if (!this.#isNextLoaded) this.#takeNext()?.kill("SIGKILL");
     const next = this.#takeNext();
     next?.write(START_BYTE);
@@ -220,8 +220,7 @@ export class Guard {
     else this.#tracker.noteHeld(moduleId, nowBootMs);
     // The next agent expects its modules to be held.
     if (isOrphan) return;
-    const canResume = problems.length === 0 && this.#tracker.canAgentResume(moduleId);
-    if (!canResume || !this.#agent?.write(`${moduleId}\n`)) this.#agent?.kill("SIGKILL");
+    if (problems.length > 0 || !this.#agent?.write(`${moduleId}\n`)) this.#agent?.kill("SIGKILL");
   }
 
   #takeDown({ moduleId, targets }: DueFence): void {

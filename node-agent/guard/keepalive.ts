@@ -1,6 +1,6 @@
 import { signal } from "../platform/proc/process-table.ts";
 
-/** Ignored by default, and so by the guards of earlier releases. */
+/** Ignored by default, so it cannot harm a parent that is no guard. */
 export const KEEPALIVE_SIGNAL = "SIGURG";
 const INTERVAL_MS = 1_000;
 

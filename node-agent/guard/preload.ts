@@ -5,7 +5,6 @@
 import { readSync, writeSync } from "node:fs";
 import { signal } from "../platform/proc/process-table.ts";
 
-/** An agent of an earlier release rejects this option and exits, so two agents never run at once. */
 export const PRELOAD_OPTION = "preload";
 /** The next agent's line to the guard. */
 export const LOADED_LINE = "loaded";

@@ -18,11 +18,13 @@ import { afterEach, describe, expect, test } from "vitest";
 import { until } from "#model/testing/until.ts";
 import { cString } from "../platform/linux/library.ts";
 import { MNT_DETACH, mount, umount2 } from "../platform/linux/mount.ts";
+import { mountTargets } from "../modules/mirror/data/mount-targets.ts";
+import { readMounts } from "../platform/proc/mounts.ts";
 import { readProcess } from "../platform/proc/process-table.ts";
 import { IS_PRIVILEGED } from "../platform/testing/privileges.ts";
 import { takeDown } from "./take-down.ts";
 
-const NOTHING = { addresses: [], cgroupPath: null, processMark: null, mounts: [] };
+const NOTHING = { addresses: [], cgroupPath: null, processMark: null, ownMounts: [] };
 const cleanUps: (() => void)[] = [];
 afterEach(() => {
   for (const cleanUp of cleanUps.splice(0).reverse()) cleanUp();
@@ -66,7 +68,7 @@ describe.runIf(IS_PRIVILEGED)("taking down (needs root)", () => {
     child.kill("SIGKILL");
     await until(() => readProcess(child.pid ?? 0)?.state === "D", "stat is uninterruptible");
     expect(hasEnded).toBe(false);
-    expect(takeDown({ ...NOTHING, mounts: [mountPoint] })).toEqual([]);
+    expect(takeDown({ ...NOTHING, ...mountTargets(readMounts(), [mountPoint]) })).toEqual([]);
     await until(() => hasEnded, "stat exits");
   });
 
@@ -99,7 +101,8 @@ describe.runIf(IS_PRIVILEGED)("taking down (needs root)", () => {
 
   test("ignores targets that are already gone, and reports failures", () => {
     const address = { address: "10.9.8.7", prefixLength: 32, interfaceName: "nowhere0" };
-    const gone = { addresses: [address], mounts: ["/nowhere"], cgroupPath: "/sys/fs/cgroup/no" };
+    const ownMounts = [{ id: 1, device: "0:1", path: "/nowhere" }];
+    const gone = { addresses: [address], ownMounts, cgroupPath: "/sys/fs/cgroup/no" };
     expect(takeDown({ ...NOTHING, ...gone })).toEqual([]);
     expect(takeDown({ ...NOTHING, cgroupPath: "/etc/hostname" })).toHaveLength(1);
   });

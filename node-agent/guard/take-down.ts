@@ -6,9 +6,7 @@ import { permitPath } from "../modules/processes/unit-list.ts";
 import { expandUnits } from "../modules/processes/unit-scopes.ts";
 import { removeHeld } from "../modules/vip/held-address.ts";
 import type { FenceTargets } from "../platform/fence-order.ts";
-import { readMounts } from "../platform/proc/mounts.ts";
 import { hasEnvironmentEntry, processIds } from "../platform/proc/process-table.ts";
-import { findOwnMount } from "../storage/fuse/mount-table.ts";
 import { type OwnMount, unmountOwn } from "../storage/fuse/unmount.ts";
 
 /**
@@ -37,7 +35,7 @@ export function takeDown(targets: FenceTargets, moduleId?: string): readonly str
     moduleId === undefined || !targets.units?.length ? null : revokePermit(moduleId),
     // Units are only frozen: `Restart=` would restart a killed one on the unmounted directory.
     ...setUnitsFrozen(expandUnits(targets.units ?? []), true),
-    ...mountsOf(targets).toReversed().map(abortMount),
+    ...targets.ownMounts.toReversed().map(abortMount),
   ].filter((problem) => problem !== null);
 }
 
@@ -89,10 +87,6 @@ function signalMarked(mark: string | null, name: "SIGSTOP" | "SIGKILL"): string 
       }
     });
   return problems.find((problem) => problem !== null) ?? null;
-}
-
-function mountsOf({ ownMounts, mounts }: FenceTargets): readonly OwnMount[] {
-  return ownMounts ?? mounts.flatMap((path) => findOwnMount(readMounts(), path) ?? []);
 }
 
 /** Without the abort, a killed process could wait forever in an unanswered file operation. */

@@ -61,14 +61,6 @@ const requiredTargets = record({
   cgroupPath: orNull(absolutePath),
   /** Without a cgroup: a `NAME=value` in the environment of each of the module's processes. */
   processMark: orNull(text((mark) => mark.length >= 3 && mark.length <= 300)),
-  /**
-   * Mount points, for a guard or an agent of the previous release. That guard unmounts whatever it
-   * finds there, so paths that are also the mount point of a disk are left out.
-   */
-  mounts: listOf(absolutePath, LIST_MAX),
-});
-
-const mountTargets = record({
   /** The mounts of the replicated directories, in the order in which they were mounted. */
   ownMounts: listOf(
     record({
@@ -88,12 +80,10 @@ const unitTargets = record({
   ),
 });
 
-/** An agent of the previous release sends only the required targets. */
+/** An invalid list of units does not void the other targets. */
 function fenceTargets(value: unknown): FenceTargets | undefined {
   const required = requiredTargets(value);
-  return required === undefined
-    ? undefined
-    : { ...required, ...mountTargets(value), ...unitTargets(value) };
+  return required === undefined ? undefined : { ...required, ...unitTargets(value) };
 }
 
 const requiredModule = record({
@@ -106,22 +96,17 @@ const requiredModule = record({
   targets: orNull(fenceTargets),
 });
 
+/** Absent until the module's first tick. */
 const moduleLimits = record({
-  /**
-   * The longest pause that the module's timers tolerate. An agent that sends it also reads the
-   * names of the modules that the guard holds, one per line, and resumes them itself.
-   */
+  /** The longest pause that the module's timers tolerate. */
   pauseMs: integer(1),
+  /** How long a fenced module waits for an agent. */
+  giveUpMs: integer(1),
 });
-
-/** How long a fenced module waits for an agent. Agents before 0.4.0 do not send it. */
-const giveUpLimit = record({ giveUpMs: integer(1) });
 
 function guardedModule(value: unknown): GuardedModule | undefined {
   const required = requiredModule(value);
-  return required === undefined
-    ? undefined
-    : { ...required, ...moduleLimits(value), ...giveUpLimit(value) };
+  return required === undefined ? undefined : { ...required, ...moduleLimits(value) };
 }
 
 const guardReport = record({
@@ -132,13 +117,14 @@ const guardReport = record({
 
 /** What the guard fences if a module's lease expires and the agent has not done so. */
 export type FenceTargets = FormOf<typeof requiredTargets> &
-  Partial<FormOf<typeof mountTargets> & FormOf<typeof unitTargets>> & {
+  Partial<FormOf<typeof unitTargets>> & {
+    /** A guard of 0.6.0 rejects a report without this list. */
+    readonly mounts?: readonly [];
     /** Renewed by the heartbeat thread with each report. The guard ignores it. */
     readonly kernelLease?: KernelLease | undefined;
   };
 /** One module in a report. Each report replaces the module's previous entry. */
-export type GuardedModule = FormOf<typeof requiredModule> &
-  Partial<FormOf<typeof moduleLimits> & FormOf<typeof giveUpLimit>>;
+export type GuardedModule = FormOf<typeof requiredModule> & Partial<FormOf<typeof moduleLimits>>;
 export type GuardReport = FormOf<typeof guardReport>;
 
 /** Parses one line from the agent. Null if it is malformed. */

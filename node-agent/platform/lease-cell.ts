@@ -31,8 +31,7 @@ const WORD = {
   witnessLeaseEpoch: 6,
   witnessLeaseUntil: 7,
   witnessLeaseSentAt: 8,
-  /** Only a data process of 0.2.0 uses this word. */
-  stallNoticedAt: 9,
+  /** Word 9 is unused. */
   dataThreadRuns: 10,
   dataProgress: 11,
   peerHeardAt: 12,

@@ -40,7 +40,7 @@ export function listenOnSocket(
   server.listen(path);
 }
 
-/** The package hook and earlier releases know only the regular path. */
+/** The package hook knows only the regular path. */
 function forwardWhenWritable(server: Server, path: string): void {
   const regular = createServer((socket) => server.emit("connection", socket)).unref();
   const timer = setInterval(() => {

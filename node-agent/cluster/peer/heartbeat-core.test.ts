@@ -332,7 +332,7 @@ describe("an invalid datagram is counted and dropped:", () => {
 
 test("the guard's report has the lease expiry, and ignores the fence of a hung agent", () => {
   expect(pair.one.core.guardReport()).toEqual({ isMainHung: false, modules: [] });
-  const targets = { addresses: [], cgroupPath: "/c", processMark: null, mounts: ["/m"] };
+  const targets = { addresses: [], cgroupPath: "/c", processMark: null, ownMounts: [] };
   pair.one.core.take({ kind: "guard", moduleId: "shop", targets });
   pair.one.requestLease(7);
   pair.one.cell.setStandingVote(7);

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { GuardReport } from "../../platform/fence-order.ts";
 import { ReportPace } from "./report-pace.ts";
 
-const TARGETS = { addresses: [], cgroupPath: null, processMark: null, mounts: [] };
+const TARGETS = { addresses: [], cgroupPath: null, processMark: null, ownMounts: [] };
 const SERVING = { moduleId: "db", leaseUntilBootMs: 1, isFencedByAgent: false, targets: TARGETS };
 const HEALTHY: GuardReport = { isMainHung: false, modules: [SERVING] };
 

@@ -6,13 +6,13 @@ import { awaitStart, PRELOAD_OPTION } from "../preload.ts";
 /**
  * An agent for the guard's test: `stub-agent.ts MODE LEASE_MS TARGETS_JSON MARKER`. Its first run
  * reports one module. In mode `renews` it keeps renewing the lease, and in mode `silent` it sends
- * no further report. Later runs find the marker file and report no module. In mode `old` it
- * renews the lease too, but rejects the preload option, like an agent of an earlier release.
+ * no further report. Later runs find the marker file and report no module. In mode `noPreload`
+ * it renews the lease too, but fails if it is loaded in advance.
  */
 const [mode = "", leaseMs = "0", targetsJson = "null", marker = ""] = process.argv.slice(2);
 const descriptor = Number(process.env[GUARD_DESCRIPTOR_VARIABLE]);
 if (process.argv.includes(`--${PRELOAD_OPTION}`)) {
-  if (mode === "old") process.exit(2);
+  if (mode === "noPreload") process.exit(2);
   writeSync(1, `loaded ${process.pid}\n`);
   if (!awaitStart(descriptor)) process.exit(2);
 }

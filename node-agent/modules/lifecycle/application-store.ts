@@ -20,7 +20,7 @@ export const ApplicationRecord = z.object({
   stopCause: z.nullable(z.string()),
   /** When the module last left WAIT, in clock ticks since boot. */
   startedAtTicks: z.number(),
-  /** The previous release started the application: `startedAtTicks` is the time of adoption. */
+  /** The application's start was not recorded: `startedAtTicks` is the time of adoption. */
   isInherited: z.optional(z.boolean()),
   /** The systemd units that the start scripts started. */
   units: z.array(z.string()),

@@ -18,6 +18,7 @@ export function guardTargets(
     processMark: processMark(containment),
     units: service.units,
     kernelLease: service.kernelLease,
+    mounts: [],
     ...mountTargets(machine.readMounts?.() ?? [], trees),
   };
 }

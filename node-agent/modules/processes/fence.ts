@@ -8,7 +8,7 @@ import { killEachProcess } from "./kill-cgroup.ts";
 import type { MountUser } from "./mount-users.ts";
 import { type MountUsers, scanMountUsers } from "./scan-mount-users.ts";
 import { setUnitsFrozen, unitCgroups } from "./unit-cgroups.ts";
-import { isPattern, unitName } from "./unit-facts.ts";
+import { unitName } from "./unit-facts.ts";
 import { expandUnits } from "./unit-scopes.ts";
 
 export type FenceOptions = {
@@ -86,7 +86,7 @@ export class ModuleFence {
   }
 
   async thaw(): Promise<void> {
-    const { containment, units, systemd } = this.#options;
+    const { containment, systemd } = this.#options;
     for (const id of this.#stopped) signal(id, "SIGCONT");
     this.#stopped = [];
     containment.thaw();
@@ -94,7 +94,6 @@ export class ModuleFence {
     stopKeepingFrozen(this.#allUnits());
     setUnitsFrozen(this.#allUnits(), false);
     this.#frozenUnits = [];
-    await Promise.all(units.filter((unit) => !isPattern(unit)).map((unit) => systemd.thaw(unit)));
   }
 
   /** Kills the module's processes. Call it again until the report is complete. */

@@ -5,8 +5,6 @@ export interface Systemd {
   isActive(unit: string, limits?: ToolLimits): Promise<boolean | null>;
   /** False for a unit that has no cgroup, such as a timer. Null if systemd does not answer. */
   hasCgroup(unit: string): Promise<boolean | null>;
-  /** Undoes `systemctl freeze`, which agents up to 0.2.0 used. */
-  thaw(unit: string): Promise<boolean>;
   /** Kills every process of the unit and keeps `Restart=` from bringing it back. */
   kill(unit: string): Promise<boolean>;
 }
@@ -29,7 +27,6 @@ export function unitControl(tool: SystemdTool): Systemd {
       );
       return shown.error === null ? shown.stdout.trim() !== "" : null;
     },
-    thaw: (unit) => succeeds("thaw", "--", unit),
     async kill(unit) {
       // `kill` acts at once, and `stop` then keeps systemd from restarting the unit.
       const isKilled = await succeeds("kill", "--signal=SIGKILL", "--", unit);

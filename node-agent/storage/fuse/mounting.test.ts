@@ -18,7 +18,7 @@ import { discardTree, type MountedTree } from "./mount-tree.ts";
 import { leaveDeadMount } from "./testing/dead-mount.ts";
 import { unmountOwn } from "./unmount.ts";
 
-const NO_TARGETS = { addresses: [], cgroupPath: null, processMark: null, mounts: [] };
+const NO_TARGETS = { addresses: [], cgroupPath: null, processMark: null, ownMounts: [] };
 
 describe.runIf(IS_PRIVILEGED)("mounts (needs root and FUSE)", () => {
   let folder = "";
@@ -75,9 +75,8 @@ describe.runIf(IS_PRIVILEGED)("mounts (needs root and FUSE)", () => {
     const module = { moduleId: "shop", leaseUntilBootMs: null, isFencedByAgent: false, targets };
     const report = { isMainHung: false, modules: [module] };
     expect(parseGuardReport(JSON.stringify(report))).toEqual(report);
-    expect(targets.mounts, "paths for a guard of the previous release").toEqual([]);
-    for (const attempt of [targets, targets, { ...NO_TARGETS, mounts: [at("data")] }]) {
-      expect(takeDown(attempt)).toEqual([]);
+    for (let attempt = 0; attempt < 2; attempt += 1) {
+      expect(takeDown(targets)).toEqual([]);
       expect(typeAt("data")).toBe("tmpfs");
     }
   });
@@ -96,7 +95,7 @@ describe.runIf(IS_PRIVILEGED)("mounts (needs root and FUSE)", () => {
     leaveDeadMount(at("link"));
     expect(mount("link")).toBeNull();
     shell("rm link; ln -s other link");
-    expect(mountTargets(readMounts(), [at("link")]).mounts).toEqual([at("data/sub")]);
+    expect(mountTargets(readMounts(), [at("link")]).ownMounts).toMatchObject([{ path: at("data/sub") }]);
     expect(findMountProblem(readMounts(), [at("link")])?.text).toContain("now resolves to");
     unmountAll();
     expect(typeAt("data/sub")).toBeUndefined();

@@ -22,7 +22,7 @@ const PRELUDE = `
   import { openMarkedProcesses } from "${ROOT}/node-agent/modules/processes/marked-processes.ts";
   import { openSystemd } from "${ROOT}/node-agent/platform/systemd/unit-control.ts";
   const units = ["alias@main.service"];
-  const targets = { addresses: [], cgroupPath: null, processMark: null, mounts: [], units };
+  const targets = { addresses: [], cgroupPath: null, processMark: null, ownMounts: [], units };
   const fence = new ModuleFence({
     containment: openMarkedProcesses("node1", "shop", "test"),
     units,
@@ -85,7 +85,7 @@ for (const release of [11, 12, 13] as const)
         addresses: [],
         cgroupPath: null,
         processMark: null,
-        mounts: [],
+        ownMounts: [],
         units,
       });
       const guard = `${ROOT}/node-agent/guard`;

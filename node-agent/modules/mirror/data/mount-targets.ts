@@ -6,12 +6,7 @@ import { findOwnMount } from "../../../storage/fuse/mount-table.ts";
 export function mountTargets(
   table: readonly Mount[],
   directories: readonly string[],
-): Pick<FenceTargets, "mounts" | "ownMounts"> {
+): Pick<FenceTargets, "ownMounts"> {
   const own = directories.flatMap((directory) => findOwnMount(table, directory) ?? []);
-  const isStacked = (mount: Mount): boolean =>
-    table.some(({ path, device }) => path === mount.path && device !== mount.device);
-  return {
-    mounts: own.filter((mount) => !isStacked(mount)).map(({ path }) => path),
-    ownMounts: own.map(({ id, device, path }) => ({ id, device, path })),
-  };
+  return { ownMounts: own.map(({ id, device, path }) => ({ id, device, path })) };
 }
