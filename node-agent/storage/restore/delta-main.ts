@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { describeFailure } from "../tree/tree.ts";
 import { runDeltaTask } from "./delta-tasks.ts";
+import { obstacleOf } from "./restore-error.ts";
 
 const PROGRESS_MS = 500;
 
@@ -16,5 +17,5 @@ try {
   });
   print({ result });
 } catch (error) {
-  print({ error: describeFailure(error) });
+  print({ error: describeFailure(error), obstacle: obstacleOf(error) });
 }

@@ -5,11 +5,12 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { helperPrefix } from "../../platform/helper-priority.ts";
 import type { DeltaResult, DeltaTask, OnBytes } from "./delta-tasks.ts";
+import { RestoreError, type RestoreObstacle } from "./restore-error.ts";
 
 const TASK_MS_MAX = 48 * 3_600_000;
 
 export type RunTask = (task: DeltaTask, onBytes: OnBytes) => Promise<DeltaResult>;
-type Line = { bytes?: number; totalBytes?: number; result?: DeltaResult; error?: string };
+type Line = { bytes?: number; totalBytes?: number; result?: DeltaResult; error?: string; obstacle?: RestoreObstacle };
 
 const isServiceDown = (task: DeltaTask): boolean =>
   ["replace", "revert", "reset", "delete"].includes(task.kind) ||
@@ -30,5 +31,6 @@ export const runInChild: RunTask = async (task, onBytes) => {
   });
   const [code, signal] = await once(child, "close");
   if (last.result !== undefined) return last.result;
-  throw new Error(last.error ?? `the restore's process ended with ${signal ?? code}`);
+  const { obstacle, error = `the restore's process ended with ${signal ?? code}` } = last;
+  throw obstacle === undefined ? new Error(error) : new RestoreError(obstacle, error);
 };

@@ -10,6 +10,7 @@ import { type Bases, type PlainSource, SKELETON, SourceReader } from "./delta-so
 import { Skeleton } from "./replay-skeleton.ts";
 import { SourceTree } from "./source-tree.ts";
 import { type Entry, ListWriter } from "./tree-list.ts";
+import { RestoreError } from "./restore-error.ts";
 
 export type ReplayListing = {
   /** In the order of their file ids. */
@@ -54,7 +55,8 @@ export async function listReplayed(
     onSegment(reachedMs);
     const full = directories.find(({ work }) => spareOf(statfsSync(work)) < 0);
     if (full !== undefined && !usesReserve)
-      throw new Error(
+      throw new RestoreError(
+        "noSpace",
         `${NO_SPACE} for ${full.path}: the restore needs a reserve (${RESERVE_TEXT}). Purge set-aside files or enlarge the disk`,
       );
   });

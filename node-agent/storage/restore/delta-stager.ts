@@ -32,6 +32,7 @@ import {
 import { type FileReader, overlay } from "./delta-source.ts";
 import { assemble, type ContentRequest } from "./replayed-content.ts";
 import type { Entry, FileEntry } from "./tree-list.ts";
+import { RestoreError } from "./restore-error.ts";
 
 /** The old pages of this much are saved with one flush, before the staged ones are freed. */
 export const BATCH_BYTES: number = 16 * CHUNK_BYTES;
@@ -222,7 +223,8 @@ export class FileStager {
     if (this.#folder.directory.mode !== undefined) return;
     const missingBytes = bytes - spareBytes(this.#folder.patchFd);
     if (missingBytes <= 0) return;
-    throw new Error(
+    throw new RestoreError(
+      "noSpace",
       `${NO_SPACE} for ${this.#folder.directory.path}: the restore keeps both versions of what differs, and a reserve (${RESERVE_TEXT}). At least ${bytesText(missingBytes)} are missing`,
     );
   }

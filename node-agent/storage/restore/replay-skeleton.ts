@@ -39,7 +39,8 @@ import {
   treeAt,
 } from "../tree/tree.ts";
 import { withEntry } from "../undo/inodes.ts";
-import { NEEDS_COPY, type SourceTree } from "./source-tree.ts";
+import { needsCopy } from "./restore-error.ts";
+import type { SourceTree } from "./source-tree.ts";
 import { DISTURBED, TallyingApplier, tallyOf, weightOf } from "./tally.ts";
 import type { Content, Entry, Span } from "./tree-list.ts";
 
@@ -229,7 +230,7 @@ export class Skeleton implements ReplayTarget, Disposable {
     checkCall(createEntry(parentFd, cName(name), meta), "create");
     withEntry(parentFd, bytesOf(name), (fd) => {
       // A copy loses these attributes too, but reports that.
-      if (!setMeta(fd, meta)) throw new Error(NEEDS_COPY);
+      if (!setMeta(fd, meta)) throw needsCopy();
       this.#inodes.set(keyOf(fd), {
         ...newInode(),
         ...original,
@@ -312,7 +313,7 @@ function resize(inode: Inode, change: ContentChange): void {
       inode.sizeBytes = Math.max(inode.sizeBytes, startBytes + change.data.length);
   } else {
     // FUSE passes no such call to a primary.
-    if ((change.mode & FALLOCATE_SHIFTS) !== 0) throw new Error(NEEDS_COPY);
+    if ((change.mode & FALLOCATE_SHIFTS) !== 0) throw needsCopy();
     inode.isSparse ||= (change.mode & PUNCH_HOLE) !== 0;
     if ((change.mode & KEEP_SIZE) === 0)
       inode.sizeBytes = Math.max(inode.sizeBytes, startBytes + change.lengthBytes);

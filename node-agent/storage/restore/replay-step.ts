@@ -7,7 +7,7 @@ import type { ReplayedTrees, ReplayListing } from "./delta-replay.ts";
 import { SKELETON } from "./delta-source.ts";
 import type { FurtherChanges, Origin, Progress } from "./origin.ts";
 import { progressText, removeTree, unsupportedText } from "./restore-disk.ts";
-import { NEEDS_COPY } from "./source-tree.ts";
+import { needsCopy } from "./restore-error.ts";
 
 type Runner = { readonly run: RunTask; readonly onProgress: Progress };
 
@@ -41,7 +41,7 @@ export async function replayOnSkeletons(
 
 /**
  * Calls `use` while the base and the logs are mounted. `work` is a new folder. Rejects with
- * `NEEDS_COPY` before that call.
+ * `needsCopy` before that call.
  */
 export async function withReplayedTrees<T>(
   runner: Runner,
@@ -49,7 +49,7 @@ export async function withReplayedTrees<T>(
   work: string,
   use: (trees: ReplayedTrees) => Promise<T>,
 ): Promise<T> {
-  if (direct?.withBackup === undefined || changes === undefined) throw new Error(NEEDS_COPY);
+  if (direct?.withBackup === undefined || changes === undefined) throw needsCopy();
   const directories: ReplayListing["directories"][number][] = [];
   for (const [index, one] of paths.entries()) {
     const folder = join(work, `${index}`);
@@ -66,7 +66,7 @@ export async function withReplayedTrees<T>(
 
 /**
  * Writes `path` below `to`, and nothing else of the base. `work` is a new folder on the same file
- * system. Returns a warning to append, or nothing. Rejects with `NEEDS_COPY` before it writes to `to`.
+ * system. Returns a warning to append, or nothing. Rejects with `needsCopy` before it writes to `to`.
  */
 export async function extractPath(
   runner: Runner,

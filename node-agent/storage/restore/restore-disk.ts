@@ -19,6 +19,7 @@ import { resolveDirectory } from "../fuse/resolve-directory.ts";
 import { OPEN_DIRECTORY } from "../tree/tree.ts";
 import type { AttributeTask } from "./attributes-main.ts";
 import { addTallies, DISTURBED, EMPTY_TALLY, type Tally } from "./tally.ts";
+import { RestoreError } from "./restore-error.ts";
 
 const PROGRESS_MS = 1_000;
 const TOOL_MS_MAX = 48 * 3_600_000;
@@ -195,7 +196,8 @@ export async function requireSpace(
     needed.set(dev, bytes);
     const spare = spareOf(await statfs(root));
     if (bytes <= spare) continue;
-    throw new Error(
+    throw new RestoreError(
+      "noSpace",
       `not enough space for ${path}: the restore needs ${bytesText(bytes)}, and ${bytesText(Math.max(0, spare))} are available above the reserve (${RESERVE_TEXT}). Purge set-aside files or enlarge the disk`,
     );
   }

@@ -8,11 +8,9 @@ import { childOf, namesIn, naming, readEntry, stampOf, typeOf } from "../tree/en
 import { statusOf } from "../tree/file-attributes.ts";
 import { bytesOf, OPEN_DIRECTORY, OPEN_ENTRY, pathKey, showPath, type Tree } from "../tree/tree.ts";
 import { linkKeyOf } from "../tree/visit.ts";
+import { needsCopy } from "./restore-error.ts";
 import { SupplementEntry } from "./supplement.ts";
 import type { Entry } from "./tree-list.ts";
-
-/** The backup lacks something that only `restic restore` can supply. */
-export const NEEDS_COPY = "the backup cannot be read through a mount";
 
 export type Owner = { readonly uid: number; readonly gid: number };
 
@@ -138,7 +136,7 @@ function backupCorrector(files: NonNullable<DirectorySource["backup"]>): Correct
     const isDevice = typeOf(meta) === file.S_IFCHR || typeOf(meta) === file.S_IFBLK;
     const hasUnknownLinks =
       content !== undefined && linkCount > 1 && exact?.linkCount === undefined;
-    if (hasUnknownLinks || (isDevice && exact === undefined)) throw new Error(NEEDS_COPY);
+    if (hasUnknownLinks || (isDevice && exact === undefined)) throw needsCopy();
     if (exact !== undefined) return { ...fromSupplement(entry.path, exact), content };
     const { isSticky, mtime = meta.mtime } = corrections.get(String(bytesOf(fullPath))) ?? {};
     const mode = meta.mode | (isSticky ? 0o1000 : 0);

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { pathNotes } from "#model/backup/match-paths.ts";
-import { decideSpace, NO_SPACE, type SpaceMode, shortfallOf } from "#model/backup/restore-space.ts";
+import { decideSpace, type SpaceMode, shortfallOf } from "#model/backup/restore-space.ts";
 import { bytesText } from "#model/shared/quantity-text.ts";
 import { readRecord, writeRecordAsync } from "../../platform/atomic-file.ts";
 import { bootId } from "../../platform/proc/host-state.ts";
@@ -22,7 +22,7 @@ import {
   removeTree,
 } from "./restore-disk.ts";
 import { areOnlyRemains, leftBroken } from "./restore-journal.ts";
-import { NEEDS_COPY } from "./source-tree.ts";
+import { obstacleOf } from "./restore-error.ts";
 import {
   basesOfFolders,
   copySources,
@@ -134,8 +134,8 @@ export async function stageRestore(
   const copy = async (): Promise<Staged> => {
     if (!options.isCheck) return await attempt("copy");
     // A check copies nothing, but it may still be able to compare.
-    return await attempt("count", true).catch((error: Error) =>
-      error.message === NEEDS_COPY ? attempt("measure") : Promise.reject(error),
+    return await attempt("count", true).catch((error: unknown) =>
+      obstacleOf(error) === "needsCopy" ? attempt("measure") : Promise.reject(error),
     );
   };
   if (await shouldCopy(target, origin, paths)) return await copy();
@@ -149,10 +149,11 @@ export async function stageRestore(
   try {
     return await attempt(options.isCheck ? "count" : "direct");
   } catch (error) {
-    const text = error instanceof Error ? error.message : "";
-    if (text === NEEDS_COPY && origin.copy !== undefined)
+    const obstacle = obstacleOf(error);
+    if (obstacle === "needsCopy" && origin.copy !== undefined)
       return await attempt(options.isCheck ? "measure" : "copy");
-    if (options.isCheck || !(text.startsWith(NO_SPACE) || text.includes("ENOSPC"))) throw error;
+    const isFull = obstacle === "noSpace" || String(error).includes("ENOSPC");
+    if (options.isCheck || !isFull) throw error;
     const counted = await attempt("count");
     if (counted.mode !== "stage") return counted;
     // Other files had taken the space for a while.

@@ -31,7 +31,8 @@ import {
   withCopyProgress,
 } from "./restore-disk.ts";
 import { partBase } from "./restore-sets.ts";
-import { type DirectorySource, NEEDS_COPY } from "./source-tree.ts";
+import { needsCopy } from "./restore-error.ts";
+import type { DirectorySource } from "./source-tree.ts";
 
 /** A file in the first working folder. */
 export const STAGED = "staged";
@@ -154,7 +155,7 @@ export async function withDirectSources(
   use: (sources: Sources, bases: Bases) => Promise<DeltaResult>,
 ): Promise<DeltaResult> {
   const { direct, changes } = origin;
-  if (direct === undefined) throw new Error(NEEDS_COPY);
+  if (direct === undefined) throw needsCopy();
   await using handles = new AsyncDisposableStack();
   const prepared: (Slot & { readonly source: PlainSource })[] = [];
   for (const slot of await createSlots(target.folder, origin, working))

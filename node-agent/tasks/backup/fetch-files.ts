@@ -21,7 +21,7 @@ import {
   runTool,
   withCopyProgress,
 } from "../../storage/restore/restore-disk.ts";
-import { NEEDS_COPY } from "../../storage/restore/source-tree.ts";
+import { obstacleOf } from "../../storage/restore/restore-error.ts";
 import { EMPTY_TALLY } from "../../storage/restore/tally.ts";
 import { PARTIAL } from "../../storage/tree/copy.ts";
 import type { BackupRepository } from "./backup-repository.ts";
@@ -113,7 +113,7 @@ async function fetchInto(
   const origin = await backupOrigin({ repository, folder }, source);
   const runner = { run: runInChild, onProgress };
   const text = await extractPath(runner, origin, { path: only, to: files, work }).catch(
-    (error: Error) => (error.message === NEEDS_COPY ? null : Promise.reject(error)),
+    (error: unknown) => (obstacleOf(error) === "needsCopy" ? null : Promise.reject(error)),
   );
   await removeTree(work);
   return text ?? (await copy());

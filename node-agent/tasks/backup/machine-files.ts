@@ -19,7 +19,7 @@ import {
   runTool,
   unsupportedText,
 } from "../../storage/restore/restore-disk.ts";
-import { NEEDS_COPY } from "../../storage/restore/source-tree.ts";
+import { obstacleOf } from "../../storage/restore/restore-error.ts";
 import { PARTIAL } from "../../storage/tree/copy.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
 import { unmount, withMountedBackup } from "./mounted-backup.ts";
@@ -98,8 +98,8 @@ export async function copyFromMountedImage(
     : withMountedBackup(repository, needed, mountPointIn(task.folder), (bases) =>
         copyFromImage(bases[`backup:${backup.id}`] ?? "", task),
       );
-  return await copied.catch((error: Error) =>
-    error.message === NEEDS_COPY ? undefined : Promise.reject(error),
+  return await copied.catch((error: unknown) =>
+    obstacleOf(error) === "needsCopy" ? undefined : Promise.reject(error),
   );
 }
 

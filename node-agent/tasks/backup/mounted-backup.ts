@@ -6,7 +6,7 @@ import { runProgram } from "../../platform/exec-file.ts";
 import { readMounts } from "../../platform/proc/mounts.ts";
 import type { Bases } from "../../storage/restore/delta-source.ts";
 import { pathOf, resolved } from "../../storage/restore/restore-disk.ts";
-import { NEEDS_COPY } from "../../storage/restore/source-tree.ts";
+import { needsCopy } from "../../storage/restore/restore-error.ts";
 import { logBase } from "../../storage/restore/tree-list.ts";
 import type { BackupRepository, StoredBackup } from "./backup-repository.ts";
 import { hasCause, ResticError } from "./restic-error.ts";
@@ -28,7 +28,7 @@ export const lostLog = (id: string): Error =>
   new Error(`log ${id} of the archive is no longer in the repository`);
 
 /**
- * Calls `use` with the roots of the backups' files and of the logs. Rejects with `NEEDS_COPY` if
+ * Calls `use` with the roots of the backups' files and of the logs. Rejects with `needsCopy` if
  * this restic or this machine cannot mount a repository.
  */
 export async function withMountedBackup<T>(
@@ -93,7 +93,7 @@ async function withMount<T>(
         const error = await served;
         throw error instanceof ResticError && !/fuse|unknown command/i.test(warnings)
           ? error
-          : new Error(NEEDS_COPY);
+          : needsCopy();
       }
       await sleep(POLL_MS);
     }
