@@ -52,7 +52,8 @@ export type AuthenticatedPeer = { readonly peerId: NodeId; readonly certificateP
 export type SessionListener = {
   onUp(peer: PeerHello): void;
   onMessage(message: LinkMessage): void;
-  onEnd(reason: string): void;
+  /** `refusal`: why the peer has refused this node, or why their protocols do not match. */
+  onEnd(reason: string, refusal?: string): void;
 };
 
 /**
@@ -112,13 +113,13 @@ export class LinkSession {
     this.end(reason);
   }
 
-  end(reason: string): void {
+  end(reason: string, refusal?: string): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#timer?.cancel();
     // The delay lets a refusal be sent, without waiting on a stalled connection.
     setTimeout(() => this.#socket.destroy(), 100).unref();
-    this.#listener.onEnd(reason);
+    this.#listener.onEnd(reason, refusal);
   }
 
   #write(frame: LinkFrame): boolean {
@@ -135,24 +136,21 @@ export class LinkSession {
     for (const message of messages.ok ? messages.value : [null]) {
       const frame = LinkFrame.safeParse(message);
       const error = frame.success ? this.#errorOf(frame.data) : "malformed message";
+      const refusal = frame.success ? refusalOf(frame.data) : null;
       if (error !== null) this.end(error);
+      else if (refusal !== null) this.end(`refused: ${refusal}`, refusal);
       if (this.#hasEnded) return;
       if (frame.success) this.#handleFrame(frame.data);
     }
   }
 
-  /** Why this frame ends the connection, or null. */
+  /** How this frame violates the protocol, or null. */
   #errorOf(frame: LinkFrame): string | null {
-    if (frame.kind === "refused") return `refused: ${frame.reason}`;
     if (frame.kind === "message" && this.peer === null)
       return "message received before the handshake";
     if (frame.kind !== "hello") return null;
     if (this.peer !== null) return "duplicate handshake";
-    if (frame.nodeId !== this.#expectedPeer) return "unexpected node name in the handshake";
-    if (commonProtocol(frame.spoken) !== null) return null;
-    // Both nodes detect the mismatch, so no refusal is sent.
-    const who = `${frame.nodeId} (${frame.agentVersion})`;
-    return `refused: ${incompatibilityText(who, frame.spoken)}`;
+    return frame.nodeId === this.#expectedPeer ? null : "unexpected node name in the handshake";
   }
 
   #handleFrame(frame: LinkFrame): void {
@@ -168,6 +166,13 @@ export class LinkSession {
       this.#listener.onUp(this.peer);
     }
   }
+}
+
+function refusalOf(frame: LinkFrame): string | null {
+  if (frame.kind === "refused") return frame.reason;
+  if (frame.kind !== "hello" || commonProtocol(frame.spoken) !== null) return null;
+  // Both nodes detect the mismatch, so no refusal is sent.
+  return incompatibilityText(`${frame.nodeId} (${frame.agentVersion})`, frame.spoken);
 }
 
 /** Ends a connection with a reason, without the greeting that would begin a session. */

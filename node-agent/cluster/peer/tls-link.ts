@@ -262,7 +262,7 @@ class TlsLink implements PeerLink {
         if (session !== this.#session) return;
         for (const listener of this.#messageListeners) listener(message);
       },
-      onEnd: (reason) => this.#onSessionEnd(session, reason),
+      onEnd: (reason, refusal) => this.#onSessionEnd(session, reason, refusal),
     });
     return true;
   }
@@ -296,13 +296,13 @@ class TlsLink implements PeerLink {
     for (const listener of this.#upListeners) listener(session.keys, peer, session.certificatePem);
   }
 
-  #onSessionEnd(session: LinkSession, reason: string): void {
+  #onSessionEnd(session: LinkSession, reason: string, refusal?: string): void {
     if (session === this.#session) {
       this.#session = null;
       for (const listener of this.#downListeners) listener(reason);
     }
-    this.isRevoked ||= reason === `refused: ${KEY_REVOKED}`;
-    if (reason.startsWith("refused: ") || session.peer === null) {
+    this.isRevoked ||= refusal === KEY_REVOKED;
+    if (refusal !== undefined || session.peer === null) {
       this.#fail(tlsProblem(this.#options.peerId, reason));
     }
     if (this.#session === null) this.#connectLater();
