@@ -168,6 +168,13 @@ export type EngineMetrics = {
   readonly requestsPending: number;
 };
 
+type StreamFailure = {
+  readonly epoch: Epoch;
+  readonly reason: string;
+  /** Primary: attempts to connect to the peer have failed for several seconds. */
+  readonly isUnreachable?: boolean;
+};
+
 export type EngineEvent =
   /**
    * Primary: the live stream runs and the peer has everything submitted so far; call
@@ -176,7 +183,7 @@ export type EngineEvent =
    */
   | { readonly kind: "attached"; readonly epoch: Epoch; readonly attachmentId: string }
   /** The live stream has ended, and the peer needs a resync. */
-  | { readonly kind: "detached"; readonly epoch: Epoch; readonly reason: string }
+  | ({ readonly kind: "detached" } & StreamFailure)
   /** Primary: an operation is unacknowledged for longer than `replTimeoutMs`. Sent repeatedly. */
   | { readonly kind: "stalled"; readonly epoch: Epoch; readonly oldestUnacknowledgedMs: number }
   /** The stall ended by itself. */
@@ -187,7 +194,7 @@ export type EngineEvent =
    */
   | { readonly kind: "resyncAsked"; readonly epoch: Epoch; readonly attachmentId: string }
   | { readonly kind: "resyncProgress"; readonly progress: ResyncProgress }
-  | { readonly kind: "resyncFailed"; readonly epoch: Epoch; readonly reason: string }
+  | ({ readonly kind: "resyncFailed" } & StreamFailure)
   | { readonly kind: "comparisonProgress"; readonly progress: ResyncProgress }
   /** Both nodes report a completed comparison. An aborted one has no `result`; see `why`. */
   | {

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, promises as fs, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { freePort } from "#model/testing/free-port.ts";
 import { until } from "#model/testing/until.ts";
 import { newReplicationEngine } from "./local-engine.ts";
 import { canMount, TestPair, unwrap } from "./testing/pair.ts";
@@ -184,6 +185,15 @@ describe.skipIf(!canMount)(
       await unwrap(pair.a.engine.startResync({ epoch: 1 }));
       await pair.a.waitFor("attached");
       expect(readFileSync(onDiskOfB("f"), "utf8")).toBe("x");
+    });
+
+    test("a peer whose port is closed is reported as unreachable", async () => {
+      await pair.open({ options: { replTimeoutMs: 300 } });
+      await pair.attach();
+      const port = await freePort("tcp");
+      pair.a.engine.setPeer([{ host: "127.0.0.1", port }]);
+      pair.relay.cut({ refuse: true });
+      expect(await pair.a.waitFor("detached")).toMatchObject({ isUnreachable: true });
     });
 
     test("after a vote for a newer epoch nothing of the old one is applied", async () => {

@@ -213,12 +213,14 @@ export class PrimarySide {
     const attachment = this.#attachment;
     if (attachment === null) return;
     if (attachment.stage === "asking" && nowMs - attachment.requestedAtMs > ADMISSION_MS_MAX) {
-      this.#fail(`the peer did not accept a resync: ${this.#connector?.lastFailure ?? "silent"}`);
+      const { reason = "silent", isUnreachable } = this.#connector?.lastFailure ?? {};
+      this.#fail(`the peer did not accept a resync: ${reason}`, isUnreachable);
       return;
     }
     const { brokenAtMs } = attachment;
     if (brokenAtMs !== null && this.#sender.nowMs - brokenAtMs > this.#context.replTimeoutMs) {
-      this.#fail(`no connection to the peer: ${this.#connector?.lastFailure ?? "lost"}`);
+      const { reason = "lost", isUnreachable } = this.#connector?.lastFailure ?? {};
+      this.#fail(`no connection to the peer: ${reason}`, isUnreachable);
       return;
     }
     if (this.#pausedAtMs !== null && nowMs - this.#pausedAtMs > PAUSE_MS_MAX)
@@ -449,7 +451,8 @@ export class PrimarySide {
       if (isDiskError(errno)) {
         this.#context.emit({ kind: "localFault", errno, detail: failure?.reason ?? "" });
       }
-      this.#fail(failure?.reason ?? "the resync ended before live replication started");
+      const reason = failure?.reason ?? "the resync ended before live replication started";
+      this.#fail(reason, failure?.isUnreachable);
       return;
     }
     this.#syncLocalDisk(attachment);
@@ -486,13 +489,13 @@ export class PrimarySide {
     this.#connect();
   }
 
-  #fail(reason: string): void {
+  #fail(reason: string, isUnreachable = false): void {
     const attachment = this.#attachment;
     if (attachment === null) return;
     const { epoch } = attachment;
     const kind = attachment.stage === "attached" ? "detached" : "resyncFailed";
     this.end();
-    this.#context.emit({ kind, epoch, reason });
+    this.#context.emit({ kind, epoch, reason, ...(isUnreachable && { isUnreachable }) });
   }
 
   #closeConnection(): void {

@@ -102,7 +102,13 @@ export type ResyncReport =
   | { readonly kind: "finished"; readonly failure: ResyncFailure | null };
 
 /** Why a run ended early. `errno` is set only if this node's own disk caused it. */
-export type ResyncFailure = { readonly reason: string; readonly errno: number | null };
+export type ResyncFailure = {
+  readonly reason: string;
+  readonly errno: number | null;
+  /** The file operation that returned `errno`. */
+  readonly operation?: string;
+  readonly isUnreachable?: boolean;
+};
 export type ResyncMessage = ResyncCall | ResyncReport;
 export type ResyncResponse = boolean | number | string | DirtySnapshot | ResyncPlan | SentBlocks;
 /** A data process of the previous release sends this too, so the key must stay. */

@@ -31,7 +31,7 @@ export function withRollbackLog(
     });
     const isFull = failure?.errno === ERRNO.ENOSPC || failure?.errno === ERRNO.EDQUOT;
     // A reservation has given up the log itself, if that could make enough room.
-    if (isFull && !failure.reason.includes(RESERVING)) set.fail(NO_ROOM);
+    if (isFull && failure.operation !== RESERVING) set.fail(NO_ROOM);
     return failure;
   } finally {
     set.release();

@@ -67,10 +67,11 @@ export function connectSource(
     },
     bootMs,
   );
-  if (typeof established === "string") {
-    return otherFailure(`cannot connect for the ${purpose}: ${established}`);
+  if (!established.ok) {
+    const { reason, isUnreachable } = established.error;
+    return { ...otherFailure(`cannot connect for the ${purpose}: ${reason}`), isUnreachable };
   }
-  return new SealedChannel(established, () => link.isCancelled);
+  return new SealedChannel(established.value, () => link.isCancelled);
 }
 
 /** A failure that this node's disk did not cause. */
@@ -80,7 +81,8 @@ export function failureOf(
   error: ResyncError,
   localFaultKind: "sourceFault" | "targetFault",
 ): ResyncFailure {
-  return { reason: describe(error), errno: error.kind === localFaultKind ? error.errno : null };
+  if (error.kind !== localFaultKind) return otherFailure(describe(error));
+  return { reason: describe(error), errno: error.errno, operation: error.operation };
 }
 
 export function isAsideFull(

@@ -22,6 +22,12 @@ const PAUSE_MS = 50;
 const QUICK_ATTEMPTS = 40;
 const PAUSE_MS_MAX = 1000;
 
+const { ETIMEDOUT, ECONNREFUSED, EHOSTUNREACH, ENETUNREACH } = ERRNO;
+const UNREACHABLE: readonly number[] = [ETIMEDOUT, ECONNREFUSED, EHOSTUNREACH, ENETUNREACH];
+
+/** `isUnreachable`: the network or a closed port is the cause, and not the handshake. */
+export type ConnectFailure = { readonly reason: string; readonly isUnreachable: boolean };
+
 export type ConnectorOptions = {
   readonly purpose: Purpose;
   readonly moduleId: ModuleId;
@@ -54,7 +60,7 @@ export class Connector implements Pollable {
   #notBeforeMs: BootMs;
   #nowMs: BootMs = 0;
   #isDone = false;
-  lastFailure = "no address of the peer is known";
+  lastFailure: ConnectFailure = { reason: "no address of the peer is known", isUnreachable: false };
 
   constructor(options: ConnectorOptions) {
     this.#options = options;
@@ -72,7 +78,7 @@ export class Connector implements Pollable {
   tick(nowMs: BootMs): void {
     this.#nowMs = nowMs;
     if (this.#isDone) return;
-    if (this.#attempt !== null && nowMs > this.#attempt.deadlineMs) this.#fail("timed out");
+    if (this.#attempt !== null && nowMs > this.#attempt.deadlineMs) this.#fail("timed out", true);
     if (this.#attempt === null && nowMs >= this.#notBeforeMs) this.#start();
   }
 
@@ -87,7 +93,8 @@ export class Connector implements Pollable {
     const received = this.#options.network.receive(attempt.fd, rest, rest.length);
     if (received === -ERRNO.EAGAIN || received === -ERRNO.EINTR) return;
     if (received <= 0) {
-      this.#fail(received === 0 ? "closed by the peer" : errnoName(received));
+      if (received === 0) this.#fail("closed by the peer");
+      else this.#failWithErrno(received);
       return;
     }
     attempt.receivedBytes += received;
@@ -116,7 +123,7 @@ export class Connector implements Pollable {
     }
     const fd = network.connectTo(address.host, address.port);
     if (fd < 0) {
-      this.#fail(errnoName(fd));
+      this.#failWithErrno(fd);
       return;
     }
     network.tune(fd, userTimeoutMs);
@@ -136,7 +143,7 @@ export class Connector implements Pollable {
     const { network } = this.#options;
     const error = network.connectError(attempt.fd);
     if (error < 0) {
-      this.#fail(errnoName(error));
+      this.#failWithErrno(error);
       return;
     }
     if (network.send(attempt.fd, attempt.hello) !== attempt.hello.length) {
@@ -171,8 +178,12 @@ export class Connector implements Pollable {
     onConnected({ fd: attempt.fd, sendKey, receiveKey, capabilities }, attempt.address);
   }
 
-  #fail(reason: string): void {
-    this.lastFailure = reason;
+  #failWithErrno(result: number): void {
+    this.#fail(errnoName(result), UNREACHABLE.includes(-result));
+  }
+
+  #fail(reason: string, isUnreachable = false): void {
+    this.lastFailure = { reason, isUnreachable };
     if (this.#attempt !== null) this.#options.network.close(this.#attempt.fd);
     this.#attempt = null;
     const pauseMs = PAUSE_MS * 2 ** Math.max(0, this.#next - QUICK_ATTEMPTS);

@@ -3,10 +3,11 @@
 import type { Result } from "#model/shared/result.ts";
 import { linuxNetwork } from "../../platform/linux/network.ts";
 import { POLLIN, POLLOUT, PollSet } from "../../platform/linux/poll.ts";
-import { Connector, type ConnectorOptions } from "./connector.ts";
+import { Connector, type ConnectFailure, type ConnectorOptions } from "./connector.ts";
 import type { Established } from "./pollable.ts";
 import { ChannelClosed, type RecordChannel } from "./record-channel.ts";
 import { type ConnectionLost, SealedConnection } from "./sealed-connection.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
 
 const SEND_MS_MAX = 30_000;
 const CONNECT_MS_MAX = 10_000;
@@ -87,7 +88,7 @@ export class SealedChannel implements RecordChannel {
 export function connectBlocking(
   options: Omit<ConnectorOptions, "onConnected" | "network">,
   nowMs: () => number,
-): Established | string {
+): Result<Established, ConnectFailure> {
   const poll = new PollSet(1);
   let established: Established | null = null;
   const connector = new Connector({
@@ -102,8 +103,8 @@ export function connectBlocking(
     connector.tick(nowMs());
     poll.set(0, connector.fd, connector.events);
     if (poll.wait(CANCEL_POLL_MS / 4) > 0) connector.onReady();
-    if (established !== null) return established;
+    if (established !== null) return ok(established);
   }
   connector.close();
-  return connector.lastFailure;
+  return err(connector.lastFailure);
 }

@@ -25,7 +25,7 @@ export type DataPlaneEvent =
   | { readonly kind: "detached"; readonly cause: string }
   | { readonly kind: "stalled"; readonly oldestUnacknowledgedMs: number }
   | { readonly kind: "resyncAsked"; readonly attachmentId: string }
-  | { readonly kind: "resyncFailed"; readonly cause: string }
+  | { readonly kind: "resyncFailed"; readonly cause: string; readonly isUnreachable?: boolean | undefined }
   | { readonly kind: "drained" }
   | { readonly kind: "flushed" }
   | { readonly kind: "flushFailed"; readonly cause: string }
@@ -454,7 +454,7 @@ function translate(event: Exclude<EngineEvent, { kind: "attached" }>): DataPlane
     case "resyncAsked":
       return { kind: "resyncAsked", attachmentId: event.attachmentId };
     case "resyncFailed":
-      return { kind: "resyncFailed", cause: event.reason };
+      return { kind: "resyncFailed", cause: event.reason, isUnreachable: event.isUnreachable };
     case "localFault":
       return { kind: "faulted", cause: event.detail, errno: event.errno };
     case "threadFailed":

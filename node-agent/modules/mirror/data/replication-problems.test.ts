@@ -18,6 +18,16 @@ test("a second resync failure is reported, and cleared when an attempt gets furt
   expect(problems.all).toEqual([]);
 });
 
+test.each([
+  [true, 1],
+  [false, 0],
+])("a first resync failure with isUnreachable %s raises %i problems", (isUnreachable, count) => {
+  const problems = new ProblemList(() => undefined);
+  const replication = new ReplicationProblems(problems, NAMES);
+  replication.onEvent({ kind: "resyncFailed", cause: "timed out", isUnreachable }, true);
+  expect(problems.all).toHaveLength(count);
+});
+
 test("a secondary's disk fault lasts until its copy is in sync again", () => {
   const problems = new ProblemList(() => undefined);
   const replication = new ReplicationProblems(problems, NAMES);

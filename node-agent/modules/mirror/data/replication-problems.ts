@@ -7,12 +7,6 @@ import type { DataPlaneEvent } from "./data-plane.ts";
 import { RESYNC_STALLED, ResyncStall } from "./resync-stall.ts";
 
 /**
- * The engine has already retried these for several seconds before it reports them. They are matched
- * as text because a data process of 0.4.0, which outlives an agent upgrade, reports no code.
- */
-const CONNECT_ERROR = /timed out|ETIMEDOUT|ECONNREFUSED|E(HOST|NET)UNREACH/;
-
-/**
  * Progress that always clears the problem: an attempt that resumes from a checkpoint counts from
  * zero, and may never get further than a failed one.
  */
@@ -64,7 +58,7 @@ export class ReplicationProblems {
         break;
       }
       case "resyncFailed":
-        if (isServing) this.#onResyncFailed(event.cause);
+        if (isServing) this.#onResyncFailed(event.cause, event.isUnreachable === true);
         break;
       case "serving":
       case "attachedAsSecondary":
@@ -79,15 +73,15 @@ export class ReplicationProblems {
     }
   }
 
-  #onResyncFailed(cause: string): void {
+  #onResyncFailed(cause: string, isUnreachable: boolean): void {
     this.#failures += 1;
     this.#failedAtBytes = Math.max(this.#failedAtBytes, this.#checkedBytes);
     this.#checkedBytes = -1;
-    const isConnectError = CONNECT_ERROR.test(cause);
-    if (this.#failures < 2 && !isConnectError) return;
+    // The engine has already retried an unreachable peer for several seconds.
+    if (this.#failures < 2 && !isUnreachable) return;
     const values = { ...this.#names, endpoints: this.#endpoints };
     const text = `resync to ${values.peerId} (${values.endpoints}) keeps failing: ${cause}`;
-    const key = isConnectError ? "resyncFailing: no connection" : "resyncFailing";
+    const key = isUnreachable ? "resyncFailing: no connection" : "resyncFailing";
     this.#problems.set(newProblem(key, text, values));
   }
 

@@ -94,7 +94,7 @@ export class SourceRun extends ResyncRun {
       if (isConnected || this.isOver) return;
       if (this.isCancelled || host.nowMs() > deadlineMs) {
         connector.close();
-        this.finish(`cannot connect for the resync: ${connector.lastFailure}`);
+        this.finish(`cannot connect for the resync: ${connector.lastFailure.reason}`);
         return;
       }
       connector.tick(host.nowMs());
