@@ -234,7 +234,6 @@ export const Survey = z.object({
   ),
   /** The versions of those that are installed. */
   packages: z.record(Word, Word),
-  missingPrograms: items(AbsolutePath),
   missingImages: items(Text),
   /** The listeners of units other than those of the question. */
   listeners: z.optional(

@@ -61,9 +61,8 @@ test.each([
   expect(copy.nextCopy(ours, theirs, isPrimary)).toMatchObject({ parts: expected, unsent });
 });
 
-test("the form of 0.5.0 names the owner of a user's crontab, and converts back", () => {
+test("the form of 0.5.0, which names the owner of a user's crontab, converts back", () => {
   const part = { path: PATH, text: "PATH=/x\n* * * * * root run\n" };
-  const older = copy.toConditional(part, "shop");
-  expect(older.text).toBe(`PATH=/x\n* * * * * root ${conditionOf("shop")} root run\n`);
+  const older = { path: PATH, text: `PATH=/x\n* * * * * root ${conditionOf("shop")} root run\n` };
   expect(copy.fromConditional(older, "shop")).toEqual(part);
 });

@@ -160,18 +160,6 @@ export function nextCopy(
 }
 
 /** Release 0.5.0 has lines as in /etc/cron.d, with a condition before each command. */
-export function toConditional(part: SharedJobs, moduleId: string): SharedJobs {
-  const [jobs, condition] = [jobsOfPart(part), conditionOf(moduleId)];
-  if (crontabAt(part.path, "").isScript)
-    return { ...part, text: part.text.replace("\n", `\n${condition}\n`) };
-  const lines = linesOf(part.text).flatMap((line, index) => {
-    const job = jobs.find((one) => one.line === index);
-    if (job !== undefined) return `${job.schedule} ${job.user} ${condition} ${job.command}`;
-    return VARIABLE.test(line) ? line : [];
-  });
-  return { ...part, text: textOf(lines) };
-}
-
 export function fromConditional({ path, text }: SharedJobs, moduleId: string): SharedJobs {
   const condition = conditionOf(moduleId);
   const { user } = crontabAt(path, "");

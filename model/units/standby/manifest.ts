@@ -76,9 +76,8 @@ export const Manifest = z.extend(
     repositories: z.array(Entry),
     /** Groups come first. */
     accounts: z.array(ManifestAccount),
-    /** Since 0.6.0. The node then offers its inventory, and `entries` has only directories. */
-    node: z.optional(
-      z.object({
+    /** The node also offers its inventory, so `entries` has only directories. */
+    node: z.object({
         scope: ManifestScope,
         /** Those that the application does not need. */
         accounts: z.array(ManifestAccount),
@@ -87,7 +86,6 @@ export const Manifest = z.extend(
         /** The units and drop-ins that this node has received as a standby, and may have deleted since. */
         received: z.array(AbsolutePath),
       }),
-    ),
   },
 );
 export type Manifest = z.infer<typeof Manifest>;

@@ -64,8 +64,6 @@ export async function surveyNode(
       units.filter(({ LoadState }) => LoadState === "loaded").map(describeUnit),
     ),
     packages: Object.fromEntries(installed.map(({ name, version }) => [name, version])),
-    // A control plane of 0.5.0 requires the field.
-    missingPrograms: [],
     missingImages: images,
     listeners: await listenersOf(others),
     inventory: (await (summary || undefined))?.slice(0, SUMMARY_ITEMS_MAX),

@@ -4,7 +4,6 @@
  */
 import { hash } from "node:crypto";
 import { setPriority } from "node:os";
-import { isInside } from "#model/module/directory.ts";
 import { describeError } from "#model/shared/describe-error.ts";
 import { areaOf, InventoryCopy, treeOf } from "#model/units/standby/inventory.ts";
 import type { Entry } from "#model/units/standby/manifest.ts";
@@ -60,13 +59,6 @@ const HANDLERS = {
   changes: (cursor: string) => inventory.changesSince(cursor),
   cursor: (_: null) => `${inventory.cursor} ${inventory.foreign}`,
   lookUp: (paths: readonly string[]) => inventory.lookUp(paths),
-  /** A standby of 0.5.0 removes these paths. */
-  gone(paths: readonly string[]): string[] {
-    const present = inventory.lookUp(paths).map(({ path }) => path);
-    const isForeign = (path: string): boolean =>
-      inventory.foreign.some((outer) => isInside(path, outer));
-    return paths.filter((path) => !present.includes(path) && !isForeign(path));
-  },
   /** One digest for each tree, which is small enough for the control plane. */
   summary: (_: null) =>
     [...Map.groupBy(changedEntries(), ({ path }) => treeOf(path))].map(

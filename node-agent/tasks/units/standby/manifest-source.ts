@@ -62,19 +62,16 @@ export class ManifestSource {
       const refreshed = this.#refreshing.then(() => this.#refresh(content.isFresh));
       this.#refreshing = refreshed.catch(() => undefined);
       const { manifest, text } = await refreshed;
-      const sent = content.hasInventory ? text : JSON.stringify(await this.#withFiles(manifest));
-      if (hash("sha256", sent) !== content.known) yield Buffer.from(sent);
+      if (hash("sha256", text) !== content.known) yield Buffer.from(text);
       else if (content.unfollowed)
         await records.agreeOnLogins(this.#moduleId, manifest.accounts, content.unfollowed);
     } else if (content.what === "inventory")
       yield json(await inventory.ask("changes", content.cursor, this.scope, content.isFresh));
     else if (content.what === "entries") yield json(await this.#lookUp(content.paths));
-    else if (content.what === "gone")
-      yield json(await inventory.ask("gone", content.paths, this.scope, true));
     else if (content.what === "file" && (await this.#lookUp([content.path]))[0]?.type === "file") {
       await using file = await openSafely(content.path, READ_FLAGS & ~constants.O_NOFOLLOW);
       if (!(await file.stat()).isFile()) throw new Error(`${content.path} is not a regular file`);
-      if (content.path === HOSTS && content.isPortable) yield portableHosts(await file.readFile());
+      if (content.path === HOSTS) yield portableHosts(await file.readFile());
       else yield* file.createReadStream({ autoClose: false });
     } else if (
       content.what === "image" &&
@@ -95,37 +92,6 @@ export class ManifestSource {
       .filter(({ path, type }) => type === "directory" || paths.includes(path))
       .map((one): Entry => (paths.includes(one.path) ? one : { ...one, type: "parent" }))
       .sort((a, b) => (a.path < b.path ? -1 : 1));
-  }
-
-  /** A node of 0.5.0 compares only the files that the manifest lists. */
-  async #withFiles(manifest: Manifest): Promise<Manifest> {
-    const { directories } = await this.#node.inventory.ask("changes", "", this.scope, true);
-    const isWithin = (outers: readonly string[], path: string): boolean =>
-      outers.some((outer) => isInside(path, outer));
-    const files = directories
-      .flatMap(([, entries]) => entries)
-      .filter(({ path }) => isWithin(manifest.trees, path) && !isWithin(this.scope.ignored, path))
-      .filter(
-        ({ type, content }) =>
-          /^(?:directory|link|file)$/u.test(type) && !/^\d+ \d+$/u.test(content),
-      );
-    const folders = await this.#withParents(
-      [],
-      files.map(({ path }) => path),
-    );
-    const entries = new Map(
-      [...folders, ...manifest.entries, ...files].map((one) => [
-        one.path.replaceAll("/", "\0"),
-        one,
-      ]),
-    );
-    return {
-      ...{ ...manifest, node: undefined },
-      accounts: manifest.accounts.map((one) =>
-        one.password === "*" ? { ...one, password: undefined } : one,
-      ),
-      entries: [...entries].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, one]) => one),
-    };
   }
 
   async #refresh(isFresh: boolean): Promise<Current> {

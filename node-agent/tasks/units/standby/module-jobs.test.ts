@@ -23,10 +23,9 @@ const job = (name: string, prefix = "") =>
 const OFF = "#mirrorfarm-shop# ";
 const THEIRS = "/etc/cron.d/theirs";
 const receive = (offer: object) =>
-  `await jobs.receive("peer", ${JSON.stringify({ machine: "m", jobs: [], ...offer })});`;
+  `await jobs.receive("peer", ${JSON.stringify({ machine: "m", nodeJobs: [], ...offer })});`;
 const peer = (text: string, path = THEIRS) =>
   receive({ copy: { parts: text ? [{ path, text }] : [] } });
-const olderPeer = (text: string) => receive({ jobs: [{ path: THEIRS, text }] });
 const SERVE = 'fs.writeFileSync("/run/mirrorfarm-shop.serving", "");';
 const claim = (role: "primary" | "standby", path = "/srv/shop", ignored = "/none") =>
   `await jobs.claim({ units: ["shop.service"], replicated: ["${path}"], ignored: ["${ignored}"] }, ${role === "primary"});`;
@@ -53,7 +52,7 @@ function newNode() {
       const jobs = new ModuleJobs("shop", new StandbyRecords("${folder}")); ${steps.join("\n")}
       const offer = jobs.offer();
       const surveyed = await surveyJobs({ users: [], programs: [], paths: ["/srv/shop"] }, []);
-      console.log(JSON.stringify({ offer, offered: offer?.jobs, surveyed, problems: jobs.problems("peer") }));`;
+      console.log(JSON.stringify({ offer, offered: offer?.copy.parts, surveyed, problems: jobs.problems("peer") }));`;
     const shell = `mount --bind ${folder}/lib /var/lib; mount --bind ${folder}/spool /var/spool
       mount --bind ${folder}/run /run; mount --bind ${folder} /etc; PATH=/etc:$PATH; exec "$0" --input-type=module -e "$1"`;
     const args = ["-m", "sh", "-ec", shell, process.execPath, script];
@@ -109,7 +108,7 @@ describe.skipIf(!canUnshare)(
     ])("a job that %s belongs to the application", async (_, steps) => {
       expect(await newNode().run(...steps)).toMatchObject({
         text: OFF + job("a"),
-        offered: [{ text: job("a", IF) }],
+        offered: [{ text: job("a") }],
         problems: [],
       });
     });
@@ -325,7 +324,7 @@ describe.skipIf(!canUnshare)(
       );
       expect(readFileSync(`${folder}/cron.d/theirs`, "latin1")).toBe(text);
       expect((await run(put(THEIRS, job("c")), claim("primary"))).offered).toEqual([
-        { path: THEIRS, text: job("c", IF) },
+        { path: THEIRS, text: job("c") },
       ]);
     });
 
@@ -393,7 +392,7 @@ describe.skipIf(!canUnshare)(
       const promote = [claim("standby"), receive({ copy: { parts } }), SERVE, claim("primary")];
       expect(await run(...promote, put(THEIRS, job("b")), claim("primary"))).toMatchObject({
         text: job("b"),
-        offered: [{ path: SCRIPT }, { path: THEIRS, text: job("b", IF) }],
+        offered: [{ path: SCRIPT }, { path: THEIRS, text: job("b") }],
       });
       mkdirSync(`${folder}/cron.daily`);
       await run(claim("primary"));
@@ -465,11 +464,8 @@ describe.skipIf(!canUnshare)(
       expect((await run(claim("primary"))).text).toBe(job("a"));
     });
 
-    test("a primary takes no job from a standby of 0.5.0, and a standby follows a primary of 0.5.0", async () => {
-      const steps = (role: "primary" | "standby") =>
-        ["a", "b"].flatMap((name) => [claim(role), olderPeer(job(name, IF)), claim(role)]);
-      expect((await newNode().run(...steps("primary"))).text).toBe("");
-      expect((await newNode().run(...steps("standby"))).text).toBe(OFF + job("b"));
+    test("the offer has the list that a node of 0.6.0 requires", async () => {
+      expect((await newNode().run(claim("primary"))).offer).toMatchObject({ jobs: [] });
     });
 
     test("the crontabs of 0.5.0 become plain, and its copies are named until they are confirmed", async () => {

@@ -33,11 +33,6 @@ const NOTICE = /^# Mirrorfarm copies this from (".*") on .*\n/mu;
 
 type Jobs = NonNullable<StandbyRecord["jobs"]>;
 
-const recode = ({ path, text }: copy.SharedJobs, from: BufferEncoding, to: BufferEncoding) => ({
-  path,
-  text: Buffer.from(text, from).toString(to),
-});
-
 /** Its methods that change something must not overlap. */
 export class ModuleJobs {
   readonly paused: PausedJobs;
@@ -117,18 +112,19 @@ export class ModuleJobs {
   }
 
   /** Undefined until this node has set its own jobs apart. */
-  offer(): PeerJobs | undefined {
+  offer(): (PeerJobs & { jobs: [] }) | undefined {
     if (this.#nodeJobs === undefined) return undefined;
     const { parts, base } = this.#jobs;
     return {
       ...{ machine: this.#machine, copy: { parts, base }, nodeJobs: this.#nodeJobs },
-      jobs: parts.map((part) => recode(copy.toConditional(part, this.#moduleId), "latin1", "utf8")),
+      // A node of 0.6.0 requires this list, and ignores it.
+      jobs: [],
       primaryJobs: this.#records.read(this.#moduleId).scheduledOrigins?.ofPrimary,
     };
   }
 
   /** The files of the peer's own cron jobs that this node lacks. */
-  lacking({ nodeJobs = [] }: PeerJobs): string[] {
+  lacking({ nodeJobs }: PeerJobs): string[] {
     const own = new Set(this.#nodeJobs?.map(([, digest]) => digest));
     return [...new Set(nodeJobs.filter(([, digest]) => !own.has(digest)).map(([path]) => path))];
   }
@@ -136,24 +132,10 @@ export class ModuleJobs {
   /** The next `claim` writes the new copy. Returns the differences that the operator must resolve. */
   async receive(peerId: string, offered: PeerJobs): Promise<string[]> {
     const jobs = this.#jobs;
-    const older = offered.jobs.map((part) =>
-      copy.fromConditional(recode(part, "utf8", "latin1"), this.#moduleId),
-    );
-    // A node of 0.5.0 offers only the jobs of its own crontabs, even as a standby.
-    if (offered.copy === undefined && jobs.isPrimary)
-      return copy
-        .withoutJobs(older, copy.jobTexts(jobs.parts))
-        .map(
-          ({ path }) =>
-            `${path} on ${peerId} has a job that runs on the live data when that standby serves: remove it, or add it here too`,
-        );
-    const others = copy.withoutJobs(jobs.parts, copy.jobTexts([...(jobs.base ?? []), ...older]));
     // A new machine may serve before it has received the copy, and has then deleted no job.
     const peer = `${peerId} ${offered.machine}`;
     const isNewPeer = !jobs.isPrimary && (jobs.basePeer ?? peer) !== peer;
-    const { unsent, parts, base } = offered.copy
-      ? copy.nextCopy(isNewPeer ? { parts: jobs.parts } : jobs, offered.copy, jobs.isPrimary)
-      : { parts: [...older, ...others], base: older, unsent: [] };
+    const { unsent, parts, base } = copy.nextCopy(isNewPeer ? { parts: jobs.parts } : jobs, offered.copy, jobs.isPrimary);
     const lost = copy.jobTexts(unsent);
     const errors =
       lost.size === 0
@@ -193,7 +175,7 @@ export class ModuleJobs {
         parts: merged(parts, jobs.parts),
         base: base && merged(base, jobs.base),
         isWritten: jobs.isWritten && areEqual(merged(parts, jobs.parts), jobs.parts),
-        ...(areEqual(base, offered.copy?.parts) && { basePeer: peer }),
+        ...(areEqual(base, offered.copy.parts) && { basePeer: peer }),
       });
     return errors;
   }

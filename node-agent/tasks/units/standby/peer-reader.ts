@@ -8,7 +8,7 @@ import { InventoryChanges } from "#model/units/standby/inventory.ts";
 import { Entry, Manifest } from "#model/units/standby/manifest.ts";
 import { readStream } from "../../../cluster/peer/open-streams.ts";
 import type { Peering } from "../../../cluster/peer/peering.ts";
-import { type Content, GONE_PATHS_MAX, PeerJobs, type PeerRequest } from "./peer-requests.ts";
+import { type Content, ENTRY_PATHS_MAX, PeerJobs, type PeerRequest } from "./peer-requests.ts";
 
 const READ_MS_MAX = 2 * 60_000;
 /** The paths or names of one request must fit a frame. */
@@ -64,12 +64,14 @@ export class PeerReader {
     return this.#read({ what: "inventory", cursor, isFresh }, InventoryChanges);
   }
 
-  entries(paths: readonly string[]): Promise<Entry[]> {
-    return this.#readEach("entries", paths, Entry);
-  }
-
-  gone(paths: readonly string[]): Promise<string[]> {
-    return this.#readEach("gone", paths, z.string());
+  async entries(all: readonly string[]): Promise<Entry[]> {
+    const entries: Entry[] = [];
+    const short = all.filter((path) => Buffer.byteLength(path) <= PATH_BYTES_MAX);
+    for (let at = 0; at < short.length; at += ENTRY_PATHS_MAX) {
+      const paths = short.slice(at, at + ENTRY_PATHS_MAX);
+      entries.push(...(await this.#read({ what: "entries", paths }, z.array(Entry))));
+    }
+    return entries;
   }
 
   jobs(): Promise<PeerJobs> {
@@ -78,19 +80,5 @@ export class PeerReader {
 
   async #read<T>(content: Content, schema: z.ZodMiniType<T>): Promise<T> {
     return schema.parse(JSON.parse(await textOf(this.stream(content))));
-  }
-
-  async #readEach<T>(
-    what: "entries" | "gone",
-    all: readonly string[],
-    item: z.ZodMiniType<T>,
-  ): Promise<T[]> {
-    const results: T[] = [];
-    const short = all.filter((path) => Buffer.byteLength(path) <= PATH_BYTES_MAX);
-    for (let at = 0; at < short.length; at += GONE_PATHS_MAX)
-      results.push(
-        ...(await this.#read({ what, paths: short.slice(at, at + GONE_PATHS_MAX) }, z.array(item))),
-      );
-    return results;
   }
 }

@@ -2,9 +2,9 @@
 import * as z from "zod/mini";
 import { Id, ModuleName } from "#model/contract/common.ts";
 import { AbsolutePath, listOf } from "#model/contract/protect/protect-terms.ts";
-import { JobCopy, SharedJobs } from "#model/units/standby/job-copy.ts";
+import { JobCopy } from "#model/units/standby/job-copy.ts";
 
-export const GONE_PATHS_MAX = 100;
+export const ENTRY_PATHS_MAX = 100;
 
 const Content = z.discriminatedUnion("what", [
   /** The stream is empty if the manifest has the digest `known`. */
@@ -12,17 +12,15 @@ const Content = z.discriminatedUnion("what", [
     what: z.literal("manifest"),
     known: z.string(),
     isFresh: z.boolean(),
-    hasInventory: z.optional(z.boolean()),
-    /** The peer has followed the login users of `known`, except these. Since 0.6.0. */
+    /** A node of 0.6.0 requires this, like `isPortable`. */
+    hasInventory: z.literal(true),
+    /** The peer has followed the login users of `known`, except these. */
     unfollowed: z.optional(z.array(z.string())),
   }),
-  /** Since 0.6.0, like `entries`. */
   z.object({ what: z.literal("inventory"), cursor: z.string(), isFresh: z.boolean() }),
-  z.object({ what: z.literal("entries"), paths: listOf(AbsolutePath, GONE_PATHS_MAX) }),
-  z.object({ what: z.literal("file"), path: AbsolutePath, isPortable: z.optional(z.boolean()) }),
+  z.object({ what: z.literal("entries"), paths: listOf(AbsolutePath, ENTRY_PATHS_MAX) }),
+  z.object({ what: z.literal("file"), path: AbsolutePath, isPortable: z.literal(true) }),
   z.object({ what: z.literal("image"), name: z.string() }),
-  /** Those of the paths that do not exist. */
-  z.object({ what: z.literal("gone"), paths: listOf(AbsolutePath, GONE_PATHS_MAX) }),
   z.object({ what: z.literal("jobs") }),
 ]);
 export type Content = z.infer<typeof Content>;
@@ -36,13 +34,10 @@ export type PeerRequest = z.infer<typeof PeerRequest>;
 /** `machine` changes when the node is replaced. */
 export const PeerJobs = z.object({
   machine: z.string(),
-  /** The application's jobs in the form of 0.5.0. */
-  jobs: z.array(SharedJobs),
-  /** Since 0.6.0. */
-  copy: z.optional(JobCopy),
-  /** The primary's other cron jobs, as their files and digests. Since 0.6.0. */
-  nodeJobs: z.optional(z.array(z.tuple([z.string(), z.string()]))),
-  /** The keys of all scheduled jobs that may run on the primary. Since 0.6.0. */
+  copy: JobCopy,
+  /** The primary's other cron jobs, as their files and digests. */
+  nodeJobs: z.array(z.tuple([z.string(), z.string()])),
+  /** The keys of all scheduled jobs that may run on the primary. */
   primaryJobs: z.optional(z.array(z.string())),
 });
 export type PeerJobs = z.infer<typeof PeerJobs>;

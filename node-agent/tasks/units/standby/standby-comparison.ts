@@ -1,14 +1,11 @@
 /** Gathers the state of this node and of its peer for `compareNodes`. */
-import type { ManifestScope } from "#model/contract/protect/standby.ts";
 import { compareNodes } from "#model/units/standby/compare-nodes.ts";
 import type { Difference } from "#model/units/standby/difference.ts";
-import { InventoryCopy, isLeftOut, PACKAGES } from "#model/units/standby/inventory.ts";
+import { InventoryCopy, PACKAGES } from "#model/units/standby/inventory.ts";
 import type { Entry, Manifest } from "#model/units/standby/manifest.ts";
 import { packageDatabase } from "../../system/package-database.ts";
 import { IMAGES, stampOfPaths } from "../../system/stamps.ts";
 import { imageIds } from "../inspection/container-images.ts";
-import { commandPathsOf } from "../inspection/unit-settings.ts";
-import { otherEntry } from "./entry-reader.ts";
 import { accountStamp, LocalAccounts } from "./local-accounts.ts";
 import type { PeerReader } from "./peer-reader.ts";
 import type { SyncNode } from "./standby-sync.ts";
@@ -37,26 +34,26 @@ export class StandbyComparison {
   /** Returns the same list, and reads no file, while nothing has changed. Call it once at a time. */
   async compare(manifest: Manifest, isFresh: boolean): Promise<Difference[]> {
     const { inventory, records } = this.#node;
-    const scope = manifest.node?.scope;
+    const { scope } = manifest.node;
     const [own, theirs] = await Promise.all([
       inventory.ask("changes", this.#own.cursor, scope, isFresh),
-      scope && this.#peer.inventory(this.#theirs.cursor, isFresh),
+      this.#peer.inventory(this.#theirs.cursor, isFresh),
     ]);
     this.#own.apply(own);
-    if (theirs) this.#theirs.apply(theirs);
+    this.#theirs.apply(theirs);
     const [{ lackingJobs }, { foreign }] = [this, own];
     const stamp = [
       own.cursor,
-      theirs?.cursor,
+      theirs.cursor,
       accountStamp(),
       stampOfPaths([IMAGES]),
       lackingJobs,
       foreign,
-      theirs?.foreign,
+      theirs.foreign,
     ].join();
     if (!isFresh && stamp === this.#last?.stamp && manifest === this.#last.manifest)
       return this.#last.differences;
-    const { wanted, found } = await this.#readEntries(manifest, scope);
+    const { wanted, found } = await this.#readEntries(manifest);
     const record = records.read(this.#moduleId);
     const followed = new Set(record.installed?.filter((path) => found.has(path)));
     for (const [path, { content, type }] of this.#last?.wanted ?? []) {
@@ -64,16 +61,8 @@ export class StandbyComparison {
       const isChanged = now?.content !== content || now.type !== type;
       if (isChanged && type !== "other" && found.get(path)?.content === content) followed.add(path);
     }
-    // A node of 0.5.0 names no programs, but this node has the same units.
-    const units = manifest.enabledUnits.flatMap(({ unit, isOwn }) => (isOwn ? unit : []));
-    const programs = manifest.programs ?? (await commandPathsOf(units));
     const differences = compareNodes(
-      {
-        manifest: { ...manifest, programs },
-        entries: wanted,
-        lackingJobs,
-        foreign: theirs?.foreign ?? [],
-      },
+      { manifest, entries: wanted, lackingJobs, foreign: theirs.foreign },
       {
         ...{ entries: found, followed, foreign, agreedLogins: record.logins ?? {} },
         hasServed: record.hasServed === true,
@@ -93,35 +82,18 @@ export class StandbyComparison {
   }
 
   /** An inventory lacks the pristine files, so each node looks up those that the other one lists. */
-  async #readEntries(
-    manifest: Manifest,
-    scope: ManifestScope | undefined,
-  ): Promise<Record<"wanted" | "found", Entries>> {
-    const { inventory, records } = this.#node;
-    const wanted: Entries = new Map(scope ? this.#theirs.entries : []);
-    for (const entry of manifest.entries)
-      if (
-        !wanted.has(entry.path) &&
-        (scope || entry.type !== "file" || !isLeftOut(entry.path, false))
-      )
-        wanted.set(entry.path, entry);
-    // A node of 0.5.0 has no inventory, and lists only the application's packages and files.
+  async #readEntries(manifest: Manifest): Promise<Record<"wanted" | "found", Entries>> {
+    const { inventory } = this.#node;
+    const wanted: Entries = new Map(this.#theirs.entries);
+    for (const entry of manifest.entries) wanted.getOrInsert(entry.path, entry);
     const found: Entries = new Map(this.#own.entries);
-    if (scope === undefined) {
-      for (const { name, version } of manifest.packages)
-        wanted.set(`${PACKAGES}/${name}`, otherEntry(`${PACKAGES}/${name}`, version));
-      const installed = records.read(this.#moduleId).installed ?? [];
-      const gone = new Set(await this.#peer.gone(installed.filter((path) => !wanted.has(path))));
-      for (const path of found.keys()) if (!wanted.has(path) && !gone.has(path)) found.delete(path);
-    }
     const unlisted = [...found.values()].filter(
       ({ path, packaged }) => packaged && !wanted.has(path),
     );
-    if (scope)
       for (const entry of await this.#peer.entries(unlisted.map(({ path }) => path)))
         wanted.set(entry.path, entry);
     const paths = [...wanted.keys()].filter((path) => !found.has(path));
-    for (const entry of await inventory.ask("lookUp", paths, scope)) found.set(entry.path, entry);
+    for (const entry of await inventory.ask("lookUp", paths, manifest.node.scope)) found.set(entry.path, entry);
     return { wanted, found };
   }
 

@@ -110,7 +110,7 @@ export class StandbySync {
     );
     await records.agreeOnLogins(this.#moduleId, manifest.accounts, open);
     this.peer.acknowledge(manifest, open);
-    await this.#createHomes(manifest, changed);
+    await this.#createHomes(changed);
     return [...deleted, ...changed];
   }
 
@@ -165,7 +165,7 @@ export class StandbySync {
         const accounts = await this.#select(manifest, selection);
         await this.#installAccounts(accounts);
         await installLogins(accounts, replaced);
-        await this.#createHomes(manifest, accounts).catch((error) =>
+        await this.#createHomes(accounts).catch((error) =>
           errors.push(describeError(error)),
         );
         const files = await this.#select(manifest, selection);
@@ -223,12 +223,12 @@ export class StandbySync {
     };
   }
 
-  /** A login fails without its home directory. A node of 0.5.0 cannot describe one. */
-  async #createHomes({ node }: Manifest, differences: readonly Difference[]): Promise<void> {
+  /** A login fails without its home directory. */
+  async #createHomes(differences: readonly Difference[]): Promise<void> {
     const homes = differences.flatMap((one) =>
       one.kind === "login" && one.account.isLogin ? (one.account.user?.home ?? "") : [],
     );
-    if (node === undefined || homes.length === 0) return;
+    if (homes.length === 0) return;
     const ports = await this.#entryPorts(this.#newReplaced());
     const paths = new Set(
       homes.filter((home) => AbsolutePath.safeParse(home).success).flatMap(prefixesOf),
@@ -282,7 +282,7 @@ export class StandbySync {
       addRepositories: async () => {
         const ports = await this.#entryPorts(this.#newReplaced());
         const paths = repositories.map(({ path }) => path);
-        const found = (await this.#node.inventory.ask("lookUp", paths, node?.scope)).map(
+        const found = (await this.#node.inventory.ask("lookUp", paths, node.scope)).map(
           ({ path }) => path,
         );
         const missing = repositories.filter(({ path }) => !found.includes(path));
