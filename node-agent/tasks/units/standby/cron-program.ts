@@ -18,6 +18,6 @@ if (moduleId === undefined) {
   console.log(JSON.stringify(found));
 } else {
   const errors = await new ModuleJobs(moduleId, new StandbyRecords(argument)).switchLines(false);
-  for (const error of errors) console.error(error);
+  for (const { text } of errors) console.error(text);
   process.exitCode = errors.length > 0 ? 1 : 0;
 }

@@ -19,24 +19,25 @@ export const crontabStamp = (): string => stampOfPaths(globSync(CRONTABS));
 export const timerStamp = async (): Promise<string> =>
   stampOfPaths(globSync(`${LOCAL_UNITS}/{*,*.d/*}`)) + JSON.stringify(await readUserTimers());
 
-const UNCHANGED = " cannot be changed: ";
+export type CrontabError = { readonly path: string; readonly text: string };
 
-export const failedPaths = (errors: readonly string[]): string[] =>
-  errors.map((text) => text.split(UNCHANGED)[0] ?? "");
+export const errorTexts = (errors: readonly CrontabError[]): string[] =>
+  errors.map(({ text }) => text);
 
 /** Rewrites each crontab, including those of `paths` that do not exist yet. Returns the errors. */
 export async function changeCrontabs(
   textOf: (crontab: Crontab) => string | Promise<string>,
   paths: readonly string[] = [],
-): Promise<string[]> {
+): Promise<CrontabError[]> {
   const crontabs = await readCrontabs();
   const added = [...new Set(paths)].filter((path) => crontabs.every((one) => one.path !== path));
-  const errors: string[] = [];
+  const errors: CrontabError[] = [];
   for (const crontab of [...crontabs, ...added.map((path) => crontabAt(path, ""))])
     try {
       await rewrite(crontab, await textOf(crontab));
     } catch (error) {
-      errors.push(crontab.path + UNCHANGED + describeError(error));
+      const { path } = crontab;
+      errors.push({ path, text: `${path} cannot be changed: ${describeError(error)}` });
     }
   return errors;
 }

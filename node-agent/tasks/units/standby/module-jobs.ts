@@ -20,7 +20,7 @@ import { replaceFile } from "../../../platform/files/replace-file.ts";
 import { hourStamp } from "../../system/stamps.ts";
 import { jobDigest, readCrontabs, readUnchangeableCrontabs } from "../inspection/crontabs.ts";
 import { jobKey, ownJobsOf } from "../inspection/scheduled-jobs.ts";
-import { changeCrontabs, crontabStamp, failedPaths, timerStamp } from "./crontab-files.ts";
+import { type CrontabError, changeCrontabs, crontabStamp, errorTexts, timerStamp } from "./crontab-files.ts";
 import { CRON_PROGRAM, installJobGuard, removeJobGuard } from "./job-guard.ts";
 import { PausedJobs } from "./paused-jobs.ts";
 import type { PeerJobs } from "./peer-requests.ts";
@@ -76,7 +76,7 @@ export class ModuleJobs {
     if (jobs === undefined) await this.#begin(isPrimary);
     // Neither a promotion nor a stop must wait for the search.
     await attempt(this.paused.update(scope, isPrimary));
-    await attempt(this.switchLines(isPrimary && this.isLive && this.#jobs.isWritten));
+    await attempt(this.switchLines(isPrimary && this.isLive && this.#jobs.isWritten).then(errorTexts));
     await attempt(this.#claimNamed(scope, isPrimary));
     await attempt(this.paused.update(scope, isPrimary));
     const crontabs = [...(await readCrontabs()), ...(await readUnchangeableCrontabs())];
@@ -97,7 +97,7 @@ export class ModuleJobs {
   }
 
   /** Comments the application's lines out or in, and changes nothing else. */
-  switchLines(isLive: boolean): Promise<string[]> {
+  switchLines(isLive: boolean): Promise<CrontabError[]> {
     const known = copy.jobTexts(this.#records.read(this.#moduleId).jobs?.parts ?? []);
     return changeCrontabs((crontab) => {
       const divided = copy.divide(
@@ -162,7 +162,7 @@ export class ModuleJobs {
     // Only the comment marks identify the old lines afterwards.
     if (!areEqual(parts, jobs.parts)) errors.push(...(await this.switchLines(false)));
     // A crontab that cannot be changed keeps its old copy, which identifies its lines.
-    const failed = failedPaths(errors);
+    const failed = errors.map(({ path }) => path);
     const merged = (
       next: readonly copy.SharedJobs[] = [],
       old: readonly copy.SharedJobs[] = [],
@@ -177,7 +177,7 @@ export class ModuleJobs {
         isWritten: jobs.isWritten && areEqual(merged(parts, jobs.parts), jobs.parts),
         ...(areEqual(base, offered.copy.parts) && { basePeer: peer }),
       });
-    return errors;
+    return errorTexts(errors);
   }
 
   /** The held jobs, and the copies of unknown origin that the operator has not reviewed. */
@@ -214,11 +214,11 @@ export class ModuleJobs {
     const { isWritten = true, failed = [] } = this.#records.read(moduleId).jobs ?? {};
     if (!isWritten || failed.length > 0)
       errors.push(...(await this.#write(false, () => false)).errors);
-    errors.push(...(await this.switchLines(!isRetired)));
+    errors.push(...errorTexts(await this.switchLines(!isRetired)));
     // On the node that keeps the live data, the holds stay.
     if (jobs !== undefined && (isRetired || !jobs.isPrimary))
       errors.push(
-        ...(await changeCrontabs(({ text }) => cron.withoutPrefix(text, cron.holdOf(moduleId)))),
+        ...errorTexts(await changeCrontabs(({ text }) => cron.withoutPrefix(text, cron.holdOf(moduleId)))),
       );
     if (errors.length > 0) throw new Error(listText(errors));
     this.#nodeJobs = undefined;
@@ -270,8 +270,8 @@ export class ModuleJobs {
         );
       return copy.withParts(divided, parts, this.#moduleId, isLive);
     }, paths);
-    await this.#update({ isWritten: true, failed: failedPaths(errors) });
-    return { errors, inherited };
+    await this.#update({ isWritten: true, failed: errors.map(({ path }) => path) });
+    return { errors: errorTexts(errors), inherited };
   }
 
   /** A job that names the application joins the copy if it was written on the primary, and is held if not. */
@@ -334,13 +334,11 @@ export class ModuleJobs {
     // The guard must know a job before the job loses its condition.
     if (parts.length > 0) await installJobGuard(moduleId, dirname(this.#records.folder));
     await this.#update({ isPrimary, ...(wasPrimary && { parts }) });
-    return errors.concat(
-      await changeCrontabs(({ path, text }) => {
-        const [read, changed = text] = changes.get(path) ?? [];
-        return read === text ? changed : text;
-      }),
-      inherited,
-    );
+    const unchanged = await changeCrontabs(({ path, text }) => {
+      const [read, changed = text] = changes.get(path) ?? [];
+      return read === text ? changed : text;
+    });
+    return errors.concat(errorTexts(unchanged), inherited);
   }
 
   /** Release 0.5.0 has put a condition before each job, and has copied the peer's to files of its own. */

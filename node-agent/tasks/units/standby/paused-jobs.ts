@@ -32,7 +32,7 @@ import {
   readJobSources,
   serviceOf,
 } from "../inspection/scheduled-jobs.ts";
-import { changeCrontabs } from "./crontab-files.ts";
+import { changeCrontabs, errorTexts } from "./crontab-files.ts";
 import type { PeerJobs } from "./peer-requests.ts";
 import type { StandbyRecords } from "./standby-record.ts";
 
@@ -132,7 +132,7 @@ export class PausedJobs {
         guard === "dropIn" && unit !== undefined ? serviceOf(unit) : [],
       ),
     );
-    return errors;
+    return errorTexts(errors);
   }
 
   #mark(isPaused: boolean): void {
