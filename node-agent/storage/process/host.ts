@@ -68,8 +68,7 @@ export class DataHost {
       agent.socket.destroy();
       return;
     }
-    const { opened } = this.#openEngine;
-    const options = { ...this.#openEngine.options, bindsTrees: true };
+    const { options, opened } = this.#openEngine;
     agent.write({ kind: "hello", spoken: SUPPORTED_PROTOCOLS, options, opened, standing });
     this.#serve(agent);
   }

@@ -76,7 +76,7 @@ export type Hello = {
   readonly kind: "hello";
   /** The protocol versions that the data process supports. */
   readonly spoken: ProtocolRange;
-  /** An agent of 0.5.0 would not find bound trees, so the extra field makes it restart the process. */
+  /** A data process of 0.6.0 adds `bindsTrees`, which is no option. */
   readonly options: HostedOptions & { readonly bindsTrees?: boolean };
   readonly opened: Opened;
   /** Its current role, epoch and peer state. */
