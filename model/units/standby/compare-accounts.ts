@@ -123,11 +123,11 @@ export function compareAccounts(
   local: readonly ManifestAccount[],
   agreed: AgreedLogins,
 ): Difference[] {
-  const known = new Set([...accounts, ...(node?.accounts ?? [])].map((one) => one.kind + one.name));
-  const surplus = node ? local.filter(({ kind, name }) => !known.has(kind + name)) : [];
+  const known = new Set([...accounts, ...node.accounts].map((one) => one.kind + one.name));
+  const surplus = local.filter(({ kind, name }) => !known.has(kind + name));
   // Another service's account takes a free id, instead of displacing one of this node's.
   const taken = new Set([...local, ...accounts].map(({ kind, id }) => kind + id));
-  const others = (node?.accounts ?? []).map((one) => {
+  const others = node.accounts.map((one) => {
     let { id } = one;
     if (local.some(({ kind, name }) => kind === one.kind && name === one.name)) return one;
     while (taken.has(one.kind + id)) id += 1;

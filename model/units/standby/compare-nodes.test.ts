@@ -48,7 +48,8 @@ const compare = (
     {
       manifest: {
         ...{ accounts: [], entries: [], images: [], packages: [], trees: [], repositories: [] },
-        ...{ enabledUnits: [], jobTerms: { users: [], paths: [], programs: [] }, ...manifest },
+        ...{ enabledUnits: [], jobTerms: { users: [], paths: [], programs: [] }, node: NODE },
+        ...manifest,
       },
       entries: mapOf(entries),
       lackingJobs: [],

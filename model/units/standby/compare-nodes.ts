@@ -39,8 +39,8 @@ const differs = (state: string): Finding => ({ reason: "differs", state });
 
 export function compareNodes(serving: ServingState, local: LocalState): Difference[] {
   const { manifest, lackingJobs } = serving;
-  const { ignored = [], replicated = [] } = manifest.node?.scope ?? {};
-  const deleted = manifest.node?.received.filter((path) => !serving.entries.has(path)) ?? [];
+  const { ignored, replicated } = manifest.node.scope;
+  const deleted = manifest.node.received.filter((path) => !serving.entries.has(path));
   // With the slash as the lowest character, a directory's entries follow it directly.
   const paths = [...new Set([...serving.entries.keys(), ...local.entries.keys()])]
     .map((path) => path.replaceAll("/", "\0"))
@@ -128,7 +128,7 @@ function compareFiles(
   { manifest, entries, foreign }: ServingState,
   local: LocalState,
 ): Difference[] {
-  const [trees, deleted] = [new Set(manifest.trees), new Set(manifest.node?.obsolete)];
+  const [trees, deleted] = [new Set(manifest.trees), new Set(manifest.node.obsolete)];
   const listed = new Map(manifest.entries.map(({ path, type }) => [path, type]));
   const isGone = (path: string): boolean => !entries.has(path) && local.entries.has(path);
   const lost = new Set(manifest.programs?.filter(isGone).flatMap(prefixesOf).filter(isGone));
