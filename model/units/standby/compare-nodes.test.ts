@@ -80,7 +80,8 @@ test.each([
     entries: new Map([["/a", entry(found)]]),
     accounts: [local(), local({ kind: "gid" })],
   };
-  expect(differenceTexts(compare({ entries: [entry(wanted)] }, state))).toEqual(expected);
+  const manifest = { entries: [entry(wanted)], accounts: state.accounts };
+  expect(differenceTexts(compare(manifest, state))).toEqual(expected);
 });
 
 test.each([

@@ -78,14 +78,14 @@ export const Manifest = z.extend(
     accounts: z.array(ManifestAccount),
     /** The node also offers its inventory, so `entries` has only directories. */
     node: z.object({
-        scope: ManifestScope,
-        /** Those that the application does not need. */
-        accounts: z.array(ManifestAccount),
-        /** The files that were deleted on the previous primary, and that this node still has. */
-        obsolete: z.array(AbsolutePath),
-        /** The units and drop-ins that this node has received as a standby, and may have deleted since. */
-        received: z.array(AbsolutePath),
-      }),
+      scope: ManifestScope,
+      /** Those that the application does not need. */
+      accounts: z.array(ManifestAccount),
+      /** The files that were deleted on the previous primary, and that this node still has. */
+      obsolete: z.array(AbsolutePath),
+      /** The units and drop-ins that this node has received as a standby, and may have deleted since. */
+      received: z.array(AbsolutePath),
+    }),
   },
 );
 export type Manifest = z.infer<typeof Manifest>;

@@ -95,7 +95,9 @@ describe.runIf(IS_PRIVILEGED)("mounts (needs root and FUSE)", () => {
     leaveDeadMount(at("link"));
     expect(mount("link")).toBeNull();
     shell("rm link; ln -s other link");
-    expect(mountTargets(readMounts(), [at("link")]).ownMounts).toMatchObject([{ path: at("data/sub") }]);
+    expect(mountTargets(readMounts(), [at("link")]).ownMounts).toMatchObject([
+      { path: at("data/sub") },
+    ]);
     expect(findMountProblem(readMounts(), [at("link")])?.text).toContain("now resolves to");
     unmountAll();
     expect(typeAt("data/sub")).toBeUndefined();

@@ -10,7 +10,13 @@ import { RestoreError, type RestoreObstacle } from "./restore-error.ts";
 const TASK_MS_MAX = 48 * 3_600_000;
 
 export type RunTask = (task: DeltaTask, onBytes: OnBytes) => Promise<DeltaResult>;
-type Line = { bytes?: number; totalBytes?: number; result?: DeltaResult; error?: string; obstacle?: RestoreObstacle };
+type Line = {
+  bytes?: number;
+  totalBytes?: number;
+  result?: DeltaResult;
+  error?: string;
+  obstacle?: RestoreObstacle;
+};
 
 const isServiceDown = (task: DeltaTask): boolean =>
   ["replace", "revert", "reset", "delete"].includes(task.kind) ||

@@ -8,9 +8,9 @@ import { raiseDescriptorLimit } from "../../platform/linux/identity.ts";
 import { REPLAY_DESCRIPTORS, replay } from "../archive/replay.ts";
 import { type Bases, type PlainSource, SKELETON, SourceReader } from "./delta-source.ts";
 import { Skeleton } from "./replay-skeleton.ts";
+import { RestoreError } from "./restore-error.ts";
 import { SourceTree } from "./source-tree.ts";
 import { type Entry, ListWriter } from "./tree-list.ts";
-import { RestoreError } from "./restore-error.ts";
 
 export type ReplayListing = {
   /** In the order of their file ids. */

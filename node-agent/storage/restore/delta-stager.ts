@@ -31,8 +31,8 @@ import {
 } from "./delta-pages.ts";
 import { type FileReader, overlay } from "./delta-source.ts";
 import { assemble, type ContentRequest } from "./replayed-content.ts";
-import type { Entry, FileEntry } from "./tree-list.ts";
 import { RestoreError } from "./restore-error.ts";
+import type { Entry, FileEntry } from "./tree-list.ts";
 
 /** The old pages of this much are saved with one flush, before the staged ones are freed. */
 export const BATCH_BYTES: number = 16 * CHUNK_BYTES;

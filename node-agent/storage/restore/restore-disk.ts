@@ -18,8 +18,8 @@ import { findOwnMount } from "../fuse/mount-table.ts";
 import { resolveDirectory } from "../fuse/resolve-directory.ts";
 import { OPEN_DIRECTORY } from "../tree/tree.ts";
 import type { AttributeTask } from "./attributes-main.ts";
-import { addTallies, DISTURBED, EMPTY_TALLY, type Tally } from "./tally.ts";
 import { RestoreError } from "./restore-error.ts";
+import { addTallies, DISTURBED, EMPTY_TALLY, type Tally } from "./tally.ts";
 
 const PROGRESS_MS = 1_000;
 const TOOL_MS_MAX = 48 * 3_600_000;

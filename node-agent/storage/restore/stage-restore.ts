@@ -21,8 +21,8 @@ import {
   progressText,
   removeTree,
 } from "./restore-disk.ts";
-import { areOnlyRemains, leftBroken } from "./restore-journal.ts";
 import { obstacleOf } from "./restore-error.ts";
+import { areOnlyRemains, leftBroken } from "./restore-journal.ts";
 import {
   basesOfFolders,
   copySources,

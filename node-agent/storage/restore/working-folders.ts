@@ -30,8 +30,8 @@ import {
   requireSpace,
   withCopyProgress,
 } from "./restore-disk.ts";
-import { partBase } from "./restore-sets.ts";
 import { needsCopy } from "./restore-error.ts";
+import { partBase } from "./restore-sets.ts";
 import type { DirectorySource } from "./source-tree.ts";
 
 /** A file in the first working folder. */

@@ -1,13 +1,12 @@
 /** A blocking `RecordChannel` over an encrypted connection, for the resync thread. */
 
-import type { Result } from "#model/shared/result.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
 import { linuxNetwork } from "../../platform/linux/network.ts";
 import { POLLIN, POLLOUT, PollSet } from "../../platform/linux/poll.ts";
-import { Connector, type ConnectFailure, type ConnectorOptions } from "./connector.ts";
+import { type ConnectFailure, Connector, type ConnectorOptions } from "./connector.ts";
 import type { Established } from "./pollable.ts";
 import { ChannelClosed, type RecordChannel } from "./record-channel.ts";
 import { type ConnectionLost, SealedConnection } from "./sealed-connection.ts";
-import { err, ok, type Result } from "#model/shared/result.ts";
 
 const SEND_MS_MAX = 30_000;
 const CONNECT_MS_MAX = 10_000;

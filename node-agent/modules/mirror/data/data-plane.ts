@@ -25,7 +25,11 @@ export type DataPlaneEvent =
   | { readonly kind: "detached"; readonly cause: string }
   | { readonly kind: "stalled"; readonly oldestUnacknowledgedMs: number }
   | { readonly kind: "resyncAsked"; readonly attachmentId: string }
-  | { readonly kind: "resyncFailed"; readonly cause: string; readonly isUnreachable?: boolean | undefined }
+  | {
+      readonly kind: "resyncFailed";
+      readonly cause: string;
+      readonly isUnreachable?: boolean | undefined;
+    }
   | { readonly kind: "drained" }
   | { readonly kind: "flushed" }
   | { readonly kind: "flushFailed"; readonly cause: string }

@@ -7,6 +7,7 @@ const NONE: EngineMetrics = {
   operationsSubmitted: 0,
   bytesSubmitted: 0,
   bytesUnacknowledged: 0,
+  changeWaitMs: 0,
   changesAlone: 0,
   bytesAlone: 0,
   operationsApplied: 0,

@@ -20,7 +20,13 @@ import { replaceFile } from "../../../platform/files/replace-file.ts";
 import { hourStamp } from "../../system/stamps.ts";
 import { jobDigest, readCrontabs, readUnchangeableCrontabs } from "../inspection/crontabs.ts";
 import { jobKey, ownJobsOf } from "../inspection/scheduled-jobs.ts";
-import { type CrontabError, changeCrontabs, crontabStamp, errorTexts, timerStamp } from "./crontab-files.ts";
+import {
+  type CrontabError,
+  changeCrontabs,
+  crontabStamp,
+  errorTexts,
+  timerStamp,
+} from "./crontab-files.ts";
 import { CRON_PROGRAM, installJobGuard, removeJobGuard } from "./job-guard.ts";
 import { PausedJobs } from "./paused-jobs.ts";
 import type { PeerJobs } from "./peer-requests.ts";
@@ -76,7 +82,9 @@ export class ModuleJobs {
     if (jobs === undefined) await this.#begin(isPrimary);
     // Neither a promotion nor a stop must wait for the search.
     await attempt(this.paused.update(scope, isPrimary));
-    await attempt(this.switchLines(isPrimary && this.isLive && this.#jobs.isWritten).then(errorTexts));
+    await attempt(
+      this.switchLines(isPrimary && this.isLive && this.#jobs.isWritten).then(errorTexts),
+    );
     await attempt(this.#claimNamed(scope, isPrimary));
     await attempt(this.paused.update(scope, isPrimary));
     const crontabs = [...(await readCrontabs()), ...(await readUnchangeableCrontabs())];
@@ -135,7 +143,11 @@ export class ModuleJobs {
     // A new machine may serve before it has received the copy, and has then deleted no job.
     const peer = `${peerId} ${offered.machine}`;
     const isNewPeer = !jobs.isPrimary && (jobs.basePeer ?? peer) !== peer;
-    const { unsent, parts, base } = copy.nextCopy(isNewPeer ? { parts: jobs.parts } : jobs, offered.copy, jobs.isPrimary);
+    const { unsent, parts, base } = copy.nextCopy(
+      isNewPeer ? { parts: jobs.parts } : jobs,
+      offered.copy,
+      jobs.isPrimary,
+    );
     const lost = copy.jobTexts(unsent);
     const errors =
       lost.size === 0
@@ -218,7 +230,9 @@ export class ModuleJobs {
     // On the node that keeps the live data, the holds stay.
     if (jobs !== undefined && (isRetired || !jobs.isPrimary))
       errors.push(
-        ...errorTexts(await changeCrontabs(({ text }) => cron.withoutPrefix(text, cron.holdOf(moduleId)))),
+        ...errorTexts(
+          await changeCrontabs(({ text }) => cron.withoutPrefix(text, cron.holdOf(moduleId))),
+        ),
       );
     if (errors.length > 0) throw new Error(listText(errors));
     this.#nodeJobs = undefined;

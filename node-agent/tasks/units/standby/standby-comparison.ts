@@ -90,10 +90,11 @@ export class StandbyComparison {
     const unlisted = [...found.values()].filter(
       ({ path, packaged }) => packaged && !wanted.has(path),
     );
-      for (const entry of await this.#peer.entries(unlisted.map(({ path }) => path)))
-        wanted.set(entry.path, entry);
+    for (const entry of await this.#peer.entries(unlisted.map(({ path }) => path)))
+      wanted.set(entry.path, entry);
     const paths = [...wanted.keys()].filter((path) => !found.has(path));
-    for (const entry of await inventory.ask("lookUp", paths, manifest.node.scope)) found.set(entry.path, entry);
+    for (const entry of await inventory.ask("lookUp", paths, manifest.node.scope))
+      found.set(entry.path, entry);
     return { wanted, found };
   }
 

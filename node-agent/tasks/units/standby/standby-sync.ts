@@ -165,9 +165,7 @@ export class StandbySync {
         const accounts = await this.#select(manifest, selection);
         await this.#installAccounts(accounts);
         await installLogins(accounts, replaced);
-        await this.#createHomes(accounts).catch((error) =>
-          errors.push(describeError(error)),
-        );
+        await this.#createHomes(accounts).catch((error) => errors.push(describeError(error)));
         const files = await this.#select(manifest, selection);
         errors.push(...(await this.#installFiles(files, replaced, onProgress)));
       } finally {
