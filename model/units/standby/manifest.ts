@@ -76,18 +76,16 @@ export const Manifest = z.extend(
     repositories: z.array(Entry),
     /** Groups come first. */
     accounts: z.array(ManifestAccount),
-    /** Since 0.6.0. The node then offers its inventory, and `entries` has only directories. */
-    node: z.optional(
-      z.object({
-        scope: ManifestScope,
-        /** Those that the application does not need. */
-        accounts: z.array(ManifestAccount),
-        /** The files that were deleted on the previous primary, and that this node still has. */
-        obsolete: z.array(AbsolutePath),
-        /** The units and drop-ins that this node has received as a standby, and may have deleted since. */
-        received: z.array(AbsolutePath),
-      }),
-    ),
+    /** The node also offers its inventory, so `entries` has only directories. */
+    node: z.object({
+      scope: ManifestScope,
+      /** Those that the application does not need. */
+      accounts: z.array(ManifestAccount),
+      /** The files that were deleted on the previous primary, and that this node still has. */
+      obsolete: z.array(AbsolutePath),
+      /** The units and drop-ins that this node has received as a standby, and may have deleted since. */
+      received: z.array(AbsolutePath),
+    }),
   },
 );
 export type Manifest = z.infer<typeof Manifest>;

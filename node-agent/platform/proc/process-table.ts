@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { listProc, readProc, readProcAsync, readProcLink } from "./read.ts";
 
@@ -72,10 +72,6 @@ export function hasReplacedProgram(processId: number): boolean {
   const isOtherRelease = program.endsWith("/libexec/node") && program !== process.execPath;
   return isOtherRelease || program.endsWith(" (deleted)");
 }
-
-/** Unlike `process.argv`, also complete in a worker thread. */
-export const ownArguments = (): string[] =>
-  readFileSync("/proc/self/cmdline", "utf8").split("\0").slice(0, -1);
 
 export const readArguments = async (processId: number): Promise<string[]> =>
   (await readProcAsync(`${processId}/cmdline`)).split("\0");

@@ -22,9 +22,7 @@ export function withRollbackLog(
   if (set === null) return run({ trees, marker });
   try {
     // The data thread applies the backfill and the live stream.
-    if (link.call({ kind: "keepFallback", undo: set.shared }) === false) {
-      set.fail("the data process is of the previous release");
-    }
+    link.call({ kind: "keepFallback", undo: set.shared });
     // No time limit: if the source stops waiting, the next attempt cancels this one and continues.
     const writers = set.logs.map((log) => new UndoWriter(set, log, () => link.isCancelled));
     const failure = run({
@@ -33,7 +31,7 @@ export function withRollbackLog(
     });
     const isFull = failure?.errno === ERRNO.ENOSPC || failure?.errno === ERRNO.EDQUOT;
     // A reservation has given up the log itself, if that could make enough room.
-    if (isFull && !failure.reason.includes(RESERVING)) set.fail(NO_ROOM);
+    if (isFull && failure.operation !== RESERVING) set.fail(NO_ROOM);
     return failure;
   } finally {
     set.release();

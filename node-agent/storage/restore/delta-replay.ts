@@ -8,6 +8,7 @@ import { raiseDescriptorLimit } from "../../platform/linux/identity.ts";
 import { REPLAY_DESCRIPTORS, replay } from "../archive/replay.ts";
 import { type Bases, type PlainSource, SKELETON, SourceReader } from "./delta-source.ts";
 import { Skeleton } from "./replay-skeleton.ts";
+import { RestoreError } from "./restore-error.ts";
 import { SourceTree } from "./source-tree.ts";
 import { type Entry, ListWriter } from "./tree-list.ts";
 
@@ -54,7 +55,8 @@ export async function listReplayed(
     onSegment(reachedMs);
     const full = directories.find(({ work }) => spareOf(statfsSync(work)) < 0);
     if (full !== undefined && !usesReserve)
-      throw new Error(
+      throw new RestoreError(
+        "noSpace",
         `${NO_SPACE} for ${full.path}: the restore needs a reserve (${RESERVE_TEXT}). Purge set-aside files or enlarge the disk`,
       );
   });

@@ -18,6 +18,7 @@ import { findOwnMount } from "../fuse/mount-table.ts";
 import { resolveDirectory } from "../fuse/resolve-directory.ts";
 import { OPEN_DIRECTORY } from "../tree/tree.ts";
 import type { AttributeTask } from "./attributes-main.ts";
+import { RestoreError } from "./restore-error.ts";
 import { addTallies, DISTURBED, EMPTY_TALLY, type Tally } from "./tally.ts";
 
 const PROGRESS_MS = 1_000;
@@ -195,7 +196,8 @@ export async function requireSpace(
     needed.set(dev, bytes);
     const spare = spareOf(await statfs(root));
     if (bytes <= spare) continue;
-    throw new Error(
+    throw new RestoreError(
+      "noSpace",
       `not enough space for ${path}: the restore needs ${bytesText(bytes)}, and ${bytesText(Math.max(0, spare))} are available above the reserve (${RESERVE_TEXT}). Purge set-aside files or enlarge the disk`,
     );
   }

@@ -25,7 +25,11 @@ export type DataPlaneEvent =
   | { readonly kind: "detached"; readonly cause: string }
   | { readonly kind: "stalled"; readonly oldestUnacknowledgedMs: number }
   | { readonly kind: "resyncAsked"; readonly attachmentId: string }
-  | { readonly kind: "resyncFailed"; readonly cause: string }
+  | {
+      readonly kind: "resyncFailed";
+      readonly cause: string;
+      readonly isUnreachable?: boolean | undefined;
+    }
   | { readonly kind: "drained" }
   | { readonly kind: "flushed" }
   | { readonly kind: "flushFailed"; readonly cause: string }
@@ -360,7 +364,7 @@ export class DataPlane {
     }
     if (this.#loneCopy !== undefined) engine.setLoneCopy(this.#loneCopy);
     const { port, dataIsComplete } = opened.value;
-    this.#changesWhileUnmounted = opened.value.uncovered ?? "unchanged";
+    this.#changesWhileUnmounted = opened.value.uncovered;
     this.#options.onEvent({ kind: "opened", port, dataIsComplete });
     return engine;
   }
@@ -454,7 +458,7 @@ function translate(event: Exclude<EngineEvent, { kind: "attached" }>): DataPlane
     case "resyncAsked":
       return { kind: "resyncAsked", attachmentId: event.attachmentId };
     case "resyncFailed":
-      return { kind: "resyncFailed", cause: event.reason };
+      return { kind: "resyncFailed", cause: event.reason, isUnreachable: event.isUnreachable };
     case "localFault":
       return { kind: "faulted", cause: event.detail, errno: event.errno };
     case "threadFailed":

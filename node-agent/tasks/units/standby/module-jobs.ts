@@ -20,7 +20,13 @@ import { replaceFile } from "../../../platform/files/replace-file.ts";
 import { hourStamp } from "../../system/stamps.ts";
 import { jobDigest, readCrontabs, readUnchangeableCrontabs } from "../inspection/crontabs.ts";
 import { jobKey, ownJobsOf } from "../inspection/scheduled-jobs.ts";
-import { changeCrontabs, crontabStamp, failedPaths, timerStamp } from "./crontab-files.ts";
+import {
+  type CrontabError,
+  changeCrontabs,
+  crontabStamp,
+  errorTexts,
+  timerStamp,
+} from "./crontab-files.ts";
 import { CRON_PROGRAM, installJobGuard, removeJobGuard } from "./job-guard.ts";
 import { PausedJobs } from "./paused-jobs.ts";
 import type { PeerJobs } from "./peer-requests.ts";
@@ -32,11 +38,6 @@ const RETRY_MS = 60_000;
 const NOTICE = /^# Mirrorfarm copies this from (".*") on .*\n/mu;
 
 type Jobs = NonNullable<StandbyRecord["jobs"]>;
-
-const recode = ({ path, text }: copy.SharedJobs, from: BufferEncoding, to: BufferEncoding) => ({
-  path,
-  text: Buffer.from(text, from).toString(to),
-});
 
 /** Its methods that change something must not overlap. */
 export class ModuleJobs {
@@ -81,7 +82,9 @@ export class ModuleJobs {
     if (jobs === undefined) await this.#begin(isPrimary);
     // Neither a promotion nor a stop must wait for the search.
     await attempt(this.paused.update(scope, isPrimary));
-    await attempt(this.switchLines(isPrimary && this.isLive && this.#jobs.isWritten));
+    await attempt(
+      this.switchLines(isPrimary && this.isLive && this.#jobs.isWritten).then(errorTexts),
+    );
     await attempt(this.#claimNamed(scope, isPrimary));
     await attempt(this.paused.update(scope, isPrimary));
     const crontabs = [...(await readCrontabs()), ...(await readUnchangeableCrontabs())];
@@ -102,7 +105,7 @@ export class ModuleJobs {
   }
 
   /** Comments the application's lines out or in, and changes nothing else. */
-  switchLines(isLive: boolean): Promise<string[]> {
+  switchLines(isLive: boolean): Promise<CrontabError[]> {
     const known = copy.jobTexts(this.#records.read(this.#moduleId).jobs?.parts ?? []);
     return changeCrontabs((crontab) => {
       const divided = copy.divide(
@@ -117,18 +120,19 @@ export class ModuleJobs {
   }
 
   /** Undefined until this node has set its own jobs apart. */
-  offer(): PeerJobs | undefined {
+  offer(): (PeerJobs & { jobs: [] }) | undefined {
     if (this.#nodeJobs === undefined) return undefined;
     const { parts, base } = this.#jobs;
     return {
       ...{ machine: this.#machine, copy: { parts, base }, nodeJobs: this.#nodeJobs },
-      jobs: parts.map((part) => recode(copy.toConditional(part, this.#moduleId), "latin1", "utf8")),
+      // A node of 0.6.0 requires this list, and ignores it.
+      jobs: [],
       primaryJobs: this.#records.read(this.#moduleId).scheduledOrigins?.ofPrimary,
     };
   }
 
   /** The files of the peer's own cron jobs that this node lacks. */
-  lacking({ nodeJobs = [] }: PeerJobs): string[] {
+  lacking({ nodeJobs }: PeerJobs): string[] {
     const own = new Set(this.#nodeJobs?.map(([, digest]) => digest));
     return [...new Set(nodeJobs.filter(([, digest]) => !own.has(digest)).map(([path]) => path))];
   }
@@ -136,24 +140,14 @@ export class ModuleJobs {
   /** The next `claim` writes the new copy. Returns the differences that the operator must resolve. */
   async receive(peerId: string, offered: PeerJobs): Promise<string[]> {
     const jobs = this.#jobs;
-    const older = offered.jobs.map((part) =>
-      copy.fromConditional(recode(part, "utf8", "latin1"), this.#moduleId),
-    );
-    // A node of 0.5.0 offers only the jobs of its own crontabs, even as a standby.
-    if (offered.copy === undefined && jobs.isPrimary)
-      return copy
-        .withoutJobs(older, copy.jobTexts(jobs.parts))
-        .map(
-          ({ path }) =>
-            `${path} on ${peerId} has a job that runs on the live data when that standby serves: remove it, or add it here too`,
-        );
-    const others = copy.withoutJobs(jobs.parts, copy.jobTexts([...(jobs.base ?? []), ...older]));
     // A new machine may serve before it has received the copy, and has then deleted no job.
     const peer = `${peerId} ${offered.machine}`;
     const isNewPeer = !jobs.isPrimary && (jobs.basePeer ?? peer) !== peer;
-    const { unsent, parts, base } = offered.copy
-      ? copy.nextCopy(isNewPeer ? { parts: jobs.parts } : jobs, offered.copy, jobs.isPrimary)
-      : { parts: [...older, ...others], base: older, unsent: [] };
+    const { unsent, parts, base } = copy.nextCopy(
+      isNewPeer ? { parts: jobs.parts } : jobs,
+      offered.copy,
+      jobs.isPrimary,
+    );
     const lost = copy.jobTexts(unsent);
     const errors =
       lost.size === 0
@@ -180,7 +174,7 @@ export class ModuleJobs {
     // Only the comment marks identify the old lines afterwards.
     if (!areEqual(parts, jobs.parts)) errors.push(...(await this.switchLines(false)));
     // A crontab that cannot be changed keeps its old copy, which identifies its lines.
-    const failed = failedPaths(errors);
+    const failed = errors.map(({ path }) => path);
     const merged = (
       next: readonly copy.SharedJobs[] = [],
       old: readonly copy.SharedJobs[] = [],
@@ -193,9 +187,9 @@ export class ModuleJobs {
         parts: merged(parts, jobs.parts),
         base: base && merged(base, jobs.base),
         isWritten: jobs.isWritten && areEqual(merged(parts, jobs.parts), jobs.parts),
-        ...(areEqual(base, offered.copy?.parts) && { basePeer: peer }),
+        ...(areEqual(base, offered.copy.parts) && { basePeer: peer }),
       });
-    return errors;
+    return errorTexts(errors);
   }
 
   /** The held jobs, and the copies of unknown origin that the operator has not reviewed. */
@@ -232,11 +226,13 @@ export class ModuleJobs {
     const { isWritten = true, failed = [] } = this.#records.read(moduleId).jobs ?? {};
     if (!isWritten || failed.length > 0)
       errors.push(...(await this.#write(false, () => false)).errors);
-    errors.push(...(await this.switchLines(!isRetired)));
+    errors.push(...errorTexts(await this.switchLines(!isRetired)));
     // On the node that keeps the live data, the holds stay.
     if (jobs !== undefined && (isRetired || !jobs.isPrimary))
       errors.push(
-        ...(await changeCrontabs(({ text }) => cron.withoutPrefix(text, cron.holdOf(moduleId)))),
+        ...errorTexts(
+          await changeCrontabs(({ text }) => cron.withoutPrefix(text, cron.holdOf(moduleId))),
+        ),
       );
     if (errors.length > 0) throw new Error(listText(errors));
     this.#nodeJobs = undefined;
@@ -288,8 +284,8 @@ export class ModuleJobs {
         );
       return copy.withParts(divided, parts, this.#moduleId, isLive);
     }, paths);
-    await this.#update({ isWritten: true, failed: failedPaths(errors) });
-    return { errors, inherited };
+    await this.#update({ isWritten: true, failed: errors.map(({ path }) => path) });
+    return { errors: errorTexts(errors), inherited };
   }
 
   /** A job that names the application joins the copy if it was written on the primary, and is held if not. */
@@ -352,13 +348,11 @@ export class ModuleJobs {
     // The guard must know a job before the job loses its condition.
     if (parts.length > 0) await installJobGuard(moduleId, dirname(this.#records.folder));
     await this.#update({ isPrimary, ...(wasPrimary && { parts }) });
-    return errors.concat(
-      await changeCrontabs(({ path, text }) => {
-        const [read, changed = text] = changes.get(path) ?? [];
-        return read === text ? changed : text;
-      }),
-      inherited,
-    );
+    const unchanged = await changeCrontabs(({ path, text }) => {
+      const [read, changed = text] = changes.get(path) ?? [];
+      return read === text ? changed : text;
+    });
+    return errors.concat(errorTexts(unchanged), inherited);
   }
 
   /** Release 0.5.0 has put a condition before each job, and has copied the peer's to files of its own. */
