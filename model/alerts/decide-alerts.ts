@@ -6,7 +6,7 @@ import {
   type AlertTimings,
   CONDITION_KINDS,
 } from "../contract/status/alerts.ts";
-import { truncateRemedy } from "../problems/problem.ts";
+import { truncate } from "../shared/truncate.ts";
 import type { Observation } from "./conditions.ts";
 
 /** A condition that was seen and has not cleared; `alert` is null until it has lasted long enough. */
@@ -162,7 +162,7 @@ function step(input: AlertInput, observation: Observation, kind: AlertKind): Ste
     severity: RULES[kind].severity,
     moduleId,
     summary,
-    detail: truncateRemedy(detail, DETAIL_LENGTH_MAX),
+    detail: truncate(detail, DETAIL_LENGTH_MAX),
     startedAtMs: sinceMs,
     atMs: nowMs,
   });
@@ -220,7 +220,7 @@ function resolve(alert: Alert | null, summary: string, detail: string, atMs: num
       ...alert,
       status: "resolved",
       summary,
-      detail: truncateRemedy(detail, DETAIL_LENGTH_MAX),
+      detail: truncate(detail, DETAIL_LENGTH_MAX),
       atMs,
     },
   ];
@@ -235,5 +235,5 @@ export const openAlerts = (
     if (alert === null) return [];
     const finding = observations.find((one) => one.moduleId === moduleId)?.findings[kind];
     if (!finding?.isActive || kind === "failover" || kind === "restarted") return alert;
-    return { ...alert, detail: truncateRemedy(finding.detail, DETAIL_LENGTH_MAX) };
+    return { ...alert, detail: truncate(finding.detail, DETAIL_LENGTH_MAX) };
   });

@@ -6,6 +6,7 @@
  * `zod/mini` keeps the vote function small.
  */
 import * as z from "zod/mini";
+import { truncate } from "#model/shared/truncate.ts";
 import { allowing, installValidationMessages } from "#model/shared/validation.ts";
 
 // Every program that validates user input loads this file.
@@ -46,8 +47,16 @@ export const Sha256Hex = z
 export const Id = z
   .string()
   .check(z.regex(/^[A-Za-z0-9_.:-]{1,80}$/, allowing("1 to 80 letters, digits and _ . : -")));
-/** Human-readable text. */
-export const Sentence = z.string().check(z.maxLength(1000));
+/** Parsing truncates a longer text instead of rejecting it, and the whole message with it. */
+export const truncatedText = (lengthMax: number) =>
+  z.string().check(
+    z.overwrite((text) => truncate(text, lengthMax)),
+    z.maxLength(lengthMax),
+  );
+/** Human-readable text. Responses are serialized through their schemas, so producers need no limit. */
+export const Sentence = truncatedText(1000);
+/** Text that must not be truncated: a user's input, a path or a name. */
+export const ExactText = z.string().check(z.maxLength(1000));
 /** A word such as a network, resource or interface name. */
 export const Word = z.string().check(z.minLength(1), z.maxLength(128));
 /** An IP address or DNS name. Its exact syntax is validated where it is used. */

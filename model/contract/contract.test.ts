@@ -2,11 +2,11 @@ import { describe, expect, test } from "vitest";
 import * as z from "zod/mini";
 import { EnrolmentToken, parseEnrolmentToken } from "./access/enrolment.ts";
 import { canonicalRequest, parseSigner } from "./access/signature.ts";
-import { NodeCommand, Operation } from "./agent/commands.ts";
+import { CommandRequest, NodeCommand, Operation } from "./agent/commands.ts";
 import { NodeReport } from "./agent/report.ts";
 import { VoteAnswerSchema, VoteRequestSchema, WitnessRecordSchema } from "./agent/votes.ts";
 import { NodeConfiguration } from "./cluster/configuration.ts";
-import { Address, ClusterName, ModuleName } from "./common.ts";
+import { Address, ClusterName, ModuleName, Sentence } from "./common.ts";
 import { ApiError, ERROR_STATUS } from "./errors.ts";
 import { EVENT_KINDS, EventDraft, EventRecord } from "./status/events.ts";
 import { FailoverPicture } from "./status/failover.ts";
@@ -76,13 +76,28 @@ describe("events", () => {
     expect(EventDraft.safeParse({ ...draft, data: { a: { b: 1 } } }).success).toBe(false);
     const many = Object.fromEntries(Array.from({ length: 21 }, (_, i) => [`k${i}`, i]));
     expect(EventDraft.safeParse({ ...draft, data: many }).success).toBe(false);
-    expect(EventDraft.safeParse({ ...draft, text: "x".repeat(1001) }).success).toBe(false);
+    expect(EventDraft.parse({ ...draft, text: "x".repeat(1001) }).text).toHaveLength(1000);
   });
   test("drop unknown fields from newer agents", () => {
     expect(EventDraft.parse({ ...draft, mood: "good" })).toEqual(draft);
   });
   test("have kind constants that equal their keys", () => {
     for (const [key, kind] of Object.entries(EVENT_KINDS)) expect(kind).toBe(key);
+  });
+});
+
+describe("long text", () => {
+  test("is truncated only above the limit", () => {
+    expect(Sentence.parse("x".repeat(1000))).toBe("x".repeat(1000));
+    expect(Sentence.parse("x".repeat(1001))).toBe(`${"x".repeat(999)}…`);
+  });
+  test("loses a command that does not fit", () => {
+    expect(Sentence.parse(`run \`rm -r ${"/a".repeat(500)}\``)).toBe("run …");
+  });
+  test("is refused as a user's input", () => {
+    const request = (reason: string) => CommandRequest.safeParse({ kind: "stop", reason });
+    expect(request("x".repeat(1000)).success).toBe(true);
+    expect(request("x".repeat(1001)).success).toBe(false);
   });
 });
 

@@ -3,7 +3,7 @@
  * programs, and `requestId` locates the log entry.
  */
 import * as z from "zod/mini";
-import { Id, Sentence, UnixMs } from "./common.ts";
+import { Id, Sentence, truncatedText, UnixMs } from "./common.ts";
 
 /** Code to HTTP status. A code is never reused for another meaning. */
 export const ERROR_STATUS = {
@@ -44,6 +44,7 @@ export const ERROR_STATUS = {
 export type ErrorCode = keyof typeof ERROR_STATUS;
 
 const FIELDS_MAX = 60;
+const DETAILS_MAX = 60;
 
 /** A rejected value. `field` is its path in the request's body or query, such as `nodes.0.id`. */
 export const FieldError = z.object({ field: Sentence, message: Sentence });
@@ -59,7 +60,12 @@ export const ApiError = z.object({
   /** With `clockSkew`: the server's clock, so that the caller can correct itself and sign again. */
   serverTimeMs: z.optional(UnixMs),
   /** With `badModule`: every problem found, as `file:line:column: text`. */
-  details: z.optional(z.array(z.string().check(z.maxLength(4000))).check(z.maxLength(60))),
+  details: z.optional(
+    z.array(truncatedText(4000)).check(
+      z.overwrite((lines) => lines.slice(0, DETAILS_MAX)),
+      z.maxLength(DETAILS_MAX),
+    ),
+  ),
   /** The values that caused the error. */
   fields: z.optional(z.array(FieldError).check(z.maxLength(FIELDS_MAX))),
 });
@@ -106,5 +112,5 @@ export const inFields = (fields: readonly FieldError[], refusal: ApiFailure): Ap
   ...refusal,
   fields: fields
     .slice(0, FIELDS_MAX)
-    .map(({ field, message }) => ({ field: field.slice(0, 200), message: message.slice(0, 1000) })),
+    .map(({ field, message }) => ({ field: field.slice(0, 200), message })),
 });

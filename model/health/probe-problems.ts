@@ -28,11 +28,11 @@ function problemOf(
     filter === undefined
       ? "but clients reach the service"
       : `because ${firewall} blocks the probe; it has refused no known client`;
-  if (isBlocked) return newProblem("probeBlocked", `${text}, ${excuse}`.slice(0, 900));
+  if (isBlocked) return newProblem("probeBlocked", `${text}, ${excuse}`);
   return newProblem(
     switchover?.state === "clientsArrive"
       ? "serviceUnreachable: clients arrive"
       : "serviceUnreachable",
-    switchover === undefined ? text : `${text}; ${switchover.text}`.slice(0, 900),
+    switchover === undefined ? text : `${text}; ${switchover.text}`,
   );
 }

@@ -41,13 +41,6 @@ export function newProblem(key: Key, text: string, values: Record<string, unknow
   };
 }
 
-/** Drops a command that does not fit, because its beginning could name another path or all nodes. */
-export function truncateRemedy(text: string, lengthMax: number): string {
-  if (text.length <= lengthMax) return text;
-  const parts = text.slice(0, lengthMax - 1).split("`");
-  return `${(parts.length % 2 === 0 ? parts.slice(0, -1) : parts).join("`")}…`;
-}
-
 type Test = (problem: Pick<NodeProblem, "code">) => boolean;
 
 export const hasCode =

@@ -7,7 +7,8 @@ import type { HeartbeatLink, ModuleReport } from "../contract/agent/report.ts";
 import type { FailedRestore } from "../contract/jobs/backups.ts";
 import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleOnNode, ModuleView } from "../contract/status/snapshot.ts";
-import { hasCode, type ModuleAndNode, newProblem, truncateRemedy } from "../problems/problem.ts";
+import { hasCode, type ModuleAndNode, newProblem } from "../problems/problem.ts";
+import { truncate } from "../shared/truncate.ts";
 import { REASON_CHARS_MAX } from "../shared/one-sentence.ts";
 import { CHECK_SERVICE } from "./check-service.ts";
 import { isServing } from "./lifecycle.ts";
@@ -50,7 +51,7 @@ export function safeReason(why: string, readLinks: () => readonly HeartbeatLink[
   const mayPeerServe = links.length > 0 && !links.some(({ up }) => up);
   if (!mayPeerServe || !why.includes("force-primary")) return why;
   const caution = `; before a force, ${CHECK_SERVICE}`;
-  return truncateRemedy(why, REASON_CHARS_MAX - caution.length) + caution;
+  return truncate(why, REASON_CHARS_MAX - caution.length) + caution;
 }
 
 /** For the control plane, which has the reports of both nodes. */

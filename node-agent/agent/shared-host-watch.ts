@@ -93,7 +93,7 @@ async function awaitAdmission(
     verb: () => null,
   });
   const onWaiting = (text: string) => {
-    status = text.slice(0, 900);
+    status = text;
     log(`C agent this machine is not admitted yet: ${status}`);
   };
   const run = { ...agentRun, hears: [] };

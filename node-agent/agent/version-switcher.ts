@@ -128,7 +128,7 @@ export class VersionSwitcher {
     const isStaged = kind === "stop" && this.#staged.get(moduleId)?.sha256 === sha256;
     if (isStaged || runsArchive(sha256)) return null;
     const cause = this.#options.problems.all.find((problem) => problem.moduleId === moduleId);
-    return failed((cause?.text ?? `version ${version} cannot be opened`).slice(0, 900));
+    return failed(cause?.text ?? `version ${version} cannot be opened`);
   }
 
   #entry(moduleId: ModuleId): ModuleEntry | undefined {

@@ -61,7 +61,7 @@ function validate(
   address: string,
 ): ApiFailure | null {
   if (!networks.includes(network)) {
-    const remedy = `use one of: ${networks.join(", ")}`.slice(0, 900);
+    const remedy = `use one of: ${networks.join(", ")}`;
     return invalidField(`addresses.${network}`, `unknown network "${network}"`, remedy);
   }
   const bytes = parseIp(address);

@@ -62,7 +62,7 @@ export const machineRoutes = (deps: ApiDeps): readonly Route[] => [
         severity: "U",
         nodeId: n,
         actor: actorOf(caller),
-        text: text.slice(0, 900),
+        text,
       });
       return changed;
     },

@@ -4,7 +4,7 @@
  * authenticator and the listeners.
  */
 import { type Context, Hono } from "hono";
-import { type ApiError, type ApiFailure, ERROR_STATUS, failure } from "#model/contract/errors.ts";
+import { ApiError, type ApiFailure, ERROR_STATUS, failure } from "#model/contract/errors.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { type Logger, type Random, StoreError, StoreFull } from "../../state/ports.ts";
 import type { Audit } from "./audited.ts";
@@ -194,16 +194,14 @@ function headOf(c: Context): Omit<IncomingCall, "body"> {
 }
 
 function errorResponse(refusal: ApiFailure, requestId: string): Response {
-  const { code, message, remedy = "", serverTimeMs, details, fields = [] } = refusal;
-  const body: ApiError = {
-    code,
-    message,
+  const { code, remedy = "", fields } = refusal;
+  // The schema truncates long texts, and drops the fields that are not for the caller.
+  const body = ApiError.parse({
+    ...refusal,
     remedy,
     requestId,
-    ...(serverTimeMs === undefined ? {} : { serverTimeMs }),
-    ...(details === undefined ? {} : { details: [...details] }),
-    ...(fields.length === 0 ? {} : { fields: [...fields] }),
-  };
+    fields: fields?.length ? fields : undefined,
+  });
   const status = ERROR_STATUS[code];
   const headers = new Headers({ "content-type": "application/json", "cache-control": "no-store" });
   if (status === 429) {

@@ -1,5 +1,6 @@
 /** The stream of one reader (https://html.spec.whatwg.org/multipage/server-sent-events.html). */
 
+import { Change, ClusterSnapshot } from "#model/contract/status/snapshot.ts";
 import { revisionOf } from "../../operations/status/live-views.ts";
 import type { LogRange } from "../../state/ports.ts";
 import { clusterTopic } from "../../state/signals.ts";
@@ -89,7 +90,7 @@ async function* makeFrames(
       const snapshot = await live.snapshot(clusterId);
       if (snapshot === null) return;
       ({ lastSeq: seq, revision } = snapshot);
-      text += frame("snapshot", visible(snapshot), seq);
+      text += frame("snapshot", ClusterSnapshot.parse(visible(snapshot)), seq);
     }
     for (const event of await cp.events.after(clusterId, seq, EVENTS_PER_TURN_MAX)) {
       seq = event.seq;
@@ -97,7 +98,7 @@ async function* makeFrames(
     }
     const changes = await live.changes(clusterId, revision);
     if (changes === null) return;
-    for (const change of changes) text += frame("change", visible(change));
+    for (const change of changes) text += frame("change", Change.parse(visible(change)));
     revision = revisionOf(changes, revision);
     const nowMs = cp.clock.nowMs();
     if (text === "" && nowMs - sentAtMs >= PING_MS) text = ": ping\n\n";

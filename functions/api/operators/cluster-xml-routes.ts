@@ -38,7 +38,7 @@ export const clusterXmlRoutes = (deps: ApiDeps): readonly Route[] => [
       if (!parsed.ok) {
         const details = parsed.error.map(formatProblem);
         return err({
-          ...malformedRequest(details[0]?.slice(0, 900) ?? "unreadable"),
+          ...malformedRequest(details[0] ?? "unreadable"),
           details,
         });
       }

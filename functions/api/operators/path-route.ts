@@ -43,7 +43,7 @@ async function draftOf(
   const source = await storedSource(target, version);
   if (!source.ok) return source;
   const changed = edit(source.value);
-  if (!changed.ok) return err(failure("refused", changed.error.slice(0, 900)));
+  if (!changed.ok) return err(failure("refused", changed.error));
   const { files, values } = changed.value;
   const edits = { [CONFIGURATION_PATH]: textOf(files, CONFIGURATION_PATH) };
   return ok({

@@ -56,7 +56,7 @@ export async function readBackups(
   // An empty list from one node proves nothing if another node failed, because each may have its
   // own directory.
   if (answers.length === 0 || (errors.length > 0 && backups.length === 0 && !isPending)) {
-    return err(failure("refused", (warnings[0] ?? "no node has joined").slice(0, 900)));
+    return err(failure("refused", warnings[0] ?? "no node has joined"));
   }
   const lostOn = answers.find(({ value }) => value.isLost)?.nodeId;
   const notes = answers.find(({ value }) => value.notes)?.value.notes;

@@ -28,8 +28,8 @@ interface Parts {
 type Built = Result<{ bytes: Uint8Array; warnings: readonly string[] }, ApiFailure>;
 
 function invalidValues(text: string): Built {
-  const details = text.split("\n").map((line) => line.slice(0, 900));
-  return err({ ...failure("badModule", details[0] ?? ""), details: details.slice(0, 60) });
+  const details = text.split("\n");
+  return err({ ...failure("badModule", details[0] ?? ""), details });
 }
 
 export async function buildVersion(

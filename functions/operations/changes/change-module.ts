@@ -90,7 +90,7 @@ async function attempt(deps: ChangeDeps, change: Change): Promise<Outcome> {
   if (!checked.ok) return checked;
   const { bytes, config } = checked.value;
   const files = await readModuleArchive(bytes);
-  if (!files.ok) return err(failure("badModule", files.error.message.slice(0, 900)));
+  if (!files.ok) return err(failure("badModule", files.error.message));
   const listed = await readListedPaths(deps, cluster, active);
   const proposal = { moduleId, files: files.value, config, base, listed, actor };
   const review = await reviewChange(deps, cluster, proposal);
@@ -126,7 +126,7 @@ function refusalOf(
   const options = unconfirmed.map((path) => `--drop-path ${shellWord(path)}`).join(" ");
   return failure(
     "refused",
-    `${moduleId} would stop replicating ${unconfirmed.join(", ")}`.slice(0, 900),
-    `keep each path in the module, or confirm with ${options}`.slice(0, 900),
+    `${moduleId} would stop replicating ${unconfirmed.join(", ")}`,
+    `keep each path in the module, or confirm with ${options}`,
   );
 }

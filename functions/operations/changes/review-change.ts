@@ -103,6 +103,6 @@ async function conflictOf(
       ? `${id} has changed${since}: this would overwrite ${names} of ${newest}`
       : `version ${base.version} of ${id} is not stored, so this might undo a later change of ${names} in ${newest}`;
   const prefix = files ? `since version ${base.version}` : "this change";
-  const details = differenceLines(undone).map((line) => `  ${prefix}: ${line}`.slice(0, 900));
-  return { text: text.slice(0, 900), details: details.slice(0, 60) };
+  const details = differenceLines(undone).map((line) => `  ${prefix}: ${line}`);
+  return { text, details: details.slice(0, 60) };
 }

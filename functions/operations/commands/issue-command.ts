@@ -154,10 +154,7 @@ function requestText(
   const { reason, forMs } = request;
   const duration = forMs === undefined ? "" : ` for ${Math.round(forMs / 1000)} s`;
   const reasonText = reason === undefined ? "" : `: ${reason.slice(0, 400)}`;
-  return `${summary}${duration}${loss === undefined ? "" : `. ${loss.text}`}${reasonText}`.slice(
-    0,
-    900,
-  );
+  return `${summary}${duration}${loss === undefined ? "" : `. ${loss.text}`}${reasonText}`;
 }
 
 /** Null values are unknown. */

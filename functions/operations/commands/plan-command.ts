@@ -113,7 +113,7 @@ export function planCommand(
     const remedy = `repeat with the module's name as confirmation: ${module.id}`;
     const lossText = loss === null ? "" : `: ${loss.text}`;
     const text = `${kind} can lose data and requires confirmation${lossText}`;
-    return err(failure("refused", text.slice(0, 900), remedy));
+    return err(failure("refused", text, remedy));
   }
   const chosen = node ?? dataFrom;
   if (chosen === undefined) return err(invalidField("node", `${kind} needs a node`));

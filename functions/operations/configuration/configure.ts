@@ -185,7 +185,7 @@ async function timerConflict(
     const archive = await cp.blobs.get(sha256);
     const validated = archive === null ? null : await validate(archive, timers);
     if (validated === null || validated.ok) continue;
-    const text = `module ${id}: ${validated.error[0] ?? "unreadable"}`.slice(0, 900);
+    const text = `module ${id}: ${validated.error[0] ?? "unreadable"}`;
     return failure(
       "conflict",
       text,
@@ -240,7 +240,7 @@ function addressProblem({
     message: setting?.message ?? text,
   }));
   return {
-    ...inFields(fields, malformedRequest(`${first.text}${more}`.slice(0, 900), first.remedy)),
+    ...inFields(fields, malformedRequest(`${first.text}${more}`, first.remedy)),
     details: problems.map(({ text }) => text).slice(0, 60),
   };
 }
@@ -290,7 +290,7 @@ export async function checkModule(
   if (!validated.ok) {
     const [first = "unreadable"] = validated.error;
     const details = validated.error.slice(0, 60);
-    return err({ ...failure("badModule", first.slice(0, 900), "correct the file"), details });
+    return err({ ...failure("badModule", first, "correct the file"), details });
   }
   const nodes =
     upload.nodes ??
@@ -457,7 +457,7 @@ export async function storedVersionProblem(
   const config = await storedConfig(cp, validate, sha256, cluster.settings.timers);
   if (config.ok) return conflictOf(cp, validate, cluster, { id, config: config.value });
   const text = `version ${version} of ${id} cannot be applied: ${config.error}`;
-  return failure("conflict", text.slice(0, 900), "install a corrected version");
+  return failure("conflict", text, "install a corrected version");
 }
 
 /** Two modules must not share a replicated directory or an address. */
@@ -478,7 +478,7 @@ async function conflictOf(
       const remedy = cluster.modules.some((known) => known.id === module.id)
         ? "change one of the modules to remove the conflict"
         : `this would add a module named ${module.id}; if it is a new version of ${id}, install it with --name ${id}`;
-      return failure("conflict", conflict.slice(0, 900), remedy);
+      return failure("conflict", conflict, remedy);
     }
   }
   return null;

@@ -27,7 +27,7 @@ const hmac = (key: string, ...parts: string[]): string =>
   createHmac("sha256", key).update(JSON.stringify(parts)).digest("hex");
 
 const invalid = (text: string): Result<never, ApiFailure> =>
-  err(failure("badModule", text.slice(0, 900)));
+  err(failure("badModule", text));
 
 /**
  * Returns the archive to store. Missing secrets are copied from the newest version, and each masked

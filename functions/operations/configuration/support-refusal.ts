@@ -21,7 +21,7 @@ const readNodes = async (cp: ControlPlane, clusterId: string): Promise<CapableNo
   }));
 
 const refusalFor = (reason: string | null): ApiFailure | null =>
-  reason === null ? null : failure("refused", reason.slice(0, 900));
+  reason === null ? null : failure("refused", reason);
 
 export const clusterActionRefusal = async (
   cp: ControlPlane,

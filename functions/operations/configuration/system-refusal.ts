@@ -20,7 +20,7 @@ export async function systemRefusal(
     const text = `${nodeId} runs ${isWindows ? "Windows" : "Linux"}: ${reason}`;
     return failure(
       "conflict",
-      text.slice(0, 900),
+      text,
       "change the module, or choose nodes with --nodes",
     );
   }

@@ -91,7 +91,7 @@ export function chooseInstallation(findings: Findings): Discovery {
     const name = differing.includes("version") ? "version" : (differing[0] ?? "service");
     const options = new Set([...choices.values()].flatMap(({ values }) => values[name] ?? []));
     const conflict = `found different installations: set the parameter ${name} to ${[...options].join(" or ")}, and install the same version on every node`;
-    return { values: {}, notes, conflict: conflict.slice(0, 900) };
+    return { values: {}, notes, conflict };
   }
   const values = overridesOf(findings, chosen);
   const { service, version } = chosen.values;

@@ -82,5 +82,5 @@ export async function discover(
       "using listen=*: without a vip, clients or a load balancer connect to the nodes' own addresses",
     );
   }
-  return ok({ ...chosen, values, notes: notes.slice(-40).map((note) => note.slice(0, 900)) });
+  return ok({ ...chosen, values, notes: notes.slice(-40) });
 }

@@ -66,7 +66,7 @@ export function storedVersions({ cluster, moduleId }: DraftTarget): StoredVersio
 async function unpack(archive: Uint8Array): Promise<Result<ModuleFiles, ApiFailure>> {
   const files = await readModuleArchive(archive);
   if (files.ok) return ok(sourceOf(files.value));
-  return err(failure("badModule", files.error.message.slice(0, 900), "correct the file"));
+  return err(failure("badModule", files.error.message, "correct the file"));
 }
 
 /** Defaults to the newest version. */
@@ -201,7 +201,7 @@ async function attempt(
 
 function errorsOf(refusal: ApiFailure, source: DraftSource): DraftProblem[] {
   const { code, message, remedy, details, fields } = refusal;
-  const text = code === "conflict" && remedy ? `${message} (${remedy})`.slice(0, 900) : message;
+  const text = code === "conflict" && remedy ? `${message} (${remedy})` : message;
   const field = fields?.[0]?.field;
   const problems = parseProblems(details ?? [text], "error").slice(0, 60);
   return withCauses(field ? problems.map((one) => ({ ...one, field })) : problems, source);
@@ -245,9 +245,7 @@ async function changesOf(target: DraftTarget, archive: Uint8Array): Promise<stri
   const from = active === undefined ? null : await storedConfig(cp, validateModule, active.sha256);
   const to = await validateModule(archive);
   if (!to.ok) return [];
-  return describeDifferences(from?.ok ? from.value : null, to.value.config).map((line) =>
-    line.slice(0, 900),
-  );
+  return describeDifferences(from?.ok ? from.value : null, to.value.config);
 }
 
 export async function installDraft(
@@ -262,7 +260,7 @@ export async function installDraft(
   const problems = errorsOf(outcome.error, tried.value);
   const fields = problems.flatMap(fieldErrorsOf);
   if (outcome.error.code !== "badModule") return err(inFields(fields, outcome.error));
-  const details = problems.map((entry) => formatDraftProblem(entry).slice(0, 900));
+  const details = problems.map(formatDraftProblem);
   const refusal = { ...failure("badModule", details[0] ?? "", "correct the draft"), details };
   return err(inFields(fields, refusal));
 }

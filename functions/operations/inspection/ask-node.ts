@@ -14,7 +14,7 @@ export async function requireAnswer<T>(
   const { id: clusterId, nodes } = cluster.settings;
   if (!nodes.some(({ id }) => id === nodeId)) {
     const remedy = `use ${nodes.map(({ id }) => id).join(", ")}`;
-    return err(failure("notFound", `${clusterId} has no node ${nodeId}`, remedy.slice(0, 900)));
+    return err(failure("notFound", `${clusterId} has no node ${nodeId}`, remedy));
   }
   const answer = await askNode(
     cp,

@@ -52,7 +52,7 @@ export function pairOf(
   if (first === undefined || second === undefined || third !== undefined) {
     const remedy =
       all.length < 2 ? "add a node to the cluster" : `choose two of ${all.join(", ")} with --nodes`;
-    return err(invalidField("nodes", "a mirror needs exactly two nodes", remedy.slice(0, 900)));
+    return err(invalidField("nodes", "a mirror needs exactly two nodes", remedy));
   }
   if (dataFrom === undefined || dataFrom === first) return ok([first, second]);
   if (dataFrom === second) return ok([second, first]);
@@ -78,6 +78,6 @@ async function moduleErrors(
   const errors = validation.ok
     ? validation.value.problems.filter(({ severity }) => severity === "error")
     : [validation.error];
-  const findings = errors.map(({ message }) => finding("module-invalid", message.slice(0, 900)));
+  const findings = errors.map(({ message }) => finding("module-invalid", message));
   return byImpact(findings).blockers;
 }

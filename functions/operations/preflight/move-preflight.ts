@@ -58,7 +58,7 @@ export async function movePreflight(
 ): Promise<Result<MoveFindings, ApiFailure>> {
   const { cluster, module, remaining, to } = move;
   const refuse = (obstacles: readonly string[]): Result<never, ApiFailure> => {
-    const text = `cannot move ${module.id} to ${to}: ${obstacles.join("; ")}`.slice(0, 900);
+    const text = `cannot move ${module.id} to ${to}: ${obstacles.join("; ")}`;
     return err(
       failure("refused", text, "nothing was changed: correct this, or choose another node"),
     );
@@ -101,7 +101,7 @@ export async function movePreflight(
     );
   }
   return ok({
-    notes: notes.map((note) => note.slice(0, 900)),
+    notes,
     manifest: isSynced ? scopeOf(config.value) : undefined,
   });
 }

@@ -32,7 +32,7 @@ export async function withUpgradeFindings(
   const findings = pending.flatMap(({ kind, subject, text }): PreflightFinding[] => {
     const isModule = kind === "template" || kind === "edited";
     if (!isModule && !nodes.includes(subject)) return [];
-    const remedy = (isModule && obstacles.get(subject)?.slice(0, 900)) || command;
+    const remedy = (isModule && obstacles.get(subject)) || command;
     return [
       { subject: isModule ? "template" : `upgrade of ${subject}`, outcome: "green", text, remedy },
     ];

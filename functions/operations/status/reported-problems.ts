@@ -28,5 +28,5 @@ export function divergenceRefusal(
 ): ApiFailure | null {
   const found = problems.find(hasCode("diverged"));
   if (found === undefined) return null;
-  return failure("refused", `cannot ${action}: ${found.text}`.slice(0, 900), found.remedy);
+  return failure("refused", `cannot ${action}: ${found.text}`, found.remedy);
 }

@@ -25,7 +25,7 @@ export async function planPaths(
   const diverged = divergenceRefusal(`add a path to ${module.id}`, problems);
   if (diverged !== null) return err(diverged);
   const config = await storedConfig(cp, validateModule, module.sha256);
-  if (!config.ok) return err(failure("badModule", config.error.slice(0, 900)));
+  if (!config.ok) return err(failure("badModule", config.error));
   const replicated = replicatedPathsOf(config.value);
   const question = (): FilesQuestion => ({
     kind: "files",

@@ -51,8 +51,7 @@ export function previewOf(
   const title = `${active.id}: version ${from === to ? from : `${from} -> ${to}`}`;
   const dataFrom = addsPath(differences) ? primary : null;
   const aside = `an added path gets the files of ${dataFrom}, unless you name the other node. Differing files are set aside: see mirrorfarm replication aside ls ${active.id}`;
-  const lines = [title, ...differences, ...(dataFrom === null ? [] : [aside]), ...steps];
-  const summary = lines.map((line) => line.slice(0, 900));
+  const summary = [title, ...differences, ...(dataFrom === null ? [] : [aside]), ...steps];
   return {
     from,
     to,

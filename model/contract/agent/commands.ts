@@ -6,7 +6,17 @@
 import * as z from "zod/mini";
 import { MAINTENANCE_MS_MAX } from "../../quorum/maintenance.ts";
 import { VersionId, VersionNumber } from "../cluster/versions.ts";
-import { Count, Epoch, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
+import {
+  Count,
+  Epoch,
+  ExactText,
+  Id,
+  ModuleName,
+  NodeName,
+  Sentence,
+  UnixMs,
+  Word,
+} from "../common.ts";
 import { AsideRequest } from "../status/aside.ts";
 import { RepairPaths } from "../status/comparison.ts";
 import { NodeQueries } from "./node-queries.ts";
@@ -76,7 +86,7 @@ export const CommandRequest = z.object({
   seenEpoch: z.optional(Epoch),
   /** The module's name, typed by the operator to confirm possible data loss. */
   confirm: z.optional(ModuleName),
-  reason: z.optional(Sentence),
+  reason: z.optional(ExactText),
   /** `maintenance-on`, `hold`, `checker-disable`: how long. */
   forMs: z.optional(MaintenanceMs),
   aside: z.optional(AsideRequest),

@@ -8,12 +8,13 @@ import {
   Address,
   Count,
   Epoch,
+  ExactText,
   Id,
   InSync,
-  MODULES_MAX,
   ModuleName,
-  NODES_MAX,
+  MODULES_MAX,
   NodeName,
+  NODES_MAX,
   Sentence,
   Sha256Hex,
   UnixMs,
@@ -126,7 +127,7 @@ export const ReplicationFacts = z.object({
   /** A `CopyEvidence` (model/quorum/copy-evidence.ts); absent from older agents. */
   copy: z.optional(Word),
   /** Last primary only: by path, as model/directories/reported-identity.ts encodes them. */
-  identities: z.optional(z.record(z.string(), Sentence)),
+  identities: z.optional(z.record(z.string(), ExactText)),
   /** When this copy was last known to be current, by this node's clock. */
   currentAtMs: z.optional(UnixMs),
   /** The module's `<rfs sync>`, or `MACHINE_SYNC`; absent from older agents. */
@@ -140,7 +141,7 @@ export const ReplicationFacts = z.object({
   /** As primary: the changes made without the peer, and the bytes that they wrote. */
   alone: z.optional(z.object({ changes: Count, bytes: Count })),
   /** The replicated directories. */
-  trees: z.array(Sentence).check(z.maxLength(64)),
+  trees: z.array(ExactText).check(z.maxLength(64)),
 });
 export type ReplicationFacts = z.infer<typeof ReplicationFacts>;
 
@@ -166,7 +167,7 @@ export const RESOURCES_MAX = 200;
 
 /** A configured checker, running or not. No rule acts on a disabled one. */
 export const CheckerFacts = z.object({
-  name: Sentence,
+  name: ExactText,
   isEnabled: z.boolean(),
   disabledUntilMs: z.nullable(UnixMs),
 });

@@ -53,7 +53,7 @@ const ChangeReview = z.extend(Difference, {
   /** Those of them that the first version or the caller's own source has listed. */
   ownPaths: z.optional(z.array(z.string())),
   /** Only in a dry run: why `base` is stale, and the later differences that would be undone. */
-  conflict: z.optional(z.object({ text: Sentence, details: z.array(z.string()) })),
+  conflict: z.optional(z.object({ text: Sentence, details: z.array(Sentence) })),
   /** What no other module of the cluster may use. */
   claims: z.object({
     id: ModuleName,

@@ -1,5 +1,5 @@
 import * as z from "zod/mini";
-import { Count, NodeName, Sentence, UnixMs, Word } from "../common.ts";
+import { Count, ExactText, NodeName, Sentence, UnixMs, Word } from "../common.ts";
 
 export const RuleView = z.object({
   name: z.string(),
@@ -22,7 +22,7 @@ export const CheckerChange = z.object({
   nodeId: z.nullable(NodeName),
   kind: z.enum(["result", "action", "skippedAction"]),
   /** Null for an action. */
-  resource: z.nullable(Sentence),
+  resource: z.nullable(ExactText),
   /** The result or the action. */
   value: Word,
   text: Sentence,

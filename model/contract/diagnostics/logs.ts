@@ -1,6 +1,6 @@
 import * as z from "zod/mini";
 import { MissingNode } from "../agent/node-queries.ts";
-import { Count, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
+import { Count, ExactText, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
 import { Severity } from "../status/events.ts";
 
 export const LOG_ENTRIES_DEFAULT = 200;
@@ -16,7 +16,7 @@ const OutputLine = z.object({ offset: Count, text: z.string() });
 export type OutputLine = z.infer<typeof OutputLine>;
 
 export const ScriptRun = z.object({
-  script: Sentence,
+  script: ExactText,
   /** Null while it runs, or if the agent restarted meanwhile. */
   endedAtMs: z.nullable(UnixMs),
   exitCode: z.nullable(z.int()),
@@ -27,13 +27,13 @@ export const ScriptRun = z.object({
   /** Earlier output that only the node's log file holds. */
   omittedBytes: Count,
   /** In the module's log directory. */
-  file: Sentence,
+  file: ExactText,
 });
 export type ScriptRun = z.infer<typeof ScriptRun>;
 
 export const LogEntry = z.object({
   /** A run is returned again, under the same id, when it prints more or ends. */
-  id: Sentence,
+  id: ExactText,
   atMs: UnixMs,
   nodeId: NodeName,
   moduleId: ModuleName,

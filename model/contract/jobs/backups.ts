@@ -1,7 +1,17 @@
 /** Backups of mirrors. A `Repository` holds secrets: only the module's nodes ever receive one. */
 import * as z from "zod/mini";
 import { allowing } from "#model/shared/validation.ts";
-import { Count, Epoch, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
+import {
+  Count,
+  Epoch,
+  ExactText,
+  Id,
+  ModuleName,
+  NodeName,
+  Sentence,
+  UnixMs,
+  Word,
+} from "../common.ts";
 
 export const BACKUP_EVERY_MS = 3_600_000;
 /** The defaults of continuous backups. */
@@ -119,7 +129,7 @@ export const BackupFacts = z.object({
   /** Since this time, no stored base is known to lead to this primary's writes. Since 0.6.0. */
   gap: z.optional(z.object({ atMs: UnixMs })),
   /** Differs between nodes that do not share a directory. Since 0.5.0. */
-  repositoryId: z.optional(Sentence),
+  repositoryId: z.optional(ExactText),
 });
 export type BackupFacts = z.infer<typeof BackupFacts>;
 

@@ -1,6 +1,6 @@
 /** Moving all that runs on a node into a machine: the nodes' evidence, and the plan's section. */
 import * as z from "zod/mini";
-import { Address, Count, NodeName, Sentence, Word } from "../common.ts";
+import { Address, Count, ExactText, NodeName, Sentence, Word } from "../common.ts";
 import { AbsolutePath, listOf, Port, UnitName } from "./protect-terms.ts";
 
 export const MACHINE_UNITS_MAX = 2_000;
@@ -49,7 +49,7 @@ export const SourceRequest = z.object({
 export type SourceRequest = z.infer<typeof SourceRequest>;
 
 /** `command` is the line to run on the server. It contains a secret. */
-export const SourceInvitation = z.object({ node: NodeName, command: Sentence });
+export const SourceInvitation = z.object({ node: NodeName, command: ExactText });
 export type SourceInvitation = z.infer<typeof SourceInvitation>;
 
 const Routes = listOf(z.object({ to: Word, via: z.nullable(Word) }), MACHINE_ITEMS_MAX);

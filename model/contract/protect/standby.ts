@@ -1,7 +1,7 @@
 /** The work that makes a mirror's other node able to run the application, and that proves it. */
 
 import * as z from "zod/mini";
-import { Count, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
+import { Count, ExactText, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
 import { MachineChange, PatchRun } from "../jobs/patching.ts";
 import { AbsolutePath, listOf, UnitName } from "./protect-terms.ts";
 
@@ -149,7 +149,7 @@ export type Lacking = z.infer<typeof Lacking>;
 export const Provision = z.object({
   packages: z.array(z.pick(NeededPackage, { name: true, version: true, role: true })),
   paths: z.array(z.extend(NeededPath, { isReplaced: z.boolean() })),
-  images: z.array(Sentence),
+  images: z.array(ExactText),
   jobCount: Count,
   /** The other differences, by their kind. Absent if a node has no inventory yet. Since 0.6.0. */
   differences: z.optional(

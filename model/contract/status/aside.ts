@@ -1,6 +1,6 @@
 /** Files that resyncs have set aside on a node. One resync makes one set. */
 import * as z from "zod/mini";
-import { Count, Id, NodeName, Sentence, UnixMs } from "../common.ts";
+import { Count, ExactText, Id, NodeName, UnixMs } from "../common.ts";
 
 export const ASIDE_SETS_REPORTED = 5;
 export const ASIDE_PATHS_REPORTED = 10;
@@ -9,11 +9,11 @@ export const AsideSet = z.object({
   id: z.string(),
   atMs: UnixMs,
   /** Where the set is stored on the node. */
-  folder: Sentence,
+  folder: ExactText,
   /** A directory counts as one entry. */
   entries: Count,
   /** The original paths of the first entries. */
-  paths: z.array(Sentence).check(z.maxLength(ASIDE_PATHS_REPORTED)),
+  paths: z.array(ExactText).check(z.maxLength(ASIDE_PATHS_REPORTED)),
   /** The restore that replaced these files, if an undo can bring them back. Since 0.7.0. */
   restoreJobId: z.optional(Id),
 });

@@ -3,7 +3,7 @@
  * primary also sends them to the secondary so that they survive a failover.
  */
 import * as z from "zod/mini";
-import { Count, Id, Sentence, UnixMs } from "../common.ts";
+import { Count, ExactText, Id, Sentence, UnixMs } from "../common.ts";
 
 /** How many differences a result lists individually. */
 export const NAMED_MAX = 8;
@@ -19,7 +19,7 @@ export const FoundDifference = z.object({
   /** The number of the replicated directory in the module's file, from 0. */
   tree: Count,
   /** Relative to the replicated directory; for display. */
-  path: Sentence,
+  path: ExactText,
   /** `missing`: the other node lacks it; `extra`: only the other node has it. */
   kind: z.enum(["missing", "extra", "attributes", "content"]),
   /** The first differing block; null if the difference concerns the entire file. */

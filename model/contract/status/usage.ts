@@ -1,6 +1,6 @@
 /** A node's CPU, memory and disk figures. They travel with its reports and never cause one. */
 import * as z from "zod/mini";
-import { Count, MODULES_MAX, ModuleName, Sentence } from "../common.ts";
+import { Count, ExactText, ModuleName, MODULES_MAX } from "../common.ts";
 
 export const DISKS_MAX = 32;
 
@@ -17,7 +17,7 @@ export type DiskSpace = z.infer<typeof DiskSpace>;
 /** A file system that holds replicated directories or the agent's state directory. */
 export const DiskUsage = z.object({
   /** The mount point, or the directory itself until that has been measured. */
-  path: Sentence,
+  path: ExactText,
   /** The mirrors that have data on it. */
   modules: z.array(ModuleName).check(z.maxLength(MODULES_MAX)),
   isStateDisk: z.optional(z.boolean()),

@@ -17,12 +17,11 @@ export type PathEvidence = {
   readonly problems: readonly NodeProblem[];
 };
 
-const TEXT_LENGTH_MAX = 900;
 const MOVE =
   "stop the application, move the file with any journal to a directory of the application's own, configure the new path, and add that directory";
 
 const refuse = (text: string, remedy?: string): Result<never, ApiFailure> =>
-  err(failure("badModule", text.slice(0, TEXT_LENGTH_MAX), remedy));
+  err(failure("badModule", text, remedy));
 
 /** A truncated command could name another path. */
 function addCommand(moduleId: string, paths: readonly string[]): string {

@@ -29,7 +29,7 @@ function needsOf(inspection: Inspection, primary: Survey): Need[] {
     );
     if (account === undefined || isFixedId(account.id)) return;
     const need = needs.get(`${kind} ${account.name}`) ?? { kind, account, evidence: [] };
-    if (need.evidence.length < 3) need.evidence.push(evidence.slice(0, 900));
+    if (need.evidence.length < 3) need.evidence.push(evidence);
     needs.set(`${kind} ${account.name}`, need);
   };
   for (const { kind, key, by } of inspection.accounts) add(kind, key, `runs ${by}`);

@@ -201,7 +201,7 @@ function planHostname({ inspection, choice, nodes }: PlanInput): ProtectionPlan[
     ...(path === undefined ? [] : [`part of ${path}`]),
     ...(files.length === 0 ? [] : [`occurs in ${listText(files)}`]),
   ];
-  return { value: hostname, evidence: evidence.map((text) => text.slice(0, 900)) };
+  return { value: hostname, evidence };
 }
 
 function checkSandboxes({ surveys, nodes }: PlanInput): Finding[] {

@@ -119,7 +119,7 @@ function describe(sightings: readonly Sighting[]): string[] {
     .map(([source, seen]) => {
       const subjects = [...new Set(seen.map(({ by }) => by))];
       const more = subjects.length > 2 ? ` and ${subjects.length - 2} more` : "";
-      return PHRASES[source](subjects.slice(0, 2).join(", ") + more).slice(0, 900);
+      return PHRASES[source](subjects.slice(0, 2).join(", ") + more);
     });
 }
 

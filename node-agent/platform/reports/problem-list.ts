@@ -1,6 +1,7 @@
 import { type NodeProblem, PROBLEMS_MAX } from "#model/contract/status/problems.ts";
-import { type Problem, type ProblemCode, truncateRemedy } from "#model/problems/problem.ts";
+import type { Problem, ProblemCode } from "#model/problems/problem.ts";
 import { areEqual } from "#model/shared/equal.ts";
+import { truncate } from "#model/shared/truncate.ts";
 import { sentence } from "./sentence.ts";
 
 const keyOf = (code: string, scope = ""): string => `${scope}/${code}`;
@@ -42,6 +43,6 @@ export function reportedProblems(problems: readonly NodeProblem[]): NodeProblem[
     text: sentence(problem.text),
     ...(problem.remedy === undefined
       ? {}
-      : { remedy: truncateRemedy(problem.remedy, REMEDY_LENGTH_MAX) }),
+      : { remedy: truncate(problem.remedy, REMEDY_LENGTH_MAX) }),
   }));
 }

@@ -133,7 +133,7 @@ export class ProtectTask implements NodeTask {
 
   async #poll(key: string, action: () => Promise<string>): Promise<ProtectProgress> {
     const ended = await Promise.race([this.#once(key, action), sleep(ANSWER_WAIT_MS, null)]);
-    return ended ?? { state: "running", text: this.#machine.progress.slice(0, 900) };
+    return ended ?? { state: "running", text: this.#machine.progress };
   }
 
   /** A standby that the control plane cannot reach would take over when this node stops. */

@@ -156,4 +156,4 @@ const asCertificate = (certificate: X509Certificate): Certificate =>
   Certificate.fromBER(certificate.raw);
 
 const refuse = (reason: string): Result<never, ApiFailure> =>
-  err(failure("forbidden", `cannot verify the Azure instance identity: ${reason}`.slice(0, 900)));
+  err(failure("forbidden", `cannot verify the Azure instance identity: ${reason}`));

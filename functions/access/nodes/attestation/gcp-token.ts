@@ -73,6 +73,6 @@ const refuse = (reason: string): Result<never, ApiFailure> =>
   err(
     failure(
       "forbidden",
-      `cannot verify the Google Cloud instance identity: ${reason}`.slice(0, 900),
+      `cannot verify the Google Cloud instance identity: ${reason}`,
     ),
   );

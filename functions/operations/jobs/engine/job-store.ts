@@ -97,7 +97,7 @@ export async function clusterConflict(
   if (activity === undefined) return null;
   return failure(
     "conflict",
-    `${clusterId} is busy: ${activity}`.slice(0, 900),
+    `${clusterId} is busy: ${activity}`,
     "wait until it ends",
   );
 }
@@ -126,7 +126,7 @@ export async function storeJob(
   const marker = { scope, jobId: job.id, createdAtMs: job.createdAtMs, clusterId };
   const isStored =
     (await markers(cp).write(EVERYWHERE, markerId, 0, marker)) &&
-    (await jobs(cp).write(scope, job.id, 0, job));
+    (await jobs(cp).write(scope, job.id, 0, Job.parse(job)));
   if (!isStored) return err(failure("conflict", "another job is starting", "retry in a minute"));
   const finished = (await jobs(cp).list(scope))
     .filter(({ value }) => value.state !== "running" && value.subject === job.subject)

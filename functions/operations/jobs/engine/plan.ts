@@ -32,7 +32,7 @@ export const taskOf = (
 });
 
 export const refuse = (text: string, remedy?: string): Planned<never> =>
-  err(failure("refused", text.replace(/\.$/, "").slice(0, 900), remedy));
+  err(failure("refused", text.replace(/\.$/, ""), remedy));
 
 export const moduleNotFound = (clusterId: string, moduleId: string): Planned<never> =>
   err(failure("notFound", `module ${moduleId} not found in cluster ${clusterId}`));

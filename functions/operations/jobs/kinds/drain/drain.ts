@@ -42,7 +42,7 @@ export async function drainPlan(
   const names = cluster.value.settings.nodes.map(({ id }) => id);
   if (!names.includes(nodeId)) {
     const text = `node ${nodeId} not found in cluster ${clusterId}`;
-    return err(failure("notFound", text, `its nodes: ${names.join(", ")}`.slice(0, 900)));
+    return err(failure("notFound", text, `its nodes: ${names.join(", ")}`));
   }
   const views = (await readViews(deps, clusterId)).filter(({ configuration }) =>
     configuration.nodes.includes(nodeId),

@@ -41,7 +41,7 @@ async function checkTarget(
   );
   if (checked.ok) return checked;
   if (!Array.isArray(checked.error)) return retryLater(checked.error.message);
-  return err(failure("refused", checked.error.join("; ").slice(0, 900)));
+  return err(failure("refused", checked.error.join("; ")));
 }
 
 async function prepare(cp: ControlPlane, move: ModuleMove): Outcome {

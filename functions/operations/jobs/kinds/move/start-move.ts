@@ -95,9 +95,9 @@ function requestProblem({ cluster, module, from, to }: Request): ApiFailure | nu
   const unknown = [from, to].find((node) => !names.includes(node));
   if (unknown !== undefined) {
     const text = `node ${unknown} not found in cluster ${cluster.settings.id}${didYouMean(unknown, names)}`;
-    return failure("notFound", text, `its nodes: ${names.join(", ")}`.slice(0, 900));
+    return failure("notFound", text, `its nodes: ${names.join(", ")}`);
   }
-  const members = `${id} is installed on ${nodes.join(", ")}`.slice(0, 900);
+  const members = `${id} is installed on ${nodes.join(", ")}`;
   if (!nodes.includes(from)) return invalidField("from", `${from} is not a node of ${id}`, members);
   if (nodes.includes(to)) {
     const remedy = `choose another node, or change the primary with mirrorfarm module switch ${id}`;
@@ -108,14 +108,14 @@ function requestProblem({ cluster, module, from, to }: Request): ApiFailure | nu
   const after = [...nodes.filter((node) => node !== from), to].join(",");
   const remedy = `run mirrorfarm module install ${id}.safe --nodes ${after} (module export saves that file)`;
   const text = `only a mirror can be moved; ${id} is a ${mode} module`;
-  return failure("refused", text, remedy.slice(0, 900));
+  return failure("refused", text, remedy);
 }
 
 function stateProblem(view: ModuleView, move: Move): ApiFailure | null {
   const { id, witness } = view;
   const remaining = remainingNode(view, move);
   const refuse = (reason: string, remedy: string): ApiFailure =>
-    failure("refused", `cannot move ${id}: ${reason.replace(/\.$/, "")}`.slice(0, 900), remedy);
+    failure("refused", `cannot move ${id}: ${reason.replace(/\.$/, "")}`, remedy);
   if (witness?.primary == null) {
     const remedy = "start it, or uninstall it and install it with other --nodes";
     return refuse("it has no primary yet", remedy);

@@ -53,7 +53,7 @@ function failedRestoreOf(
   );
   return {
     id: job.id,
-    command: repeatCommand(job, from).slice(0, 900),
+    command: repeatCommand(job, from),
     epoch: view.witness?.epoch ?? 0,
     lacksData: isRebuild(job) || isStranded,
   };

@@ -134,5 +134,5 @@ async function siteSettingsProblem(
   if (changes.length === 0) return null;
   const text = `a rollout does not change modes, virtual IPs or directories (${changes.join("; ")})`;
   const remedy = "make site settings parameters, or use module install and module restart";
-  return failure("refused", text.slice(0, 900), remedy);
+  return failure("refused", text, remedy);
 }

@@ -68,7 +68,7 @@ export async function rolloutPlan(
   const view = await readView(deps, canary, moduleId);
   const unfit = view === null ? null : cannotRestartReason(view);
   if (unfit !== null) {
-    const text = `${canary} cannot be the canary: ${unfit.replace(/\.$/, "")}`.slice(0, 900);
+    const text = `${canary} cannot be the canary: ${unfit.replace(/\.$/, "")}`;
     return err(
       inField("clusters.0", failure("refused", text, "choose a healthy cluster as the canary")),
     );

@@ -116,7 +116,7 @@ async function canaryPlan(
   if (obstacle !== null) return refuse(`cannot upgrade ${clusterId}: ${obstacle}`);
   if (!hasWork) return finished;
   const kept = survey.pending.filter(({ subject }) => survey.obstacles.has(subject));
-  const expected = resultOf({ ...survey, pending: kept }, version).text.slice(0, 900);
+  const expected = resultOf({ ...survey, pending: kept }, version).text;
   const preview = (): JobStep[] => [
     ...packageSteps(survey, views),
     ...planChanges(views, { restarts, behind, rehearses }),
