@@ -95,12 +95,17 @@ describe("addresses", () => {
     "fe80::1%eth0",
     "1:2:3:4:5:6:7:8:9",
     "1:2:3:4:5:6:7::8",
+    "::ffff:192.0.2.01",
+    "::ffff:0xc0.0.2.1",
+    "::ffff:192.0.2.1%eth0",
+    "192.0.2.1::",
   ])("%s is invalid", (text) => {
     expect(parseAddress(text).ok).toBe(false);
   });
   test("IPv6 is parsed into sixteen bytes", () => {
     expect(parseIpv6("1:2:3:4:5:6:7:8")).toEqual([0, 1, 0, 2, 0, 3, 0, 4, 0, 5, 0, 6, 0, 7, 0, 8]);
     expect(parseIpv6("ff00::1")).toEqual([255, ...Array.from({ length: 14 }, () => 0), 1]);
+    expect(parseIpv6("::192.0.2.1")).toEqual([...Array(12).fill(0), 192, 0, 2, 1]);
   });
 });
 
