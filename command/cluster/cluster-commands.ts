@@ -5,7 +5,7 @@ import { type ClusterNode, TimerProfile } from "#model/contract/cluster/configur
 import { Address, NodeName } from "#model/contract/common.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { nodeApi } from "#model/contract/routes/node.ts";
-import { decodeText } from "#model/module-file/decode-text.ts";
+import { decodeModuleText } from "#model/module-file/decode-module-text.ts";
 import { clusterHealthLabel } from "#model/states/module-health.ts";
 import { tieBreakerText } from "#model/states/tie-breaker.ts";
 import { remainingAddresses } from "../cloud/address/remaining-address.ts";
@@ -146,7 +146,7 @@ async function importXml(
   file: string,
   options: ConfirmOptions,
 ): Promise<void> {
-  const xml = decodeText(await readInputFile(file));
+  const xml = decodeModuleText(await readInputFile(file));
   if (xml === null)
     throw new CliError(EXIT.usage, `${file} has an unknown text encoding`, "save it as UTF-8");
   const api = session.api(name);

@@ -11,7 +11,7 @@ import { type ParseOptions, parseUserConfig } from "../module/parse-user-config.
 import { formatProblem, type Problem, ProblemCollector } from "../module/problem.ts";
 import { isWindowsModule, WINDOWS_MIRROR } from "../module/systems.ts";
 import { err, ok, type Result } from "../shared/result.ts";
-import { decodeText } from "./decode-text.ts";
+import { decodeModuleText } from "./decode-module-text.ts";
 import { type ArchiveError, CONFIGURATION_PATH, type ModuleFiles } from "./module-files.ts";
 import { readModuleArchive } from "./read-module-archive.ts";
 import { redactedPaths } from "./redacted-paths.ts";
@@ -61,7 +61,7 @@ function parseConfiguration(
   options: Omit<ParseOptions, "file">,
 ): Result<{ config: ModuleConfig; warnings: readonly Problem[] }, ModuleError> {
   const bytes = files.find(({ path }) => path === CONFIGURATION_PATH)?.bytes;
-  const text = bytes === undefined ? null : decodeText(bytes);
+  const text = bytes === undefined ? null : decodeModuleText(bytes);
   if (text === null) {
     const message = `${CONFIGURATION_PATH} is not UTF-8 text: save it as UTF-8, or name its encoding in the XML declaration`;
     return err({ kind: "archive", error: { kind: "damaged", message } });

@@ -13,7 +13,7 @@ import {
   type Values,
 } from "../module/parameters/values.ts";
 import { err, ok, type Result } from "../shared/result.ts";
-import { decodeText } from "./decode-text.ts";
+import { decodeModuleText } from "./decode-module-text.ts";
 import { CONFIGURATION_PATH, type ModuleFiles, PathRegister } from "./module-files.ts";
 import { readModuleArchive } from "./read-module-archive.ts";
 import { SECRETS_PATH, secretsOf, withSecrets } from "./secrets-file.ts";
@@ -25,7 +25,7 @@ export const VALUES_PATH = "conf/parameters.env";
 /** Empty if absent or undecodable. */
 export function textOf(files: ModuleFiles, path: string): string {
   const bytes = files.find((file) => file.path === path)?.bytes;
-  return (bytes && decodeText(bytes)) ?? "";
+  return (bytes && decodeModuleText(bytes)) ?? "";
 }
 
 export const withText = (files: ModuleFiles, path: string, text: string): ModuleFiles => [
@@ -43,7 +43,7 @@ export const valuesOf = (files: ModuleFiles): Result<Values, string> =>
   );
 
 export function readValues(bytes: Uint8Array, file: string): Result<Values, string> {
-  const text = decodeText(bytes);
+  const text = decodeModuleText(bytes);
   return text === null ? err(`cannot read ${file}: save it as UTF-8`) : parseValues(text, file);
 }
 

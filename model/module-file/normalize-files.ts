@@ -1,6 +1,6 @@
 /** Undoes what archivers, editors and operating systems do to a module's files. */
 import { Buffer } from "node:buffer";
-import { decodeText } from "./decode-text.ts";
+import { decodeModuleText } from "./decode-module-text.ts";
 import { CONFIGURATION_PATH, type ModuleFile, type ModuleFiles } from "./module-files.ts";
 
 const JUNK_FILES = [
@@ -29,7 +29,7 @@ export function topFolder(paths: readonly string[]): string {
 export const normalizeFiles = (files: ModuleFiles): ModuleFiles =>
   files.map((file) => {
     if (file.path.startsWith("bin/")) return normalizeScript(file);
-    const text = file.path === CONFIGURATION_PATH ? decodeText(file.bytes) : null;
+    const text = file.path === CONFIGURATION_PATH ? decodeModuleText(file.bytes) : null;
     return text === null ? file : { ...file, bytes: Buffer.from(text) };
   });
 
@@ -37,7 +37,7 @@ export const normalizeFiles = (files: ModuleFiles): ModuleFiles =>
 function normalizeScript(file: ModuleFile): ModuleFile {
   // Latin-1 maps bytes to characters one to one, so text in any 8-bit encoding is preserved.
   const raw = Buffer.from(file.bytes).toString("latin1");
-  const decoded = /^(\xef\xbb\xbf|\xff\xfe|\xfe\xff)/u.test(raw) ? decodeText(file.bytes) : null;
+  const decoded = /^(\xef\xbb\xbf|\xff\xfe|\xfe\xff)/u.test(raw) ? decodeModuleText(file.bytes) : null;
   const text = decoded === null ? raw : Buffer.from(decoded).toString("latin1");
   const hasInterpreter = text.startsWith("#!");
   const isShellName = /\/[^./]+(\.sh)?$/u.test(file.path);

@@ -49,6 +49,7 @@ test.each<[string, Variant]>([
   ["Windows-1252", { xml: Buffer.from(declared("windows-1252").replace("€", "\x80"), "latin1") }],
   ["UTF-16", { xml: utf16(declared("UTF-16")), script: utf16(SCRIPT) }],
   ["big-endian UTF-16", { xml: utf16(XML).swap16() }],
+  ["UTF-16 without a byte order mark", { xml: Buffer.from(XML, "utf16le") }],
   ["UTF-8 declared as UTF-16", { xml: declared("utf-16") }],
   ["UTF-8 declared as ISO-8859-1", { xml: declared("ISO-8859-1") }],
   ["Notepad", { xml: `\ufeff${XML}`, script: `\ufeff${SCRIPT.replaceAll("\n", "\r\n")}` }],
