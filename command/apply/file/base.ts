@@ -2,20 +2,19 @@
  * The base of an export: a fingerprint of each setting at that time, and each module's version.
  * With it, `apply` tells an edit of the file from a later change on the control plane. Pure.
  */
-import { hash } from "node:crypto";
 import * as z from "zod/mini";
 import type { BaseVersion, VersionId } from "#model/contract/cluster/versions.ts";
 import { ClusterName, ModuleName } from "#model/contract/common.ts";
 import { fields, named } from "./field-types.ts";
+import { FINGERPRINTS_PATTERN, Fingerprints, formatFingerprints, type Setting } from "./fingerprints.ts";
 import type { Path } from "./yaml-tree.ts";
 
-const HALF = 5;
 const DAMAGED = "this is not what export wrote: export again, or delete base";
-const Fingerprints = z.string(DAMAGED).check(z.regex(/^v1:(?:[\w-]{10})*$/, DAMAGED));
+/** A module's version number and the beginning of its hash, such as `3-0123456789ab`. */
 const Version = z.string(DAMAGED).check(z.regex(/^\d{1,9}-[0-9a-f]{12}$/, DAMAGED));
 
 const ScopeBase = fields({
-  settings: Fingerprints,
+  settings: z.string(DAMAGED).check(z.regex(FINGERPRINTS_PATTERN, DAMAGED)),
   modules: z.optional(named(ModuleName, Version)),
 });
 export type ScopeBase = z.infer<typeof ScopeBase>;
@@ -28,16 +27,21 @@ export const FleetBase = fields({
 
 /** The control plane compares these with the module's base version. */
 const VERSIONED = /^modules\/[^/]+\/(values|template|file)$/;
+/** Mappings that count as one setting. */
 const WHOLE = /^(addressSettings|nodes\/[^/]+|channels\/[^/]+\/[^/]+)$/;
-/** Present if the export could read the roles. */
-const ROLES = ["roles"];
+/** Recorded if the export could read the roles. */
+const ROLES_MARKER: Setting = { key: ["roles"], value: ["roles"] };
 
 const isMapping = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
+const isSection = (value: unknown, path: Path): value is Record<string, unknown> =>
+  isMapping(value) && !WHOLE.test(path.join("/"));
+
+/** The keys of the settings in `value`, which stands at `path`. */
 function keysOf(value: unknown, path: Path = []): Path[] {
   if (value === undefined || VERSIONED.test(path.join("/"))) return [];
-  if (!isMapping(value) || WHOLE.test(path.join("/"))) return [path];
+  if (!isSection(value, path)) return [path];
   return Object.entries(value).flatMap(([name, entry]) => keysOf(entry, [...path, name]));
 }
 
@@ -48,16 +52,13 @@ const valueAt = (root: unknown, path: Path): unknown =>
     return Object.hasOwn(value, name) ? value[name] : undefined;
   }, root);
 
-const digest = (value: unknown): string =>
-  hash("sha256", JSON.stringify(value), "base64url").slice(0, HALF);
-
 export function baseOf(
   described: unknown,
   hasRoles: boolean,
   modules: readonly (VersionId & { readonly id: string })[] = [],
 ): ScopeBase {
-  const entries = keysOf(described).map((key) => digest(key) + digest(valueAt(described, key)));
-  const settings = `v1:${[...entries, ...(hasRoles ? [digest(ROLES).repeat(2)] : [])].join("")}`;
+  const entries = keysOf(described).map((key) => ({ key, value: valueAt(described, key) }));
+  const settings = formatFingerprints(hasRoles ? [...entries, ROLES_MARKER] : entries);
   const versions = modules.map(({ id, version, sha256 }) => [
     id,
     `${version}-${sha256.slice(0, 12)}`,
@@ -77,20 +78,20 @@ export function staleKeys(
   live: unknown,
   prefix: Path,
 ): string[] {
-  const entries = base.settings.slice("v1:".length).match(/.{10}/g) ?? [];
-  const recorded = new Map(entries.map((entry) => [entry.slice(0, HALF), entry.slice(HALF)]));
-  if (/^(users|groups)$/.test(`${prefix[0]}`) && !recorded.has(digest(ROLES))) return [];
+  const exported = new Fingerprints(base.settings);
+  const isRole = prefix[0] === "users" || prefix[0] === "groups";
+  if (isRole && !exported.has(ROLES_MARKER.key)) return [];
   const keys = [declared, live].flatMap((root) => keysOf(valueAt(root, prefix), prefix));
   const stale = keys.flatMap((key) => {
-    const [wanted, current] = [valueAt(declared, key), valueAt(live, key)];
-    const isRepeated = JSON.stringify(wanted) === JSON.stringify(current ?? false);
+    const current = valueAt(live, key);
     // Below a `false`, each live key is checked by itself.
-    const isSection = isMapping(current) && !WHOLE.test(key.join("/"));
-    if (wanted === undefined || isRepeated || isSection) return [];
-    const before = recorded.get(digest(key));
-    if (before === (current === undefined ? undefined : digest(current))) return [];
-    const verb = current === undefined ? "removed" : before === undefined ? "added" : "changed";
-    return `${key.join(".")} has been ${verb} since the export`;
+    if (isSection(current, key) || !overwrites(valueAt(declared, key), current)) return [];
+    const change = exported.changeOf({ key, value: current });
+    return change === null ? [] : `${key.join(".")} has been ${change} since the export`;
   });
   return [...new Set(stale)];
 }
+
+/** A file leaves an omitted setting alone, and writes `false` for an absent one. */
+const overwrites = (wanted: unknown, current: unknown): boolean =>
+  wanted !== undefined && JSON.stringify(wanted) !== JSON.stringify(current ?? false);
