@@ -19,6 +19,7 @@ import {
   hasMirror,
   loginsOf,
 } from "./choices.ts";
+import { decideSavedProject } from "./decide-saved-project.ts";
 import {
   deploy,
   isUndeployed,
@@ -165,14 +166,7 @@ async function prepareProject(
   options: CloudOptions,
 ): Promise<{ choices: Choices; isNew: boolean }> {
   const api = session.api(name);
-  const controlPlane = await nullIfMissing(api.call(cloudApi.provisioning));
-  if (controlPlane === null) {
-    throw new CliError(
-      EXIT.conflict,
-      "--cloud needs a control plane of release 0.3.0 or later",
-      "upgrade it",
-    );
-  }
+  const controlPlane = await api.call(cloudApi.provisioning);
   const request = { session, name, directory, options, controlPlane };
   const saved = readChoices(directory);
   if (saved !== null && saved.cluster !== name) {
@@ -195,37 +189,55 @@ async function prepareProject(
   }
   requireUsable(session, controlPlane);
   const isNew = (await nullIfMissing(api.snapshot())) === null;
-  if (saved === null) {
-    if (!isNew) {
-      throw new CliError(
-        EXIT.conflict,
-        `cluster ${name} already exists`,
-        "to continue its creation, name its project with --directory",
-      );
-    }
-    const choices = await writeNewProject(request, application, null);
-    updateControlPlane(directory, controlPlane);
-    return { choices, isNew };
+  if (saved !== null)
+    return { choices: await continueProject(request, application, saved, isNew), isNew };
+  if (!isNew) {
+    throw new CliError(
+      EXIT.conflict,
+      `cluster ${name} already exists`,
+      "to continue its creation, name its project with --directory",
+    );
   }
+  const choices = await writeNewProject(request, application, null);
+  updateControlPlane(directory, controlPlane);
+  return { choices, isNew };
+}
+
+async function continueProject(
+  request: Request,
+  application: Application & ChosenApplication,
+  saved: Choices,
+  isNew: boolean,
+): Promise<Choices> {
+  const { session, directory, options, controlPlane } = request;
   updateControlPlane(directory, controlPlane);
   normalizeInstallScript(directory);
-  if (!isNew) await requireSameProject(new Project(session, directory, saved));
-  const changed = difference(directory, saved, options, application);
-  const isOpen =
-    isNew &&
-    (changed !== undefined || options.writeOnly === undefined) &&
-    (await isUndeployed(new Project(session, directory, saved)));
-  if (changed === undefined && !(isOpen && omitsOption(directory, options))) {
-    const settings = readSettings(directory);
-    if (isOpen && settings !== null) await check(request, saved, settings);
-    return { choices: saved, isNew };
+  const project = new Project(session, directory, saved);
+  if (!isNew) await requireSameProject(project);
+  const { ifUndeployed, otherwise } = decideSavedProject({
+    isNew,
+    difference: difference(directory, saved, options, application),
+    omitsOption: omitsOption(directory, options),
+    isWriteOnly: options.writeOnly !== undefined,
+  });
+  const action = ifUndeployed !== null && (await isUndeployed(project)) ? ifUndeployed : otherwise;
+  switch (action.kind) {
+    case "keep":
+      return saved;
+    case "recheck": {
+      const settings = readSettings(directory);
+      if (settings !== null) await check(request, saved, settings);
+      return saved;
+    }
+    case "rewrite":
+      return await writeNewProject(request, application, saved);
+    case "refuse":
+      throw new CliError(
+        EXIT.conflict,
+        `${directory} was written ${action.difference}`,
+        `change sizes and clients with mirrorfarm cluster update; for anything else, edit its ${saved.cloud === "aws" ? "app.cjs" : "main.tf"} and repeat the original command`,
+      );
   }
-  if (isOpen) return { choices: await writeNewProject(request, application, saved), isNew };
-  throw new CliError(
-    EXIT.conflict,
-    `${directory} was written ${changed}`,
-    `change sizes and clients with mirrorfarm cluster update; for anything else, edit its ${saved.cloud === "aws" ? "app.cjs" : "main.tf"} and repeat the original command`,
-  );
 }
 
 /** False if the control plane's cluster of that name has other nodes, or cannot be read. */
