@@ -4,7 +4,7 @@ import {
   memoryBlobStore,
   memoryEventLog,
   memoryRecordStore,
-} from "../state/stores/memory/memory-store.ts";
+} from "../state/stores/testing/memory-store.ts";
 import { systemClock, systemRandom, systemTimers } from "../state/system-ports.ts";
 
 export const memoryControlPlane = (

@@ -12,7 +12,7 @@ import { routeTables } from "../api/routes.ts";
 import { Connections } from "../hosts/server/connections.ts";
 import { addressOf, type Listener, listenHttp } from "../hosts/server/listeners.ts";
 import { memoryNonces } from "../state/nonces.ts";
-import { memoryEventLog } from "../state/stores/memory/memory-store.ts";
+import { memoryEventLog } from "../state/stores/testing/memory-store.ts";
 import type { TestAgents } from "./test-agents.ts";
 
 /** Grants admin access. */

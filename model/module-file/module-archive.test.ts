@@ -5,7 +5,7 @@ import { cases } from "../testing/length.ts";
 import { fc } from "../testing/random-cases.ts";
 import { formatModuleError, loadModule } from "./load-module.ts";
 import { CONFIGURATION_PATH, type ModuleFiles } from "./module-files.ts";
-import { rawZip } from "./raw-zip.ts";
+import { rawZip } from "./testing/raw-zip.ts";
 import { readModuleArchive } from "./read-module-archive.ts";
 import { HOSTILE_ARCHIVES } from "./testing/hostile-corpus.ts";
 import { writeModuleArchive } from "./write-module-archive.ts";

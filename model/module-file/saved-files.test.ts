@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { loadModule } from "./load-module.ts";
-import { rawZip } from "./raw-zip.ts";
+import { rawZip } from "./testing/raw-zip.ts";
 
 const XML = `<safe><service mode="light" boot="on"><user><var name="A" value="Café €"/></user></service></safe>`;
 const SCRIPT = "#!/bin/sh\necho café\n";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { referenceDocument } from "./reference-document.ts";
+import { referenceDocument } from "./testing/reference-document.ts";
 
 test("docs/reference/modules.md matches the schema", async () => {
   await expect(referenceDocument()).toMatchFileSnapshot("../../docs/reference/modules.md");

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { EVERYWHERE } from "../../state/records.ts";
-import { memoryRecordStore } from "../../state/stores/memory/memory-store.ts";
+import { memoryRecordStore } from "../../state/stores/testing/memory-store.ts";
 import { endGrants } from "./end-grants.ts";
 import { openUserRecords } from "./records.ts";
 

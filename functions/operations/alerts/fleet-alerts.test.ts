@@ -5,7 +5,7 @@ import { type ChannelSettings, FLEET } from "#model/contract/status/alerts.ts";
 import { ok } from "#model/shared/result.ts";
 import { type ControlPlane, openControlPlane } from "../../state/control-plane.ts";
 import { StoreError } from "../../state/ports.ts";
-import { memoryEventLog } from "../../state/stores/memory/memory-store.ts";
+import { memoryEventLog } from "../../state/stores/testing/memory-store.ts";
 import { memoryControlPlane } from "../../testing/memory-control-plane.ts";
 import { clusterName, putReports, seedFleet } from "../../testing/test-fleet.ts";
 import { TestMirror } from "../../testing/test-mirror.ts";

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { constants, crc32, deflateRawSync } from "node:zlib";
 import type { ArchiveError } from "../module-files.ts";
-import { type RawEntry, rawZip } from "../raw-zip.ts";
+import { type RawEntry, rawZip } from "./raw-zip.ts";
 
 /**
  * Generated archives of the kinds that have broken other programs. Every entry point for modules is

@@ -4,7 +4,7 @@ import { unwrap } from "../../testing/unwrap.ts";
 import { parseClusterXml } from "../cluster-xml.ts";
 import { parseUserConfig } from "../parse-user-config.ts";
 import type { Problem } from "../problem.ts";
-import type { ElementCase } from "./case.ts";
+import type { ElementCase } from "./testing/case.ts";
 import { CLUSTER } from "./cluster.ts";
 import { type AnyAttribute, type ElementSpec, listElements, type SpecEntry } from "./element.ts";
 import { SAFE } from "./service.ts";

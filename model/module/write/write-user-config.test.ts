@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { cases } from "../../testing/length.ts";
 import { fc } from "../../testing/random-cases.ts";
 import type { ModuleConfig } from "../config.ts";
-import type { ElementCase } from "../elements/case.ts";
+import type { ElementCase } from "../elements/testing/case.ts";
 import { inMirror, USER_CASES } from "../elements/testing/user-cases.ts";
 import { parseUserConfig } from "../parse-user-config.ts";
 import { writeUserConfig } from "./write-user-config.ts";

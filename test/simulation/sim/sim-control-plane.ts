@@ -8,7 +8,7 @@ import { type ControlPlane, openControlPlane } from "../../../functions/state/co
 import {
   memoryBlobStore,
   memoryEventLog,
-} from "../../../functions/state/stores/memory/memory-store.ts";
+} from "../../../functions/state/stores/testing/memory-store.ts";
 import { Hedge, VOTE_HEDGE_MS } from "../../../node-agent/cluster/control-plane/hedge.ts";
 import type { VoteOutcome } from "../../../node-agent/modules/mirror/quorum/witness.ts";
 import type { Lifetime } from "./machine.ts";

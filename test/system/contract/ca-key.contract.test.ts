@@ -9,7 +9,7 @@ import {
 } from "../../../functions/access/nodes/certificate-authority.ts";
 import { kmsCaKey } from "../../../functions/access/nodes/kms-ca-key.ts";
 import { sharedCaCertificate } from "../../../functions/access/nodes/shared-identity.ts";
-import { memoryRecordStore } from "../../../functions/state/stores/memory/memory-store.ts";
+import { memoryRecordStore } from "../../../functions/state/stores/testing/memory-store.ts";
 
 let kms: EmulatedKey;
 let client: KMSClient;

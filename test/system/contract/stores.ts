@@ -11,7 +11,7 @@ import {
   memoryBlobStore,
   memoryEventLog,
   memoryRecordStore,
-} from "../../../functions/state/stores/memory/memory-store.ts";
+} from "../../../functions/state/stores/testing/memory-store.ts";
 import { pagedEventLog } from "../../../functions/state/stores/paged/paged-event-log.ts";
 import { Database } from "../../../functions/state/stores/sqlite/database.ts";
 import {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type EventLog, type RecordStore, StoreError } from "../../ports.ts";
-import { memoryRecordStore } from "../memory/memory-store.ts";
+import { memoryRecordStore } from "../testing/memory-store.ts";
 import { pagedEventLog } from "./paged-event-log.ts";
 
 /** A seeded generator of integers below `bound` (constants from Numerical Recipes). */

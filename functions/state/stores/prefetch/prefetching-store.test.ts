@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { memoryRecordStore } from "../memory/memory-store.ts";
+import { memoryRecordStore } from "../testing/memory-store.ts";
 import { prefetchingStore } from "./prefetching-store.ts";
 
 const key = { partition: "witness/prod", id: "shop" };

@@ -1,5 +1,5 @@
 import type { ModuleConfig } from "../../config.ts";
-import { type ElementCase, optionalCase, requiredCase } from "../case.ts";
+import { type ElementCase, optionalCase, requiredCase } from "./case.ts";
 
 const inMirror = (inner: string) =>
   `<safe><service mode="mirror"><heart><heartbeat name="net"/></heart>\n${inner}</service></safe>`;

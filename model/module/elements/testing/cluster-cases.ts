@@ -1,5 +1,5 @@
 import type { ClusterConfig } from "../../config.ts";
-import { type ElementCase, optionalCase, requiredCase } from "../case.ts";
+import { type ElementCase, optionalCase, requiredCase } from "./case.ts";
 
 const NODES = '<node name="a" addr="192.0.2.1"/><node name="b" addr="192.0.2.2"/>';
 

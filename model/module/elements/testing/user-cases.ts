@@ -1,5 +1,5 @@
 import type { ModuleConfig } from "../../config.ts";
-import { type ElementCase, optionalCase, requiredCase } from "../case.ts";
+import { type ElementCase, optionalCase, requiredCase } from "./case.ts";
 import { CHECK_CASES } from "./check-cases.ts";
 
 const file = (attributes: string, inner: string) =>

@@ -1,7 +1,7 @@
-import { CLUSTER } from "./elements/cluster.ts";
-import { type AnyAttribute, listElements, type SpecEntry } from "./elements/element.ts";
-import { SAFE } from "./elements/service.ts";
-import { SETTINGS } from "./elements/settings.ts";
+import { CLUSTER } from "../elements/cluster.ts";
+import { type AnyAttribute, listElements, type SpecEntry } from "../elements/element.ts";
+import { SAFE } from "../elements/service.ts";
+import { SETTINGS } from "../elements/settings.ts";
 
 /**
  * Generates docs/reference/modules.md from the parser's schema. A test compares it with the file;
