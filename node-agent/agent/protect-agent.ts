@@ -4,10 +4,8 @@ import { keepServiceWeight } from "../platform/overload/service-weight.ts";
 import { ownCgroupDirectory, readCgroupFiles } from "../platform/proc/cgroups.ts";
 
 /** Keeps an overloaded machine from delaying the installed service's leases and heartbeats. */
-export function protectAgent(hasGuard: boolean, log: (text: string) => void): void {
+export function protectAgent(log: (text: string) => void): void {
   prioritize(process.pid);
-  // A guard of an earlier release survives the upgrade.
-  if (hasGuard) prioritize(process.ppid);
   const cgroup = ownCgroupDirectory(readCgroupFiles());
   if (cgroup?.endsWith("/mirrorfarm.service")) keepServiceWeight(cgroup);
   const error = lockCode();
