@@ -39,15 +39,18 @@ const NAME = new RegExp(`^${LABEL}(\\.${LABEL})*$`, "u");
 export const parseIpv4 = (text: string): readonly number[] | null =>
   ipaddr.IPv4.isValidFourPartDecimal(text) ? ipaddr.IPv4.parse(text).toByteArray() : null;
 
-/** RFC 4291 section 2.2, without a zone index. */
+/** RFC 4291 section 2.2, without a zone index. Stored modules may also have IPv4 before the `::`. */
 export function parseIpv6(text: string): readonly number[] | null {
-  // In an IPv4 suffix, ipaddr.js accepts leading zeros, and it reads `::a.b.c.d` as `::ffff:a.b.c.d`.
-  const suffixAt = text.lastIndexOf(":") + 1;
-  const ipv4 = parseIpv4(text.slice(suffixAt));
-  const groups = ipv4 === null ? text : `${text.slice(0, suffixAt)}0:0`;
+  // In an IPv4 part, ipaddr.js accepts leading zeros, and it reads `::a.b.c.d` as `::ffff:a.b.c.d`.
+  const groups = text.replace(/(?<=^|:)[\d.]+(?=::|$)/gu, ipv4AsGroups);
   if (/[.%]/u.test(groups) || !ipaddr.IPv6.isValid(groups)) return null;
-  const bytes = ipaddr.IPv6.parse(groups).toByteArray();
-  return ipv4 === null ? bytes : [...bytes.slice(0, 12), ...ipv4];
+  return ipaddr.IPv6.parse(groups).toByteArray();
+}
+
+function ipv4AsGroups(text: string): string {
+  if (!ipaddr.IPv4.isValidFourPartDecimal(text)) return text;
+  const groups = ipaddr.IPv4.parse(text).toIPv4MappedAddress().parts.slice(6);
+  return groups.map((group) => group.toString(16)).join(":");
 }
 
 /**

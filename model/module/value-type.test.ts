@@ -98,7 +98,6 @@ describe("addresses", () => {
     "::ffff:192.0.2.01",
     "::ffff:0xc0.0.2.1",
     "::ffff:192.0.2.1%eth0",
-    "192.0.2.1::",
   ])("%s is invalid", (text) => {
     expect(parseAddress(text).ok).toBe(false);
   });
