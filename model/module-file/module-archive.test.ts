@@ -5,9 +5,9 @@ import { cases } from "../testing/length.ts";
 import { fc } from "../testing/random-cases.ts";
 import { formatModuleError, loadModule } from "./load-module.ts";
 import { CONFIGURATION_PATH, type ModuleFiles } from "./module-files.ts";
-import { rawZip } from "./testing/raw-zip.ts";
 import { readModuleArchive } from "./read-module-archive.ts";
 import { HOSTILE_ARCHIVES } from "./testing/hostile-corpus.ts";
+import { rawZip } from "./testing/raw-zip.ts";
 import { writeModuleArchive } from "./write-module-archive.ts";
 
 const CONFIGURATION = '<safe><service mode="light"/></safe>';

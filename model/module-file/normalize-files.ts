@@ -37,7 +37,9 @@ export const normalizeFiles = (files: ModuleFiles): ModuleFiles =>
 function normalizeScript(file: ModuleFile): ModuleFile {
   // Latin-1 maps bytes to characters one to one, so text in any 8-bit encoding is preserved.
   const raw = Buffer.from(file.bytes).toString("latin1");
-  const decoded = /^(\xef\xbb\xbf|\xff\xfe|\xfe\xff)/u.test(raw) ? decodeModuleText(file.bytes) : null;
+  const decoded = /^(\xef\xbb\xbf|\xff\xfe|\xfe\xff)/u.test(raw)
+    ? decodeModuleText(file.bytes)
+    : null;
   const text = decoded === null ? raw : Buffer.from(decoded).toString("latin1");
   const hasInterpreter = text.startsWith("#!");
   const isShellName = /\/[^./]+(\.sh)?$/u.test(file.path);

@@ -8,8 +8,8 @@ import type { FailedRestore } from "../contract/jobs/backups.ts";
 import type { NodeProblem } from "../contract/status/problems.ts";
 import type { ModuleOnNode, ModuleView } from "../contract/status/snapshot.ts";
 import { hasCode, type ModuleAndNode, newProblem } from "../problems/problem.ts";
-import { truncate } from "../shared/truncate.ts";
 import { REASON_CHARS_MAX } from "../shared/one-sentence.ts";
+import { truncate } from "../shared/truncate.ts";
 import { CHECK_SERVICE } from "./check-service.ts";
 import { isServing } from "./lifecycle.ts";
 

@@ -22,14 +22,27 @@ import { protectAgent } from "./protect-agent.ts";
 import { reportPushFailure } from "./push-problem.ts";
 import { reportUnreachableRegion } from "./region-problem.ts";
 import { watchStateDisk } from "./state-disk-watch.ts";
-import { BOOT_ID, SYSTEM, IS_SYSTEMD_SERVICE, VERSION, log, dataProcesses, clock, moduleEnvironment, type Runtime, serverOffsetMs, reloadOf, die } from "./wiring/runtime.ts";
 import { renewCertificate } from "./wiring/certificate.ts";
-import { peerTransport, farmHeartbeats, watchedConfigurations } from "./wiring/network.ts";
-import { nodeTasks } from "./wiring/node-tasks.ts";
-import { modulePorts, survivingSlot, mirrorPorts } from "./wiring/module-ports.ts";
-import { openRuntime } from "./wiring/start-up.ts";
 import { serveLocalApi, serveProbe } from "./wiring/listeners.ts";
+import { mirrorPorts, modulePorts, survivingSlot } from "./wiring/module-ports.ts";
+import { farmHeartbeats, peerTransport, watchedConfigurations } from "./wiring/network.ts";
+import { nodeTasks } from "./wiring/node-tasks.ts";
+import {
+  BOOT_ID,
+  clock,
+  dataProcesses,
+  die,
+  IS_SYSTEMD_SERVICE,
+  log,
+  moduleEnvironment,
+  type Runtime,
+  reloadOf,
+  SYSTEM,
+  serverOffsetMs,
+  VERSION,
+} from "./wiring/runtime.ts";
 import { handleSignals } from "./wiring/signals.ts";
+import { openRuntime } from "./wiring/start-up.ts";
 
 function watchHost({ client, guard, stopping }: Runtime, problems: ProblemList): void {
   watchDependencies({

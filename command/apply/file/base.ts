@@ -6,7 +6,12 @@ import * as z from "zod/mini";
 import type { BaseVersion, VersionId } from "#model/contract/cluster/versions.ts";
 import { ClusterName, ModuleName } from "#model/contract/common.ts";
 import { fields, named } from "./field-types.ts";
-import { FINGERPRINTS_PATTERN, Fingerprints, formatFingerprints, type Setting } from "./fingerprints.ts";
+import {
+  FINGERPRINTS_PATTERN,
+  Fingerprints,
+  formatFingerprints,
+  type Setting,
+} from "./fingerprints.ts";
 import type { Path } from "./yaml-tree.ts";
 
 const DAMAGED = "this is not what export wrote: export again, or delete base";

@@ -26,8 +26,7 @@ import { newestOf } from "../../state/versions/version-history.ts";
 const hmac = (key: string, ...parts: string[]): string =>
   createHmac("sha256", key).update(JSON.stringify(parts)).digest("hex");
 
-const invalid = (text: string): Result<never, ApiFailure> =>
-  err(failure("badModule", text));
+const invalid = (text: string): Result<never, ApiFailure> => err(failure("badModule", text));
 
 /**
  * Returns the archive to store. Missing secrets are copied from the newest version, and each masked

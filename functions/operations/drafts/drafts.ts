@@ -245,7 +245,7 @@ async function changesOf(target: DraftTarget, archive: Uint8Array): Promise<stri
   const from = active === undefined ? null : await storedConfig(cp, validateModule, active.sha256);
   const to = await validateModule(archive);
   if (!to.ok) return [];
-  return describeDifferences(from?.ok ? from.value : null, to.value.config);
+  return [...describeDifferences(from?.ok ? from.value : null, to.value.config)];
 }
 
 export async function installDraft(

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { openControlPlane } from "../../state/control-plane.ts";
 import type { RecordStore } from "../../state/ports.ts";
-import { memoryRecordStore } from "../../state/stores/testing/memory-store.ts";
 import { pagedEventLog } from "../../state/stores/paged/paged-event-log.ts";
+import { memoryRecordStore } from "../../state/stores/testing/memory-store.ts";
 import { memoryControlPlane } from "../../testing/memory-control-plane.ts";
 import { TestAgents } from "../../testing/test-agents.ts";
 

@@ -9,9 +9,9 @@ import { isSignedBy } from "../../access/nodes/node-signature.ts";
 import { ClusterEvents } from "../../state/event-log.ts";
 import type { EventLog, RecordStore } from "../../state/ports.ts";
 import { Signals } from "../../state/signals.ts";
-import { memoryEventLog, memoryRecordStore } from "../../state/stores/testing/memory-store.ts";
 import { Database } from "../../state/stores/sqlite/database.ts";
 import { sqliteEventLog, sqliteRecordStore } from "../../state/stores/sqlite/sqlite-store.ts";
+import { memoryEventLog, memoryRecordStore } from "../../state/stores/testing/memory-store.ts";
 import { systemTimers } from "../../state/system-ports.ts";
 import { openArbiter, type VoteContext } from "./step.ts";
 

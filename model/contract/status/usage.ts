@@ -1,6 +1,6 @@
 /** A node's CPU, memory and disk figures. They travel with its reports and never cause one. */
 import * as z from "zod/mini";
-import { Count, ExactText, ModuleName, MODULES_MAX } from "../common.ts";
+import { Count, ExactText, MODULES_MAX, ModuleName } from "../common.ts";
 
 export const DISKS_MAX = 32;
 

@@ -4,10 +4,10 @@ import { unwrap } from "../../testing/unwrap.ts";
 import { parseClusterXml } from "../cluster-xml.ts";
 import { parseUserConfig } from "../parse-user-config.ts";
 import type { Problem } from "../problem.ts";
-import type { ElementCase } from "./testing/case.ts";
 import { CLUSTER } from "./cluster.ts";
 import { type AnyAttribute, type ElementSpec, listElements, type SpecEntry } from "./element.ts";
 import { SAFE } from "./service.ts";
+import type { ElementCase } from "./testing/case.ts";
 import { CLUSTER_CASES } from "./testing/cluster-cases.ts";
 import { USER_CASES } from "./testing/user-cases.ts";
 

@@ -17,6 +17,8 @@ export type PathEvidence = {
   readonly problems: readonly NodeProblem[];
 };
 
+/** Leaves room in a `Sentence` for the rest of the remedy. */
+const PATHS_LENGTH_MAX = 700;
 const MOVE =
   "stop the application, move the file with any journal to a directory of the application's own, configure the new path, and add that directory";
 
@@ -26,7 +28,7 @@ const refuse = (text: string, remedy?: string): Result<never, ApiFailure> =>
 /** A truncated command could name another path. */
 function addCommand(moduleId: string, paths: readonly string[]): string {
   const words = paths.map(shellWord).join(" ");
-  const fits = paths.length > 0 && words.length < TEXT_LENGTH_MAX - 200;
+  const fits = paths.length > 0 && words.length < PATHS_LENGTH_MAX;
   return `mirrorfarm module path add ${moduleId} ${fits ? words : "PATH..."}`;
 }
 

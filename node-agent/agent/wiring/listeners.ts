@@ -1,17 +1,17 @@
 /** The agent's endpoints for local commands and for load balancers. */
 
-import { PortCheck } from "../../cluster/checks/port-check.ts";
+import type { PortCheck } from "../../cluster/checks/port-check.ts";
 import { startProbe } from "../../modules/probe/probe-server.ts";
 import { MachineDisks } from "../../tasks/machine/disk/machine-disks.ts";
 import type { NodeTask } from "../../tasks/node-task.ts";
 import { PackageHolds } from "../../tasks/packages/package-holds.ts";
 import { Rehearsals } from "../../tasks/rehearsal/rehearsals.ts";
-import { Agent } from "../agent.ts";
+import type { Agent } from "../agent.ts";
 import { agentMetrics } from "../agent-metrics.ts";
 import { openLocalApi } from "../local-api.ts";
 import { runNodeVerb } from "../node-verbs.ts";
-import { IS_SYSTEMD_SERVICE, log, type Runtime, reloadOf } from "./runtime.ts";
 import { reloadIdentity } from "./certificate.ts";
+import { IS_SYSTEMD_SERVICE, log, type Runtime, reloadOf } from "./runtime.ts";
 
 export function serveLocalApi(
   agent: Agent,

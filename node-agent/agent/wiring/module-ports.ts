@@ -15,7 +15,17 @@ import type { Witness } from "../../modules/mirror/quorum/witness.ts";
 import { INSTALLATION, installedCommand } from "../../platform/installation.ts";
 import { systemReboot } from "../../platform/service/reboot.ts";
 import { systemTimers } from "../../platform/timers.ts";
-import { BOOT_ID, linuxMachine, SYSTEM, IS_SYSTEMD_SERVICE, log, dataProcesses, clock, type Runtime, die } from "./runtime.ts";
+import {
+  BOOT_ID,
+  clock,
+  dataProcesses,
+  die,
+  IS_SYSTEMD_SERVICE,
+  linuxMachine,
+  log,
+  type Runtime,
+  SYSTEM,
+} from "./runtime.ts";
 
 /** Folder of the state directory that modules' scripts find first on their PATH. */
 const COMMANDS = "commands";
@@ -87,8 +97,10 @@ export function writeScriptFiles(stateDirectory: string): PublicFiles | undefine
   }
   if (!IS_SYSTEMD_SERVICE) return undefined;
   try {
-    const publicFiles = new PublicFiles(`${resolve(stateDirectory)}-public`, INSTALLATION.root, (text) =>
-      log(`E agent ${text}`),
+    const publicFiles = new PublicFiles(
+      `${resolve(stateDirectory)}-public`,
+      INSTALLATION.root,
+      (text) => log(`E agent ${text}`),
     );
     writeCommands(publicFiles.commands);
     return publicFiles;

@@ -12,9 +12,9 @@ import { requestReload } from "../../guard/preload.ts";
 import { FarmHeartbeats } from "../../modules/farm/farm-heartbeats.ts";
 import { bootMs } from "../../platform/agent-host.ts";
 import { every } from "../../platform/timers.ts";
-import { Agent } from "../agent.ts";
+import type { Agent } from "../agent.ts";
 import type { AgentParts } from "../agent-parts.ts";
-import { BOOT_ID, VERSION, log, dataProcesses, type Runtime, die } from "./runtime.ts";
+import { BOOT_ID, dataProcesses, die, log, type Runtime, VERSION } from "./runtime.ts";
 
 const ADDRESS_CHECK_MS = 2_000;
 const NAME_CHECK_MS = 10_000;
@@ -51,7 +51,10 @@ export function farmHeartbeats(runtime: Runtime): FarmHeartbeats {
 }
 
 /** The configuration store, observed for changes of this node's addresses. */
-export function watchedConfigurations(runtime: Runtime, agent: () => Agent): AgentParts["configurations"] {
+export function watchedConfigurations(
+  runtime: Runtime,
+  agent: () => Agent,
+): AgentParts["configurations"] {
   const { stateDirectory, bindAddresses } = runtime.settings;
   const { nodeId } = runtime.identity;
   const store = new ConfigurationStore(stateDirectory);

@@ -1,10 +1,10 @@
 /** Creates the tasks that suit this node. */
 
 import { resolve } from "node:path";
-import { PortCheck } from "../../cluster/checks/port-check.ts";
+import type { PortCheck } from "../../cluster/checks/port-check.ts";
 import { findPlatform } from "../../cluster/cloud-events/find-cloud.ts";
 import { accessReadersOf } from "../../cluster/cloud-events/vm-access.ts";
-import { ModuleStore } from "../../cluster/configuration/module-store.ts";
+import type { ModuleStore } from "../../cluster/configuration/module-store.ts";
 import { readLogFile } from "../../platform/service/service-log.ts";
 import { NO_BACKUPS, NodeBackups } from "../../tasks/backup/node-backups.ts";
 import { CloudVmTask } from "../../tasks/cloud-vm/cloud-vm-task.ts";
@@ -29,8 +29,17 @@ import { PathWatch } from "../../tasks/units/path-watch/path-watch.ts";
 import { NodeInventory } from "../../tasks/units/standby/node-inventory.ts";
 import { StandbyTask } from "../../tasks/units/standby/standby-task.ts";
 import { usageTask } from "../../tasks/usage/usage-task.ts";
-import { Agent } from "../agent.ts";
-import { BOOT_ID, SYSTEM, IS_SYSTEMD_SERVICE, log, dataProcesses, moduleEnvironment, type Runtime, reloadOf } from "./runtime.ts";
+import type { Agent } from "../agent.ts";
+import {
+  BOOT_ID,
+  dataProcesses,
+  IS_SYSTEMD_SERVICE,
+  log,
+  moduleEnvironment,
+  type Runtime,
+  reloadOf,
+  SYSTEM,
+} from "./runtime.ts";
 
 export function nodeTasks(
   runtime: Runtime,

@@ -1,11 +1,11 @@
 /** The state that the parts of the agent's process share. */
 
-import { PublicFiles } from "../../cluster/configuration/public-files.ts";
-import { type AgentSettings } from "../../cluster/configuration/settings.ts";
-import { ControlPlaneClient } from "../../cluster/control-plane/client.ts";
-import { type NodeIdentity } from "../../cluster/identity/identity-store.ts";
-import { type Endpoints } from "../../cluster/peer/endpoints.ts";
-import { KnownKeys } from "../../cluster/peer/known-keys.ts";
+import type { PublicFiles } from "../../cluster/configuration/public-files.ts";
+import type { AgentSettings } from "../../cluster/configuration/settings.ts";
+import type { ControlPlaneClient } from "../../cluster/control-plane/client.ts";
+import type { NodeIdentity } from "../../cluster/identity/identity-store.ts";
+import type { Endpoints } from "../../cluster/peer/endpoints.ts";
+import type { KnownKeys } from "../../cluster/peer/known-keys.ts";
 import { requestReload } from "../../guard/preload.ts";
 import { linuxHostPorts } from "../../modules/mirror/host-ports.ts";
 import type { MirrorPorts } from "../../modules/mirror/open-mirror.ts";
@@ -21,7 +21,10 @@ import { DataProcesses } from "../../storage/process/survivor.ts";
 import type { AgentParts } from "../agent-parts.ts";
 
 export const BOOT_ID = host.bootId();
-export const linuxMachine = ({ isPlayground, stateDirectory }: AgentSettings): MirrorPorts["machine"] =>
+export const linuxMachine = ({
+  isPlayground,
+  stateDirectory,
+}: AgentSettings): MirrorPorts["machine"] =>
   isPlayground ? playgroundHostPorts(stateDirectory) : linuxHostPorts;
 export const SYSTEM = {
   linux: { machine: linuxMachine, hasMirrors: true },
@@ -64,7 +67,8 @@ export type Runtime = {
   readonly onAddressChanged: Set<(endpoints: Endpoints) => void>;
 };
 
-export const serverOffsetMs = (client: ControlPlaneClient): number => client.clockOffset?.offsetMs ?? 0;
+export const serverOffsetMs = (client: ControlPlaneClient): number =>
+  client.clockOffset?.offsetMs ?? 0;
 /** Certificates are dated by the control plane's clock. */
 export const serverClock = (client: ControlPlaneClient) => (): number =>
   clock.unixMs() + serverOffsetMs(client);

@@ -4,7 +4,7 @@ import { recordShutdown } from "../../cluster/enrolment/host-record.ts";
 import { sendKeepalives } from "../../guard/keepalive.ts";
 import { releaseUnitsOnRequest } from "../../modules/processes/unit-holds.ts";
 import { hasSystemd } from "../../platform/systemd/tools.ts";
-import { Agent } from "../agent.ts";
+import type { Agent } from "../agent.ts";
 import { log, type Runtime } from "./runtime.ts";
 
 export function handleSignals(agent: Agent, runtime: Runtime, closeLocalApi: () => void): void {

@@ -15,8 +15,8 @@ import { agentHost, bootMs } from "../../platform/agent-host.ts";
 import { host } from "../../platform/host.ts";
 import { hostNames } from "../../platform/host-names.ts";
 import { claimNodeIdentity } from "../shared-host-watch.ts";
-import { BOOT_ID, VERSION, log, clock, type Runtime, serverClock, die } from "./runtime.ts";
 import { writeScriptFiles } from "./module-ports.ts";
+import { BOOT_ID, clock, die, log, type Runtime, serverClock, VERSION } from "./runtime.ts";
 
 /** The descriptor of the socket that the guard passes on; null without a guard. */
 function guardDescriptor(): number | null {

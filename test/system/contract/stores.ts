@@ -7,11 +7,6 @@ import {
   dynamodbBlobStore,
   openDynamodbRecords,
 } from "../../../functions/state/stores/dynamodb/dynamodb-store.ts";
-import {
-  memoryBlobStore,
-  memoryEventLog,
-  memoryRecordStore,
-} from "../../../functions/state/stores/testing/memory-store.ts";
 import { pagedEventLog } from "../../../functions/state/stores/paged/paged-event-log.ts";
 import { Database } from "../../../functions/state/stores/sqlite/database.ts";
 import {
@@ -19,6 +14,11 @@ import {
   sqliteEventLog,
   sqliteRecordStore,
 } from "../../../functions/state/stores/sqlite/sqlite-store.ts";
+import {
+  memoryBlobStore,
+  memoryEventLog,
+  memoryRecordStore,
+} from "../../../functions/state/stores/testing/memory-store.ts";
 
 /** The retention of the event logs. */
 export const ENTRIES_MAX = 100;

@@ -70,9 +70,4 @@ const isKeyFetchError = ({ code }: errors.JOSEError): boolean =>
   code === "ERR_JWKS_TIMEOUT" || code === "ERR_JWKS_INVALID" || code === "ERR_JOSE_GENERIC";
 
 const refuse = (reason: string): Result<never, ApiFailure> =>
-  err(
-    failure(
-      "forbidden",
-      `cannot verify the Google Cloud instance identity: ${reason}`,
-    ),
-  );
+  err(failure("forbidden", `cannot verify the Google Cloud instance identity: ${reason}`));

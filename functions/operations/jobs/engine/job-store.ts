@@ -95,11 +95,7 @@ export async function clusterConflict(
   const activity =
     other === undefined ? running?.value.operation.text : `${jobTitle(other)} is running`;
   if (activity === undefined) return null;
-  return failure(
-    "conflict",
-    `${clusterId} is busy: ${activity}`,
-    "wait until it ends",
-  );
+  return failure("conflict", `${clusterId} is busy: ${activity}`, "wait until it ends");
 }
 
 /** Newest first. */
