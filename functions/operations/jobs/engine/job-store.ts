@@ -95,11 +95,7 @@ export async function clusterConflict(
   const activity =
     other === undefined ? running?.value.operation.text : `${jobTitle(other)} is running`;
   if (activity === undefined) return null;
-  return failure(
-    "conflict",
-    `${clusterId} is busy: ${activity}`.slice(0, 900),
-    "wait until it ends",
-  );
+  return failure("conflict", `${clusterId} is busy: ${activity}`, "wait until it ends");
 }
 
 /** Newest first. */
@@ -126,7 +122,7 @@ export async function storeJob(
   const marker = { scope, jobId: job.id, createdAtMs: job.createdAtMs, clusterId };
   const isStored =
     (await markers(cp).write(EVERYWHERE, markerId, 0, marker)) &&
-    (await jobs(cp).write(scope, job.id, 0, job));
+    (await jobs(cp).write(scope, job.id, 0, Job.parse(job)));
   if (!isStored) return err(failure("conflict", "another job is starting", "retry in a minute"));
   const finished = (await jobs(cp).list(scope))
     .filter(({ value }) => value.state !== "running" && value.subject === job.subject)
