@@ -21,7 +21,11 @@ Examples:
 
 Environment: MIRRORFARM_URL, MIRRORFARM_SECRET, MIRRORFARM_CLUSTER, HTTPS_PROXY, NO_PROXY, NO_COLOR.
 Exit status: 0 success, 1 failure, 2 usage error, 3 not found, 4 refused by a safety check,
-5 access denied, 6 timed out (still running), 7 unreachable, 8 state conflict, 130 interrupted.`;
+5 access denied, 6 timed out (still running), 7 unreachable, 8 state conflict, 130 interrupted.
+  status --exit-code: 10 unprotected, 20 down, failing over or unknown.
+  doctor: 10 inconclusive, 20 a check has failed.
+  apply --dry-run, module diff --exit-code: 10 differences found.
+  A command that runs your program, such as module exec, returns that program's status.`;
 
 function rootCommand(ports: RunPorts): { program: Command; session: Session } {
   const program = new Command("mirrorfarm");

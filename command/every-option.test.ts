@@ -3,6 +3,7 @@
  * in front of a real control plane stands in for the nodes, the identity provider and the cloud.
  */
 
+import { THIS_RELEASE } from "./testing/this-release.ts";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
@@ -563,7 +564,6 @@ const STUBS: readonly (readonly [RegExp, (body: string) => unknown])[] = [
   [/^POST .*\/protections/, () => JOB],
   [/\/(rehearsal|sync)$/, () => ({ runId: "run_1", nodeId: "node2", state: "running", text: "" })],
   [/\/runs\//, () => ({ runId: "run_1", state: "failed", text: "shop did not start" })],
-  [/\/backup-jobs\?module=/, () => ({ jobs: [], next: null })],
   [/\/protection-plan$/, () => SHOP_PLAN],
   [/\/source(?:\?|$)/, () => ({ node: "node1", command: "line", isConnected: true })],
   [
@@ -590,6 +590,7 @@ async function record(request: IncomingMessage, response: ServerResponse): Promi
   const { method = "", url = "" } = request;
   const body = await buffer(request);
   transcript += `${method} ${url} ${body}\n`;
+  response.setHeaders(new Headers(THIS_RELEASE));
   const stub = STUBS.find(([pattern]) => pattern.test(`${method} ${url}`))?.[1];
   const canned = stub?.(String(body));
   if (canned)

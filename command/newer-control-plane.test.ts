@@ -1,3 +1,4 @@
+import { RELEASE_HEADER } from "#model/contract/routes/release-header.ts";
 import { createServer } from "node:http";
 import { afterAll, expect, test } from "vitest";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
@@ -6,7 +7,7 @@ import { run } from "./command-tree.ts";
 import { processTerminal } from "./shared/terminal.ts";
 
 const server = createServer(({ url = "" }, response) =>
-  response.end(JSON.stringify(NEWER_RESPONSES[url])),
+  response.writeHead(200, { [RELEASE_HEADER]: "99.0.0" }).end(JSON.stringify(NEWER_RESPONSES[url])),
 );
 const port = await listenOnLoopback(server);
 afterAll(() => void server.close());

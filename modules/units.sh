@@ -259,8 +259,7 @@ define_unit() {
   systemctl daemon-reload
 }
 
-# An agent before 0.4.0 cannot search for related units.
-finds_units() { [ "$related_units" = yes ] && command -v mirrorfarm-units > /dev/null; }
+finds_units() { [ "$related_units" = yes ]; }
 
 # claimed_units [ROLE [RELATION]], both as patterns
 claimed_units() { [ ! -f "$unit_list" ] || sed -n "s/^\([^ ]*\) ${1-[a-z]*} ${2-[a-z]*} .*/\1/p" "$unit_list"; }

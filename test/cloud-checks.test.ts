@@ -279,14 +279,11 @@ test("only a rolled-back creation is discarded, with the root disks that it crea
   expect(deleted).toEqual(["root", "mirrorfarm-cluster-shop"]);
 });
 
-test.each([
-  ["AUTOSCALING", "SERVICEQUOTAS"],
-  ["AUTO_SCALING", "SERVICE_QUOTAS"],
-])("AWS_ENDPOINT_URL_%s and _%s override the general endpoint", async (...services) => {
+test("a service's AWS_ENDPOINT_URL variable overrides the general endpoint", async () => {
   const expected = await check("aws", {});
   const url = environment["AWS_ENDPOINT_URL"];
   vi.stubEnv("AWS_ENDPOINT_URL", `${url}missing`);
-  for (const service of ["EC2", ...services]) {
+  for (const service of ["EC2", "AUTO_SCALING", "SERVICE_QUOTAS"]) {
     vi.stubEnv(`AWS_ENDPOINT_URL_${service}`, url);
     onTestFinished(() => void vi.stubEnv(`AWS_ENDPOINT_URL_${service}`, undefined));
   }

@@ -11,10 +11,8 @@ const SYSTEMCTL = '#!/bin/sh\n[ "$1" != show ] || echo "$4.service"';
 /** Runs units.sh in a scratch folder. Each call returns the suffix of the file that each unit requires. */
 function scratchNode(template: string, related?: string, folder = folderForTest("unit-claims-")) {
   writeFileSync(join(folder, "systemctl"), SYSTEMCTL, { mode: 0o755 });
-  if (related !== undefined) {
-    const search = `#!/bin/sh\necho ${related}.service start part app.service`;
-    writeFileSync(join(folder, "mirrorfarm-units"), search, { mode: 0o755 });
-  }
+  const search = `#!/bin/sh\necho ${related ?? "$SERVICES"}.service start part app.service`;
+  writeFileSync(join(folder, "mirrorfarm-units"), search, { mode: 0o755 });
   const script = readFileSync(join(MODULES, "units.sh"), "utf8").replace(
     /\/etc\/systemd\/system\/|\/run\//g,
     `${folder}/`,

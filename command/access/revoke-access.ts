@@ -59,28 +59,20 @@ export async function revokeKey(
   }
   const query = { cascade: options.cascade ? "true" : undefined } as const;
   const response = await session.api().call(accessApi.revokeKey, { id, query });
-  const { alsoRevoked = [], remaining } = response;
+  const { alsoRevoked, remaining } = response;
   const lines = [
     `API key ${id} revoked`,
     ...section("Also revoked:", alsoRevoked.map(keyLine)),
-    ...(remaining === undefined ? [] : linesOf(remaining)),
+    ...linesOf(remaining),
   ];
   terminal.out(json ? JSON.stringify({ revoked: id, ...response }) : lines.join("\n"));
-  if (!options.cascade) return;
-  if (remaining === undefined) {
-    const text = "no other key was revoked: --cascade needs a control plane of release 0.5.0";
-    throw new CliError(EXIT.failed, text, "find the other keys with mirrorfarm audit");
-  }
-  if (remaining.keys.length > 0)
+  if (options.cascade && remaining.keys.length > 0)
     throw new CliError(EXIT.failed, "new keys are still being created", "repeat the command");
 }
 
 export async function removeUser(session: Session, id: string, name: string): Promise<void> {
   const { remaining } = await session.api().call(accessApi.removeUser, { id });
-  const lines = [
-    `user ${name} removed`,
-    ...(remaining === undefined ? [] : descendantLines(name, remaining, REVOKE_ONE)),
-  ];
+  const lines = [`user ${name} removed`, ...descendantLines(name, remaining, REVOKE_ONE)];
   session.terminal.out(
     session.json ? JSON.stringify({ removed: name, remaining }) : lines.join("\n"),
   );

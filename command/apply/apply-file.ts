@@ -37,13 +37,15 @@ async function readPlan(session: Session, file: string): Promise<Findings> {
   if (text === null)
     throw new CliError(EXIT.usage, `${file} has an unknown text encoding`, "save it as UTF-8");
   const fleet = parseFleet(text);
-  const refuse = (mistakes: readonly Mistake[]): never => {
+  const refuse = (mistakes: readonly Mistake[], status: number): never => {
     if (session.json) session.terminal.out(JSON.stringify({ mistakes }));
-    throw new CliError(EXIT.usage, mistakesText(isPiped ? "(standard input)" : file, mistakes));
+    throw new CliError(status, mistakesText(isPiped ? "(standard input)" : file, mistakes));
   };
-  if (!fleet.ok) return refuse(fleet.error);
+  if (!fleet.ok) return refuse(fleet.error, EXIT.usage);
   const findings = await planFleet(session, dirname(file), fleet.value);
-  return findings.mistakes.length === 0 ? findings : refuse(findings.mistakes);
+  const { mistakes } = findings;
+  if (mistakes.length === 0) return findings;
+  return refuse(mistakes, mistakes.some(({ isDenied }) => isDenied) ? EXIT.notAllowed : EXIT.usage);
 }
 
 /** Makes the changes, and records what becomes of each. */

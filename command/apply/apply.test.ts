@@ -312,19 +312,18 @@ clusters: {acme: , globex: {${NODES}}}`;
     }
   });
 
-  test("sends no change to a control plane that lacks the validation routes", async () => {
+  test("exits with 5 if the key may not administer a cluster, and changes nothing", async () => {
     await using rig = await start();
-    const methods = new Set<string | undefined>();
-    const me = (await rig.cli("api GET /v1/me")).out;
-    const missing = { code: "notFound", message: "no such route", remedy: "", requestId: "r" };
-    await using older = createServer(({ method, url }, response) => {
-      methods.add(method);
-      if (url === "/v1/me") response.end(me);
-      else response.writeHead(404).end(JSON.stringify(missing));
-    });
-    rig.environment["MIRRORFARM_URL"] = `http://127.0.0.1:${await listenOnLoopback(older)}`;
-    expect((await rig.apply(FLEET)).err).toContain("upgrade it to 0.5.0");
-    expect([...methods]).toEqual(["GET"]);
+    const file = (...ids: string[]): string =>
+      `clusters: {${ids.map((id) => `${id}: {${NODES}}`).join(", ")}}`;
+    expect((await rig.apply(file("own", "other"))).status).toBe(0);
+    const path = rig.save("denied.yaml", file("own", "other"));
+    for (const role of ["own=admin", "own=admin,other=viewer", "viewer"]) {
+      const { out: secret } = await rig.cli(`key create k${role.length} --role ${role}`);
+      const denied = await rig.cli(`apply ${path} --yes`, {}, secret);
+      expect(denied, role).toMatchObject({ status: 5, err: expect.stringContaining("denied") });
+      expect(denied.writes.filter((write) => !write.includes("key"))).toEqual([]);
+    }
   });
 
   test("reports a mistake in the defaults once, and refuses one repository for two clusters", async () => {

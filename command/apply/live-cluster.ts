@@ -1,4 +1,4 @@
-/** Reads what the control plane has of a cluster, for the comparison and for the export. */
+/** Reads what the control plane has of a cluster, for the comparison. */
 import { backupApi } from "#model/contract/routes/backup.ts";
 import type { ResponseOf } from "#model/contract/routes/request.ts";
 import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
@@ -11,17 +11,15 @@ export interface LiveCluster
 }
 
 /**
- * Null if the cluster does not exist. The first route needs the admin role and release 0.5.0, so
- * neither redacted nor incomplete settings are ever compared or exported.
+ * Null if the cluster does not exist. The first route needs the admin role, so redacted settings
+ * are never compared.
  */
 export async function readLiveCluster(api: Api): Promise<LiveCluster | null> {
   try {
     const { target } = await api.call(backupApi.getTarget);
     return { ...(await api.snapshot()), backupTarget: target };
   } catch (error) {
-    if (!(error instanceof CliError) || error.status !== EXIT.notFound) throw error;
-    if (error.message !== "no such route") return null;
-    const text = "the control plane does not support apply and export";
-    throw new CliError(EXIT.failed, text, "upgrade it to 0.5.0 or later");
+    if (error instanceof CliError && error.status === EXIT.notFound) return null;
+    throw error;
   }
 }

@@ -1,5 +1,5 @@
 import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
-import { backupApi } from "#model/contract/routes/backup.ts";
+import { jobsOfKind } from "../job/job-list.ts";
 import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { backupTimeText } from "./time-zone.ts";
@@ -26,8 +26,8 @@ export async function chooseUndo(
     );
     return { undo: set, node: holder?.nodeId, name: `set ${set}` };
   }
-  const { jobs } = await session.api().call(backupApi.listJobs, { query: { module: moduleId } });
-  const job = jobs.find((one) => one.kind === "restore" && swapOf(one) !== undefined);
+  const jobs = await jobsOfKind(session.api(), "restore", moduleId);
+  const job = jobs.find((one) => swapOf(one) !== undefined);
   if (job === undefined) {
     const hint = `name a set with --undo SET: see mirrorfarm replication aside ls ${moduleId}`;
     throw new CliError(EXIT.notFound, `no recent job has restored ${moduleId} in place`, hint);

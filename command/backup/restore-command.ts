@@ -130,12 +130,6 @@ async function runRestore(
   const job = await followJob(session, await start(), options);
   if (!dryRun || !wait) return job;
   const check = await followJob(session, await start(true), options);
-  if (check.state === "planned") {
-    session.terminal.err(
-      "warning: the files and the space were not checked, which needs release 0.5.0 on the node and the control plane",
-    );
-    return job;
-  }
   if (check.state !== "done") return check;
   const text = check.tasks[0]?.steps[0]?.text ?? "";
   const tasks = job.tasks.map((task) => ({

@@ -8,12 +8,6 @@ export const requestHandler = {
   httpsAgent: globalAgent,
 };
 
-/** Client settings for the variables of 0.4.0, whose names lack an underscore that the SDK's have. */
-export function legacyEndpoint(service: "AUTOSCALING" | "SERVICEQUOTAS"): { endpoint?: string } {
-  const endpoint = process.env[`AWS_ENDPOINT_URL_${service}`];
-  return endpoint ? { endpoint } : {};
-}
-
 /** Turns the error for a resource that does not exist into null. */
 export const unlessAbsent = <T>(request: Promise<T>): Promise<T | null> =>
   request.catch((error: unknown) => {

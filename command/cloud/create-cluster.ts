@@ -165,14 +165,7 @@ async function prepareProject(
   options: CloudOptions,
 ): Promise<{ choices: Choices; isNew: boolean }> {
   const api = session.api(name);
-  const controlPlane = await nullIfMissing(api.call(cloudApi.provisioning));
-  if (controlPlane === null) {
-    throw new CliError(
-      EXIT.conflict,
-      "--cloud needs a control plane of release 0.3.0 or later",
-      "upgrade it",
-    );
-  }
+  const controlPlane = await api.call(cloudApi.provisioning);
   const request = { session, name, directory, options, controlPlane };
   const saved = readChoices(directory);
   if (saved !== null && saved.cluster !== name) {

@@ -2,7 +2,6 @@ import { Argument, type Command } from "commander";
 import { TieBreaker } from "#model/contract/cluster/configuration.ts";
 import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { TIE_BREAKER_EFFECT, tieBreakerText } from "#model/states/tie-breaker.ts";
-import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 
 export function addTieBreakerCommand(cluster: Command, session: Session): void {
@@ -23,13 +22,6 @@ async function run(session: Session, wanted: TieBreaker | undefined): Promise<vo
   const body = { tieBreaker: wanted, seenVersion: cluster.version };
   const { settings } = wanted ? await api.call(clusterApi.configure, { body }) : cluster;
   const { tieBreaker = "off" } = settings;
-  if (wanted !== undefined && tieBreaker !== wanted) {
-    throw new CliError(
-      EXIT.refused,
-      "the control plane does not support the tie-breaker",
-      "upgrade it to 0.5.0 or later",
-    );
-  }
   session.terminal.out(
     session.json
       ? JSON.stringify({ tieBreaker })

@@ -28,10 +28,6 @@ async function run(session: Session, given: string): Promise<void> {
   const body = { maintenanceWindow: wanted, seenVersion: cluster.version };
   const { settings } = isChanged ? await api.call(clusterApi.configure, { body }) : cluster;
   const { maintenanceWindow = null } = settings;
-  if (wanted != null && maintenanceWindow === null) {
-    const text = "the control plane does not support maintenance windows";
-    throw new CliError(EXIT.refused, text, "upgrade it to 0.5.0 or later");
-  }
   const window = parseWindow(maintenanceWindow ?? "");
   const next = window.ok ? nextOpening(window.value, serverTimeMs) : null;
   if (session.json) return session.terminal.out(JSON.stringify({ maintenanceWindow, next }));

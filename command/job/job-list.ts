@@ -1,28 +1,22 @@
 /** `job ls`, and the jobs that `status` shows. */
-import { backupApi } from "#model/contract/routes/backup.ts";
-import { FLEET_APIS, jobApi, protectApi } from "#model/contract/routes/job.ts";
-import { jobListApi, type ListedJob } from "#model/contract/routes/job-list.ts";
+import type { Job } from "#model/contract/jobs/jobs.ts";
+import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
+import { jobListApi, type ListedJob, wholeJobs } from "#model/contract/routes/job-list.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import type { Api } from "../shared/api.ts";
-import { CliError, EXIT, isMissingRoute } from "../shared/exit.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 import { stateText } from "../shared/follow-job.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table, timeText } from "../shared/terminal.ts";
 
-const orIfMissing = async <T>(request: Promise<T>, fallback: () => T | Promise<T>): Promise<T> =>
-  request.catch((error) => (isMissingRoute(error) ? fallback() : Promise.reject(error)));
-
-/** A control plane before 0.6.0 has one list for each kind. */
-async function listByKind(api: Api, cluster: string | undefined): Promise<ListedJob[]> {
-  const ofCluster = [jobApi.list, backupApi.listJobs, jobApi.listMoves, protectApi.list];
-  const lists: Promise<ListedJob[]>[] = [
-    api.call(FLEET_APIS.rollout.list).then(({ rollouts }) => rollouts),
-    api.call(FLEET_APIS.patch.list).then(({ patches }) => patches),
-    api.call(FLEET_APIS.upgrade.list).then(({ upgrades }) => upgrades),
-    ...(cluster === undefined ? [] : ofCluster).map(async (route) => (await api.call(route)).jobs),
-  ];
-  const all = await Promise.all(lists.map((list) => orIfMissing(list, () => [])));
-  return all.flat().sort((a, b) => b.createdAtMs - a.createdAtMs);
+/** The selected cluster's jobs of one kind, newest first. */
+export async function jobsOfKind(
+  api: Api,
+  kind: Job["kind"],
+  subject?: string,
+): Promise<ReceivedJob[]> {
+  const query = { cluster: await api.cluster(), kind, subject };
+  return wholeJobs((await api.call(jobListApi.list, { query })).jobs);
 }
 
 /** `cluster` is undefined if there are several clusters and none is selected. */
@@ -31,8 +25,7 @@ export async function readJobs(api: Api): Promise<{ jobs: ListedJob[]; cluster?:
     if (error instanceof CliError && error.status === EXIT.usage) return undefined;
     throw error;
   });
-  const listed = api.call(jobListApi.list, { query: { cluster } }).then(({ jobs }) => jobs);
-  const jobs = await orIfMissing(listed, () => listByKind(api, cluster));
+  const { jobs } = await api.call(jobListApi.list, { query: { cluster } });
   return cluster === undefined ? { jobs } : { jobs, cluster };
 }
 
@@ -65,8 +58,7 @@ export async function waitingJobs(
   cluster: string,
   moduleId: string | undefined,
 ): Promise<ListedJob[]> {
-  const listed = api.call(jobListApi.list, { query: { cluster, running: "true" } });
-  const { jobs } = await orIfMissing(listed, () => ({ jobs: [] }));
+  const { jobs } = await api.call(jobListApi.list, { query: { cluster, running: "true" } });
   return jobs.filter(
     ({ kind, subject, waiting }) =>
       waiting !== undefined && (kind !== "rollout" || subject === (moduleId ?? subject)),

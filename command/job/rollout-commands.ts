@@ -2,7 +2,7 @@ import { basename, resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { ARCHIVE_BYTES_MAX } from "#model/contract/cluster/configuration.ts";
 import { ModuleName } from "#model/contract/common.ts";
-import { ROLLOUT_WATCH_MS, type RolloutRequest } from "#model/contract/jobs/jobs.ts";
+import { ROLLOUT_WATCH_MS } from "#model/contract/jobs/jobs.ts";
 import { rolloutApi } from "#model/contract/routes/job.ts";
 import { readModule } from "../module/module-source.ts";
 import { type ValueOptions, valuesFromOptions, withValueOptions } from "../module/module-values.ts";
@@ -92,21 +92,8 @@ async function start(
       dryRun,
       ignoreWindows,
     };
-    if (values !== undefined) await requireValues(canary, body);
     return await canary.call(rolloutApi.start, { body }, START_MS_MAX);
   });
-}
-
-/** An earlier control plane would ignore the values, and roll out the file without them. */
-async function requireValues(canary: Api, body: RolloutRequest): Promise<void> {
-  const planned = await canary.call(
-    rolloutApi.start,
-    { body: { ...body, dryRun: true } },
-    START_MS_MAX,
-  );
-  if (planned.rollout?.values !== undefined) return;
-  const text = "the control plane does not support --set";
-  throw new CliError(EXIT.refused, text, "upgrade it to 0.5.0 or later");
 }
 
 async function upload(canary: Api, file: string): Promise<string[]> {

@@ -1,6 +1,5 @@
 /** `module path add`, `ignore` and `remove`: installs a new version of the module and applies it. */
 import { posix } from "node:path";
-import type { PathPlan } from "#model/contract/protect/added-paths.ts";
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { isInside, whyNotLiteralPath } from "#model/module/directory.ts";
@@ -60,7 +59,7 @@ export async function changePaths(
     const text = `invalid --data-from "${options.dataFrom}": use ${names.join(" or ")}`;
     throw new CliError(EXIT.usage, text);
   }
-  const plan = await planOf(session, moduleId, paths);
+  const plan = await session.api().call(inspectionApi.pathPlan, { m: moduleId, body: { paths } });
   const dataFrom =
     options.dataFrom ?? (plan.added.length > 0 ? nodeWithData(view, plan.added) : undefined);
   for (const path of plan.mounted) {
@@ -73,17 +72,6 @@ export async function changePaths(
     effect: `replicates ${paths.join(", ")}`,
     edit: (source) => withPathPlan(source, moduleId, plan),
   });
-}
-
-async function planOf(session: Session, m: string, paths: string[]): Promise<PathPlan> {
-  try {
-    return await session.api().call(inspectionApi.pathPlan, { m, body: { paths } });
-  } catch (error) {
-    // A control plane before 0.6.0 lacks the route.
-    if (error instanceof CliError && error.status === EXIT.notFound)
-      return { added: paths, mounted: [] };
-    throw error;
-  }
 }
 
 function parsePath(text: string): string {

@@ -56,17 +56,16 @@ export async function discoveredValues(
   const validation = await api
     .call(moduleApi.validateDraft, { m: moduleId, body: draft })
     .catch((error) => {
-      // Bad input is reported later, by the install. A control plane of 0.1.0 lacks the route.
-      const tolerated: readonly number[] = [EXIT.usage, EXIT.notFound];
-      if (error instanceof CliError && tolerated.includes(error.status)) return error;
+      // Bad input is reported later, by the install.
+      if (error instanceof CliError && error.status === EXIT.usage) return error;
       throw error;
     });
-  if (validation instanceof CliError || validation.discovery === undefined) {
-    const reason =
-      validation instanceof CliError ? validation.message : "upgrade the control plane";
-    session.terminal.err(`cannot search the nodes, so the template's defaults apply: ${reason}`);
+  if (validation instanceof CliError) {
+    const { message } = validation;
+    session.terminal.err(`cannot search the nodes, so the template's defaults apply: ${message}`);
     return new Map();
   }
+  if (validation.discovery === undefined) return new Map();
   const { values, notes, conflict } = validation.discovery;
   for (const note of notes) session.terminal.err(note);
   if (conflict !== null) throw new CliError(EXIT.conflict, conflict, "add --set NAME=VALUE");

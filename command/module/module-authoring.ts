@@ -64,7 +64,7 @@ export async function create(
   }
   const userValues = await valuesFromOptions(options);
   const isNew = installed === null || (await isRejectedEverywhere(session, moduleId));
-  // The search needs no secret, and an older control plane may not know the parameter.
+  // The search needs no secret.
   const secrets = parametersOf(files).filter(({ type }) => type === "secret");
   const known = new Map(
     [...userValues].filter(([key]) => !secrets.some(({ name }) => name === key)),

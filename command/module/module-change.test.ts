@@ -257,35 +257,6 @@ describe("a replicated path", { timeout: 60_000 }, () => {
   });
 });
 
-test("on a control plane without the route for changes, apply and module set still work", {
-  timeout: 60_000,
-}, async () => {
-  await using rig = await FleetRig.start();
-  (await rig.watchRequests()).hidden = /\/changes$/;
-  const parameters =
-    '<parameter name="port" type="port" default="80"/><parameter name="token" type="secret"/>';
-  const xml = (...paths: string[]): string =>
-    mirrorOf(...paths).replace("<service", `${parameters}<service ports="%port%"`);
-  rig.save("shop/conf/userconfig.xml", xml("/srv/shop", "/srv/old"));
-  rig.environment["TOKEN"] = "first-token";
-  const file = `clusters: {acme: {nodes: {node1: 10.0.0.11, node2: 10.0.0.12},
-  modules: {shop: {file: shop, values: {port: 80, token: {env: TOKEN}}}}}}`;
-  const created = await rig.apply(file);
-  expect(created.status, created.all).toBe(0);
-  expect(await rig.apply(file)).toMatchObject({ status: 0, out: "no differences", writes: [] });
-  const { out: exported } = await rig.cli("export");
-  expect((await rig.cli("module set shop port=81")).err).toContain("port: 80 -> 81");
-  expect((await rig.cli("module set shop port=82 --base 1")).status).toBe(8);
-  expect((await rig.apply(exported)).status).toBe(8);
-  rig.environment["TOKEN"] = "second-token";
-  rig.save("shop/conf/userconfig.xml", xml("/srv/shop"));
-  const changed = await rig.apply(file);
-  for (const line of ["port: 81 -> 80", "token: (secret)", "stops replicating /srv/old"])
-    expect(changed).toMatchObject({ status: 0, out: expect.stringContaining(line) });
-  expect(changed.all).not.toContain("-token");
-  expect(await rig.apply(file)).toMatchObject({ status: 0, out: "no differences", writes: [] });
-});
-
 test("a module of several pieces is installed whole", { timeout: 120_000 }, async () => {
   await using rig = await withCluster();
   const content = randomBytes(7.5 * 1_048_576);

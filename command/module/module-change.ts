@@ -13,7 +13,7 @@ import {
   versionText,
 } from "#model/module-file/difference-text.ts";
 import { confirmQuestion } from "../shared/confirm.ts";
-import { CliError, EXIT, isMissingRoute } from "../shared/exit.ts";
+import { CliError, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
 import type { Proposal } from "./proposal.ts";
@@ -64,13 +64,7 @@ async function send(
     dropPaths: options.dropPaths && [...options.dropPaths],
     settings: options.dryRun ? settings : undefined,
   };
-  try {
-    return await api.call(moduleChangeApi.submit, { m, body }, CHANGE_MS_MAX);
-  } catch (error) {
-    if (!isMissingRoute(error)) throw error;
-  }
-  const { sendAsUpload } = await import("./older-control-plane.ts");
-  return sendAsUpload(session, proposal, options.dryRun);
+  return api.call(moduleChangeApi.submit, { m, body }, CHANGE_MS_MAX);
 }
 
 /** Changes nothing. A stale base is part of the answer: see {@link refuseConflict}. */

@@ -53,9 +53,7 @@ export async function restart(
       true,
     );
   }
-  // An older control plane has no versions and no preview.
-  if (isOneNode || (await session.api().module(moduleId)).versions === undefined)
-    return act(session, "restart", moduleId, options);
+  if (isOneNode) return act(session, "restart", moduleId, options);
   const preview = await session.api().call(moduleApi.previewVersionChange, { m: moduleId });
   show(session, preview, false);
   await act(session, "restart", moduleId, options).catch((error: unknown) => {

@@ -75,23 +75,7 @@ export async function protectOnNodes(
   if (from !== undefined)
     await awaitSource(session, { address: from, node, isCloudVm: request.machine?.isCloudVm });
   terminal.err(`Inspecting ${options.machine ? (from ?? node) : units.join(", ")}`);
-  let plan = await api.call(inspectionApi.plan, { body: request }).catch((cause: unknown) => {
-    // An earlier control plane ignores `machine`, and rejects the empty list.
-    const isOld =
-      cause instanceof CliError && cause.status === EXIT.usage && /\bunits: /u.test(cause.message);
-    if (!options.machine || !isOld) throw cause;
-    throw new CliError(
-      EXIT.conflict,
-      "--machine needs a control plane of release 0.6.0",
-      "upgrade it",
-    );
-  });
-  if (request.sync !== undefined && plan.replication === undefined)
-    throw new CliError(
-      EXIT.conflict,
-      "--sync needs a control plane of release 0.5.0",
-      "upgrade it",
-    );
+  let plan = await api.call(inspectionApi.plan, { body: request });
   const print = (
     job: ReceivedJob | null,
     [endpoint, publicEndpoint]: readonly Endpoint[] = [],

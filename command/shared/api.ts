@@ -25,12 +25,13 @@ import type { Context } from "./context.ts";
 import { CliError, EXIT, InProgress } from "./exit.ts";
 import {
   callHttp,
-  callJson,
   type Endpoint,
   type HttpRequest,
   type HttpResponse,
+  parseResponse,
 } from "./http-json.ts";
 import { pause } from "./pause.ts";
+import { ReleaseCheck } from "./release-check.ts";
 
 const TRANSFER_MS_MAX = 60_000;
 /** Clusters that an error message names. */
@@ -46,13 +47,16 @@ export class Api {
   readonly #endpoint: Endpoint;
   readonly #signal: AbortSignal;
   readonly #onProgress: ((text: string) => void) | undefined;
+  readonly #releaseCheck: ReleaseCheck;
   #cluster: string | null;
 
   constructor(
     { url, secret, ca, cluster }: Context,
     signal: AbortSignal,
     onProgress?: (text: string) => void,
+    releaseCheck = new ReleaseCheck(),
   ) {
+    this.#releaseCheck = releaseCheck;
     this.#onProgress = onProgress;
     this.#endpoint = { kind: "http", url, secret, ca };
     this.#cluster = cluster;
@@ -87,7 +91,7 @@ export class Api {
     ...rest: [...InputArgument<CliInput<R>>, timeoutMs?: number]
   ): Promise<ResponseOf<R>>;
   async call(route: JsonRoute, input?: object, timeoutMs = REQUEST_MS_MAX): Promise<unknown> {
-    const request = this.#jsonRequest(await this.#build(route, input), route.isStrict);
+    const request = this.#jsonRequest(await this.#build(route, input));
     if (!route.isResumable) return this.#receive(route, { ...request, timeoutMs });
     const headers = { ...request.headers, [RESUME_HEADER]: randomBytes(16).toString("hex") };
     for (const startMs = performance.now(); ; await pause(RESUME_PAUSE_MS, this.#signal)) {
@@ -104,10 +108,10 @@ export class Api {
   /** Like `call`, for a route whose response is not JSON. */
   async fetch<R extends RouteDeclaration>(route: R, input: CliInput<R>): Promise<HttpResponse> {
     const request = this.#jsonRequest(await this.#build(route, input));
-    return callHttp(this.#endpoint, { ...request, timeoutMs: TRANSFER_MS_MAX });
+    return this.#exchange({ ...request, timeoutMs: TRANSFER_MS_MAX });
   }
 
-  /** For `mirrorfarm api`, whose path the user gives. */
+  /** For `mirrorfarm api`, whose request the user writes, so it works with any release. */
   send(method: string, path: string, body: object | undefined): Promise<HttpResponse> {
     return callHttp(this.#endpoint, this.#jsonRequest({ method, path, body }));
   }
@@ -144,9 +148,7 @@ export class Api {
   async download(m: string, version?: number): Promise<Buffer> {
     const pieces: Buffer[] = [];
     for (let from = 0; from < ARCHIVE_BYTES_MAX; from += PIECE_BYTES_MAX) {
-      const { body } = await (version === undefined
-        ? this.fetch(moduleApi.download, { m, query: { from } })
-        : this.fetch(moduleApi.downloadVersion, { m, query: { version, from } }));
+      const { body } = await this.fetch(moduleApi.download, { m, query: { version, from } });
       pieces.push(body);
       if (body.length < PIECE_BYTES_MAX) break;
     }
@@ -175,11 +177,16 @@ export class Api {
     const { method, path } = await this.#build(route, input);
     const headers = { "content-type": route.body[0] ?? "" };
     const request = { method, path, headers, body, timeoutMs: TRANSFER_MS_MAX };
-    return this.#receive(route, { ...request, signal: this.#signal });
+    return this.#receive(route, request);
   }
 
-  #receive<R extends JsonRoute>(route: R, request: HttpRequest): Promise<ResponseOf<R>> {
-    return callJson(this.#endpoint, request, responseSchema(route));
+  async #receive<R extends JsonRoute>(route: R, request: HttpRequest): Promise<ResponseOf<R>> {
+    const { body } = await this.#exchange(request);
+    return parseResponse(this.#endpoint, body, responseSchema(route));
+  }
+
+  #exchange(request: HttpRequest): Promise<HttpResponse> {
+    return this.#releaseCheck.call(this.#endpoint, { ...request, signal: this.#signal });
   }
 
   async #build(route: RouteDeclaration, input: { readonly c?: string } = {}): Promise<ApiRequest> {
@@ -187,9 +194,8 @@ export class Api {
     return buildRequest(route, { ...input, c });
   }
 
-  #jsonRequest({ method, path, body: json }: ApiRequest, isStrict = false): HttpRequest {
+  #jsonRequest({ method, path, body: json }: ApiRequest): HttpRequest {
     const headers = {
-      ...(isStrict ? { prefer: "handling=strict" } : {}),
       ...(method === "POST" ? { "idempotency-key": randomBytes(16).toString("hex") } : {}),
       ...(json === undefined ? {} : { "content-type": "application/json" }),
     };

@@ -62,10 +62,6 @@ export class InProgress extends CliError {}
 /** The control plane has found a mistake in a module's files or values. */
 export class InvalidModule extends CliError {}
 
-/** The control plane is of an earlier release, which lacks the route. */
-export const isMissingRoute = (error: unknown): boolean =>
-  error instanceof CliError && error.status === EXIT.notFound && error.message === "no such route";
-
 const STATUS_OF_CODE: Readonly<Record<string, number>> = {
   badRequest: EXIT.usage,
   notSignedIn: EXIT.notAllowed,

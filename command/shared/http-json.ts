@@ -32,6 +32,8 @@ export type HttpRequest = {
   readonly body?: string | Uint8Array;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
+  /** Gets the server's own response, but not a gateway's error, before its status is evaluated. */
+  readonly onAnswer?: (response: HttpResponse) => Promise<void>;
 };
 
 /** Validates the response against `schema`. Throws on any failure. */
@@ -40,7 +42,11 @@ export async function callJson<T>(
   request: HttpRequest,
   schema: z.ZodMiniType<T>,
 ): Promise<T> {
-  const parsed = schema.safeParse(parseJson(String(await callBytes(endpoint, request))));
+  return parseResponse(endpoint, (await callHttp(endpoint, request)).body, schema);
+}
+
+export function parseResponse<T>(endpoint: Endpoint, body: Buffer, schema: z.ZodMiniType<T>): T {
+  const parsed = schema.safeParse(parseJson(String(body)));
   if (parsed.success) return parsed.data;
   throw new CliError(
     EXIT.failed,
@@ -54,11 +60,6 @@ export type HttpResponse = {
   readonly body: Buffer;
 };
 
-/** The body of a successful response. */
-export async function callBytes(endpoint: Endpoint, request: HttpRequest): Promise<Buffer> {
-  return (await callHttp(endpoint, request)).body;
-}
-
 /** Retries transient errors, and throws unless the final status is 2xx. */
 export async function callHttp(
   endpoint: Endpoint,
@@ -67,8 +68,12 @@ export async function callHttp(
 ): Promise<HttpResponse> {
   const response = await exchange(endpoint, request);
   const { status, body } = response;
-  if (status >= 200 && status < 300) return response;
+  if (status >= 200 && status < 300) {
+    await request.onAnswer?.(response);
+    return response;
+  }
   const error = ApiError.safeParse(parseJson(String(body)));
+  if (error.success) await request.onAnswer?.(response);
   const delayMs = retryDelayMs({
     method: request.method,
     path: request.path,

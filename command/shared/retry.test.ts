@@ -1,3 +1,4 @@
+import { THIS_RELEASE } from "../testing/this-release.ts";
 import { createServer } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
@@ -57,7 +58,7 @@ test("a request that is in progress is repeated with its key, and the next call 
   const server = createServer((request, response) => {
     const busy = { code: "inProgress", message: "node1 is busy", remedy: "", requestId: "r" };
     if (keys.push(request.headers["resume-key"]) === 1)
-      response.writeHead(409).end(JSON.stringify(busy));
+      response.writeHead(409, THIS_RELEASE).end(JSON.stringify(busy));
     else response.end(JSON.stringify({ services: [], next: null }));
   });
   onTestFinished(() => void server.close());

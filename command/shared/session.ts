@@ -4,6 +4,7 @@ import { Api } from "./api.ts";
 import { type Environment, hasContext, readContext } from "./context.ts";
 import { escapedTerminal } from "./escaped-terminal.ts";
 import { CliError, EXIT } from "./exit.ts";
+import { ReleaseCheck } from "./release-check.ts";
 import type { Terminal } from "./terminal.ts";
 
 /**
@@ -15,14 +16,16 @@ export class Session {
   readonly environment: Environment;
   readonly readInput: () => Promise<string>;
   readonly #root: Command;
+  readonly #releaseCheck: ReleaseCheck;
   #api: Api | null = null;
   #status: number = EXIT.done;
 
-  constructor(ports: RunPorts, root: Command) {
+  constructor(ports: RunPorts, root: Command, releaseCheck = new ReleaseCheck()) {
     this.terminal = escapedTerminal(ports.terminal);
     this.environment = ports.environment;
     this.readInput = ports.readInput;
     this.#root = root;
+    this.#releaseCheck = releaseCheck;
   }
 
   get #options(): GlobalOptions {
@@ -79,9 +82,9 @@ export class Session {
     // A server that is being reinstalled has no context file for a moment.
     if (cluster === undefined && this.#api !== null) return this.#api;
     const context = readContext(this.environment, cluster ?? this.#options.cluster ?? null);
-    if (cluster !== undefined) return new Api(context, this.terminal.signal, this.terminal.err);
-    this.#api = new Api(context, this.terminal.signal, this.terminal.err);
-    return this.#api;
+    const api = new Api(context, this.terminal.signal, this.terminal.err, this.#releaseCheck);
+    if (cluster === undefined) this.#api = api;
+    return api;
   }
 
   /** A session for one step of a larger command. All its output goes to standard error. */
@@ -91,7 +94,7 @@ export class Session {
     const root = new Command()
       .setOptionValue("cluster", cluster)
       .setOptionValue("local", this.local);
-    return new Session({ terminal, environment, readInput }, root);
+    return new Session({ terminal, environment, readInput }, root, this.#releaseCheck);
   }
 }
 

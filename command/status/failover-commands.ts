@@ -66,8 +66,7 @@ async function show(session: Session, idOrModule: string): Promise<void> {
 }
 
 function render(failover: FailoverPicture, module: ModuleView, isUtc: boolean): string {
-  const { id, kind, restore, fromNode, toNode, trigger, writesAtRisk } = failover;
-  const { riskReason = "forced by an operator" } = failover;
+  const { id, kind, restore, fromNode, toNode, trigger, writesAtRisk, riskReason } = failover;
   const nodes =
     fromNode === null || fromNode === toNode ? `on ${toNode}` : `from ${fromNode} to ${toNode}`;
   const phases = failover.phases.map(
@@ -88,7 +87,7 @@ function render(failover: FailoverPicture, module: ModuleView, isUtc: boolean): 
     `Cause:           ${plain(trigger.reason)}${trigger.resource ? ` (${plain(trigger.resource)})` : ""}`,
     `Service down:    ${downText(failover.serviceDownMs)}${phases.length > 0 ? ` (${phases.join(", ")})` : ""}`,
     ...(restore === undefined
-      ? [`Writes at risk:  ${writesAtRisk ?? `unknown (${plain(riskReason)})`}`]
+      ? [`Writes at risk:  ${writesAtRisk ?? "unknown"}${riskReason ? ` (${plain(riskReason)})` : ""}`]
       : [`Job:             ${restore.jobId}`, ...undo]),
     "",
     table(["TIME", "CLOCK ERROR", "NODE", "EVENT"], marks),

@@ -89,10 +89,6 @@ export async function fleetStatus(session: Session, options: FleetOptions): Prom
   const { risk, agentVersion: version } = options;
   const isFiltered = (risk ?? version) !== undefined;
   const fleet = await readFleet(session, { risk, version });
-  if (isFiltered && fleet.riskTotals === undefined) {
-    const text = "this control plane cannot filter by risk or release";
-    throw new CliError(EXIT.failed, text, "upgrade it, or omit the filter");
-  }
   if (fleet.isStale) terminal.err("the fleet index is out of date: clusters may be missing");
   if (session.json) terminal.out(JSON.stringify(fleet));
   else if (fleet.clusters.length > 0) terminal.out(renderFleet(fleet.clusters, terminal.nowMs()));

@@ -2,6 +2,7 @@
  * A real control plane whose two nodes report existing VMs of an emulated cloud. A proxy in front of
  * it answers for their inspection and for the protect job.
  */
+import { THIS_RELEASE } from "./this-release.ts";
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import type { CloudVm } from "#model/contract/agent/cloud-vm.ts";
@@ -62,10 +63,11 @@ export async function startCloudCluster(cloud: Vm["cloud"], isInAws = false) {
   const proxy = createServer(async (request, response) => {
     const { method = "", url = "" } = request;
     const body = await buffer(request);
+    response.setHeaders(new Headers(THIS_RELEASE));
     const send = (value: object): void => void response.end(JSON.stringify(value));
     if (url.endsWith("/protection-plan")) return send(planOf(JSON.parse(String(body))));
     if (url.endsWith("/protections")) return send(jobOf(JSON.parse(String(body))));
-    if (url.includes("/protections?"))
+    if (url.includes("kind=protect"))
       return send({ jobs: jobs.filter(({ subject }) => url.includes(subject)), next: null });
     if (url.endsWith("/address-preflight") && preflight.findings !== undefined)
       return send({ ...preflight, problems: [], permissions: null });

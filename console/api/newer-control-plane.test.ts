@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { alertApi } from "#model/contract/routes/alert.ts";
-import { jobApi } from "#model/contract/routes/job.ts";
+import { jobListApi, wholeJobs } from "#model/contract/routes/job-list.ts";
 import { jobTitle, stepTitle } from "#model/jobs/job-text.ts";
 import { NEWER_RESPONSES } from "#model/testing/newer-release.ts";
 import { ApiClient } from "./client.ts";
@@ -8,8 +8,8 @@ import { ApiClient } from "./client.ts";
 const api = new ApiClient(async (path) => Response.json(NEWER_RESPONSES[path]));
 
 test("a job and a step of unknown kinds are titled with their raw names", async () => {
-  const listed = await api.call(jobApi.list, { c: "prod" });
-  const jobs = listed.ok ? listed.value.jobs : [];
+  const listed = await api.call(jobListApi.list, { query: { cluster: "prod" } });
+  const jobs = listed.ok ? wholeJobs(listed.value.jobs) : [];
   expect(jobs.map(jobTitle)).toEqual(["defragment of shop"]);
   expect(jobs[0]?.tasks[0]?.steps.map(stepTitle)).toEqual(["compact on node1"]);
 });

@@ -154,9 +154,7 @@ export class FakeControlPlane {
       const page = { clusters: [row], next: null, matches: 1, totals: { [row.health]: 1 } };
       return c.json({ ...page, asOfMs: NOW_MS, isStale: false });
     });
-    app.get(`/v1/clusters/${CLUSTER}/backup-jobs`, (c) => c.json({ jobs: [] }));
-    app.get(`/v1/clusters/${CLUSTER}/growths`, (c) => c.json({ jobs: [] }));
-    app.get(`/v1/clusters/${CLUSTER}/jobs`, (c) => c.json({ jobs: [] }));
+    app.get("/v1/jobs", (c) => c.json({ jobs: [] }));
     app.get(`/v1/clusters/${CLUSTER}`, (c) => c.json(this.snapshot));
     app.get(`/v1/clusters/${CLUSTER}/stream`, (c) => this.#stream(c.req.query("after") ?? null));
     app.get(`/v1/clusters/${CLUSTER}/changes`, (c) => c.json(this.#changes(c.req.query("after"))));

@@ -120,13 +120,7 @@ const titleOf = (picture: FailoverPicture): string =>
 
 /** Cause, downtime and loss. */
 export function failoverSummary(picture: FailoverPicture): string {
-  const {
-    kind,
-    trigger,
-    serviceDownMs,
-    writesAtRisk,
-    riskReason = "forced by an operator",
-  } = picture;
+  const { kind, trigger, serviceDownMs, writesAtRisk, riskReason } = picture;
   const resource = trigger.resource === undefined ? "" : ` (${trigger.resource})`;
   const verb = kind === "start" ? "answered after" : "was down for";
   const downtime =
@@ -135,7 +129,7 @@ export function failoverSummary(picture: FailoverPicture): string {
   const loss =
     writesAtRisk === 0
       ? "No acknowledged write was at risk"
-      : `The extent of data loss is unknown: ${riskReason}`;
+      : `The extent of data loss is unknown${riskReason ? `: ${riskReason}` : ""}`;
   return `Cause: ${trigger.reason.replace(/\.$/, "")}${resource}. The service ${downtime}. ${loss}.`;
 }
 

@@ -37,14 +37,6 @@ const alert = {
 /** By path. */
 export const NEWER_RESPONSES: Readonly<Record<string, object>> = {
   "/v1/clusters/prod/alerts": { isEnabled: true, open: [alert], history: [alert] },
-  "/v1/clusters/prod/jobs": { jobs: [NEWER_JOB] },
   "/v1/clusters/prod/jobs/defragment_1": NEWER_JOB,
-  "/v1/clusters/prod/backup-jobs": { jobs: [NEWER_JOB] },
-  "/v1/clusters/prod/moves": { jobs: [NEWER_JOB] },
-  "/v1/clusters/prod/growths": { jobs: [NEWER_JOB] },
-  "/v1/clusters/prod/protections": { jobs: [NEWER_JOB] },
   "/v1/jobs?cluster=prod": { jobs: [NEWER_JOB] },
-  "/v1/rollouts": { rollouts: [NEWER_JOB] },
-  "/v1/patches": { patches: [NEWER_JOB] },
-  "/v1/upgrades": { upgrades: [NEWER_JOB] },
 };

@@ -113,7 +113,7 @@ export async function exportFleet(session: Session, options: ExportOptions): Pro
   if (!isGlobalAdmin && strongestRole(grants) !== "admin") throw denied;
   const holders = isGlobalAdmin ? await readHolders(api) : { users: [], groups: [] };
   const saveModule = moduleSaver(options);
-  const { clusters, withheld } = await readClusters(session, grants, async (read) => {
+  const { clusters, withheld } = await readClusters(session, async (read) => {
     const modules: ExportedModule[] = [];
     for (const module of read.modules) modules.push(await saveModule(module));
     const described = describeCluster(read.live, modules, read.alerts);
@@ -122,6 +122,10 @@ export async function exportFleet(session: Session, options: ExportOptions): Pro
     return { settings, base: baseOf(settings, isGlobalAdmin, versions) };
   });
   const ids = clusters.map(([id]) => id);
+  if (selected !== null && !ids.includes(selected)) {
+    const isAdmin = roleIn(grants, selected) === "admin";
+    throw isAdmin ? new CliError(EXIT.notFound, `cluster ${selected} not found`) : denied;
+  }
   if (ids.length === 0 && !isGlobalAdmin) throw denied;
   if (withheld > 0)
     terminal.err(`left out ${counted(withheld, "cluster")} in which you are not an admin`);

@@ -1,4 +1,4 @@
-/** The export's requests, through a proxy that counts them and can hide a route. */
+/** The export's requests, through a proxy that counts them. */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -7,7 +7,7 @@ import { memoryControlPlane } from "../../../functions/testing/memory-control-pl
 import { clusterName, seedFleet } from "../../../functions/testing/test-fleet.ts";
 import { FleetRig } from "../testing/fleet-rig.ts";
 
-test("an export takes a few requests, and equals the one from an older control plane", async () => {
+test("an export takes a few requests, and a plan reads the clusters that its page lacks", async () => {
   await using rig = await FleetRig.start();
   const xml = `<safe><parameter name="port" type="port"/><parameter name="token" type="secret"/>
     <service mode="mirror" ports="%port%"><heart><heartbeat name="default"/></heart></service></safe>`;
@@ -36,18 +36,17 @@ test("an export takes a few requests, and equals the one from an older control p
   expect(paged.out).toContain("port: 8002");
   expect(proxy.paths.filter((path) => /^\/v1\/(?:export|clusters)/.test(path))).toEqual([
     "/v1/export",
-    expect.stringContaining("/v1/clusters/c0/modules/large/archive"),
+    expect.stringContaining("/v1/clusters/c0/modules/large/configuration"),
   ]);
   const saved = rig.save("exported.yaml", (await rig.cli("export")).out);
   proxy.paths.length = 0;
   expect((await rig.cli(`apply ${saved} --dry-run`)).out).toBe("no differences");
-  expect(proxy.paths.filter((path) => /^\/v1\/clusters\/(?!.*large\/archive)/.test(path))).toEqual(
+  expect(proxy.paths.filter((path) => /^\/v1\/clusters\/(?!.*large\/configuration)/.test(path))).toEqual(
     [],
   );
-  proxy.hidden = /^\/v1\/export/;
-  expect((await rig.cli(line)).out).toBe(paged.out);
-  expect(proxy.paths.length).toBeGreaterThan(15);
+  proxy.redirect = (path) => (path.startsWith("/v1/export") ? "/v1/export?clusters=c1" : path);
   expect((await rig.cli(`apply ${saved} --dry-run`)).out).toBe("no differences");
+  expect(proxy.paths).toContain("/v1/clusters/c2");
 }, 120_000);
 
 test("an export of named clusters has only those that exist and that the caller administers", async () => {

@@ -1,8 +1,5 @@
-/** Reads the clusters of an export: in pages, or one by one from a control plane before 0.6.0. */
-import { type Grants, roleIn } from "#model/contract/access/grants.ts";
+/** Reads the clusters of an export in pages. */
 import type { ExportedCluster, ExportPage } from "#model/contract/cluster/fleet-export.ts";
-import { alertApi } from "#model/contract/routes/alert.ts";
-import { clusterApi } from "#model/contract/routes/cluster.ts";
 import { exportApi } from "#model/contract/routes/export.ts";
 import type { ChannelList } from "#model/contract/status/alerts.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
@@ -13,10 +10,8 @@ import { TEMPLATE_PATH } from "#model/module-file/templates.ts";
 import { unpack } from "../../module/module-authoring.ts";
 import { orFail } from "../../module/module-values.ts";
 import type { Api } from "../../shared/api.ts";
-import { forEachCluster } from "../../shared/each-cluster.ts";
-import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Session } from "../../shared/session.ts";
-import { type LiveCluster, readLiveCluster } from "../live-cluster.ts";
+import type { LiveCluster } from "../live-cluster.ts";
 import { type InstalledModule, readInstalled } from "../plan/module-source.ts";
 
 export type ReadModule = Pick<InstalledModule, "view" | "files" | "values" | "template">;
@@ -38,16 +33,11 @@ type Describe<T> = (cluster: ReadCluster) => Promise<T>;
 /** `describe` gets each cluster as it arrives, so that the modules' files need not stay in memory. */
 export async function readClusters<T>(
   session: Session,
-  grants: Grants,
   describe: Describe<T>,
 ): Promise<Described<T>> {
-  if (session.cluster !== null) return readEach(session, grants, [session.cluster], describe);
   const api = session.api();
-  let page = await api.call(exportApi.page).catch((error) => {
-    if (error instanceof CliError && error.message === "no such route") return null;
-    throw error;
-  });
-  if (page === null) return readEach(session, grants, await listClusters(api), describe);
+  const selection = { clusters: session.cluster ?? undefined };
+  let page: ExportPage = await api.call(exportApi.page, { query: selection });
   const clusters: (readonly [string, T])[] = [];
   const unpacked = new Map<string, ModuleFiles>();
   for (;;) {
@@ -58,8 +48,7 @@ export async function readClusters<T>(
       clusters.push([live.clusterId, await describe({ live, modules, alerts: live.alerts })]);
     }
     if (page.next === null) return { clusters, withheld: page.withheld };
-    const query: { cursor: string } = { cursor: page.next };
-    page = await api.call(exportApi.page, { query });
+    page = await api.call(exportApi.page, { query: { ...selection, cursor: page.next } });
   }
 }
 
@@ -93,33 +82,4 @@ export async function moduleOf(
   const files = [...shared, ...own];
   const template = textOf(files, TEMPLATE_PATH) || undefined;
   return { view, files, values: orFail(valuesOf(files)), template };
-}
-
-async function listClusters(api: Api): Promise<string[]> {
-  const ids: string[] = [];
-  for (let cursor: string | null | undefined; cursor !== null;) {
-    const page = await api.call(clusterApi.list, { query: { limit: 100, cursor } });
-    ids.push(...page.clusters.map(({ id }) => id));
-    cursor = page.next ?? null;
-  }
-  return ids;
-}
-
-async function readEach<T>(
-  session: Session,
-  grants: Grants,
-  visible: readonly string[],
-  describe: Describe<T>,
-): Promise<Described<T>> {
-  const ids = visible.filter((id) => roleIn(grants, id) === "admin");
-  const clusters = await forEachCluster(ids, async (id) => {
-    const api = session.api(id);
-    const live = await readLiveCluster(api);
-    if (live === null) throw new CliError(EXIT.notFound, `cluster ${id} not found`);
-    const modules: ReadModule[] = [];
-    for (const view of live.modules) modules.push(await readInstalled({ api }, view));
-    const alerts = await api.call(alertApi.listChannels);
-    return [id, await describe({ live, modules, alerts })] as const;
-  });
-  return { clusters, withheld: visible.length - ids.length };
 }

@@ -20,12 +20,11 @@ export interface ClusterReader {
   module(view: ModuleView): Promise<InstalledModule>;
 }
 
-/** Null after a refusal, whose reason each cluster's own request reports. */
+/** Null if the caller is an admin nowhere, which each cluster's own request then reports. */
 async function readPage(api: Api, ids: readonly string[]): Promise<ExportPage | null> {
   const query = { clusters: ids.join(), limit: ids.length };
   return api.call(exportApi.page, { query }).catch((error) => {
-    const refusals: readonly number[] = [EXIT.notAllowed, EXIT.notFound, EXIT.usage];
-    if (error instanceof CliError && refusals.includes(error.status)) return null;
+    if (error instanceof CliError && error.status === EXIT.notAllowed) return null;
     throw error;
   });
 }
@@ -43,10 +42,10 @@ export async function readTogether(
       live: async () => exported ?? readLiveCluster(api),
       alerts: async () => exported?.alerts ?? api.call(alertApi.listChannels),
       async module(view) {
-        const { isEditedAfterValues } =
-          exported?.contents.find(({ moduleId }) => moduleId === view.id) ?? {};
-        if (page === null || exported === undefined || isEditedAfterValues === undefined)
+        const content = exported?.contents.find(({ moduleId }) => moduleId === view.id);
+        if (page === null || exported === undefined || content === undefined)
           return readInstalled({ api }, view);
+        const { isEditedAfterValues } = content;
         const source = { api, sources: page.sources, unpacked };
         return { ...(await moduleOf(source, exported, view)), isEditedAfterValues };
       },

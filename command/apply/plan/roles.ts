@@ -181,7 +181,7 @@ export async function planRoles(top: RoleScope, scopes: readonly RoleScope[]): P
   for (const kind of kinds) {
     const [first] = [...declared[kind].values()].flat();
     if (roleIn(me.grants, null) !== "admin")
-      first?.scope.mistake([kind], "only an admin of all clusters can read and grant roles");
+      first?.scope.mistake([kind], "only an admin of all clusters can read and grant roles", true);
     else if (kind === "users") await planUsers(top, declared.users, me.id);
     else await planGroups(top, declared.groups);
   }

@@ -23,7 +23,7 @@ const REFUSALS: readonly number[] = [
 
 export interface Findings {
   readonly changes: Change[];
-  readonly mistakes: (Mistake & { readonly cluster: string | null })[];
+  readonly mistakes: (Mistake & { readonly cluster: string | null; readonly isDenied?: true })[];
   readonly notes: string[];
 }
 
@@ -80,9 +80,10 @@ export class Scope<T> {
     for (const id of kept) this.note(`${kind} ${id} is not in the file, and is kept`);
   }
 
-  mistake(path: Path, reason: string): void {
+  mistake(path: Path, reason: string, isDenied = false): void {
     const text = [path.join("."), reason].filter(Boolean).join(": ");
-    this.findings.mistakes.push({ line: this.#source.lineOf(path), text, cluster: this.cluster });
+    const mistake = { line: this.#source.lineOf(path), text, cluster: this.cluster };
+    this.findings.mistakes.push(isDenied ? { ...mistake, isDenied } : mistake);
   }
 
   /** Records a mistake or refusal and returns null, so that one run reports all of them. */
@@ -92,7 +93,7 @@ export class Scope<T> {
     } catch (error) {
       if (error instanceof FileMistake) this.mistake(error.path, error.message);
       else if (error instanceof CliError && REFUSALS.includes(error.status))
-        this.mistake(path, error.textWithRemedy);
+        this.mistake(path, error.textWithRemedy, error.status === EXIT.notAllowed);
       else throw error;
       return null;
     }

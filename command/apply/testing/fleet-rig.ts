@@ -81,14 +81,14 @@ export class FleetRig implements AsyncDisposable {
     });
   }
 
-  /** Records the paths of later requests. Those that match `hidden` get the answer of an older release. */
-  async watchRequests(): Promise<{ paths: string[]; hidden: RegExp | null }> {
-    const state = { paths: [] as string[], hidden: null as RegExp | null };
+  /** Records the paths of later requests, and forwards each to the path that `redirect` returns. */
+  async watchRequests(): Promise<{ paths: string[]; redirect: (path: string) => string }> {
+    const state = { paths: [] as string[], redirect: (path: string) => path };
     const port = this.#listener?.port;
     this.#proxy = createServer((incoming, response) => {
       const { url = "", method } = incoming;
       state.paths.push(url);
-      const path = state.hidden?.test(url) ? "/v1/absent" : url;
+      const path = state.redirect(url);
       const headers = { ...incoming.headers, host: `127.0.0.1:${port}` };
       const forwarded = request({ host: "127.0.0.1", port, method, path, headers, agent: false });
       forwarded.on("response", (answer) =>

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import * as z from "zod/mini";
 import type { Provisioning } from "#model/contract/cluster/provisioning.ts";
 import { cloudApi } from "#model/contract/routes/cloud.ts";
-import { protectApi } from "#model/contract/routes/job.ts";
+import { jobsOfKind } from "../../job/job-list.ts";
 import { parseJson } from "#model/shared/parse-json.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Session } from "../../shared/session.ts";
@@ -156,8 +156,8 @@ export class AddressProject extends ProjectDirectory {
   async isInUse(module: string): Promise<boolean> {
     const api = this.session.api();
     // The job comes first, because it can end between the two requests.
-    const listed = await nullIfMissing(api.call(protectApi.list, { query: { module } }));
-    if (listed?.jobs.some(({ state }) => state === "running")) return true;
+    const jobs = await nullIfMissing(jobsOfKind(api, "protect", module));
+    if (jobs?.some(({ state }) => state === "running")) return true;
     return (await nullIfMissing(api.module(module))) !== null;
   }
 

@@ -27,15 +27,13 @@ export const refused = (problem: string, remedy: string): CliError =>
 
 function locate({ id, machine }: NodeView): LocatedNode & Pick<Placement, "cloud"> {
   const cloud = CLOUDS.find((name) => name === machine?.cloud);
-  if (machine === undefined || cloud === undefined) {
+  if (machine?.location === undefined || cloud === undefined) {
     throw refused(
       `${id} has not reported a VM of AWS, Azure or Google Cloud`,
-      "outside a cloud, use --vip; otherwise check that its agent runs and reaches the metadata service, and that the control plane runs release 0.5.0",
+      "outside a cloud, use --vip; otherwise check that its agent runs and reaches the metadata service",
     );
   }
   const { id: machineId, location } = machine;
-  if (location === undefined)
-    throw refused(`${id} has not reported where its VM is`, "upgrade its agent to release 0.5.0");
   if (FORMATS[cloud].test(`${location} ${machineId}`)) return { id, cloud, machineId, location };
   throw refused(
     `${id} is not a standalone VM of ${CLOUD_NAMES[cloud]}: it reports ${machineId} in ${location}`,

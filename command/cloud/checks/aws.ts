@@ -12,7 +12,7 @@ import {
   paginateDescribeInstances,
 } from "@aws-sdk/client-ec2";
 import { GetServiceQuotaCommand, ServiceQuotasClient } from "@aws-sdk/client-service-quotas";
-import { legacyEndpoint, requestHandler } from "../aws-sdk.ts";
+import { requestHandler } from "../aws-sdk.ts";
 import type { Placement } from "../choices.ts";
 import { newAddresses } from "../estimate.ts";
 import { checkEbsKey } from "./aws-key.ts";
@@ -113,7 +113,6 @@ async function checkQuotas(
   const quotas = new ServiceQuotasClient({
     region: choices.region,
     requestHandler,
-    ...legacyEndpoint("SERVICEQUOTAS"),
   });
   const limitOf = async (ServiceCode: string, QuotaCode: string): Promise<number> => {
     const { Quota } = await quotas.send(new GetServiceQuotaCommand({ ServiceCode, QuotaCode }));

@@ -9,7 +9,7 @@ import { describeError } from "#model/shared/describe-error.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import { pause } from "../../shared/pause.ts";
 import type { Terminal } from "../../shared/terminal.ts";
-import { legacyEndpoint, requestHandler } from "../aws-sdk.ts";
+import { requestHandler } from "../aws-sdk.ts";
 
 const ATTEMPTS = 4;
 const POLL_MS = 2_000;
@@ -41,7 +41,7 @@ export class AwsClients {
     this.settings = settings;
     this.ec2 = new EC2Client(settings);
     this.ec2.middlewareStack.add(reportAs("ec2"));
-    this.autoScaling = new AutoScalingClient({ ...settings, ...legacyEndpoint("AUTOSCALING") });
+    this.autoScaling = new AutoScalingClient(settings);
     this.autoScaling.middlewareStack.add(reportAs("autoscaling"));
     this.cloudFormation = new CloudFormationClient(settings);
     this.cloudFormation.middlewareStack.add(reportAs("cloudformation"));

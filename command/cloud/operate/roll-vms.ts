@@ -3,6 +3,7 @@ import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
 import type { UpdateProgress, UpdateRequest } from "#model/contract/jobs/updates.ts";
 import { updateApi } from "#model/contract/routes/job.ts";
 import { describeError } from "#model/shared/describe-error.ts";
+import { jobsOfKind } from "../../job/job-list.ts";
 import { followJob } from "../../shared/follow-job.ts";
 import type { Session } from "../../shared/session.ts";
 import { waitWhile } from "../wait-while.ts";
@@ -14,7 +15,7 @@ const WAIT = { wait: true, timeout: 86_400_000 };
 
 /** An update whose command was killed ends by itself, and starts its node again. */
 export async function awaitEarlierUpdate(session: Session): Promise<void> {
-  const [last] = (await session.api().call(updateApi.list)).jobs;
+  const [last] = await jobsOfKind(session.api(), "update");
   if (last === undefined) return;
   if (last.state === "running") {
     session.terminal.err("waiting for an earlier update to end");

@@ -1,6 +1,7 @@
 /** The job that moves a VM's system into its machine. */
 import type { ReceivedJob } from "#model/contract/jobs/received-jobs.ts";
-import { jobApi, protectApi } from "#model/contract/routes/job.ts";
+import { jobApi } from "#model/contract/routes/job.ts";
+import { jobsOfKind } from "../../job/job-list.ts";
 import { CliError, EXIT } from "../../shared/exit.ts";
 import type { Session } from "../../shared/session.ts";
 import { nullIfMissing } from "../register-cluster.ts";
@@ -10,8 +11,7 @@ export async function newestJob(
   module: string,
 ): Promise<ReceivedJob | undefined> {
   const api = session.api();
-  const [newest] =
-    (await nullIfMissing(api.call(protectApi.list, { query: { module } })))?.jobs ?? [];
+  const [newest] = (await nullIfMissing(jobsOfKind(api, "protect", module))) ?? [];
   return newest && (await api.call(jobApi.get, { id: newest.id }));
 }
 

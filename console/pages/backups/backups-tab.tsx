@@ -12,6 +12,7 @@ import { useState } from "react";
 import { BACKUP_STYLES, backupErrorText, GAP_TEXT } from "#model/backup/backup-status.ts";
 import type { BackupStatus } from "#model/contract/jobs/backups.ts";
 import { backupApi } from "#model/contract/routes/backup.ts";
+import { BACKUP_JOB_KINDS } from "#model/contract/routes/job-list.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { useForbidden } from "../../actions/action-button.tsx";
@@ -32,7 +33,7 @@ import { ScheduleDialog } from "./schedule-dialog.tsx";
 import { RestoreNotice } from "./undo-restore.tsx";
 
 export function BackupsTab({ module }: { readonly module: ModuleView }) {
-  const { value: jobs, problem, reload } = useJobs(module.id, backupApi.listJobs);
+  const { value: jobs, problem, reload } = useJobs(BACKUP_JOB_KINDS, module.id);
   const job = jobs?.find(({ state }) => state === "running") ?? jobs?.[0];
   return (
     <SpaceBetween size="l">

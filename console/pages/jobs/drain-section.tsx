@@ -45,7 +45,7 @@ export function DrainSection({ polled }: { readonly polled: ReturnType<typeof us
   if (state === null || state.modules.length === 0)
     return <ReadFailure subject="the jobs" problem={problem} />;
   const jobs = value ?? [];
-  const latest = jobs.find(({ kind }) => kind !== "drill");
+  const latest = jobs[0];
   const running = jobs.find((job) => job.state === "running");
   const whyNot = running === undefined ? forbidden : `${jobTitle(running)} is running.`;
   const button = (kind: Choice["kind"], nodeId: string) => (

@@ -22,7 +22,7 @@ import { useJobs } from "./use-jobs.ts";
 
 export function DrillSection({ moduleId }: { readonly moduleId: string }) {
   const { clusterId } = useCluster();
-  const { value: jobs, problem, reload } = useJobs(moduleId);
+  const { value: jobs, problem, reload } = useJobs("drill", moduleId);
   const [isOpen, setIsOpen] = useState(false);
   const [verify, setVerify] = useState(true);
   const [latest, ...earlier] = jobs ?? [];

@@ -18,7 +18,7 @@ import { JobResult, JobSteps } from "./job-steps.tsx";
 import { useJobs } from "./use-jobs.ts";
 
 export function MoveSection({ module }: { readonly module: ModuleView }): ReactNode {
-  const { value: jobs, problem, reload } = useJobs(module.id, jobApi.listMoves);
+  const { value: jobs, problem, reload } = useJobs("move", module.id);
   const [isOpen, setIsOpen] = useState(false);
   const latest = jobs?.[0];
   const hasTarget = useCluster().state?.nodes.some(

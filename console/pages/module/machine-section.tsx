@@ -21,7 +21,7 @@ import { GrowDialog } from "./grow-dialog.tsx";
 
 export function MachineSection({ module }: { readonly module: ModuleView }): ReactNode {
   const { clusterId, isStale } = useCluster();
-  const { value: growths, problem, reload } = useJobs(module.id, jobApi.listGrowths);
+  const { value: growths, problem, reload } = useJobs("grow", module.id);
   const [dialog, setDialog] = useState<"grow" | "patch" | null>(null);
   const close = (): void => setDialog(null);
   const latest = growths?.[0];

@@ -9,7 +9,7 @@ import { Table } from "../../shell/table.tsx";
 import { shareText } from "../../view/farm-view.ts";
 import { listText } from "../../view/format.ts";
 import { NodeName } from "../jobs/node-name.tsx";
-import { useJobs } from "../jobs/use-jobs.ts";
+import { useDrains } from "../jobs/use-jobs.ts";
 
 type Column = TableProps.ColumnDefinition<ModuleOnNode>;
 
@@ -82,7 +82,7 @@ function Addresses({ node: { report, silent } }: { readonly node: ModuleOnNode }
 }
 
 export function NodesTable({ module }: { readonly module: ModuleView }) {
-  const { value: jobs, problem } = useJobs();
+  const { value: jobs, problem } = useDrains();
   const name: Column = {
     id: "node",
     header: "Node",

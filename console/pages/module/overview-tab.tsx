@@ -16,7 +16,7 @@ import { leadingFacts } from "../../view/leading-facts.ts";
 import { isMachine, machineFacts } from "../../view/machine-facts.ts";
 import { moduleProblems } from "../../view/module-problems.ts";
 import { topologyOf } from "../../view/topology.ts";
-import { useJobs } from "../jobs/use-jobs.ts";
+import { useDrains } from "../jobs/use-jobs.ts";
 import { NextStep } from "./problem-alerts.tsx";
 import { ProblemButtons } from "./remedies/remedy-context.tsx";
 import { TopologyPicture } from "./topology-picture.tsx";
@@ -49,7 +49,7 @@ function Summary({ module }: { readonly module: ModuleView }): ReactNode {
   const input = { c: clusterId, m: module.id };
   const availability = usePolledRoute(diagnosticApi.availability, input, AVAILABILITY_POLL_MS);
   const { preflight, problem } = usePreflight(clusterId, module);
-  const jobs = useJobs();
+  const jobs = useDrains();
   const facts = [
     ...leadingFacts(module, {
       endpoints: state?.cluster.settings.endpoints ?? [],

@@ -17,14 +17,14 @@ import { usePage } from "../../shell/use-page.ts";
 import { isMachine } from "../../view/machine-facts.ts";
 import { DrainSection } from "../jobs/drain-section.tsx";
 import { NodeName } from "../jobs/node-name.tsx";
-import { useJobs } from "../jobs/use-jobs.ts";
+import { useDrains } from "../jobs/use-jobs.ts";
 import { PatchDialog } from "../rollouts/patch-dialog.tsx";
 import { NODE_COLUMNS } from "./node-columns.tsx";
 
 export function NodesPage() {
   const { clusterId, state } = useCluster();
   usePage(`Nodes · ${clusterId}`);
-  const jobs = useJobs();
+  const jobs = useDrains();
   const [isPatching, setIsPatching] = useState(false);
   const [patchSupport, joinSupport] = [useSupport("patch"), useSupport("addNode")];
   const nodes = state?.nodes ?? [];

@@ -15,12 +15,12 @@ import { RouteLink } from "../../shell/route-link.tsx";
 import { useSupport } from "../../shell/support.tsx";
 import { Table } from "../../shell/table.tsx";
 import { NodeName } from "../jobs/node-name.tsx";
-import { useJobs } from "../jobs/use-jobs.ts";
+import { useDrains } from "../jobs/use-jobs.ts";
 
 /** A row per module and a column per node. Rows are sorted by name, so that they do not move. */
 export function ModuleMatrix({ state }: { readonly state: ClusterState }) {
   const { clusterId, isStale } = useCluster();
-  const { value: jobs, problem } = useJobs();
+  const { value: jobs, problem } = useDrains();
   const modules = [...state.modules].sort((a, b) => a.id.localeCompare(b.id));
   const protectSupport = useSupport("protect");
   const columns: TableProps.ColumnDefinition<ModuleView>[] = [

@@ -68,7 +68,7 @@ function Flow({ nodes }: { readonly nodes: readonly string[] }): ReactNode {
   const [invitation, setInvitation] = useState<SourceInvitation | null>(null);
   const [plan, setPlan] = useState<ProtectionPlan | null>(null);
   const [search, setSearch] = useSearchParams();
-  const jobs = useJobs(undefined, protectApi.list);
+  const jobs = useJobs("protect");
   const running = jobs.value?.find((job) => job.state === "running");
   const jobId = search.get("job");
   if (jobId !== null) return <ProtectProgress jobId={jobId} onBack={() => setSearch({})} />;

@@ -3,8 +3,8 @@ import ContentLayout from "@cloudscape-design/components/content-layout";
 import Header from "@cloudscape-design/components/header";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useState } from "react";
-import type { ReceivedJobSummary } from "#model/contract/jobs/received-jobs.ts";
 import { FLEET_APIS } from "#model/contract/routes/job.ts";
+import { jobListApi, type ListedJob } from "#model/contract/routes/job-list.ts";
 import type { FleetKind } from "#model/jobs/job-text.ts";
 import { GatedButton } from "../../shell/permissions.tsx";
 import { RouteLink } from "../../shell/route-link.tsx";
@@ -42,14 +42,13 @@ const PAGES = {
   },
 } as const;
 
-const columnsOf = (kind: FleetKind): readonly TableProps.ColumnDefinition<ReceivedJobSummary>[] => [
+const columnsOf = (kind: FleetKind): readonly TableProps.ColumnDefinition<ListedJob>[] => [
   {
     id: "subject",
     header: PAGES[kind].subject,
     isRowHeader: true,
-    cell: ({ id, subject }) => (
-      <RouteLink href={`${PAGES[kind].crumb.href}/${id}`}>{subject}</RouteLink>
-    ),
+    cell: ({ id, subject, isPartial }) =>
+      isPartial ? subject : <RouteLink href={`${PAGES[kind].crumb.href}/${id}`}>{subject}</RouteLink>,
   },
   {
     id: "state",
@@ -65,10 +64,7 @@ const columnsOf = (kind: FleetKind): readonly TableProps.ColumnDefinition<Receiv
 export function RolloutsPage({ kind }: { readonly kind: FleetKind }) {
   const { crumb, purpose, StartDialog } = PAGES[kind];
   usePage(crumb.text);
-  const { value, problem } = usePolledRoute(FLEET_APIS[kind].list, {}, POLL_MS);
-  const lists: Partial<Record<"rollouts" | "patches" | "upgrades", readonly ReceivedJobSummary[]>> =
-    value ?? {};
-  const jobs = lists.rollouts ?? lists.patches ?? lists.upgrades;
+  const { value, problem } = usePolledRoute(jobListApi.list, { query: { kind } }, POLL_MS);
   const [isOpen, setIsOpen] = useState(false);
   return (
     <FleetFrame crumbs={[crumb]} notifications={null}>
@@ -91,7 +87,7 @@ export function RolloutsPage({ kind }: { readonly kind: FleetKind }) {
         }
       >
         <Table
-          items={jobs ?? []}
+          items={value?.jobs ?? []}
           trackBy="id"
           source={{ value, problem }}
           loadingText="Loading"

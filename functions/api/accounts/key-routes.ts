@@ -40,7 +40,7 @@ export const keyRoutes = ({ users }: ApiDeps): readonly Route[] => [
       command: ({ params, query }) =>
         line(null, "key", "revoke", params.id, ...(query.cascade === "true" ? ["--cascade"] : [])),
       async readState({ params }, response) {
-        const others = response?.alsoRevoked?.map(({ id, name }) => [id, name]) ?? [];
+        const others = response?.alsoRevoked.map(({ id, name }) => [id, name]) ?? [];
         if (others.length > 0) return { alsoRevoked: Object.fromEntries(others) };
         const found = (await users.keys.list(null)).find(({ id }) => id === params.id);
         return found === undefined ? null : { name: found.name, grants: found.grants };

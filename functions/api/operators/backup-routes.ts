@@ -201,17 +201,6 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
       return cluster.ok ? readBackups(deps.cp, cluster.value, m, body, signal) : cluster;
     },
   }),
-  route(backupApi.listJobs, {
-    summary: "Lists the backups, verifications and restores that users have started, newest first.",
-    async handle({ params: { c }, query: { module, ...page } }) {
-      const cluster = await findCluster(deps, c);
-      if (!cluster.ok) return cluster;
-      const jobs = await listJobs(deps.cp, backupScope(c));
-      const all = jobs.filter(({ subject }) => subject === (module ?? subject));
-      const { items, next } = pageOf(all, page, (job) => newestFirst(job.createdAtMs, job.id));
-      return ok({ jobs: items, next });
-    },
-  }),
 ];
 
 const startRoute = (deps: ApiDeps, kind: "backup" | "verify", summary: string): Route =>

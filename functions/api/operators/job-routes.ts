@@ -1,25 +1,21 @@
 /** Drills, drains and disk growths: the jobs of one cluster. */
 
 import { failure } from "#model/contract/errors.ts";
-import type { Job } from "#model/contract/jobs/jobs.ts";
 import { jobApi } from "#model/contract/routes/job.ts";
-import { jobListApi } from "#model/contract/routes/job-list.ts";
 import { drillReport } from "#model/jobs/drill-report.ts";
 import { MIB } from "#model/machine/disk-size.ts";
 import { err, ok } from "#model/shared/result.ts";
-import { jobs, listJobs } from "../../operations/jobs/engine/job-store.ts";
+import { jobs } from "../../operations/jobs/engine/job-store.ts";
 import { advanceJob } from "../../operations/jobs/engine/run-jobs.ts";
 import { startJob } from "../../operations/jobs/engine/start-job.ts";
 import { clusterScope } from "../../operations/jobs/job-kinds.ts";
 import { drainPlan } from "../../operations/jobs/kinds/drain/drain.ts";
 import { drillPlan } from "../../operations/jobs/kinds/drill/drill.ts";
 import { growthPlan } from "../../operations/jobs/kinds/grow/grow.ts";
-import { listAllJobs } from "../../operations/jobs/list-jobs.ts";
-import { newestFirst, pageOf } from "../../state/paging.ts";
-import { type ApiDeps, findCluster } from "../http/api-deps.ts";
+import type { ApiDeps } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
-import { actorOf, mayCall, type Route, route } from "../http/route.ts";
-import { listModuleJobs } from "./list-module-jobs.ts";
+import { actorOf, type Route, route } from "../http/route.ts";
+import { jobListRoutes } from "./job-list-routes.ts";
 import { moveRoutes } from "./move-routes.ts";
 import { protectRoutes } from "./protect-routes.ts";
 import { updateRoutes } from "./update-routes.ts";
@@ -32,6 +28,7 @@ export const jobRoutes = (deps: ApiDeps): readonly Route[] => [
   ...moveRoutes(deps),
   ...protectRoutes(deps),
   ...updateRoutes(deps),
+  ...jobListRoutes(deps),
   ...readingRoutes(deps),
 ];
 
@@ -107,38 +104,6 @@ const drainRoute = (deps: ApiDeps, kind: "drain" | "undrain", summary: string): 
   });
 
 const readingRoutes = (deps: ApiDeps): readonly Route[] => [
-  route(jobListApi.list, {
-    summary:
-      "Lists the jobs of every kind, newest first. Finished jobs of one cluster need cluster.",
-    async handle({ caller, query: { cluster: clusterId, running, ...page } }) {
-      const mayView = (id: string): boolean => mayCall(caller, "viewer", id);
-      if (clusterId !== undefined && !mayView(clusterId))
-        return err(
-          failure("forbidden", `permission denied: requires the role viewer in ${clusterId}`),
-        );
-      const cluster = clusterId === undefined ? null : await findCluster(deps, clusterId);
-      if (cluster?.ok === false) return cluster;
-      const all = await listAllJobs(deps.cp, { clusterId, isRunning: running === "true", mayView });
-      const { items, next } = pageOf(all, page, (job) => newestFirst(job.createdAtMs, job.id));
-      return ok({ jobs: items, next });
-    },
-  }),
-  route(jobApi.list, {
-    summary: "Lists the cluster's drills and drains, newest first.",
-    async handle({ params: { c }, query: { module, node, ...page } }) {
-      const cluster = await findCluster(deps, c);
-      if (!cluster.ok) return cluster;
-      const matchesFilter = ({ kind, subject }: Job): boolean =>
-        (module ?? node) === undefined || subject === (kind === "drill" ? module : node);
-      const all = (await listJobs(deps.cp, c)).filter(matchesFilter);
-      const { items, next } = pageOf(all, page, (job) => newestFirst(job.createdAtMs, job.id));
-      return ok({ jobs: items, next });
-    },
-  }),
-  route(jobApi.listGrowths, {
-    summary: "Lists the disk growths of the cluster's machines, newest first.",
-    handle: ({ params: { c }, query }) => listModuleJobs(deps, "grow", c, query),
-  }),
   route(jobApi.get, {
     summary:
       "Returns a drill, drain, move, protection, update, disk growth, backup or restore with its steps.",

@@ -6,23 +6,20 @@ import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { changeModule } from "../../operations/changes/change-module.ts";
-import { publicArchive } from "../../operations/configuration/redacted-module.ts";
 import { removeModule } from "../../operations/configuration/remove-module.ts";
 import { newestFirst, pageOf } from "../../state/paging.ts";
-import { joinPieces, pieceFrom, uploadPiece } from "../../state/uploads/archive-pieces.ts";
-import { newestOf } from "../../state/versions/version-history.ts";
+import { joinPieces, uploadPiece } from "../../state/uploads/archive-pieces.ts";
 import { readAvailability } from "../../witness/outages/outage-records.ts";
 import { type ApiDeps, clusterVersion, findCluster, findModule } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
-import { actorOf, mayCall, type Route, route } from "../http/route.ts";
+import { actorOf, type Route, route } from "../http/route.ts";
 import { entryOf, moduleChangeRoute } from "./module-change-route.ts";
-import { versionDownloadRoute } from "./version-download-route.ts";
+import { downloadRoutes } from "./download-routes.ts";
 import { versionChangeRoute } from "./version-routes.ts";
 
 export const moduleRoutes = (deps: ApiDeps): readonly Route[] => [
   viewRoute(deps),
-  downloadRoute(deps),
-  versionDownloadRoute(deps),
+  ...downloadRoutes(deps),
   pieceRoute(deps),
   uploadRoute(deps),
   moduleChangeRoute(deps),
@@ -47,24 +44,6 @@ async function findModuleView(
   if (view?.part === "module") return ok(view);
   return err(failure("notFound", `module ${moduleId} not found in cluster ${clusterId}`));
 }
-
-const downloadRoute = (deps: ApiDeps): Route =>
-  route(moduleApi.download, {
-    summary: "Downloads all or part of the module's .safe file.",
-    responseHeaders: { "content-disposition": "attachment" },
-    async handle({ params: { c, m }, query, caller }) {
-      const found = await findModule(deps, c, m);
-      if (!found.ok) return found;
-      const bytes = await publicArchive(
-        deps.cp,
-        newestOf(found.value.cluster, found.value.module).sha256,
-        mayCall(caller, "admin", c),
-      );
-      if (bytes === null)
-        return err(failure("internal", "the module archive is missing from the store"));
-      return ok(pieceFrom(bytes, query.from));
-    },
-  });
 
 const pieceRoute = (deps: ApiDeps): Route =>
   route(moduleApi.uploadPiece, {

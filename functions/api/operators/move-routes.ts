@@ -3,7 +3,6 @@ import { startMove } from "../../operations/jobs/kinds/move/start-move.ts";
 import { type ApiDeps, findModule } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, type Route, route } from "../http/route.ts";
-import { listModuleJobs } from "./list-module-jobs.ts";
 
 export const moveRoutes = (deps: ApiDeps): readonly Route[] => [
   route(jobApi.move, {
@@ -24,9 +23,5 @@ export const moveRoutes = (deps: ApiDeps): readonly Route[] => [
       };
       return await startMove(deps, { ...found.value, from, to, signal, resumeKey }, jobRequest);
     },
-  }),
-  route(jobApi.listMoves, {
-    summary: "Lists the moves of the cluster's mirrors, newest first.",
-    handle: ({ params: { c }, query }) => listModuleJobs(deps, "move", c, query),
   }),
 ];

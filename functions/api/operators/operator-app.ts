@@ -1,5 +1,7 @@
 /** The HTTP application of the operator listener: API, sign-in and console files. */
 import type { Hono } from "hono";
+import { RELEASE_HEADER } from "#model/contract/routes/release-header.ts";
+import manifest from "../../../package.json" with { type: "json" };
 import type { ApiDeps } from "../http/api-deps.ts";
 import { type AppOptions, buildApp } from "../http/app.ts";
 import { authenticateUsers } from "../http/authenticate.ts";
@@ -18,7 +20,7 @@ export function buildOperatorApp(deps: ApiDeps, options: OperatorAppOptions): Ho
     routes: options.routes,
     authenticate: authenticateUsers(users, cookies),
     validateHeaders: browserGuard(options.hosts),
-    headers: securityHeaders,
+    headers: (header) => ({ ...securityHeaders(header), [RELEASE_HEADER]: manifest.version }),
     audit,
     addressOf: options.addressOf,
     files: consoleFiles({ folder: options.consoleFolder, users, cookies }),

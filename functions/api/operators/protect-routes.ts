@@ -4,7 +4,6 @@ import { cancelProtect, startProtect } from "../../operations/jobs/kinds/protect
 import { type ApiDeps, findCluster } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, type Route, route } from "../http/route.ts";
-import { listModuleJobs } from "./list-module-jobs.ts";
 
 export const protectRoutes = (deps: ApiDeps): readonly Route[] => [
   route(protectApi.start, {
@@ -26,10 +25,6 @@ export const protectRoutes = (deps: ApiDeps): readonly Route[] => [
       const call = { actor: actorOf(caller), key: header("idempotency-key") ?? requestId };
       return await startProtect(deps, cluster.value, body, call);
     },
-  }),
-  route(protectApi.list, {
-    summary: "Lists the cluster's protect jobs, newest first.",
-    handle: ({ params: { c }, query }) => listModuleJobs(deps, "protect", c, query),
   }),
   route(protectApi.cancel, {
     summary: "Rolls a running protect job back.",

@@ -54,46 +54,14 @@ async function findJob(
   return err(failure("notFound", `${kind} ${id} not found`, "list them with mirrorfarm job"));
 }
 
-async function visiblePage(
-  { cp }: ApiDeps,
-  kind: FleetKind,
-  caller: Caller,
-  query: PageQuery,
-): Promise<ReturnType<typeof pageOf<Job>>> {
-  const all = await listJobs(cp, SCOPES[kind]);
-  const visible = all.filter((job) => !denial(caller, "viewer", clustersOf(job)));
-  return pageOf(visible, query, (job) => newestFirst(job.createdAtMs, job.id));
-}
-
 export const rolloutRoutes = (deps: ApiDeps): readonly Route[] => [
   startRoute(deps),
-  route(rolloutApi.list, {
-    summary: "Lists the rollouts visible to the caller, newest first.",
-    async handle({ caller, query }) {
-      const { items, next } = await visiblePage(deps, "rollout", caller, query);
-      return ok({ rollouts: items, next });
-    },
-  }),
   showRoute(deps, "rollout"),
   cancelRoute(deps, "rollout"),
   patchRoute(deps),
-  route(patchApi.list, {
-    summary: "Lists the patches visible to the caller, newest first.",
-    async handle({ caller, query }) {
-      const { items, next } = await visiblePage(deps, "patch", caller, query);
-      return ok({ patches: items, next });
-    },
-  }),
   showRoute(deps, "patch"),
   cancelRoute(deps, "patch"),
   upgradeRoute(deps),
-  route(upgradeApi.list, {
-    summary: "Lists the upgrades visible to the caller, newest first.",
-    async handle({ caller, query }) {
-      const { items, next } = await visiblePage(deps, "upgrade", caller, query);
-      return ok({ upgrades: items, next });
-    },
-  }),
   showRoute(deps, "upgrade"),
   cancelRoute(deps, "upgrade"),
 ];

@@ -40,15 +40,5 @@ export const updateRoutes = (deps: ApiDeps): readonly Route[] => [
     change: null,
     handle: ({ params: { c, id }, body }) => recordProgress(deps, c, id, body),
   }),
-  route(updateApi.list, {
-    summary: "Lists the updates of the cluster's VMs, newest first.",
-    async handle({ params: { c }, query }) {
-      const cluster = await findCluster(deps, c);
-      if (!cluster.ok) return cluster;
-      const all = await listJobs(deps.cp, updateScope(c));
-      const { items, next } = pageOf(all, query, (job) => newestFirst(job.createdAtMs, job.id));
-      return ok({ jobs: items, next });
-    },
-  }),
   ...projectRoutes(deps),
 ];

@@ -15,7 +15,7 @@ import type { ControlPlane } from "../../state/control-plane.ts";
 import { isReportStale } from "../../witness/reports.ts";
 import { queryAndWait } from "./query-mailbox.ts";
 
-/** Below the 10 s that a CLI of 0.5.0 waits for a response. */
+/** One request may ask several nodes in turn, and must end within REQUEST_MS_MAX. */
 const WAIT_MS = 7_000;
 
 export interface NodeQueryOptions<T> {

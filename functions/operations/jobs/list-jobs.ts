@@ -3,12 +3,15 @@ import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { ListedJob } from "#model/contract/routes/job-list.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { isFleetScope, jobOfMarker, listJobs, listMarkers } from "./engine/job-store.ts";
-import { clusterScopes, JOB_KINDS } from "./job-kinds.ts";
+import { JOB_KINDS } from "./job-kinds.ts";
 
 interface JobSelection {
   /** Adds the cluster's finished jobs, and leaves out the jobs that do not include it. */
   readonly clusterId: string | undefined;
-  readonly isRunning: boolean;
+  readonly isRunning?: boolean;
+  /** By default all. Only the scopes of these kinds are read. */
+  readonly kinds?: readonly string[] | undefined;
+  readonly subject?: string | undefined;
   mayView(clusterId: string): boolean;
 }
 
@@ -30,6 +33,7 @@ function listed(job: Job, { clusterId, mayView }: JobSelection): ListedJob[] {
   return [
     {
       ...summary,
+      isPartial: true,
       subject: kind === "rollout" ? subject : own.clusterId,
       state: ownState === "waiting" ? "running" : ownState,
       text: `${own.clusterId}: ${turn}`.slice(0, 1000),
@@ -39,13 +43,15 @@ function listed(job: Job, { clusterId, mayView }: JobSelection): ListedJob[] {
 
 /** Newest first. */
 export async function listAllJobs(cp: ControlPlane, selection: JobSelection): Promise<ListedJob[]> {
-  const { clusterId, isRunning, mayView } = selection;
-  const fleetScopes = Object.values(JOB_KINDS)
-    .map((kind) => kind.scope(""))
-    .filter(isFleetScope);
-  const ownScopes = clusterId === undefined ? [] : clusterScopes(clusterId);
-  const scopes = isRunning ? [] : [...fleetScopes, ...ownScopes];
-  const markers = (await listMarkers(cp)).filter(({ value }) => {
+  const { clusterId, isRunning, kinds = Object.keys(JOB_KINDS), subject, mayView } = selection;
+  const all = Object.entries(JOB_KINDS)
+    .filter(([name]) => kinds.includes(name))
+    .map(([, kind]) => kind.scope(clusterId ?? ""));
+  const stored = clusterId === undefined ? all.filter(isFleetScope) : all;
+  const scopes = isRunning ? [] : [...new Set(stored)];
+  // Markers lead to the running jobs of the scopes that are not read.
+  const needsMarkers = all.some((scope) => !scopes.includes(scope));
+  const markers = (needsMarkers ? await listMarkers(cp) : []).filter(({ value }) => {
     if (scopes.includes(value.scope)) return false;
     const owner = value.clusterId ?? value.scope;
     return isFleetScope(value.scope) || (owner === (clusterId ?? owner) && mayView(owner));
@@ -57,5 +63,6 @@ export async function listAllJobs(cp: ControlPlane, selection: JobSelection): Pr
   return found
     .flat()
     .flatMap((job) => listed(job, selection))
+    .filter((job) => kinds.includes(job.kind) && job.subject === (subject ?? job.subject))
     .sort((a, b) => b.createdAtMs - a.createdAtMs);
 }

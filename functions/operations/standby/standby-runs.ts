@@ -21,9 +21,6 @@ import type { InspectionTarget } from "../inspection/installed-modules.ts";
 type Target = InspectionTarget & { readonly module: ModuleEntry; readonly view: ModuleView | null };
 type Outcome<T> = Promise<Result<T, ApiFailure>>;
 
-/** A sync asks two nodes, and a CLI of 0.5.0 waits 10 s for the response. */
-const ANSWER_MS_MAX = 4_500;
-
 async function ask<T>(
   { cp, cluster, signal, resumeKey }: InspectionTarget,
   nodeId: string,
@@ -36,7 +33,6 @@ async function ask<T>(
     answer,
     signal,
     resumeKey,
-    waitMs: ANSWER_MS_MAX,
   };
   const response = await askNode(cp, query, nodeId);
   if (response.ok) return ok(response.value.value);

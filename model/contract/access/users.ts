@@ -106,8 +106,8 @@ export const KeyView = z.object({
   /** The requested roles. The owner's current roles further limit them. */
   grants: Grants,
   madeBy: Word,
-  /** The owner's user id. A control plane before release 0.7.0 does not send it. */
-  ownerId: z.optional(Id),
+  /** The owner's user id. */
+  ownerId: Id,
   createdAtMs: UnixMs,
   expiresAtMs: UnixMs,
   /** Accurate to an hour; null if never used. */
@@ -136,13 +136,11 @@ export const RevokeKeyQuery = z.object({
   /** Also revokes the keys that the key created, even if the key itself is already gone. */
   cascade: z.optional(z.enum(["true", "false"])),
 });
-/** A control plane before release 0.5.0 sends neither field. */
 export const RevokedAccess = z.object({
-  alsoRevoked: z.optional(z.array(KeyView)),
   /** The descendants that still have access. */
-  remaining: z.optional(Descendants),
+  remaining: Descendants,
 });
-export type RevokedAccess = z.infer<typeof RevokedAccess>;
+export const RevokedKey = z.extend(RevokedAccess, { alsoRevoked: z.array(KeyView) });
 
 /** One changed field. Null means that the field was absent. */
 const AuditDifference = z.object({

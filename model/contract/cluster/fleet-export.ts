@@ -19,8 +19,8 @@ const ModuleContent = z.object({
   source: Sha256Hex,
   /** The values, with masks for secrets, and the template's name. */
   own: z.array(z.object({ path: z.string(), mode: z.literal([0o644, 0o755]), base64: z.string() })),
-  /** The files lack an edit that the nodes run. Since 0.7.0. */
-  isEditedAfterValues: z.optional(z.boolean()),
+  /** The files lack an edit that the nodes run. */
+  isEditedAfterValues: z.boolean(),
 });
 export type ModuleContent = z.infer<typeof ModuleContent>;
 

@@ -245,16 +245,6 @@ export const EnableAnswer = z.object({
 export type EnableAnswer = z.infer<typeof EnableAnswer>;
 
 /** All newest first. */
-export const JobList = z.object({ jobs: z.array(Job) });
-export const RolloutList = z.object({ rollouts: z.array(JobSummary) });
-export const PatchList = z.object({ patches: z.array(JobSummary) });
-export const UpgradeList = z.object({ upgrades: z.array(JobSummary) });
-
-export const JobQuery = z.object({
-  module: z.optional(ModuleName),
-  node: z.optional(NodeName),
-});
-
 /** With `dryRun`, a request is checked and planned but not started. */
 export const DrainRequest = z.object({ dryRun: z.optional(z.boolean()) });
 export const DrillRequest = z.extend(DrainRequest, {

@@ -14,6 +14,7 @@ import {
   ProviderSettings,
   ProviderView,
   RevokedAccess,
+  RevokedKey,
   RevokeKeyQuery,
 } from "../access/users.ts";
 import { PageQuery, paged } from "../paging.ts";
@@ -58,7 +59,7 @@ export const accessApi = {
     role: "viewer",
     scope: "anywhere",
     query: RevokeKeyQuery,
-    response: RevokedAccess,
+    response: RevokedKey,
   }),
   keyDescendants: declareRoute("GET", "/v1/keys/:id/descendants", {
     role: "viewer",

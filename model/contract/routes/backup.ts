@@ -8,10 +8,10 @@ import {
   ReadRequest,
   RestoreRequest,
 } from "../jobs/backups.ts";
-import { EnableAnswer, JobQuery } from "../jobs/jobs.ts";
+import { EnableAnswer } from "../jobs/jobs.ts";
 import { ReceivedJob } from "../jobs/received-jobs.ts";
 import { PageQuery } from "../paging.ts";
-import { LISTS_JOBS, STARTS_JOB } from "./job.ts";
+import { STARTS_JOB } from "./job.ts";
 import { declareRoute, Nothing } from "./route.ts";
 
 export const backupApi = {
@@ -67,10 +67,5 @@ export const backupApi = {
     role: "admin",
     body: RestoreRequest,
     ...STARTS_JOB,
-  }),
-  listJobs: declareRoute("GET", "/v1/clusters/:c/backup-jobs", {
-    role: "viewer",
-    query: z.extend(PageQuery, { module: JobQuery.shape.module }),
-    ...LISTS_JOBS,
   }),
 };

@@ -1,40 +1,24 @@
 /** Drills, drains and moves in one cluster, and rollouts, patches and upgrades across clusters. */
 
-import * as z from "zod/mini";
 import { GrowthRequest } from "../jobs/growth.ts";
 import {
   DrainRequest,
   DrillRequest,
   Job,
-  JobList,
-  JobQuery,
-  PatchList,
   PatchRequest,
-  RolloutList,
   RolloutRequest,
-  UpgradeList,
   UpgradeRequest,
 } from "../jobs/jobs.ts";
 import { MoveRequest } from "../jobs/moves.ts";
-import { ReceivedJob, ReceivedJobSummary } from "../jobs/received-jobs.ts";
+import { ReceivedJob } from "../jobs/received-jobs.ts";
 import { UpdateProgress, UpdateRequest } from "../jobs/updates.ts";
-import { PageQuery, paged } from "../paging.ts";
 import { ProtectRequest } from "../protect/protect-job.ts";
 import { declareRoute } from "./route.ts";
 
 const RETURNS_JOB = { response: Job, clientResponse: ReceivedJob };
 export const STARTS_JOB = { ...RETURNS_JOB, status: 202, idempotencyKey: "optional" } as const;
-export const LISTS_JOBS = {
-  response: paged(JobList),
-  clientResponse: paged(z.object({ jobs: z.array(ReceivedJob) })),
-};
 
 export const jobApi = {
-  list: declareRoute("GET", "/v1/clusters/:c/jobs", {
-    role: "viewer",
-    query: z.extend(JobQuery, PageQuery.shape),
-    ...LISTS_JOBS,
-  }),
   get: declareRoute("GET", "/v1/clusters/:c/jobs/:id", { role: "viewer", ...RETURNS_JOB }),
   drill: declareRoute("POST", "/v1/clusters/:c/modules/:m/drills", {
     role: "operator",
@@ -66,16 +50,6 @@ export const jobApi = {
     body: GrowthRequest,
     ...STARTS_JOB,
   }),
-  listGrowths: declareRoute("GET", "/v1/clusters/:c/growths", {
-    role: "viewer",
-    query: z.extend(PageQuery, { module: JobQuery.shape.module }),
-    ...LISTS_JOBS,
-  }),
-  listMoves: declareRoute("GET", "/v1/clusters/:c/moves", {
-    role: "viewer",
-    query: z.extend(PageQuery, { module: JobQuery.shape.module }),
-    ...LISTS_JOBS,
-  }),
 };
 
 export const protectApi = {
@@ -83,11 +57,6 @@ export const protectApi = {
     role: "admin",
     body: ProtectRequest,
     ...STARTS_JOB,
-  }),
-  list: declareRoute("GET", "/v1/clusters/:c/protections", {
-    role: "viewer",
-    query: z.extend(PageQuery, { module: JobQuery.shape.module }),
-    ...LISTS_JOBS,
   }),
   cancel: declareRoute("POST", "/v1/clusters/:c/protections/:id/cancel", {
     role: "admin",
@@ -101,11 +70,6 @@ export const updateApi = {
     body: UpdateRequest,
     ...STARTS_JOB,
   }),
-  list: declareRoute("GET", "/v1/clusters/:c/updates", {
-    role: "viewer",
-    query: PageQuery,
-    ...LISTS_JOBS,
-  }),
   progress: declareRoute("POST", "/v1/clusters/:c/updates/:id/progress", {
     role: "admin",
     body: UpdateProgress,
@@ -114,13 +78,6 @@ export const updateApi = {
 };
 
 export const rolloutApi = {
-  list: declareRoute("GET", "/v1/rollouts", {
-    role: "viewer",
-    scope: "anywhere",
-    query: PageQuery,
-    response: paged(RolloutList),
-    clientResponse: paged(z.object({ rollouts: z.array(ReceivedJobSummary) })),
-  }),
   start: declareRoute("POST", "/v1/rollouts", {
     role: "admin",
     scope: "anywhere",
@@ -140,18 +97,10 @@ export const rolloutApi = {
 };
 
 export const patchApi = {
-  list: declareRoute("GET", "/v1/patches", {
-    role: "viewer",
-    scope: "anywhere",
-    query: PageQuery,
-    response: paged(PatchList),
-    clientResponse: paged(z.object({ patches: z.array(ReceivedJobSummary) })),
-  }),
   start: declareRoute("POST", "/v1/patches", {
     role: "admin",
     scope: "anywhere",
     body: PatchRequest,
-    isStrict: true,
     ...STARTS_JOB,
   }),
   get: declareRoute("GET", "/v1/patches/:id", {
@@ -167,13 +116,6 @@ export const patchApi = {
 };
 
 export const upgradeApi = {
-  list: declareRoute("GET", "/v1/upgrades", {
-    role: "viewer",
-    scope: "anywhere",
-    query: PageQuery,
-    response: paged(UpgradeList),
-    clientResponse: paged(z.object({ upgrades: z.array(ReceivedJobSummary) })),
-  }),
   start: declareRoute("POST", "/v1/upgrades", {
     role: "admin",
     scope: "anywhere",

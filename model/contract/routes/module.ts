@@ -29,6 +29,12 @@ const RemoveQuery = z.object({
   leaveUnit: z.optional(z.enum(["true", "false"])),
 });
 
+const DOWNLOADS = {
+  role: "viewer",
+  query: z.extend(ArchiveQuery, { version: z.optional(z.coerce.number()) }),
+  response: "application/zip",
+} as const;
+
 export const moduleApi = {
   get: declareRoute("GET", "/v1/clusters/:c/modules/:m", { role: "viewer", response: ModuleView }),
   remove: declareRoute("DELETE", "/v1/clusters/:c/modules/:m", {
@@ -53,16 +59,9 @@ export const moduleApi = {
     bodyBytesMax: ARCHIVE_BYTES_MAX,
     response: ModuleUploadAnswer,
   }),
-  download: declareRoute("GET", "/v1/clusters/:c/modules/:m/configuration", {
-    role: "viewer",
-    query: ArchiveQuery,
-    response: "application/zip",
-  }),
-  downloadVersion: declareRoute("GET", "/v1/clusters/:c/modules/:m/archive", {
-    role: "viewer",
-    query: z.extend(ArchiveQuery, { version: z.optional(z.coerce.number()) }),
-    response: "application/zip",
-  }),
+  download: declareRoute("GET", "/v1/clusters/:c/modules/:m/configuration", DOWNLOADS),
+  /** Only the CLI of 0.6.0 calls it. */
+  downloadActive: declareRoute("GET", "/v1/clusters/:c/modules/:m/archive", DOWNLOADS),
   listVersions: declareRoute("GET", "/v1/clusters/:c/modules/:m/versions", {
     role: "viewer",
     query: PageQuery,

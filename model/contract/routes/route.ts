@@ -25,8 +25,6 @@ interface RouteSchemas {
   readonly idempotencyKey?: "required" | "optional";
   /** The handler waits for a node, and clients repeat the request until it has answered (resume.ts). */
   readonly isResumable?: true;
-  /** An older control plane must refuse a field that it does not know, because it would do more without it. */
-  readonly isStrict?: true;
 }
 
 export interface RouteDeclaration extends RouteSchemas, Permission {

@@ -54,7 +54,7 @@ export const FailoverPicture = z.object({
   serviceDownMs: z.nullable(Count),
   /** 0 if the new primary is known to have had every write that returned. Null: unknown. */
   writesAtRisk: z.nullable(Count),
-  /** Why `writesAtRisk` is unknown. Older control planes omit it, and mean a forced start. */
+  /** Why `writesAtRisk` is unknown. */
   riskReason: z.optional(Sentence),
   phases: z.array(FailoverPhase).check(z.maxLength(3)),
   marks: z.array(FailoverMark).check(z.maxLength(200)),

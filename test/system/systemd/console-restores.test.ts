@@ -12,7 +12,7 @@ describe.skipIf(!HAS_CHROMIUM)(`the console's restores${SKIP_NOTE}`, () => {
   const expectOrders = async (text: string): Promise<void> => {
     await eventually(() => site.onNodes("cat /srv/app/orders")).toEqual([text, text]);
     await eventually(async () =>
-      JSON.stringify(await site.api.call("GET", "/v1/clusters/prod/backup-jobs")),
+      JSON.stringify(await site.api.call("GET", "/v1/jobs?cluster=prod")),
     ).not.toContain('"state":"running"');
     await site.waitForHealth("app", "Protected");
   };

@@ -7,13 +7,18 @@ import { historyOf } from "../../state/versions/version-history.ts";
 import { type ApiDeps, findModule } from "../http/api-deps.ts";
 import { mayCall, type Route, route } from "../http/route.ts";
 
-/**
- * A separate route, because an older control plane would ignore a version parameter of
- * `/configuration` and return the wrong version.
- */
-export const versionDownloadRoute = (deps: ApiDeps): Route =>
-  route(moduleApi.downloadVersion, {
-    summary: "Downloads all or part of one version's .safe file; by default the active version's.",
+export const downloadRoutes = (deps: ApiDeps): readonly Route[] => [
+  downloadRoute(deps, moduleApi.download, "newest"),
+  downloadRoute(deps, moduleApi.downloadActive, "active"),
+];
+
+const downloadRoute = (
+  deps: ApiDeps,
+  declaration: typeof moduleApi.download | typeof moduleApi.downloadActive,
+  byDefault: "newest" | "active",
+): Route =>
+  route(declaration, {
+    summary: `Downloads all or part of one version's .safe file; by default the ${byDefault} version's.`,
     responseHeaders: { "content-disposition": "attachment" },
     async handle({ params: { c, m }, query, caller }) {
       const found = await findModule(deps, c, m);
@@ -21,10 +26,11 @@ export const versionDownloadRoute = (deps: ApiDeps): Route =>
       const { cluster, module: active } = found.value;
       const { pending, earlier } = historyOf(cluster, active);
       const stored = [...(pending ? [pending] : []), active, ...earlier];
-      const requested = stored.find(({ version }) => version === (query.version ?? active.version));
+      const wanted = query.version ?? ((byDefault === "newest" && pending) || active).version;
+      const requested = stored.find(({ version }) => version === wanted);
       if (requested === undefined) {
         const numbers = stored.map(({ version }) => version).join(", ");
-        return err(failure("notFound", `${m} has no version ${query.version}`, `use ${numbers}`));
+        return err(failure("notFound", `${m} has no version ${wanted}`, `use ${numbers}`));
       }
       const bytes = await publicArchive(deps.cp, requested.sha256, mayCall(caller, "admin", c));
       if (bytes === null)
