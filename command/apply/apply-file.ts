@@ -5,7 +5,7 @@ import { shellWord } from "#model/shared/shell-word.ts";
 import { confirmDrops, type DropOptions } from "../module/module-change.ts";
 import { confirmQuestion } from "../shared/confirm.ts";
 import { forEachCluster } from "../shared/each-cluster.ts";
-import { CliError, EXIT } from "../shared/exit.ts";
+import { CliError, EXIT, DIFFERENT_EXIT } from "../shared/exit.ts";
 import { readInputFile } from "../shared/read-input-file.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -18,7 +18,6 @@ import { changeText, counted, mistakesText, secretText, titleOf } from "./plan-t
 import { startRollouts } from "./start-rollouts.ts";
 
 /** The same as that of `module diff --exit-code`. */
-const DRIFT_EXIT = 10;
 const FILE_BYTES_MAX = 16 * 1_048_576;
 
 export interface ApplyOptions extends DropOptions {
@@ -176,7 +175,7 @@ export async function applyFile(
     if (changes.length === 0) return;
     if (dryRun) {
       terminal.err(`${counted(changes.length, "difference")}; nothing was changed`);
-      return session.setStatus(DRIFT_EXIT);
+      return session.setStatus(DIFFERENT_EXIT);
     }
     await requireConsent(session, changes, options);
     if (!yes && ready.length > 0)

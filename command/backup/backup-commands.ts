@@ -137,8 +137,9 @@ async function enable(session: Session, moduleId: string, options: EnableOptions
     terminal.out(recoveryKey);
   }
   await followEnabling(session, job, (latest) => {
+    const isKeyWrong = latest.tasks[0]?.steps.some(({ repository }) => repository?.isKeyWrong);
     if (session.json) terminal.out(JSON.stringify({ job: latest, recoveryKey }));
-    else if (recoveryKey !== null && latest.text.includes("wrong recovery key"))
+    else if (recoveryKey !== null && isKeyWrong)
       terminal.err("The key above is new and does not open this repository. Keep the earlier key.");
   });
 }
@@ -159,11 +160,10 @@ export async function followEnabling(
   if (job.state !== "done")
     throw new CliError(EXIT.failed, `the backup settings are unchanged. ${plain(job.text)}`);
   const steps = job.tasks[0]?.steps ?? [];
-  for (const { node, text } of steps) {
-    const [, warning] = text.split("Warning: ");
-    if (warning !== undefined) terminal.err(`warning: ${plain(`${node}: ${warning}`)}`);
+  for (const { node, repository } of steps) {
+    if (repository?.warning) terminal.err(`warning: ${plain(`${node}: ${repository.warning}`)}`);
   }
-  if (steps.filter(({ text }) => text.startsWith("Created")).length > 1) {
+  if (steps.filter(({ repository }) => repository?.isNew).length > 1) {
     terminal.err(
       "warning: the nodes do not share this directory, so a lost node takes its backups with it",
     );

@@ -12,7 +12,7 @@ test("a rebuild is refused on nodes that lack the backup", () => {
 test.each([
   [undefined, []],
   [["node2", "node1"], []],
-  [["node2"], ["node2 did not answer within 7 s"]],
-])("a rebuild on %j with the warnings %j goes on", (targets, warnings) => {
-  expect(() => requireHolder(BACKUP, targets, warnings)).not.toThrow();
+  [["node2"], ["node2"]],
+])("a rebuild on %j goes on if %j have not answered", (targets, unanswered) => {
+  expect(() => requireHolder(BACKUP, targets, unanswered)).not.toThrow();
 });

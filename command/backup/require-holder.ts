@@ -8,12 +8,9 @@ import { CliError, EXIT } from "../shared/exit.ts";
 export function requireHolder(
   { id, nodes: holders }: Pick<ListedBackup, "id" | "nodes">,
   targets: readonly string[] = holders,
-  warnings: readonly string[] = [],
+  unanswered: readonly string[] = [],
 ): void {
-  // A node that has not answered may have it.
-  const mayHave = (node: string): boolean =>
-    holders.includes(node) || warnings.some((text) => text.startsWith(`${node} `));
-  if (targets.some(mayHave)) return;
+  if (targets.some((node) => holders.includes(node) || unanswered.includes(node))) return;
   throw new CliError(
     EXIT.failed,
     `backup ${id} is on ${holders.join(" and ")}, but not on ${targets.join(" or ")}`,

@@ -159,10 +159,10 @@ async function restore(session: Session, moduleId: string, options: RestoreOptio
   const time = typedTime(session, options.at);
   const source = await sourceOf(session, options, time);
   const view = (await session.api().snapshot()).modules.find(({ id }) => id === moduleId);
-  const { backup, atMs, warnings } =
+  const { backup, atMs, unanswered } =
     fromDirectory === undefined ? await chooseBackup(session, moduleId, source, time, options) : {};
   if (backup !== undefined && view === undefined && options.from?.startsWith("/"))
-    requireHolder(backup, (options.node ?? options.nodes)?.split(","), warnings);
+    requireHolder(backup, (options.node ?? options.nodes)?.split(","), unanswered);
   const holders = backup?.nodes.filter((id) => options.nodes?.split(",").includes(id) ?? true);
   const node = options.node ?? holders?.find((id) => id === view?.witness?.primary) ?? holders?.[0];
   const replayed =
@@ -238,7 +238,7 @@ async function chooseBackup(
 ): Promise<{
   readonly backup?: ListedBackup;
   readonly atMs?: number;
-  readonly warnings?: string[];
+  readonly unanswered?: string[] | undefined;
 }> {
   if (time?.isAge === false && time.atMs > session.terminal.nowMs() + CLOCK_SKEW_MS) {
     throw new CliError(
@@ -248,14 +248,14 @@ async function chooseBackup(
     );
   }
   if (id === undefined) await awaitArchive(session, moduleId, source);
-  const { backups, lostOn, warnings } = await readRepository(session, moduleId, source);
+  const { backups, lostOn, unanswered } = await readRepository(session, moduleId, source);
   if (lostOn !== undefined && id === undefined) throw lostRepository(lostOn);
   const named = backups.filter((one) => id?.startsWith(one.id) ?? true);
   const isAsTaken = id !== undefined && at === undefined;
   const point = isAsTaken
     ? undefined
     : choosePoint(session, moduleId, named, { time, at, isChosen: id !== undefined });
-  if (point !== undefined) return { ...point, warnings };
+  if (point !== undefined) return { ...point, unanswered };
   const [backup] = named;
   if (backup?.isDamaged && id === undefined) {
     throw new CliError(
@@ -264,7 +264,7 @@ async function chooseBackup(
       `choose another with --id: see mirrorfarm backup ls ${moduleId}`,
     );
   }
-  if (backup !== undefined) return { backup, warnings };
+  if (backup !== undefined) return { backup, unanswered };
   const text = `no complete backup${id ? ` ${id}` : ""} of ${moduleId}${at ? ` up to ${at}` : ""} was found`;
   const same = from === undefined ? "" : ", with the same --from and --key-file";
   throw new CliError(EXIT.notFound, text, `see mirrorfarm backup ls ${moduleId}${same}`);

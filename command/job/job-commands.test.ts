@@ -53,7 +53,7 @@ test("a rollout needs the role in all its clusters, and can be cancelled", async
   expect((await cli(`api GET /v1/rollouts/${id}`, adminOfA)).status).toBe(3);
   for (const line of ["job", "job list", `job ${id}`]) {
     const { jobs } = JSON.parse((await cli(`--json ${line}`, adminOfA)).out);
-    expect(jobs).toMatchObject([{ id, text: expect.stringMatching(/^a: /) }]);
+    expect(jobs).toMatchObject([{ id, isPartial: true, text: expect.stringMatching(/^a: /) }]);
     expect(JSON.stringify(jobs)).not.toMatch(/\bb\b|2 clusters/);
   }
   const adminOfB = await keyFor("b=admin");

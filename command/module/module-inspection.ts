@@ -10,7 +10,7 @@ import {
 } from "#model/module-file/module-parameters.ts";
 import { SECRETS_PATH } from "#model/module-file/secrets-file.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
-import { CliError, EXIT } from "../shared/exit.ts";
+import { CliError, EXIT, DIFFERENT_EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table } from "../shared/terminal.ts";
 import { unpack, validated, warnIfRedacted } from "./module-authoring.ts";
@@ -18,7 +18,6 @@ import { readModule } from "./module-source.ts";
 import { findTemplate, listTemplates, TEMPLATE_PATH, templateFiles } from "./module-templates.ts";
 import { orFail, type ValueOptions, withClusterValues } from "./module-values.ts";
 
-const DIFFERENT_EXIT = 10;
 const CHANGED_LINES_MAX = 5000;
 
 type VersionOption = { readonly from?: number };

@@ -1,4 +1,4 @@
-import type { ApiError } from "#model/contract/errors.ts";
+import type { ApiError, FieldError } from "#model/contract/errors.ts";
 import { escapeControls } from "#model/shared/escape-controls.ts";
 
 /** Scripts depend on these codes, so their meanings never change. */
@@ -24,6 +24,9 @@ export const HEALTH_EXIT = { protected: 0, unprotected: 10, down: 20 } as const;
 /** `doctor`: the worst check result of all modules. */
 export const PREFLIGHT_EXIT = { green: 0, unknown: 10, red: 20 } as const;
 
+/** `apply --dry-run` and `module diff --exit-code` have found differences. */
+export const DIFFERENT_EXIT = 10;
+
 /**
  * An expected failure, with a message and an exit code. `run` in command-tree.ts prints it.
  * Any other exception is a bug.
@@ -32,11 +35,14 @@ export class CliError extends Error {
   override readonly name = "CliError";
   readonly status: number;
   readonly remedy: string;
+  /** The values of the request that the control plane has rejected. */
+  readonly fields: readonly FieldError[];
 
-  constructor(status: number, message: string, remedy = "") {
+  constructor(status: number, message: string, remedy = "", fields: readonly FieldError[] = []) {
     super(message);
     this.status = status;
     this.remedy = remedy;
+    this.fields = fields;
   }
 
   get textWithRemedy(): string {
@@ -75,7 +81,7 @@ const STATUS_OF_CODE: Readonly<Record<string, number>> = {
   refused: EXIT.refused,
 };
 
-export function fromApiError({ code, message, remedy, requestId, details }: ApiError): CliError {
+export function fromApiError({ code, message, remedy, requestId, details, fields }: ApiError): CliError {
   if (code === "inProgress")
     return new InProgress(EXIT.stillRunning, escapeControls(message), "check the node's load");
   // The message usually repeats the first detail.
@@ -90,5 +96,5 @@ export function fromApiError({ code, message, remedy, requestId, details }: ApiE
   // The id locates the request in the server's log, which only internal errors require.
   const id = code === "internal" ? ` (request ${requestId})` : "";
   const Kind = code === "badModule" ? InvalidModule : CliError;
-  return new Kind(status, `${lines.join("\n")}${id}`, escapeControls(remedy));
+  return new Kind(status, `${lines.join("\n")}${id}`, escapeControls(remedy), fields);
 }

@@ -14,6 +14,7 @@ import { retryDelayMs } from "./retry.ts";
 import { connectionTo, offerConnection } from "./tls-connection.ts";
 
 const RESPONSE_BYTES_MAX = 64 * 1_048_576;
+const SELF_SIGNED = ["DEPTH_ZERO_SELF_SIGNED_CERT", "SELF_SIGNED_CERT_IN_CHAIN"];
 
 /** Where requests go: a control plane, or an agent's unix socket. */
 export type Endpoint =
@@ -126,14 +127,14 @@ function exchange(
   const deadline = AbortSignal.timeout(request.timeoutMs);
   const signal =
     request.signal === undefined ? deadline : AbortSignal.any([deadline, request.signal]);
-  const onError = (cause: Error): void => {
+  const onError = (cause: NodeJS.ErrnoException): void => {
     const isTimeout =
       signal.reason instanceof DOMException && signal.reason.name === "TimeoutError";
     const isInterrupted = signal.aborted && !isTimeout;
-    const isAbsent = endpoint.kind === "socket" && cause.message.includes("ENOENT");
+    const isAbsent = endpoint.kind === "socket" && cause.code === "ENOENT";
     const failure = isAbsent ? "is not running on this host" : `is unreachable: ${cause.message}`;
     const reason = isTimeout ? "timed out" : failure;
-    const remedy = /self.signed/.test(cause.message)
+    const remedy = SELF_SIGNED.includes(cause.code ?? "")
       ? "run mirrorfarm login URL --ca FINGERPRINT, or set NODE_EXTRA_CA_CERTS to the CA certificate"
       : endpoint.kind === "http"
         ? "check the URL and network, or use --local on a node to reach its agent directly"

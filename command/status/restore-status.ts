@@ -16,9 +16,8 @@ export async function unfinishedRestores(
     .sort((a, b) => b.createdAtMs - a.createdAtMs);
   const jobs: ReceivedJob[] = [];
   for (const { id, health } of modules) {
-    const reason = newestFirst.find(({ moduleId }) => moduleId === id)?.reason ?? "";
-    const jobId = /\((restore_\w+)\)$/.exec(reason)?.[1];
-    if (jobId === undefined || health === "Protected") continue;
+    const jobId = newestFirst.find(({ moduleId }) => moduleId === id)?.jobId;
+    if (!jobId?.startsWith("restore_") || health === "Protected") continue;
     const job = await api.call(jobApi.get, { c: clusterId, id: jobId }).catch(() => null);
     if (job !== null && job.state !== "done") jobs.push(job);
   }

@@ -240,11 +240,11 @@ function planSwitchover(intent: ActionIntent, { module }: PlanContext): Partial<
   };
 }
 
-/** Whether a switchover's refusal advises the confirmation that overrides it. */
+/** Whether a switchover's refusal can be overridden by a confirmation. */
 export const asksForConfirmation = (intent: ActionIntent, problem: ApiProblem | null): boolean =>
   intent.kind === "switchover" &&
   problem?.kind === "refused" &&
-  problem.remedy.includes(`--confirm ${intent.moduleId}`);
+  problem.cause === "unconfirmed";
 
 function planComparison(module: ModuleView): Partial<ActionPlan> {
   const isAttached = servingNodeOf(module)?.report?.replication?.attached === true;

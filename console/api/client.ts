@@ -30,6 +30,7 @@ export type ApiProblem =
       readonly kind: "refused";
       readonly status: number;
       readonly code: string;
+      readonly cause?: string | undefined;
       readonly message: string;
       readonly remedy: string;
       readonly requestId: string;
@@ -163,13 +164,14 @@ async function problemOf(response: Response, isRead = true): Promise<ApiProblem>
   if (response.status === 401 && isRead) return { kind: "signedOut" };
   const body = ApiError.safeParse(parseJson(await response.text()));
   if (!body.success) return gatewayProblem(response.status);
-  const { code, message, remedy, requestId, fields = [] } = body.data;
+  const { code, cause, message, remedy, requestId, fields = [] } = body.data;
   const [first] = fields;
-  const isOfSchema = first !== undefined && /^(body|query): /.test(message);
+  const isOfSchema = first !== undefined && cause === "schema";
   return {
     kind: "refused",
     status: response.status,
     code,
+    cause,
     message: isOfSchema ? `the value of ${first.field} was refused: ${first.message}` : message,
     remedy: withoutOptions(remedy),
     requestId,

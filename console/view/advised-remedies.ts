@@ -1,15 +1,8 @@
 /** The commands in a piece of advice that the console can carry out. */
+import type { RemedyAction } from "#model/problems/actions.ts";
 import type { LocatedProblem } from "#model/states/problems.ts";
 
-const COMMANDS = {
-  rehearse: /mirrorfarm rehearse /,
-  dismiss: /dismiss the error with `?mirrorfarm module start /,
-  sync: /mirrorfarm module sync /,
-  add: /mirrorfarm module path add /,
-  ignore: /mirrorfarm module path ignore /,
-  upgrade: /mirrorfarm (?:--cluster \S+ )?upgrade\b/,
-} as const;
-export type RemedyKind = keyof typeof COMMANDS;
+export type RemedyKind = Exclude<RemedyAction, "switchBack">;
 
 export interface Remedy {
   readonly kind: RemedyKind;
@@ -17,7 +10,7 @@ export interface Remedy {
   readonly problem?: LocatedProblem | undefined;
 }
 
-const REMEDY_KINDS = Object.keys(COMMANDS) as readonly RemedyKind[];
+const KINDS: readonly RemedyKind[] = ["rehearse", "dismiss", "sync", "add", "ignore", "upgrade"];
 
-export const advisedRemedies = (advice = ""): RemedyKind[] =>
-  REMEDY_KINDS.filter((kind) => COMMANDS[kind].test(advice));
+export const advisedRemedies = (actions: readonly string[] = []): RemedyKind[] =>
+  KINDS.filter((kind) => actions.includes(kind));

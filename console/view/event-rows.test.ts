@@ -25,10 +25,10 @@ const REJOIN: readonly Logged[] = [
     "ALONE to PRIM: node2 has caught up: waiting for the control plane to record it as in sync",
     { to: "PRIM" },
   ],
-  [656, "decided", "node2 is joining: writes now wait for its acknowledgement"],
+  [656, "decided", "node2 is joining: writes now wait for its acknowledgement", { topic: "rejoin" }],
   [659, "stateChanged", "PRIM reached", { to: "PRIM" }],
-  [735, "decided", "in sync: node1, node2"],
-  [663, "decided", "this copy is in sync again"],
+  [735, "decided", "in sync: node1, node2", { topic: "rejoin" }],
+  [663, "decided", "this copy is in sync again", { topic: "rejoin" }],
 ];
 
 const recordsOf = (logged: readonly Logged[], change: Partial<EventRecord> = {}): EventRecord[] =>
@@ -54,8 +54,9 @@ test("a resync is one row, which keeps all of its events", () => {
   expect(rows.map(({ text }) => text)).toEqual([
     "receiving heartbeats from node2",
     "receiving heartbeats from node1",
-    expect.stringMatching(/^resync finished in 626 ms: .*delta resync/),
+    expect.stringMatching(/^resync finished: .*delta resync/),
   ]);
+  expect(rows.at(-1)?.data).toEqual({ durationMs: 626 });
   expect(rows.at(-1)?.steps).toHaveLength(STEPS.length);
 });
 

@@ -1,6 +1,5 @@
 /** Folds the events that both nodes and the witness log during one resync into one row. */
 import type { EventRecord } from "#model/contract/status/events.ts";
-import { durationText } from "./format.ts";
 
 export type EventRow = EventRecord & {
   readonly key: string;
@@ -15,11 +14,11 @@ const isStart = ({ kind }: EventRecord): boolean => kind === "resyncStarted";
 const isFinish = ({ kind }: EventRecord): boolean => kind === "resyncFinished";
 
 /** Warnings and errors keep their own rows. */
-function isRoutineStep({ kind, severity, text, data }: EventRecord): boolean {
+function isRoutineStep({ kind, severity, data }: EventRecord): boolean {
   if (severity !== "S" && severity !== "I") return false;
   if (kind === "stateChanged") return data?.["to"] === "SECOND" || data?.["to"] === "PRIM";
   if (kind === "inSyncChanged") return String(data?.["inSync"]).includes(",");
-  return kind === "decided" && /^in sync: .*,| is joining: |^this copy is in sync again/.test(text);
+  return data?.["topic"] === "rejoin";
 }
 
 /** The starts and finishes of each resync. Retries start it again, and each node logs its finish. */
@@ -46,8 +45,7 @@ function summaryOf(resync: readonly EventRecord[]): EventRecord | undefined {
   const [finish] = resync.filter(isFinish).sort((a, b) => b.text.length - a.text.length);
   const start = resync.find(isStart);
   if (finish === undefined || start === undefined) return finish ?? start;
-  const duration = durationText(Math.max(0, finish.atMs - start.atMs));
-  return { ...finish, text: finish.text.replace(/^resync finished/, `$& in ${duration}`) };
+  return { ...finish, data: { ...finish.data, durationMs: Math.max(0, finish.atMs - start.atMs) } };
 }
 
 /** Both lists are oldest first. */

@@ -1,18 +1,19 @@
 /**
- * Rewords an event's log text as a sentence that names its subject. The stored text stays as it
- * is, because scripts and the CLI read it. A text without a rule is only punctuated.
+ * Describes an event by its kind and data, in a sentence that names its subject. An event without a
+ * rule, or without the data that its rule needs, shows its logged text.
  */
-import { durationText, listText } from "./format.ts";
+import type { EventRecord } from "#model/contract/status/events.ts";
+import { bytesText, durationText, listText } from "./format.ts";
 
-export interface LoggedEvent {
-  readonly kind: string;
-  readonly text: string;
-  readonly nodeId?: string | undefined;
+export interface LoggedEvent
+  extends Pick<EventRecord, "kind" | "text" | "data" | "nodeId" | "moduleId"> {
   readonly actor?: string;
 }
 
-/** Rewords the captured parts of a text. "this node" is replaced afterwards. */
-type Rule = readonly [pattern: RegExp, reword: (parts: readonly string[], user: string) => string];
+/** An event's data as text. Null values are left out. */
+type Fields = Readonly<Partial<Record<string, string>>>;
+/** Falsy if data is missing. A line break separates clauses, and "this node" is replaced afterwards. */
+type Rule = (fields: Fields, event: LoggedEvent) => string | false | undefined;
 
 const REACHED: Readonly<Record<string, string>> = {
   PRIM: "this node is primary and replicates its writes",
@@ -57,116 +58,72 @@ const COMMANDS: Readonly<Record<string, string>> = {
 const commandText = (kind = "", module = ""): string =>
   COMMANDS[kind] === undefined ? `command ${kind} for ${module}` : `${COMMANDS[kind]} of ${module}`;
 
-const OUTCOMES: Readonly<Record<string, string>> = {
-  done: "is done",
-  "outcome unknown": "has an unknown outcome",
-};
 const CHECKER_RESULTS: Readonly<Record<string, string>> = { up: "passes", down: "fails" };
-const msText = (digits = ""): string => durationText(Number(digits));
-const nodesText = (list = ""): string => listText(list.split(", "));
+const RESYNC_FAILURES: Readonly<Record<string, string>> = {
+  channelClosed: "The resync was interrupted: its connection closed",
+  cancelled: "The resync was cancelled",
+};
+const msText = (digits: string): string => durationText(Number(digits));
 
-/** By kind. A line break in a result separates clauses. */
-const RULES: Readonly<Record<string, readonly Rule[]>> = {
-  stateChanged: [
-    [/^([A-Z]+) reached$/, ([state = ""]) => REACHED[state] ?? `this node is in state ${state}`],
-    [
-      /^([A-Z]+) to (PRIM|ALONE|SECOND|WAIT|STOP): (?:primary, alone: |out of sync: |stopping$)?(.*)/,
-      ([from = "", to = "", reason]) => `this node ${transition(from, to)}\n${reason}`,
-    ],
-  ],
-  scriptStarted: [[/^Script (\S+) > /, ([script]) => `this node is running ${script}`]],
-  scriptEnded: [
-    [/^Script (\S+) ended: exited 0$/, ([script]) => `The script ${script} succeeded on this node`],
-    [
-      /^Script (\S+) ended: exited (\d+)(.*)/,
-      ([script, code, rest]) =>
-        `The script ${script} failed on this node with exit code ${code}${rest}`,
-    ],
-    [
-      /^Script (\S+) ended: (.*)/,
-      ([script, how]) => `The script ${script} failed on this node: ${how}`,
-    ],
-  ],
-  resourceChanged: [
-    [
-      /^Resource (\S+) set to (\w+): (.*)/,
-      ([name, value = "", detail]) =>
-        `The checker ${name} ${CHECKER_RESULTS[value] ?? "has no result"} on this node${detail && `: ${detail}`}`,
-    ],
-  ],
-  actionTaken: [
-    [/^Action (\w+): (.*)/, ([action, why]) => `this node will ${actionText(action)}\n${why}`],
-  ],
-  actionHeldBack: [
-    [
-      /^Maintenance: skipped (\w+): (.*)/,
-      ([action, why]) => `During maintenance, this node did not ${actionText(action)}\n${why}`,
-    ],
-  ],
-  peerLost: [
-    [
-      /^(\S+) is unreachable: no heartbeat for (\d+) ms$/,
-      ([peer, ms]) => `this node has had no heartbeat from ${peer} for ${msText(ms)}`,
-    ],
-  ],
-  peerBack: [[/^(receiving heartbeats .*)/, ([text]) => `this node is ${text}`]],
-  promotionAsked: [[/^requesting promotion/, () => "this node asked the witness to promote it"]],
-  copyPromoted: [[/^serving this node's copy/, () => "this node now serves its own copy"]],
-  fenced: [[/^(?:fenced: )?(.*)/, ([why]) => `this node is fenced and does not serve\n${why}`]],
-  thawed: [[/^fence lifted/, () => "this node is no longer fenced"]],
-  addressMoved: [[/^(\S+) added on (\S+)$/, ([ip, node]) => `${node} took the address ${ip}`]],
-  addressRemoved: [
-    [/^(\S+) removed from (\S+)$/, ([ip, node]) => `${node} released the address ${ip}`],
-  ],
-  inSyncChanged: [
-    [/^in sync again: (.+, .+)/, ([list]) => `The witness recorded ${nodesText(list)} as in sync`],
-    [
-      /^(\S+) continues as primary with in-sync set \1$/,
-      ([node]) => `The witness recorded that only ${node} has the current data`,
-    ],
-  ],
-  resyncStarted: [[/^(resyncing .*)/, ([text]) => `this node is ${text}`]],
-  resyncFinished: [
-    [
-      /^resync finished( in [^:]+|): the secondary is in sync \((\w+) resync: (.*?); (.*)\)$/,
-      ([time, kind, size, why]) =>
-        kind === "full"
-          ? `A full resync finished${time} (${size})\nReason: ${why}`
-          : `The resync finished${time} (${size})`,
-    ],
-    [/^resync finished( in [^:]+|): the secondary is in sync$/, ([t]) => `The resync finished${t}`],
-  ],
-  commandAsked: [
-    [
-      /^([a-z-]+) ([\w-]+)(?: \((\S+)\))?(.*)/,
-      ([kind, module, node, rest], user) => {
-        const target = node && ` ${kind === "switchover" ? "to" : "on"} ${node}`;
-        return `${user} requested the ${commandText(kind, module)}${target}${rest}`;
-      },
-    ],
-  ],
-  commandFinished: [
-    [
-      /^([a-z-]+) ([\w-]+):? (done|failed|timed out|outcome unknown)(?:[.:] |\.?$)(.*)/,
-      ([kind, module, outcome = "", rest]) =>
-        `The ${commandText(kind, module)} ${OUTCOMES[outcome] ?? outcome}\n${rest}`,
-    ],
-  ],
-  decided: [
-    [/^in sync: (.+, .+)/, ([list]) => `${nodesText(list)} are in sync`],
-    [/^in sync: (\S+)$/, ([node]) => `Only ${node} has the current data`],
-    [/^resync: channelClosed$/, () => "The resync was interrupted: its connection closed"],
-    [/^resync: cancelled$/, () => "The resync was cancelled"],
-    [/^resync: (.*)/, ([why]) => `The resync failed: ${why}`],
-    [/^switchover from (\S+)$/, ([node]) => `this node is taking over from ${node}`],
-    [/^released epoch \d+ to (\S+)$/, ([node]) => `this node handed the primary role to ${node}`],
-    [/^(marked outdated .*)/, ([text]) => `this node was ${text}`],
-    [/^(resuming as \w+ .*)/, ([text]) => `this node is ${text}`],
-    [
-      /^file operations were paused for (\d+) ms$/,
-      ([ms]) => `File operations were paused for ${msText(ms)}`,
-    ],
-  ],
+const stateChanged: Rule = ({ from, to, ready, why }) => {
+  if (from === undefined || to === undefined) return false;
+  if (ready === "Ready") return REACHED[to] ?? `this node is in state ${to}`;
+  return why && `this node ${transition(from, to)}\nStatus: ${why}`;
+};
+
+const inSyncChanged: Rule = ({ inSync }) => {
+  if (!inSync) return false;
+  const nodes = inSync.split(",");
+  return nodes.length === 1
+    ? `The witness recorded that only ${inSync} has the current data`
+    : `The witness recorded ${listText(nodes)} as in sync`;
+};
+
+/** `durationMs` is added by event-rows.ts. */
+const resyncFinished: Rule = ({ durationMs, isFull, bytesSent, bytesChecked, why }, { text }) => {
+  if (bytesSent === undefined) return durationMs && `${text}\nDuration: ${msText(durationMs)}`;
+  const time = durationMs === undefined ? "" : ` in ${msText(durationMs)}`;
+  const size = `${bytesText(Number(bytesSent))} sent, ${bytesText(Number(bytesChecked))} compared`;
+  return isFull === "true"
+    ? `A full resync finished${time} (${size})\n${why ? `Reason: ${why}` : ""}`
+    : `The resync finished${time} (${size})`;
+};
+
+const commandAsked: Rule = ({ name, node, why }, event) => {
+  const request = `${eventSource(event)} requested`;
+  if (name === undefined || why === undefined) return `${request} ${event.text}`;
+  const target = node === undefined ? "" : ` ${name === "switchover" ? "to" : "on"} ${node}`;
+  return `${request} the ${commandText(name, event.moduleId)}${target}\n${why}`;
+};
+
+/** By kind. */
+const RULES: Readonly<Record<string, Rule>> = {
+  stateChanged,
+  scriptStarted: ({ script }) => script && `this node is running ${script}`,
+  scriptEnded: ({ script, exitCode, why }) =>
+    exitCode === "0"
+      ? `The script ${script} succeeded on this node`
+      : why && `The script ${script} failed on this node: ${why}`,
+  resourceChanged: ({ resource, to = "", why }) =>
+    why !== undefined &&
+    `The checker ${resource} ${CHECKER_RESULTS[to] ?? "has no result"} on this node${why && `: ${why}`}`,
+  actionTaken: ({ action, why }) => why && `this node will ${actionText(action)}\n${why}`,
+  actionHeldBack: ({ action, why }) =>
+    why && `During maintenance, this node did not ${actionText(action)}\n${why}`,
+  peerLost: ({ peer, silentMs }) =>
+    silentMs && `this node has had no heartbeat from ${peer} for ${msText(silentMs)}`,
+  peerBack: ({ peer }) => peer && `this node is receiving heartbeats from ${peer}`,
+  promotionAsked: () => "this node asked the witness to promote it",
+  copyPromoted: () => "this node now serves its own copy",
+  fenced: (_, { text }) => `this node does not serve\n${text}`,
+  addressMoved: ({ address, toNode }) => address && `${toNode} took the address ${address}`,
+  addressRemoved: ({ address, toNode }) => address && `${toNode} released the address ${address}`,
+  inSyncChanged,
+  resyncStarted: () => "this node is resyncing the secondary",
+  resyncFinished,
+  commandAsked,
+  decided: ({ topic, why }) =>
+    topic === "resyncFailed" && why && (RESYNC_FAILURES[why] ?? `The resync failed: ${why}`),
 };
 
 /** The node or user that an event came from. */
@@ -177,12 +134,12 @@ export const eventSource = ({ nodeId, actor = "" }: LoggedEvent): string =>
 
 /** The logged text keeps its case, because it can begin with a name. */
 export function eventSentence(event: LoggedEvent): string {
-  const { kind, text, nodeId } = event;
-  const source = eventSource(event);
-  const rules = Object.hasOwn(RULES, kind) && !text.includes("\n") ? (RULES[kind] ?? []) : [];
-  const [pattern, reword] = rules.find(([candidate]) => candidate.test(text)) ?? [];
-  const parts = (pattern?.exec(text) ?? []).slice(1).map((part) => part ?? "");
-  const reworded = reword?.(parts, source) ?? text;
+  const { kind, text, nodeId, data = {} } = event;
+  const fields = Object.entries(data).flatMap(([key, value]) =>
+    value === null ? [] : [[key, String(value)] as const],
+  );
+  const rule = Object.hasOwn(RULES, kind) ? RULES[kind] : undefined;
+  const reworded = rule?.(Object.fromEntries(fields), event) || text;
   const named =
     nodeId === undefined
       ? reworded

@@ -74,10 +74,6 @@ function runsApplication(node: ModuleOnNode): boolean {
   return isServing(state) && status === "Ready" && isReachable && !isFenced && hasFailed !== true;
 }
 
-/** The reasons of a node that is doing its normal work. Any other reason is displayed. */
-const ROUTINE =
-  /^(serving|primary, (in sync with|alone: resyncing) \S+|primary, alone: \S+ is out of sync|in sync with \S+ ready to take over|out of sync: resyncing from \S+)?$/;
-
 function activityOf(module: ModuleView, node: ModuleOnNode): string {
   const { why = "", state, readiness } = node.report ?? {};
   const isRunning = runsApplication(node);
@@ -85,7 +81,8 @@ function activityOf(module: ModuleView, node: ModuleOnNode): string {
     const share = shareText(module, node);
     if (share !== "unknown") return capitalized(share);
   }
-  if (!ROUTINE.test(why) && !module.why.includes(why.replace(/\.$/, ""))) return why;
+  const isRoutine = module.health === "Protected" && !module.maintenance && readiness === "Ready";
+  if (!isRoutine && !module.why.includes(why.replace(/\.$/, ""))) return why;
   if (isRunning) return "Runs the application";
   if (state !== "SECOND") return "";
   return readiness === "Ready" ? "Standing by" : "Cannot take over yet";

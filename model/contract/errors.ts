@@ -43,6 +43,9 @@ export const ERROR_STATUS = {
 
 export type ErrorCode = keyof typeof ERROR_STATUS;
 
+/** `schema`: a value violates the route's schema. `unconfirmed`: `confirm` overrides the refusal. */
+type ErrorCause = "schema" | "unconfirmed";
+
 const FIELDS_MAX = 60;
 
 /** A rejected value. `field` is its path in the request's body or query, such as `nodes.0.id`. */
@@ -60,6 +63,8 @@ export const ApiError = z.object({
   serverTimeMs: z.optional(UnixMs),
   /** With `badModule`: every problem found, as `file:line:column: text`. */
   details: z.optional(z.array(z.string().check(z.maxLength(4000))).check(z.maxLength(60))),
+  /** Refines `code`: see {@link ErrorCause}. */
+  cause: z.optional(z.string().check(z.maxLength(40))),
   /** The values that caused the error. */
   fields: z.optional(z.array(FieldError).check(z.maxLength(FIELDS_MAX))),
 });
@@ -70,6 +75,7 @@ export interface ApiFailure {
   readonly code: ErrorCode;
   readonly message: string;
   readonly remedy?: string;
+  readonly cause?: ErrorCause;
   readonly serverTimeMs?: number;
   readonly details?: readonly string[];
   readonly fields?: readonly FieldError[];

@@ -1,5 +1,6 @@
 /** Builds a problem from the table, and classifies a reported one, whose code may be unknown. */
 import type { NodeProblem } from "../contract/status/problems.ts";
+import { ACTIONS } from "./actions.ts";
 import { PROBLEMS, type Row, type Trait } from "./table.ts";
 
 type Key = keyof typeof PROBLEMS;
@@ -31,6 +32,7 @@ export function newProblem<K extends Key>(
 export function newProblem(key: Key, text: string, values: Record<string, unknown> = {}): Problem {
   const code = codeOf(key) as ProblemCode;
   const remedy = remedyOf(PROBLEMS[key], values);
+  const actions = ACTIONS[key];
   return {
     code,
     impact: PROBLEMS[key].impact,
@@ -38,6 +40,7 @@ export function newProblem(key: Key, text: string, values: Record<string, unknow
     ...(hasTrait("failsDoctor")({ code }) ? { failsDoctor: true } : {}),
     text,
     ...(remedy === "" ? {} : { remedy }),
+    ...(actions && { actions: [...actions] }),
   };
 }
 

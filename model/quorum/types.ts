@@ -261,4 +261,5 @@ export type Report = {
   readonly severity: "critical" | "event" | "info";
   readonly text: string;
   readonly failure?: CommandFailure;
+  readonly topic?: "rejoin";
 };

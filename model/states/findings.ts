@@ -8,13 +8,14 @@ import { failsDoctor, hasTrait, rulesOutProtected } from "../problems/problem.ts
 import type { LocatedProblem } from "./problems.ts";
 
 export function problemFinding(problem: LocatedProblem): PreflightFinding {
-  const { code, nodeId, text, remedy } = problem;
+  const { code, nodeId, text, remedy, actions } = problem;
   const isInconclusive = hasTrait("inconclusive")(problem) || rulesOutProtected(problem);
   return {
     subject: `${code.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`).slice(0, 128)} on ${nodeId}`,
     outcome: failsDoctor(problem) ? "red" : isInconclusive ? "unknown" : "green",
     text,
     ...(remedy === undefined ? {} : { remedy }),
+    ...(actions && { actions }),
   };
 }
 

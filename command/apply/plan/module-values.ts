@@ -1,4 +1,5 @@
 /** Turns the YAML of a module's values into the text of its parameters. */
+import type { CliError } from "../../shared/exit.ts";
 import { type Parameter, parseValue } from "#model/module/parameters/declarations.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 import { didYouMean, quote } from "#model/module/problem.ts";
@@ -112,14 +113,13 @@ export async function declaredValues(
 /** Points a module's error at the value that it names. */
 export function valueMistake(
   moduleId: string,
-  message: string,
+  { message, fields }: CliError,
   { hidden }: DeclaredValues,
 ): FileMistake {
   const [line = ""] = message.split("\n");
-  const [, name, reason = ""] = /^parameter (\w+): (.*)$/u.exec(line) ?? [];
+  const value = fields.find(({ field }) => field.startsWith("values."));
   const redact = (text: string): string =>
     [...hidden.values()].reduce((rest, value) => rest.replaceAll(quote(value), "the value"), text);
-  if (name === undefined) return new FileMistake(["modules", moduleId], redact(line));
-  const text = redact(reason).replace(/: add --set \S+( \(an export.*)?/u, "");
-  return new FileMistake(["modules", moduleId, "values", name], text);
+  if (value === undefined) return new FileMistake(["modules", moduleId], redact(line));
+  return new FileMistake(["modules", moduleId, ...value.field.split(".")], redact(value.message));
 }

@@ -1,5 +1,5 @@
 /** Plans the roles of users and groups. A role in a cluster that the file omits is kept. */
-import { EVERY_CLUSTER, Grants, roleIn } from "#model/contract/access/grants.ts";
+import { EVERY_CLUSTER, GRANTS_MAX, type Grants, roleIn } from "#model/contract/access/grants.ts";
 import type { PersonView } from "#model/contract/access/users.ts";
 import type { Role } from "#model/contract/agent/commands.ts";
 import { accessApi } from "#model/contract/routes/access.ts";
@@ -59,11 +59,10 @@ function roleDifferences(
     if (role === null && remaining !== null)
       scope.note(`${path[1]} is still ${remaining} here, through a role in all clusters`);
   }
-  const problem = Grants.safeParse(withRoles(grants, all)).error?.issues[0]?.message;
-  if (problem !== undefined)
-    all
-      .at(-1)
-      ?.scope.mistake(path, problem.replace('use "*"', `move it to the top-level ${path[0]}`));
+  if (Object.keys(withRoles(grants, all)).length > GRANTS_MAX) {
+    const text = `too many clusters: grant roles on at most ${GRANTS_MAX}, or move it to the top-level ${path[0]}`;
+    all.at(-1)?.scope.mistake(path, text);
+  }
   return all.flatMap(({ clusterId, role }) =>
     difference(
       clusterId === EVERY_CLUSTER ? "all clusters" : clusterId,

@@ -21,7 +21,7 @@ export async function requireMovable(
     const { problems, findings } = await session.api().call(cloudApi.addressPreflight, { body });
     // Azure's interfaces often have a group each, which doctor reports, and which hinders no move.
     const failed = findings.filter(
-      ({ outcome, subject }) => outcome !== "green" && !subject.includes(": security groups of "),
+      ({ outcome, topic }) => outcome !== "green" && topic !== "groups",
     );
     obstacle = [...problems, ...failed][0]?.text ?? "";
     return obstacle === "" ? null : `waiting for the control plane's role: ${obstacle}`;

@@ -25,7 +25,7 @@ export async function awaitEarlierUpdate(session: Session): Promise<void> {
   await waitWhile(session, OPERATION_MS_MAX, async () => {
     const { operations } = await session.api().snapshot();
     const isBusy = operations.some(
-      ({ operation }) => operation.state === "running" && operation.reason?.includes(last.id),
+      ({ operation }) => operation.state === "running" && operation.jobId === last.id,
     );
     return isBusy ? "waiting for the last command of an earlier update to end" : null;
   });

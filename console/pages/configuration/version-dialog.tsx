@@ -38,9 +38,7 @@ export function VersionDialog({ module, version, onClose }: VersionDialogProps) 
   const [[title, button]] = useState(() => labelsOf(module, version));
   const [dataFrom, setDataFrom] = useState<string | null>(null);
   const steps = preview?.summary.slice(1) ?? [];
-  const addsDirectory =
-    preview?.restarts.length !== 0 &&
-    steps.some((line) => line.startsWith("added: replicated directory"));
+  const addsDirectory = preview?.addsPath === true && preview.restarts.length > 0;
   const apply = async () => {
     const request = { kind: "restart", version, dataFrom: dataFrom || undefined } as const;
     if (await send(module.id, request)) onClose();

@@ -21,9 +21,7 @@ export function ReviewStep({ wizard }: { readonly wizard: WizardState }) {
   const values = Object.entries(validation.result?.source.values ?? {}).map((entry) =>
     entry.join("="),
   );
-  const resources = (validation.result?.changes ?? []).map((entry) =>
-    entry.replace(/^added: /, ""),
-  );
+  const resources = validation.result?.added ?? [];
   const edited = [...(draft?.files.keys() ?? [])];
   const command = [
     `mirrorfarm --cluster ${clusterId} module`,
@@ -35,7 +33,7 @@ export function ReviewStep({ wizard }: { readonly wizard: WizardState }) {
   ];
   const usesArp =
     state?.cluster.settings.addressDriver === "arp" &&
-    resources.some((entry) => entry.startsWith("virtual IP"));
+    resources.some(({ kind }) => kind === "vip");
   if (validation.result === null) return <ProblemList validation={validation} />;
   return (
     <SpaceBetween size="l">
@@ -48,7 +46,7 @@ export function ReviewStep({ wizard }: { readonly wizard: WizardState }) {
                 { label: "Name", value: name },
                 { label: "Source", value: template === UPLOAD ? file?.name : template },
                 { label: "Nodes", value: nodes.join(", ") },
-                { label: "Resources", value: lines(resources) },
+                { label: "Resources", value: lines(resources.map(({ text }) => text)) },
                 { label: "Parameter values", value: lines(values) },
                 { label: "Edited files", value: lines(edited) },
               ]}

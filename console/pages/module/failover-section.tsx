@@ -83,7 +83,7 @@ function Picture({ picture }: { readonly picture: FailoverPicture }) {
               {isOrderUnsure(picture.marks[index - 1], mark) ? "≈ " : ""}
               {offsetText(mark.offsetMs)}
               {mark.offsetErrMs > 0 ? ` ± ${mark.offsetErrMs} ms` : ""} · {mark.node ?? "witness"}:{" "}
-              {eventSentence({ ...mark, nodeId: mark.node ?? undefined })}
+              {eventSentence({ ...mark, moduleId: picture.module, nodeId: mark.node ?? undefined })}
             </li>
           ))}
         </ol>

@@ -31,7 +31,7 @@ export function PreflightSection({ module }: { readonly module: ModuleView }) {
   const { clusterId, isStale } = useCluster();
   const { preflight, problem, isChecking, refresh } = usePreflight(clusterId, module);
   if (isStale) return null;
-  const advised = preflight?.findings.flatMap(({ remedy }) => advisedRemedies(remedy)) ?? [];
+  const advised = preflight?.findings.flatMap(({ actions }) => advisedRemedies(actions)) ?? [];
   const kinds = [...new Set([...STANDBY_REMEDIES, ...advised])];
   return (
     <Container

@@ -22,14 +22,15 @@ export async function preflightOf<Target, Observed, Action>(
   try {
     observed = await mechanism.observe(target, desired, call);
   } catch (thrown) {
-    return [problemFinding("virtual IP location", problemOf(thrown))];
+    return [{ ...problemFinding("virtual IP location", problemOf(thrown)), topic: "access" }];
   }
   const plan = mechanism.planPreflight ?? mechanism.plan;
   const lines = plan(target, desired, observed).map(async (finding) => {
     const move = moveFinding(finding, desired.nodeId);
     if (!("action" in finding)) return [move];
     const { id, action } = finding;
-    return [move, await permissionFinding(mechanism, { id, action, target, desired }, call)];
+    const permission = await permissionFinding(mechanism, { id, action, target, desired }, call);
+    return [move, { ...permission, topic: "access" }];
   });
   return (
     await Promise.all([

@@ -50,7 +50,7 @@ function changeOf(event: EventRecord): CheckerChange[] {
       kind,
       resource: isResult ? String(data["resource"] ?? "") : null,
       value: String(data[isResult ? "to" : "action"] || "unknown").slice(0, 128),
-      text: text.replace(/^(?:Resource .+? set to|Action|Maintenance: skipped) \w+: /, ""),
+      text: String(data["why"] ?? text),
     },
   ];
 }

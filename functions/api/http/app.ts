@@ -194,12 +194,13 @@ function headOf(c: Context): Omit<IncomingCall, "body"> {
 }
 
 function errorResponse(refusal: ApiFailure, requestId: string): Response {
-  const { code, message, remedy = "", serverTimeMs, details, fields = [] } = refusal;
+  const { code, message, remedy = "", cause, serverTimeMs, details, fields = [] } = refusal;
   const body: ApiError = {
     code,
     message,
     remedy,
     requestId,
+    ...(cause === undefined ? {} : { cause }),
     ...(serverTimeMs === undefined ? {} : { serverTimeMs }),
     ...(details === undefined ? {} : { details: [...details] }),
     ...(fields.length === 0 ? {} : { fields: [...fields] }),

@@ -1,6 +1,8 @@
+import { type ApiFailure, inFields } from "#model/contract/errors.ts";
+import { fieldErrorsOf, parseProblems } from "../../operations/drafts/draft-problems.ts";
 import type { ModuleChange } from "#model/contract/cluster/module-changes.ts";
 import { moduleChangeApi } from "#model/contract/routes/module-change.ts";
-import { ok } from "#model/shared/result.ts";
+import { err, ok } from "#model/shared/result.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { changeModule } from "../../operations/changes/change-module.ts";
 import { runningFleetJobs } from "../../operations/jobs/engine/job-store.ts";
@@ -38,6 +40,13 @@ async function rolloutWarnings({ cp }: ApiDeps, c: string, m: string): Promise<s
     );
 }
 
+/** Attributes the first mistake in a module to its file or value. */
+function withFields(refusal: ApiFailure): ApiFailure {
+  if (refusal.code !== "badModule") return refusal;
+  const [first] = parseProblems([refusal.details?.[0] ?? refusal.message], "error");
+  return first === undefined ? refusal : inFields(fieldErrorsOf(first), refusal);
+}
+
 export const moduleChangeRoute = (deps: ApiDeps): Route =>
   route(moduleChangeApi.submit, {
     summary: "Changes a module's files or values, unless that undoes a change after its base.",
@@ -62,7 +71,8 @@ export const moduleChangeRoute = (deps: ApiDeps): Route =>
         dryRun,
         actor: actorOf(caller),
       });
-      if (!changed.ok || dryRun) return changed;
+      if (!changed.ok) return err(withFields(changed.error));
+      if (dryRun) return changed;
       await deps.addressChecks.request(c, m);
       const waiting = changed.value.isUnchanged ? [] : await rolloutWarnings(deps, c, m);
       return ok({

@@ -5,7 +5,7 @@ import {
   planVersionChange,
   rollbackTarget,
 } from "../../operations/versions/plan-version-change.ts";
-import { describeDifferences, previewOf } from "../../operations/versions/preview.ts";
+import { differencesOf, previewOf } from "../../operations/versions/preview.ts";
 import { describeUndone, readVersionState } from "../../operations/versions/version-change.ts";
 import { type ApiDeps, findModule } from "../http/api-deps.ts";
 import { type Route, route } from "../http/route.ts";
@@ -30,8 +30,8 @@ export const versionChangeRoute = (deps: ApiDeps): Route =>
       if (problem !== null) return err(problem);
       const from = await storedConfig(cp, validateModule, versionState.active.sha256);
       const to = await storedConfig(cp, validateModule, target.sha256);
-      const differences = from.ok && to.ok ? describeDifferences(from.value, to.value) : [];
+      const differences = from.ok && to.ok ? differencesOf(from.value, to.value) : [];
       const undone = await describeUndone(cp, versionState, target);
-      return ok(previewOf(versionState, change.value, [...differences, ...undone]));
+      return ok(previewOf(versionState, change.value, differences, undone));
     },
   });

@@ -67,6 +67,7 @@ export async function readBackups(
     archive: answers[0]?.value.archive,
     notes,
     warnings,
+    unanswered: missing.map(({ nodeId }) => nodeId),
     lostOn,
   });
 }

@@ -1,5 +1,6 @@
 /** Turns a user's or a job's command into an operation. The caller has checked the role. */
 
+import { whyData } from "#model/contract/status/events.ts";
 import { commandName, restoreOfReason } from "#model/backup/restore-reason.ts";
 import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
@@ -37,6 +38,7 @@ export async function issueCommand(
   id: string,
   actor: string,
   request: CommandRequest,
+  jobId?: string,
 ): Promise<Result<Operation, ApiFailure>> {
   const { cp } = deps;
   const clusterId = found.cluster.settings.id;
@@ -77,6 +79,7 @@ export async function issueCommand(
     ...(request.paths === undefined ? {} : { paths: request.paths }),
     ...(request.checker === undefined ? {} : { checker: request.checker }),
     ...(reason === undefined ? {} : { reason }),
+    ...(jobId === undefined ? {} : { jobId }),
     ...(loss === undefined ? {} : { loss: loss.text }),
   });
   if (!created.ok || existing !== null) return created;
@@ -88,14 +91,17 @@ export async function issueCommand(
   }
   const on = target === undefined ? "" : ` (${target})`;
   const discard = request.aside?.discard;
-  const discarding = discard === undefined ? "" : `, discarding the differing files of ${discard}`;
+  const discarding = discard && `discarding the differing files of ${discard}`;
+  const name = commandName(request);
+  const duration = forMs && `for ${Math.round(forMs / 1000)} s`;
+  const why = [discarding, duration, loss?.text, reason].filter(Boolean).join("\n");
   await cp.events.emit(clusterId, {
     kind: "commandAsked",
     severity: "U",
     moduleId,
-    text: requestText(`${commandName(request)} ${moduleId}${on}${discarding}`, request, loss),
+    text: requestText(`${name} ${moduleId}${on}${discarding ? `, ${discarding}` : ""}`, request, loss),
     actor,
-    data: { operation: id, command: kind, node: target ?? null, ...lossData(loss) },
+    data: { operation: id, command: kind, name, node: target ?? null, ...whyData(why), ...lossData(loss) },
     dedupeKey: `asked/${id}`,
   });
   return created;

@@ -330,17 +330,22 @@ function planSwitchover(
   const isDown = observed.problemsOf?.(primary).some(({ impact }) => impact === "service");
   if (obstacle !== undefined && !isDown && confirm !== module.id) {
     const remedy = `${obstacle.remedy ?? "fix that"}; or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;
-    return err(failure("refused", obstacle.text, remedy));
+    return err(unconfirmed(obstacle.text, remedy));
   }
   if (observed.isPatching?.(primary) && confirm !== module.id) {
     const remedy = `wait until the patch ends, or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;
     const text = `a switchover would interrupt the patch that is running on ${primary}`;
-    return err(failure("refused", text, remedy));
+    return err(unconfirmed(text, remedy));
   }
   if (observed.doubt === "unverified" && !isDown && confirm !== module.id) {
     const remedy = `run ${doubtRemedy("unverified", module.id)}, or switch anyway with mirrorfarm module switch ${module.id} --confirm ${module.id}`;
-    return err(failure("refused", DOUBT_TEXTS.unverified, remedy));
+    return err(unconfirmed(DOUBT_TEXTS.unverified, remedy));
   }
   // The primary stops, flushes and releases its role. The secondary then requests promotion.
   return ok({ phases: [[primary]], node: target });
 }
+
+const unconfirmed = (text: string, remedy: string): ApiFailure => ({
+  ...failure("refused", text, remedy),
+  cause: "unconfirmed",
+});

@@ -1,4 +1,4 @@
-import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { type ApiFailure, failure, inField } from "#model/contract/errors.ts";
 import type { SystemName } from "#model/module/systems.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 
@@ -18,11 +18,12 @@ export async function systemRefusal(
     const reason = refusals?.[isWindows ? "windows" : "linux"] ?? null;
     if (reason === null) continue;
     const text = `${nodeId} runs ${isWindows ? "Windows" : "Linux"}: ${reason}`;
-    return failure(
+    const refusal = failure(
       "conflict",
       text.slice(0, 900),
       "change the module, or choose nodes with --nodes",
     );
+    return inField("nodes", refusal);
   }
   return null;
 }

@@ -30,7 +30,7 @@ import { joinPieces } from "../../state/uploads/archive-pieces.ts";
 import { historyOf } from "../../state/versions/version-history.ts";
 import { changeModule } from "../changes/change-module.ts";
 import { storedConfig, type ValidateModule } from "../configuration/configure.ts";
-import { describeDifferences } from "../versions/preview.ts";
+import { differenceLine, differencesOf } from "../versions/preview.ts";
 import { type DiscoveryTarget, discover } from "./discover.ts";
 import { isTemplate, typedDraftValues, withDraftValues, withEdits } from "./draft-files.ts";
 import { fieldErrorsOf, formatDraftProblem, parseProblems } from "./draft-problems.ts";
@@ -226,7 +226,7 @@ export async function validateDraft(
     ...common,
     valid: true,
     problems: withCauses(parseProblems(outcome.value.answer.warnings, "warning"), tried.value),
-    changes: await changesOf(target, outcome.value.bytes),
+    ...(await changesOf(target, outcome.value.bytes)),
     changedSecrets: await changedSecrets(target, files),
   });
 }
@@ -239,15 +239,21 @@ async function changedSecrets(target: DraftTarget, files: ModuleFiles): Promise<
   return given.filter(([name, value]) => stored.get(name) !== value).map(([name]) => name);
 }
 
-async function changesOf(target: DraftTarget, archive: Uint8Array): Promise<string[]> {
+async function changesOf(target: DraftTarget, archive: Uint8Array): Promise<Pick<DraftValidation, "changes" | "added">> {
   const { cp, validateModule, cluster, moduleId } = target;
   const active = cluster.modules.find(({ id }) => id === moduleId);
   const from = active === undefined ? null : await storedConfig(cp, validateModule, active.sha256);
   const to = await validateModule(archive);
-  if (!to.ok) return [];
-  return describeDifferences(from?.ok ? from.value : null, to.value.config).map((line) =>
-    line.slice(0, 900),
-  );
+  if (!to.ok) return { changes: [] };
+  const differences = differencesOf(from?.ok ? from.value : null, to.value.config).map((one) => ({
+    ...one,
+    text: one.text.slice(0, 900),
+  }));
+  const added = differences.filter(({ change }) => change === "added");
+  return {
+    changes: differences.map(differenceLine),
+    added: added.map(({ kind, text }) => ({ kind, text })),
+  };
 }
 
 export async function installDraft(

@@ -15,8 +15,10 @@ function upgradeRemedy(clusterId: string, reports: Survey["reports"]): string {
     if (!agentSupports(report, "patch"))
       return `upgrade by hand, because ${nodeId} does not run its agent as a systemd service on Linux`;
   }
-  return `mirrorfarm --cluster ${clusterId} upgrade`;
+  return upgradeCommand(clusterId);
 }
+
+const upgradeCommand = (clusterId: string): string => `mirrorfarm --cluster ${clusterId} upgrade`;
 
 export async function withUpgradeFindings(
   deps: JobDeps & { readonly version: string },
@@ -33,9 +35,9 @@ export async function withUpgradeFindings(
     const isModule = kind === "template" || kind === "edited";
     if (!isModule && !nodes.includes(subject)) return [];
     const remedy = (isModule && obstacles.get(subject)?.slice(0, 900)) || command;
-    return [
-      { subject: isModule ? "template" : `upgrade of ${subject}`, outcome: "green", text, remedy },
-    ];
+    const name = isModule ? "template" : `upgrade of ${subject}`;
+    const actions = remedy === upgradeCommand(clusterId) ? { actions: ["upgrade"] } : {};
+    return [{ subject: name, outcome: "green", text, remedy, ...actions }];
   });
   return withFindings(preflight, findings, `Its upgrade to ${deps.version} is not finished.`);
 }

@@ -4,41 +4,48 @@ import type { ModuleConfig } from "#model/module/config.ts";
 import { virtualAddressesOf } from "#model/module/vips.ts";
 import type { ModuleVersionState, VersionChange } from "./plan-version-change.ts";
 
-const DIRECTORY = "replicated directory";
+interface Resource {
+  readonly kind: "directory" | "vip" | "port";
+  readonly text: string;
+}
 
-const resourcesOf = (config: ModuleConfig): readonly string[] => [
+type Difference =
+  | (Resource & { readonly change: "added" | "removed" })
+  | { readonly change: "mode"; readonly kind: "mode"; readonly text: string };
+
+const resourcesOf = (config: ModuleConfig): readonly Resource[] => [
   ...(config.mode === "mirror" ? (config.rfs?.replicated ?? []) : []).map(
-    ({ dir }) => `${DIRECTORY} ${dir}`,
+    ({ dir }) => ({ kind: "directory", text: `replicated directory ${dir}` }) as const,
   ),
-  ...virtualAddressesOf(config).map(({ addr }) => `virtual IP ${addr}`),
-  ...config.service.ports.map((port) => `service port ${port}`),
+  ...virtualAddressesOf(config).map(({ addr }) => ({ kind: "vip", text: `virtual IP ${addr}` }) as const),
+  ...config.service.ports.map((port) => ({ kind: "port", text: `service port ${port}` }) as const),
 ];
 
 /** `from` is null for a new module. */
-export function describeDifferences(
-  from: ModuleConfig | null,
-  to: ModuleConfig,
-): readonly string[] {
+export function differencesOf(from: ModuleConfig | null, to: ModuleConfig): readonly Difference[] {
   const before = from === null ? [] : resourcesOf(from);
   const after = resourcesOf(to);
+  const only = (some: readonly Resource[], others: readonly Resource[]): Resource[] =>
+    some.filter(({ text }) => !others.some((other) => other.text === text));
   return [
-    ...(from === null || from.mode === to.mode ? [] : [`mode: ${from.mode} -> ${to.mode}`]),
-    ...after
-      .filter((resource) => !before.includes(resource))
-      .map((resource) => `added: ${resource}`),
-    ...before
-      .filter((resource) => !after.includes(resource))
-      .map((resource) => `removed: ${resource}`),
+    ...(from === null || from.mode === to.mode
+      ? []
+      : [{ change: "mode", kind: "mode", text: `${from.mode} -> ${to.mode}` } as const]),
+    ...only(after, before).map((resource) => ({ ...resource, change: "added" as const })),
+    ...only(before, after).map((resource) => ({ ...resource, change: "removed" as const })),
   ];
 }
 
-export const addsPath = (differences: readonly string[]): boolean =>
-  differences.some((line) => line.startsWith(`added: ${DIRECTORY}`));
+export const differenceLine = ({ change, text }: Difference): string => `${change}: ${text}`;
+
+export const addsPath = (differences: readonly Difference[]): boolean =>
+  differences.some(({ change, kind }) => change === "added" && kind === "directory");
 
 export function previewOf(
   versionState: ModuleVersionState,
   change: VersionChange | null,
-  differences: readonly string[],
+  differences: readonly Difference[],
+  notes: readonly string[] = [],
 ): VersionChangePreview {
   const { active, primary } = versionState;
   const from = active.version;
@@ -51,13 +58,14 @@ export function previewOf(
   const title = `${active.id}: version ${from === to ? from : `${from} -> ${to}`}`;
   const dataFrom = addsPath(differences) ? primary : null;
   const aside = `an added path gets the files of ${dataFrom}, unless you name the other node. Differing files are set aside: see mirrorfarm replication aside ls ${active.id}`;
-  const lines = [title, ...differences, ...(dataFrom === null ? [] : [aside]), ...steps];
+  const lines = [title, ...differences.map(differenceLine), ...notes, ...(dataFrom === null ? [] : [aside]), ...steps];
   const summary = lines.map((line) => line.slice(0, 900));
   return {
     from,
     to,
     restarts,
     summary,
+    ...(addsPath(differences) && { addsPath: true }),
     ...(dataFrom !== null && { dataFrom }),
   };
 }

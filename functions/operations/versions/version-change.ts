@@ -22,7 +22,7 @@ import {
 } from "../configuration/configure.ts";
 import { readProblems } from "../status/reported-problems.ts";
 import { type ModuleVersionState, planVersionChange } from "./plan-version-change.ts";
-import { addsPath, describeDifferences } from "./preview.ts";
+import { addsPath, differencesOf } from "./preview.ts";
 import { storedFiles } from "./stored-files.ts";
 
 interface FoundModule {
@@ -106,7 +106,7 @@ async function sourceOfAddedPaths(
   if (source === undefined || target.sha256 === active.sha256) return undefined;
   const from = await storedConfig(cp, validateModule, active.sha256);
   const to = await storedConfig(cp, validateModule, target.sha256);
-  const isAdding = from.ok && to.ok && addsPath(describeDifferences(from.value, to.value));
+  const isAdding = from.ok && to.ok && addsPath(differencesOf(from.value, to.value));
   return isAdding ? source.id : undefined;
 }
 
@@ -121,7 +121,7 @@ async function sourceProblem(
   if (dataFrom === undefined || primary === null) return null;
   const from = await storedConfig(cp, validateModule, active.sha256);
   const to = await storedConfig(cp, validateModule, target.sha256);
-  if (!from.ok || !to.ok || !addsPath(describeDifferences(from.value, to.value))) return null;
+  if (!from.ok || !to.ok || !addsPath(differencesOf(from.value, to.value))) return null;
   const remedy = `wait until ${active.id} is Protected, or copy the added files to ${primary} and choose that node`;
   if (nodes.some(({ id, isUnreachable }) => id === dataFrom && isUnreachable))
     return invalidField("dataFrom", `${dataFrom} is unreachable`, remedy);

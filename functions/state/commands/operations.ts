@@ -46,6 +46,7 @@ export interface Plan {
   readonly paths?: string[];
   readonly checker?: string;
   readonly reason?: string;
+  readonly jobId?: string;
   readonly loss?: string;
   /** Nodes per phase. */
   readonly phases: readonly (readonly string[])[];

@@ -405,6 +405,7 @@ function timeline(window: Window): FailoverPicture {
       node: event.nodeId ?? null,
       kind: event.kind,
       text: event.text,
+      data: event.data,
     })),
     lanes: buildLanes({ before, shown, change, startedAtMs, endMs, isUp: up !== undefined }),
   };

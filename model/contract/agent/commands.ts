@@ -183,6 +183,8 @@ export const Operation = z.object({
   paths: z.optional(RepairPaths),
   checker: z.optional(Word),
   reason: z.optional(Sentence),
+  /** The job that sent the command. Since 0.7.0. */
+  jobId: z.optional(Id),
   /** The possible data loss, as estimated when the command was requested. */
   loss: z.optional(Sentence),
   /** The module version that this operation puts into effect. */

@@ -20,7 +20,7 @@ import {
   Word,
 } from "../common.ts";
 import { PreflightFinding } from "../diagnostics/preflight.ts";
-import { BACKUP_RUNS_MAX, BackupFacts } from "../jobs/backups.ts";
+import { RepositoryFacts, BACKUP_RUNS_MAX, BackupFacts } from "../jobs/backups.ts";
 import { PatchRun } from "../jobs/patching.ts";
 import { EarlierTemplate } from "../jobs/upgrades.ts";
 import { RehearsalFacts } from "../protect/standby.ts";
@@ -307,6 +307,7 @@ export const BackupRun = z.extend(PatchRun, {
   isSetAtRisk: z.optional(z.boolean()),
   /** The disk is too small to keep the previous files, so the restore leaves them to the archive. */
   reliesOnArchive: z.optional(z.boolean()),
+  repository: z.optional(RepositoryFacts),
 });
 export type BackupRun = z.infer<typeof BackupRun>;
 

@@ -113,6 +113,8 @@ export const DraftValidation = z.object({
   source: ModuleSource,
   /** Directories, virtual IPs and ports that the draft adds to or removes from the active version. */
   changes: z.array(Sentence),
+  /** The additions among them. `kind` is `directory`, `vip` or `port`. */
+  added: z.optional(z.array(z.object({ kind: z.string(), text: Sentence }))),
   /** The secret parameters whose values differ from the newest version's. */
   changedSecrets: z.optional(z.array(Word)),
   /** The draft's values and files that hold a secret, which a client should not store. */

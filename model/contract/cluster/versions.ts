@@ -45,6 +45,8 @@ export const VersionChangePreview = z.object({
   /** Nodes on which the module is restarted, in order. */
   restarts: NodeNames,
   summary: z.array(Sentence),
+  /** The version replicates a further path. */
+  addsPath: z.optional(z.boolean()),
   /** The primary, if the version adds a replicated path, for which the start may need `dataFrom`. */
   dataFrom: z.optional(NodeName),
 });

@@ -1,6 +1,6 @@
 /** Results of the read-only failover checks by the nodes, address driver and control plane. */
 import * as z from "zod/mini";
-import { ModuleName, Sentence, UnixMs } from "../common.ts";
+import { ModuleName, Sentence, UnixMs, Word } from "../common.ts";
 
 /** `unknown`: the check was inconclusive. */
 export const PreflightOutcome = z.enum(["green", "red", "unknown"]);
@@ -14,6 +14,10 @@ export const PreflightFinding = z.object({
   text: Sentence,
   /** The operator's next step. */
   remedy: z.optional(Sentence),
+  /** The `RemedyAction`s that `remedy` advises. Since 0.7.0. */
+  actions: z.optional(z.array(Word).check(z.maxLength(10))),
+  /** Of an address driver. `access`: it reads or may move the address. `groups`: the nodes' security groups match. */
+  topic: z.optional(Word),
 });
 export type PreflightFinding = z.infer<typeof PreflightFinding>;
 

@@ -28,6 +28,8 @@ export const BackupList = z.object({
   /** For `notesOf`: sentences about paths that only the backup or only the module has. */
   notes: z.optional(z.array(z.string())),
   warnings: z.array(z.string()),
+  /** The nodes that have not answered, and so may have further backups. */
+  unanswered: z.optional(z.array(NodeName)),
   /** A node that has lost its repository, which may have held newer backups than these. */
   lostOn: z.optional(NodeName),
 });

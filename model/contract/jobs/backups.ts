@@ -230,3 +230,12 @@ export const ReadQuestion = z.extend(ReadRequest, {
   isServerClockConfirmed: z.optional(z.boolean()),
 });
 export type ReadQuestion = z.infer<typeof ReadQuestion>;
+
+/** What a node has found when it opened a repository to enable backups. Since 0.7.0. */
+export const RepositoryFacts = z.object({
+  /** The node has created the repository. */
+  isNew: z.optional(z.boolean()),
+  isKeyWrong: z.optional(z.boolean()),
+  warning: z.optional(Sentence),
+});
+export type RepositoryFacts = z.infer<typeof RepositoryFacts>;

@@ -20,7 +20,7 @@ import {
 import { PreflightFinding } from "../diagnostics/preflight.ts";
 import { ProtectSettings } from "../protect/protect-job.ts";
 import { ManifestScope } from "../protect/standby.ts";
-import { RestoreSpec } from "./backups.ts";
+import { RepositoryFacts, RestoreSpec } from "./backups.ts";
 import { GrowthSettings } from "./growth.ts";
 import {
   MachinePatchSettings,
@@ -119,6 +119,8 @@ export const JobStep = z.object({
   lastPrimary: z.optional(NodeName),
   /** `swap`: the set of the previous files needs a source that nothing keeps. */
   isSetAtRisk: z.optional(z.boolean()),
+  /** In a job that enables backups. */
+  repository: z.optional(RepositoryFacts),
   /** The step has found a fault that does not make its job fail. */
   isWarning: z.optional(z.boolean()),
   /** `promote`: the history that began with the restored data. */

@@ -11,13 +11,14 @@ export type Severity = z.infer<typeof Severity>;
 
 /**
  * The kinds that programs interpret, with their `data` keys in brackets. Agents may send other
- * kinds, which are only displayed.
+ * kinds, which are only displayed. `why` is the free-form part of the text. A stored event may
+ * lack any key.
  */
 export const EVENT_KINDS = {
   /** Heartbeats stopped on one network [peer, network, lastHeardAtMs]. */
   heartbeatLost: "heartbeatLost",
   heartbeatBack: "heartbeatBack",
-  /** Heartbeats stopped on all networks [peer, lastHeardAtMs]. */
+  /** Heartbeats stopped on all networks [peer, lastHeardAtMs, silentMs]. */
   peerLost: "peerLost",
   peerBack: "peerBack",
   /** The node requested promotion from the witness [epoch]. */
@@ -32,7 +33,7 @@ export const EVENT_KINDS = {
   inSyncChanged: "inSyncChanged",
   /** The witness refused a request [request, epoch]. */
   voteRefused: "voteRefused",
-  /** The module's state on a node [from, to, ready, isProbed: `serviceUp` will follow]. */
+  /** The module's state on a node [from, to, ready, why, isProbed: `serviceUp` will follow]. */
   stateChanged: "stateChanged",
   /** The node stopped serving until it holds a lease again [epoch]. */
   fenced: "fenced",
@@ -45,7 +46,7 @@ export const EVENT_KINDS = {
   addressFailed: "addressFailed",
   /** The address moved without a change of primary, and is being restored [epoch]. */
   addressDrifted: "addressDrifted",
-  /** A module script [script, exitCode]. */
+  /** A module script [script, exitCode, why]. */
   scriptStarted: "scriptStarted",
   scriptEnded: "scriptEnded",
   /** The service answers on this node [awaitsAddress: the control plane moves its address]. */
@@ -58,16 +59,17 @@ export const EVENT_KINDS = {
   probeCleared: "probeCleared",
   /** Clients began or ceased to disprove a failing probe of this node [hasClients, agoMs]. */
   clientsChanged: "clientsChanged",
-  /** A resource changed [resource, from, to, rule]. */
+  /** A resource changed [resource, from, to, rule, why]. */
   resourceChanged: "resourceChanged",
-  /** A checker or rule triggered an action [action, resource, rule, agoMs: of a failed probe]. */
+  /** A checker or rule triggered an action [action, resource, rule, why, agoMs: of a failed probe]. */
   actionTaken: "actionTaken",
-  /** Maintenance or another obstacle suppressed an action [action]. */
+  /** Maintenance or another obstacle suppressed an action [action, why]. */
   actionHeldBack: "actionHeldBack",
   /** The failover readiness check started or stopped failing. */
   preflightChanged: "preflightChanged",
   resyncStarted: "resyncStarted",
   resyncProgressed: "resyncProgressed",
+  /** Only the primary sends data [isFull, bytesSent, bytesChecked, why]. */
   resyncFinished: "resyncFinished",
   /** Both copies are compared while the application runs. */
   comparisonStarted: "comparisonStarted",
@@ -89,17 +91,24 @@ export const EVENT_KINDS = {
   configurationChanged: "configurationChanged",
   /** Part of an uninstall [unit: the enabled unit that boots a machine from now on]. */
   configurationRemoved: "configurationRemoved",
+  /** [operation, command, name: `restore` or else the command, node, why]. */
   commandAsked: "commandAsked",
   commandFinished: "commandFinished",
   controlPlaneStarted: "controlPlaneStarted",
 } as const;
 export type EventKind = keyof typeof EVENT_KINDS;
 
+const VALUE_LENGTH_MAX = 500;
+
+/** A longer reason stays only in the event's text: a cut secret would escape redaction. */
+export const whyData = (why: string): { why?: string } =>
+  why.length <= VALUE_LENGTH_MAX ? { why } : {};
+
 /** Flat, because nested values are hard to bound and to display. */
-const EventData = z
+export const EventData = z
   .record(
     z.string().check(z.regex(/^[A-Za-z][A-Za-z0-9]{0,39}$/)),
-    z.union([z.string().check(z.maxLength(500)), z.number(), z.boolean(), z.null()]),
+    z.union([z.string().check(z.maxLength(VALUE_LENGTH_MAX)), z.number(), z.boolean(), z.null()]),
   )
   .check(z.refine((data) => Object.keys(data).length <= 20, "more than 20 keys"));
 

@@ -1,4 +1,5 @@
 /** The timeline of a failover or switchover, as shown by the console and the CLI. */
+import { EventData } from "./events.ts";
 import * as z from "zod/mini";
 import { Count, Epoch, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
 
@@ -15,6 +16,7 @@ const FailoverMark = z.object({
   node: z.nullable(NodeName),
   kind: Word,
   text: Sentence,
+  data: z.optional(EventData),
 });
 const FailoverSpan = z.object({
   fromMs: UnixMs,

@@ -27,6 +27,8 @@ export const NodeProblem = z.object({
   text: Sentence,
   /** The operator's next step. */
   remedy: z.optional(Sentence),
+  /** The `RemedyAction`s that `remedy` advises. Since 0.7.0. */
+  actions: z.optional(z.array(Word).check(z.maxLength(10))),
 });
 export type NodeProblem = z.infer<typeof NodeProblem>;
 

@@ -31,7 +31,7 @@ import {
   type NodeState,
   patch,
   patchDurable,
-  report,
+  report, reportRejoin,
   secondaryOf,
   toWaiting,
   withRole,
@@ -187,9 +187,8 @@ function beginJoin(s: NodeState, role: LeadingRole, id: NodeId, nowMs: BootMs): 
   if (!isPeerLeaseFresh(s, id, role.epoch, nowMs) || s.unconfirmedSinceMs !== null) return s;
   const joining = patchDurable(s, { joining: id, standingVotes: [] });
   const witness = { ...s.witness, leaseUntilMs: null };
-  return report(
+  return reportRejoin(
     patch(joining, { witness }),
-    "event",
     `${id} is joining: writes now wait for its acknowledgement`,
   );
 }

@@ -265,6 +265,12 @@ export const report = (s: NodeState, severity: Report["severity"], text: string)
   reports: [...s.reports, { severity, text }],
 });
 
+/** Reports a routine step of a secondary's return, which the console folds into the resync. */
+export const reportRejoin = (s: NodeState, text: string): NodeState => ({
+  ...s,
+  reports: [...s.reports, { severity: "event", text, topic: "rejoin" }],
+});
+
 /** Reports that a command was refused, or that a switchover was aborted. */
 export function reportFailure(s: NodeState, failure: CommandFailure, cause: string): NodeState {
   const text = `${failure.command} ${failure.outcome}: ${cause}`;

@@ -18,7 +18,7 @@ import { awaitsPrimaryStop, endBootStart, endJointCommand } from "./module-stop.
 import { becomeCandidate, becomePrimary } from "./promote.ts";
 import { promotionIntent } from "./promotion-intent.ts";
 import { isKeptFromLeading } from "./resync-source.ts";
-import { type NodeState, patch, patchDurable, report, toWaiting, withRole } from "./state.ts";
+import { type NodeState, patch, patchDurable, report, reportRejoin, toWaiting, withRole } from "./state.ts";
 import { awaitsWatermarks, mayHaveStrayRequest } from "./watermark-facts.ts";
 import { raiseForStandingVote } from "./watermark-steps.ts";
 
@@ -121,7 +121,7 @@ function joinPrimary(s: NodeState, leader: PeerState): NodeState {
   const { outdated, isUnclean, copyHistoryId, historyId } = s.durable;
   if (!outdated && !isUnclean && copyHistoryId === historyId) return s;
   const joined = patchDurable(s, { outdated: false, isUnclean: false, copyHistoryId: historyId });
-  return report(patch(joined, { voteGiven: null }), "event", "this copy is in sync again");
+  return reportRejoin(patch(joined, { voteGiven: null }), "this copy is in sync again");
 }
 
 /**

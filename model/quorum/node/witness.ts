@@ -16,7 +16,7 @@ import {
   type PendingVote,
   patch,
   patchDurable,
-  report,
+  report, reportRejoin,
   secondaryOf,
   toWaiting,
   withRole,
@@ -284,7 +284,7 @@ function onSetGrown(s: NodeState, recorded: readonly string[]): NodeState {
   if (s.role.kind !== "leading" || !isJoined) return s;
   const witness = { ...s.witness, leaseUntilMs: null };
   const known = patchDurable(patch(s, { witness }), { inSync, joining: null });
-  return report(known, "event", `in sync: ${inSync.join(", ")}`);
+  return reportRejoin(known, `in sync: ${inSync.join(", ")}`);
 }
 
 type Refused = Extract<VoteAnswer, { kind: "refused" }>;

@@ -1,3 +1,4 @@
+import { whyData } from "#model/contract/status/events.ts";
 import type { NodeId } from "#model/shared/ids.ts";
 import type { ModuleState } from "#model/states/lifecycle.ts";
 import type { ModuleEvent } from "../../platform/reports/module-event.ts";
@@ -55,7 +56,7 @@ export function toModuleEvent(event: LoggedEvent, origin: EventOrigin): ModuleEv
         kind: "resourceChanged",
         severity: event.to === "down" ? "E" : "I",
         text: `Resource ${event.name} set to ${event.to}: ${event.detail}`,
-        data: { resource: event.name, from: event.from, to: event.to },
+        data: { resource: event.name, from: event.from, to: event.to, ...whyData(event.detail) },
       };
   }
 }
@@ -70,7 +71,7 @@ function scriptEvent(event: ScriptEvent): ModuleEvent {
   const severity = exitCode === 0 ? "S" : "E";
   const result = event.error?.slice(script.length + 1) ?? `${event.outcome.kind} ${exitCode ?? ""}`;
   const text = `Script ${script} ended: ${result}`.trim();
-  return { kind: "scriptEnded", severity, text, data: { script, exitCode } };
+  return { kind: "scriptEnded", severity, text, data: { script, exitCode, ...whyData(result.trim()) } };
 }
 
 function addressEvent(
@@ -88,12 +89,12 @@ export const heldBack = (action: string, reason: string): ModuleEvent => ({
   kind: "actionHeldBack",
   severity: "E",
   text: `Maintenance: skipped ${action}: ${reason}`,
-  data: { action },
+  data: { action, ...whyData(reason) },
 });
 
 export const actionTaken = (action: string, reason: string): ModuleEvent => ({
   kind: "actionTaken",
   severity: "E",
   text: `Action ${action}: ${reason}`,
-  data: { action },
+  data: { action, ...whyData(reason) },
 });

@@ -124,14 +124,14 @@ export class ModuleRestores implements RestoreSets {
     await this.#releaseHolds().catch(() => undefined);
   }
 
-  /** To append when backups move to another repository. Empty if no set needs the present one. */
-  async repositoryWarning(): Promise<string> {
+  /** For a move of the backups to another repository. Undefined if no set needs the present one. */
+  async repositoryWarning(): Promise<string | undefined> {
     const sets = await restoreSets(this.#options.folder).catch(() => []);
     const ids = sets.flatMap(({ id, bases }) =>
       backupIdsOf(bases).length > 0 ? id.slice(0, 8) : [],
     );
-    if (ids.length === 0) return "";
-    return `. Warning: to undo a restore (set ${ids.join(", ")}), keep the previous repository, and first enable backups to it again`;
+    if (ids.length === 0) return undefined;
+    return `to undo a restore (set ${ids.join(", ")}), keep the previous repository, and first enable backups to it again`;
   }
 
   /** Takes the decisions of `stage`, and changes nothing. */

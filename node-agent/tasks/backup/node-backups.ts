@@ -1,5 +1,6 @@
 /** Runs this node's backup schedules, which need no control plane, and the orders of backup jobs. */
 
+import { hasCause } from "./restic-error.ts";
 import { rmSync } from "node:fs";
 import { uptime } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
@@ -175,22 +176,25 @@ export class NodeBackups implements NodeTask {
       try {
         update("running", "");
         const result = await this.#execute(order, (text) => update("running", text));
+        const { text, ...facts } = typeof result === "string" ? { text: result } : result;
         const isAtRisk = action === "swap" && (await this.#restoresOf(moduleId).isSetAtRisk(order));
         const reliesOnArchive =
           action === "fetch" && this.#restoresOf(moduleId).reliesOnArchive(order);
-        update("done", result, {
+        update("done", text, {
+          ...facts,
           isSetAtRisk: isAtRisk || undefined,
           reliesOnArchive: reliesOnArchive || undefined,
         });
       } catch (error) {
-        update("failed", describeError(error));
+        const facts = hasCause(error, "key") ? { repository: { isKeyWrong: true } } : {};
+        update("failed", describeError(error), facts);
       }
       this.#host().reportSoon();
       setTimeout(() => this.#runs.delete(runId), FINISHED_RUN_RETENTION_MS).unref();
     });
   }
 
-  async #execute(order: BackupOrder, onProgress: (text: string) => void): Promise<string> {
+  async #execute(order: BackupOrder, onProgress: (text: string) => void): Promise<string | Pick<BackupRun, "text" | "repository">> {
     const { moduleId, action, from = order.settings?.repository } = order;
     const mirror = this.#mirror(moduleId);
     await mirror.started;
@@ -233,8 +237,12 @@ export class NodeBackups implements NodeTask {
     const isScheduled = this.#settingsOf(moduleId)?.enabledAtMs === settings.enabledAtMs;
     const isNew = await this.#module(moduleId).connect(settings, isScheduled);
     const isMoved = (this.#settingsOf(moduleId)?.repository.url ?? url) !== url;
-    const warning = isMoved ? await this.#restoresOf(moduleId).repositoryWarning() : "";
-    return (isNew ? "Created a new repository" : "The key opens the repository") + warning;
+    const warning = isMoved ? await this.#restoresOf(moduleId).repositoryWarning() : undefined;
+    const text = isNew ? "Created a new repository" : "The key opens the repository";
+    return {
+      text: warning ? `${text}. Warning: ${warning}` : text,
+      repository: { isNew, warning: warning && sentence(warning) },
+    };
   }
 
   #archiveOf({ moduleId, settings }: BackupOrder): RestoreOrder["archive"] {

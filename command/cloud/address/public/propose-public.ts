@@ -13,9 +13,6 @@ import {
 } from "./plan-public.ts";
 import { proposalOf, publicDriverOf } from "./public-driver.ts";
 
-/** The findings about reading and moving. The others may concern addresses that do not exist yet. */
-const ACCESS = /: (?:virtual IP location|permission to move)/u;
-
 /** The node of an installed module whose public address has clients, or else the one that serves. */
 export function holderOf(
   module: ModuleView | undefined,
@@ -48,9 +45,8 @@ export async function proposePublic(
   const driver = publicDriverOf(facts.placement, facts.module, { address, nodes: {} });
   const body = proposalOf(facts.module, driver);
   const { problems, findings } = await session.api().call(cloudApi.addressPreflight, { body });
-  const denied = findings.filter(
-    ({ outcome, subject }) => outcome !== "green" && ACCESS.test(subject),
-  );
+  // The other findings may concern addresses that do not exist yet.
+  const denied = findings.filter(({ outcome, topic }) => outcome !== "green" && topic === "access");
   const [obstacle] = [...problems, ...denied];
   if (obstacle === undefined) return decision;
   const cause = `the control plane cannot move it (${obstacle.text})`;

@@ -33,7 +33,7 @@ interface RemedyButtonsProps {
 export function RemedyButtons({
   module,
   problem,
-  kinds = advisedRemedies(problem?.remedy),
+  kinds = advisedRemedies(problem?.actions),
   onOpen,
 }: RemedyButtonsProps): ReactNode {
   const nodes = useCluster().state?.nodes ?? [];

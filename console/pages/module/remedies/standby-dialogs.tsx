@@ -9,7 +9,6 @@ import { type ReactNode, useEffect, useEffectEvent, useState } from "react";
 import type { StartedRun, SyncRequest } from "#model/contract/protect/standby.ts";
 import { standbyApi } from "#model/contract/routes/standby.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
-import { hasCode } from "#model/problems/problem.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { problemsOf } from "#model/states/problems.ts";
 import { useCluster } from "../../../shell/cluster-context.tsx";
@@ -115,11 +114,7 @@ export function SyncDialog({ module: { id, nodes }, onClose }: StandbyDialogProp
     .filter(Boolean);
   const options = [all ? " --all" : "", ...paths.map((path) => ` --path ${shellWord(path)}`)];
   const isDone = sync.run?.state === "done";
-  const isNewer = problemsOf(nodes).some(
-    (problem) =>
-      (hasCode("standbyDiffers")(problem) || hasCode("systemDiffers")(problem)) &&
-      problem.remedy?.includes("module switch"),
-  );
+  const isNewer = problemsOf(nodes).some(({ actions }) => actions?.includes("switchBack"));
   return (
     <Dialog
       title={`Sync the standby of ${id}`}

@@ -29,5 +29,6 @@ export function securityGroupFindings(nics: Nics, standby: string): PreflightFin
         { nodeId, value: groupsOf(body) },
         { nodeId: standby, value: groupsOf(own.body) },
       ]),
-    );
+    )
+    .map((finding) => ({ ...finding, topic: "groups" }));
 }

@@ -105,6 +105,7 @@ function endStep(task: JobTask, result: StepResult, nowMs: number): JobTask {
     isSetAtRisk,
     ...(isWarning && { isWarning }),
     ...(lastPrimary && { lastPrimary }),
+    ...(result.repository && { repository: result.repository }),
     finishedAtMs: nowMs,
   };
   const isAbandoned = (other: JobStep): boolean =>

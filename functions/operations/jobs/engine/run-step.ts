@@ -100,7 +100,7 @@ export async function performAction(
     ...(action.request.kind === "start" && { keepsVersion: true }),
     reason: `${action.request.reason ?? jobTitle(job)} (${job.id})`,
   };
-  const issued = await issueCommand(deps, { cluster, module }, runId, job.actor, request);
+  const issued = await issueCommand(deps, { cluster, module }, runId, job.actor, request, job.id);
   return issued.ok ? null : afterRejectedAction("failed", issued.error);
 }
 

@@ -45,6 +45,7 @@ export interface StepResult {
   readonly lastPrimary?: string | undefined;
   readonly isWarning?: boolean;
   readonly isSetAtRisk?: boolean | undefined;
+  readonly repository?: JobStep["repository"];
   /** Steps to append to the task. */
   readonly steps?: readonly JobStep[];
   /** Those steps replace the planned undo steps. */

@@ -409,7 +409,12 @@ export class MirrorModule {
         return;
       case "report":
         this.control.onReport(effect);
-        this.#log("decided", SEVERITY[effect.severity], effect.text);
+        this.#options.emit({
+          kind: "decided",
+          severity: SEVERITY[effect.severity],
+          text: effect.text,
+          ...(effect.topic && { data: { topic: effect.topic } }),
+        });
         return;
       default:
         assertNever(effect);

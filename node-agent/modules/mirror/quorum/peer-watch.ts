@@ -80,8 +80,9 @@ export class PeerWatch {
     }
     this.#lostAtMs = nowBootMs;
     const lastHeardAtMs = Math.round(nowUnixMs - sinceHeartbeatMs);
-    const text = `${peer} is unreachable: no heartbeat for ${Math.round(sinceHeartbeatMs)} ms`;
-    this.#emit({ kind: "peerLost", severity: "C", text, data: { peer, lastHeardAtMs } });
+    const silentMs = Math.round(sinceHeartbeatMs);
+    const text = `${peer} is unreachable: no heartbeat for ${silentMs} ms`;
+    this.#emit({ kind: "peerLost", severity: "C", text, data: { peer, lastHeardAtMs, silentMs } });
   }
 
   /** Views queue up while this thread stalls. The lease cell is then more current than a view. */

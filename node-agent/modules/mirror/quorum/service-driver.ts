@@ -1,3 +1,4 @@
+import { whyData } from "#model/contract/status/events.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { isServing, type ModuleState } from "#model/states/lifecycle.ts";
 import type { Service } from "../../lifecycle/service.ts";
@@ -60,7 +61,7 @@ export class ServiceDriver {
         kind: "stateChanged",
         severity: "S",
         text: `${from} to ${state}: ${reason}`,
-        data: { from, to: state, ready: "Transient" },
+        data: { from, to: state, ready: "Transient", ...whyData(reason) },
       });
     }
     service.setTarget(state, control.action);

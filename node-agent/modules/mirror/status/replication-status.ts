@@ -1,3 +1,4 @@
+import { whyData } from "#model/contract/status/events.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import type { NodeClock } from "../../../platform/clock.ts";
 import type { ModuleEvent } from "../../../platform/reports/module-event.ts";
@@ -30,8 +31,9 @@ export class ReplicationStatus {
       this.attachedSinceMs = nowUnixMs();
       if (this.resync?.comparison?.kind === "full") comparisons.onFullResync();
       const text = `resync finished: the secondary is in sync${resyncSummary(this.resync)}`;
+      const data = resyncData(this.resync);
       this.resync = null;
-      emit({ kind: "resyncFinished", severity: "S", text });
+      emit({ kind: "resyncFinished", severity: "S", text, data });
     }
     if (event.kind === "detached" || event.kind === "peerFault") this.attachedSinceMs = null;
     problems.stall.onEvent(event, clock.bootMs());
@@ -41,7 +43,8 @@ export class ReplicationStatus {
     }
     if (event.kind === "resyncFailed") {
       this.resync = null;
-      emit({ kind: "decided", severity: "E", text: `resync: ${event.reason}` });
+      const data = { topic: "resyncFailed", ...whyData(event.reason) };
+      emit({ kind: "decided", severity: "E", text: `resync: ${event.reason}`, data });
     }
     if (event.kind === "writeRefused") {
       const { process, operation } = event;
@@ -58,6 +61,12 @@ function resyncSummary(resync: ResyncProgress | null): string {
   const { kind, why } = resync.comparison;
   const [checked, sent] = [megabytes(resync.bytesChecked), megabytes(resync.bytesSent)];
   return ` (${kind} resync: ${sent} MB sent, ${checked} MB compared; ${why})`;
+}
+
+function resyncData(resync: ResyncProgress | null): Record<string, string | number | boolean> {
+  if (resync?.comparison == null) return {};
+  const { comparison, bytesSent, bytesChecked } = resync;
+  return { isFull: comparison.kind === "full", bytesSent, bytesChecked, ...whyData(comparison.why) };
 }
 
 const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);

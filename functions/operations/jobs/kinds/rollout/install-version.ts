@@ -16,7 +16,7 @@ import { buildVersion } from "../../../changes/build-version.ts";
 import { changeModule } from "../../../changes/change-module.ts";
 import { storedConfig } from "../../../configuration/configure.ts";
 import { completeSecrets } from "../../../configuration/secret-parameters.ts";
-import { describeDifferences } from "../../../versions/preview.ts";
+import { differenceLine, differencesOf } from "../../../versions/preview.ts";
 import type { JobDeps } from "../../engine/job-deps.ts";
 
 export interface Installation {
@@ -128,9 +128,9 @@ async function siteSettingsProblem(
     return failure("refused", text, "update it by hand (see the guide Upgrade Mirrorfarm)");
   }
   if (!before.ok) return null;
-  const changes = describeDifferences(before.value, after.value.config).filter(
-    (line) => !line.includes("service port"),
-  );
+  const changes = differencesOf(before.value, after.value.config)
+    .filter(({ kind }) => kind !== "port")
+    .map(differenceLine);
   if (changes.length === 0) return null;
   const text = `a rollout does not change modes, virtual IPs or directories (${changes.join("; ")})`;
   const remedy = "make site settings parameters, or use module install and module restart";
