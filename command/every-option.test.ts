@@ -3,7 +3,6 @@
  * in front of a real control plane stands in for the nodes, the identity provider and the cloud.
  */
 
-import { THIS_RELEASE } from "./testing/this-release.ts";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
@@ -26,6 +25,7 @@ import { buildProgram, run } from "./command-tree.ts";
 import { EXIT } from "./shared/exit.ts";
 import type { RunPorts } from "./shared/session.ts";
 import { writeModuleFile } from "./testing/module-file.ts";
+import { THIS_RELEASE } from "./testing/this-release.ts";
 
 /** A command line, its exit status, and text expected in its requests or output. */
 type Case = readonly [line: string, status: number, ...expected: (string | RegExp)[]];

@@ -1,6 +1,6 @@
-import { RELEASE_HEADER } from "#model/contract/routes/release-header.ts";
 import { createServer } from "node:http";
 import { afterAll, expect, test } from "vitest";
+import { RELEASE_HEADER } from "#model/contract/routes/release-header.ts";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { NEWER_RESPONSES } from "#model/testing/newer-release.ts";
 import { run } from "./command-tree.ts";

@@ -1,9 +1,9 @@
 /** A client of the control plane's operator API, for tests and the playground. */
 
-import { BACKUP_JOB_KINDS } from "#model/contract/routes/job-list.ts";
 import type { EnrolmentToken } from "#model/contract/access/enrolment.ts";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
+import { BACKUP_JOB_KINDS } from "#model/contract/routes/job-list.ts";
 import type { EventRecord } from "#model/contract/status/events.ts";
 import type { FailoverPicture, FailoverSummary } from "#model/contract/status/failover.ts";
 import type { ClusterSnapshot } from "#model/contract/status/snapshot.ts";
@@ -98,7 +98,10 @@ export class OperatorClient {
   }
 
   backupJobs(moduleId: string): Promise<CallResult<{ jobs: Job[] }>> {
-    return this.call("GET", `/v1/jobs?cluster=${this.#cluster}&kind=${BACKUP_JOB_KINDS}&subject=${moduleId}`);
+    return this.call(
+      "GET",
+      `/v1/jobs?cluster=${this.#cluster}&kind=${BACKUP_JOB_KINDS}&subject=${moduleId}`,
+    );
   }
 
   failovers(moduleId: string): Promise<CallResult<{ failovers: FailoverSummary[] }>> {

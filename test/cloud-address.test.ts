@@ -636,7 +636,9 @@ describe("a public address", () => {
 
   test("a server without credentials gets it only by a later update", async () => {
     const { cli, preflight, settings } = await open("gcp", STATIC);
-    preflight.findings = [{ subject: "shop: virtual IP location", outcome: "red", text: "denied", topic: "access" }];
+    preflight.findings = [
+      { subject: "shop: virtual IP location", outcome: "red", text: "denied", topic: "access" },
+    ];
     expect(await cli(`${PROTECT} --yes`, 0)).toContain("give the server credentials");
     expect(addressDriverOf(await settings(), "shop").public).toBeUndefined();
     preflight.findings = [];

@@ -5,7 +5,7 @@ import { shellWord } from "#model/shared/shell-word.ts";
 import { confirmDrops, type DropOptions } from "../module/module-change.ts";
 import { confirmQuestion } from "../shared/confirm.ts";
 import { forEachCluster } from "../shared/each-cluster.ts";
-import { CliError, EXIT, DIFFERENT_EXIT } from "../shared/exit.ts";
+import { CliError, DIFFERENT_EXIT, EXIT } from "../shared/exit.ts";
 import { readInputFile } from "../shared/read-input-file.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";

@@ -1,11 +1,9 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { createServer } from "node:http";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
 import { secretsOf } from "#model/module-file/secrets-file.ts";
 import { EXTRA } from "#model/testing/length.ts";
-import { listenOnLoopback } from "#model/testing/loopback.ts";
 import { Users } from "../../functions/access/users/users.ts";
 import { saveSettings } from "../../functions/operations/backups/backup-settings.ts";
 import { EVERYWHERE } from "../../functions/state/records.ts";

@@ -14,7 +14,11 @@ test("enabling backups warns of separate repositories, and repeats a node's warn
   const step = { kind: "connect", state: "done", text: "" } as const;
   const steps = [
     { ...step, node: "node1", repository: { isNew: true } },
-    { ...step, node: "node2", repository: { isNew: true, warning: "keep the previous repository" } },
+    {
+      ...step,
+      node: "node2",
+      repository: { isNew: true, warning: "keep the previous repository" },
+    },
   ];
   const job: ReceivedJob = {
     ...{ id: "schedule_1", kind: "schedule", subject: "shop", actor: "test", text: "" },

@@ -10,7 +10,7 @@ import {
 } from "#model/module-file/module-parameters.ts";
 import { SECRETS_PATH } from "#model/module-file/secrets-file.ts";
 import { writeModuleArchive } from "#model/module-file/write-module-archive.ts";
-import { CliError, EXIT, DIFFERENT_EXIT } from "../shared/exit.ts";
+import { CliError, DIFFERENT_EXIT, EXIT } from "../shared/exit.ts";
 import type { Session } from "../shared/session.ts";
 import { plain, table } from "../shared/terminal.ts";
 import { unpack, validated, warnIfRedacted } from "./module-authoring.ts";

@@ -81,7 +81,14 @@ const STATUS_OF_CODE: Readonly<Record<string, number>> = {
   refused: EXIT.refused,
 };
 
-export function fromApiError({ code, message, remedy, requestId, details, fields }: ApiError): CliError {
+export function fromApiError({
+  code,
+  message,
+  remedy,
+  requestId,
+  details,
+  fields,
+}: ApiError): CliError {
   if (code === "inProgress")
     return new InProgress(EXIT.stillRunning, escapeControls(message), "check the node's load");
   // The message usually repeats the first detail.

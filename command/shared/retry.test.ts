@@ -1,8 +1,8 @@
-import { THIS_RELEASE } from "../testing/this-release.ts";
 import { createServer } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
 import { inspectionApi } from "#model/contract/routes/inspection.ts";
 import { listenOnLoopback } from "#model/testing/loopback.ts";
+import { THIS_RELEASE } from "../testing/this-release.ts";
 import { Api } from "./api.ts";
 import { type FailedAttempt, retryDelayMs } from "./retry.ts";
 

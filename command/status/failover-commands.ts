@@ -87,7 +87,9 @@ function render(failover: FailoverPicture, module: ModuleView, isUtc: boolean): 
     `Cause:           ${plain(trigger.reason)}${trigger.resource ? ` (${plain(trigger.resource)})` : ""}`,
     `Service down:    ${downText(failover.serviceDownMs)}${phases.length > 0 ? ` (${phases.join(", ")})` : ""}`,
     ...(restore === undefined
-      ? [`Writes at risk:  ${writesAtRisk ?? "unknown"}${riskReason ? ` (${plain(riskReason)})` : ""}`]
+      ? [
+          `Writes at risk:  ${writesAtRisk ?? "unknown"}${riskReason ? ` (${plain(riskReason)})` : ""}`,
+        ]
       : [`Job:             ${restore.jobId}`, ...undo]),
     "",
     table(["TIME", "CLOCK ERROR", "NODE", "EVENT"], marks),

@@ -2,7 +2,7 @@
  * A real control plane whose two nodes report existing VMs of an emulated cloud. A proxy in front of
  * it answers for their inspection and for the protect job.
  */
-import { THIS_RELEASE } from "./this-release.ts";
+
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import type { CloudVm } from "#model/contract/agent/cloud-vm.ts";
@@ -23,6 +23,7 @@ import {
 import { TestNode } from "../../functions/testing/test-node.ts";
 import { report } from "../../functions/testing/test-report.ts";
 import { call, TestServer } from "../../functions/testing/test-server.ts";
+import { THIS_RELEASE } from "./this-release.ts";
 
 /** The job of `broken` rolls back, and that of `slow` keeps running. */
 const PORTS: Readonly<Record<string, number>> = {

@@ -242,9 +242,7 @@ function planSwitchover(intent: ActionIntent, { module }: PlanContext): Partial<
 
 /** Whether a switchover's refusal can be overridden by a confirmation. */
 export const asksForConfirmation = (intent: ActionIntent, problem: ApiProblem | null): boolean =>
-  intent.kind === "switchover" &&
-  problem?.kind === "refused" &&
-  problem.cause === "unconfirmed";
+  intent.kind === "switchover" && problem?.kind === "refused" && problem.cause === "unconfirmed";
 
 function planComparison(module: ModuleView): Partial<ActionPlan> {
   const isAttached = servingNodeOf(module)?.report?.replication?.attached === true;

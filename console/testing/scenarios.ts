@@ -431,13 +431,31 @@ const EVENTS: readonly EventSpec[] = [
   [86_400_000, "configurationChanged", "U", "shop version 1 was uploaded"],
   [86_390_000, "nodeEnrolled", "I", "node1 joined the cluster"],
   [86_380_000, "nodeEnrolled", "I", "node2 joined the cluster"],
-  [600_000, "peerLost", "C", "node2 is unreachable: no heartbeat for 2000 ms", { peer: "node2", silentMs: 2_000 }],
+  [
+    600_000,
+    "peerLost",
+    "C",
+    "node2 is unreachable: no heartbeat for 2000 ms",
+    { peer: "node2", silentMs: 2_000 },
+  ],
   [599_900, "epochChanged", "S", "epoch 41: node1 is primary"],
   [597_860, "serviceUp", "I", "the service is up on node1"],
   [500_000, "resyncStarted", "I", "resyncing the secondary"],
-  [480_000, "resyncFinished", "I", "resync finished: the secondary is in sync", { isFull: false, bytesSent: 0, bytesChecked: 0 }],
+  [
+    480_000,
+    "resyncFinished",
+    "I",
+    "resync finished: the secondary is in sync",
+    { isFull: false, bytesSent: 0, bytesChecked: 0 },
+  ],
   [42_000, "stateChanged", "S", "PRIM reached", { from: "ALONE", to: "PRIM", ready: "Ready" }],
-  [41_000, "resourceChanged", "E", "Resource tcp.shop set to down: connection refused", { resource: "tcp.shop", to: "down", why: "connection refused" }],
+  [
+    41_000,
+    "resourceChanged",
+    "E",
+    "Resource tcp.shop set to down: connection refused",
+    { resource: "tcp.shop", to: "down", why: "connection refused" },
+  ],
 ];
 
 /** The events that all scenarios begin with. */

@@ -25,7 +25,12 @@ const REJOIN: readonly Logged[] = [
     "ALONE to PRIM: node2 has caught up: waiting for the control plane to record it as in sync",
     { to: "PRIM" },
   ],
-  [656, "decided", "node2 is joining: writes now wait for its acknowledgement", { topic: "rejoin" }],
+  [
+    656,
+    "decided",
+    "node2 is joining: writes now wait for its acknowledgement",
+    { topic: "rejoin" },
+  ],
   [659, "stateChanged", "PRIM reached", { to: "PRIM" }],
   [735, "decided", "in sync: node1, node2", { topic: "rejoin" }],
   [663, "decided", "this copy is in sync again", { topic: "rejoin" }],

@@ -1,10 +1,19 @@
 import { expect, test } from "vitest";
 import { eventSentence, eventSource, type LoggedEvent } from "./event-sentence.ts";
 
-const transient = (from: string, to: string, why: string) => ({ from, to, ready: "Transient", why });
+const transient = (from: string, to: string, why: string) => ({
+  from,
+  to,
+  ready: "Transient",
+  why,
+});
 
 test.each<[string, LoggedEvent["data"], string]>([
-  ["stateChanged", { from: "WAIT", to: "ALONE", ready: "Ready" }, "alpha is primary, without a secondary."],
+  [
+    "stateChanged",
+    { from: "WAIT", to: "ALONE", ready: "Ready" },
+    "alpha is primary, without a secondary.",
+  ],
   ["stateChanged", { from: "WAIT", to: "UP", ready: "Ready" }, "The module is running on alpha."],
   ["stateChanged", { from: "UP", to: "DORMANT", ready: "Ready" }, "alpha is in state DORMANT."],
   [
@@ -18,7 +27,11 @@ test.each<[string, LoggedEvent["data"], string]>([
     "alpha has to wait. Status: alpha's copy may lack acknowledged writes.",
   ],
   ["scriptStarted", { script: "stop_prim" }, "alpha is running stop_prim."],
-  ["scriptEnded", { script: "start_prim", exitCode: 0 }, "The script start_prim succeeded on alpha."],
+  [
+    "scriptEnded",
+    { script: "start_prim", exitCode: 0 },
+    "The script start_prim succeeded on alpha.",
+  ],
   [
     "scriptEnded",
     { script: "prestart", exitCode: null, why: "timed out" },
@@ -34,7 +47,11 @@ test.each<[string, LoggedEvent["data"], string]>([
     { action: "restart", why: "rule t_shop: tcp.shop is down" },
     "alpha will restart the application; rule t_shop: tcp.shop is down.",
   ],
-  ["peerLost", { peer: "node2", silentMs: 2122 }, "alpha has had no heartbeat from node2 for 2.1 s."],
+  [
+    "peerLost",
+    { peer: "node2", silentMs: 2122 },
+    "alpha has had no heartbeat from node2 for 2.1 s.",
+  ],
   ["inSyncChanged", { inSync: "alpha,node2" }, "The witness recorded alpha and node2 as in sync."],
   [
     "resyncFinished",

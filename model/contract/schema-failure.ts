@@ -10,7 +10,10 @@ export function schemaFailure(subject: string, { issues }: z.core.$ZodError): Ap
   const [first] = issues;
   const text = `${first?.path.join(".") || "value"}: ${first?.message ?? "invalid"}`;
   const refusal = malformedRequest(`${subject}: ${text.slice(0, LENGTH_MAX)}`);
-  return inFields(issues.filter(({ path }) => path.length > 0).map(fieldError), { ...refusal, cause: "schema" });
+  return inFields(issues.filter(({ path }) => path.length > 0).map(fieldError), {
+    ...refusal,
+    cause: "schema",
+  });
 }
 
 function fieldError(issue: z.core.$ZodIssue): FieldError {

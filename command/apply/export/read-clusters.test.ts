@@ -41,9 +41,9 @@ test("an export takes a few requests, and a plan reads the clusters that its pag
   const saved = rig.save("exported.yaml", (await rig.cli("export")).out);
   proxy.paths.length = 0;
   expect((await rig.cli(`apply ${saved} --dry-run`)).out).toBe("no differences");
-  expect(proxy.paths.filter((path) => /^\/v1\/clusters\/(?!.*large\/configuration)/.test(path))).toEqual(
-    [],
-  );
+  expect(
+    proxy.paths.filter((path) => /^\/v1\/clusters\/(?!.*large\/configuration)/.test(path)),
+  ).toEqual([]);
   proxy.redirect = (path) => (path.startsWith("/v1/export") ? "/v1/export?clusters=c1" : path);
   expect((await rig.cli(`apply ${saved} --dry-run`)).out).toBe("no differences");
   expect(proxy.paths).toContain("/v1/clusters/c2");

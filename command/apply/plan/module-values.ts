@@ -1,8 +1,9 @@
 /** Turns the YAML of a module's values into the text of its parameters. */
-import type { CliError } from "../../shared/exit.ts";
+
 import { type Parameter, parseValue } from "#model/module/parameters/declarations.ts";
 import type { Values } from "#model/module/parameters/values.ts";
 import { didYouMean, quote } from "#model/module/problem.ts";
+import type { CliError } from "../../shared/exit.ts";
 import type { DeclaredValue } from "../file/declaration.ts";
 import type { Path } from "../file/yaml-tree.ts";
 import { FileMistake, ownValue } from "./change.ts";

@@ -93,7 +93,8 @@ async function templateValues(
 function preview({ scope, id, installed }: Subject, proposal: Proposal, declared: DeclaredValues) {
   return previewChange(scope.session, proposal).catch((error: unknown) => {
     if (error instanceof InvalidModule) throw valueMistake(id, error, declared);
-    if (!(error instanceof CliError && error.fields.some(({ field }) => field === "nodes"))) throw error;
+    if (!(error instanceof CliError && error.fields.some(({ field }) => field === "nodes")))
+      throw error;
     const isMove = installed?.view.configuration.mode === "mirror";
     const text = isMove
       ? "a mirror changes its nodes only with mirrorfarm module move"

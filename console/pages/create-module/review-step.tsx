@@ -32,8 +32,7 @@ export function ReviewStep({ wizard }: { readonly wizard: WizardState }) {
     ...values.map((value) => `--set ${shellWord(value)}`),
   ];
   const usesArp =
-    state?.cluster.settings.addressDriver === "arp" &&
-    resources.some(({ kind }) => kind === "vip");
+    state?.cluster.settings.addressDriver === "arp" && resources.some(({ kind }) => kind === "vip");
   if (validation.result === null) return <ProblemList validation={validation} />;
   return (
     <SpaceBetween size="l">

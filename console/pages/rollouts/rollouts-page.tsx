@@ -48,7 +48,11 @@ const columnsOf = (kind: FleetKind): readonly TableProps.ColumnDefinition<Listed
     header: PAGES[kind].subject,
     isRowHeader: true,
     cell: ({ id, subject, isPartial }) =>
-      isPartial ? subject : <RouteLink href={`${PAGES[kind].crumb.href}/${id}`}>{subject}</RouteLink>,
+      isPartial ? (
+        subject
+      ) : (
+        <RouteLink href={`${PAGES[kind].crumb.href}/${id}`}>{subject}</RouteLink>
+      ),
   },
   {
     id: "state",

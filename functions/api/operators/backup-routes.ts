@@ -11,8 +11,6 @@ import {
   settingsOf,
 } from "../../operations/backups/backup-settings.ts";
 import { readBackups } from "../../operations/backups/read-backups.ts";
-import { listJobs } from "../../operations/jobs/engine/job-store.ts";
-import { backupScope } from "../../operations/jobs/kinds/backup/backup.ts";
 import {
   type BackupCall,
   startBackup,
@@ -21,7 +19,6 @@ import {
 import { startRestore } from "../../operations/jobs/kinds/restore/start-restore.ts";
 import { changeClusterIfDifferent } from "../../state/change-cluster.ts";
 import { isSameRecord } from "../../state/collection.ts";
-import { newestFirst, pageOf } from "../../state/paging.ts";
 import { type ApiDeps, clusterVersion, findCluster, findModule } from "../http/api-deps.ts";
 import type { Caller } from "../http/caller.ts";
 import { line } from "../http/command-lines.ts";

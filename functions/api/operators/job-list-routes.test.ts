@@ -20,7 +20,16 @@ test("the job list filters by kind and subject, also under the paths that the CL
   ] as const;
   for (const [at, [kind, subject]] of stored.entries()) {
     const times = { createdAtMs: at, checkedAtMs: at, finishedAtMs: at };
-    const job: Job = { id: kind, kind, subject, actor: "test", state: "done", text: "", tasks: [], ...times };
+    const job: Job = {
+      id: kind,
+      kind,
+      subject,
+      actor: "test",
+      state: "done",
+      text: "",
+      tasks: [],
+      ...times,
+    };
     await jobs(agents.cp).write(JOB_KINDS[kind].scope("prod"), kind, 0, job);
   }
   const listener = await serveAgents(agents, import.meta.dirname);

@@ -1,10 +1,10 @@
-import { type ApiFailure, inFields } from "#model/contract/errors.ts";
-import { fieldErrorsOf, parseProblems } from "../../operations/drafts/draft-problems.ts";
 import type { ModuleChange } from "#model/contract/cluster/module-changes.ts";
+import { type ApiFailure, inFields } from "#model/contract/errors.ts";
 import { moduleChangeApi } from "#model/contract/routes/module-change.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { changeModule } from "../../operations/changes/change-module.ts";
+import { fieldErrorsOf, parseProblems } from "../../operations/drafts/draft-problems.ts";
 import { runningFleetJobs } from "../../operations/jobs/engine/job-store.ts";
 import { joinPieces } from "../../state/uploads/archive-pieces.ts";
 import { newestOf } from "../../state/versions/version-history.ts";

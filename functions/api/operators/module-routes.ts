@@ -13,8 +13,8 @@ import { readAvailability } from "../../witness/outages/outage-records.ts";
 import { type ApiDeps, clusterVersion, findCluster, findModule } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, type Route, route } from "../http/route.ts";
-import { entryOf, moduleChangeRoute } from "./module-change-route.ts";
 import { downloadRoutes } from "./download-routes.ts";
+import { entryOf, moduleChangeRoute } from "./module-change-route.ts";
 import { versionChangeRoute } from "./version-routes.ts";
 
 export const moduleRoutes = (deps: ApiDeps): readonly Route[] => [

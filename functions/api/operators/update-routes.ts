@@ -1,14 +1,7 @@
 import { updateApi } from "#model/contract/routes/job.ts";
-import { ok } from "#model/shared/result.ts";
-import { listJobs } from "../../operations/jobs/engine/job-store.ts";
 import { startJob } from "../../operations/jobs/engine/start-job.ts";
-import {
-  recordProgress,
-  updatePlan,
-  updateScope,
-} from "../../operations/jobs/kinds/update/update.ts";
-import { newestFirst, pageOf } from "../../state/paging.ts";
-import { type ApiDeps, findCluster } from "../http/api-deps.ts";
+import { recordProgress, updatePlan } from "../../operations/jobs/kinds/update/update.ts";
+import type { ApiDeps } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, type Route, route } from "../http/route.ts";
 import { projectRoutes } from "./project-routes.ts";

@@ -1,11 +1,11 @@
 /** Turns a user's or a job's command into an operation. The caller has checked the role. */
 
-import { whyData } from "#model/contract/status/events.ts";
 import { commandName, restoreOfReason } from "#model/backup/restore-reason.ts";
 import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { ClusterSettings, ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
+import { whyData } from "#model/contract/status/events.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
 import { highestEpoch } from "#model/quorum/recover-record.ts";
 import { ok, type Result } from "#model/shared/result.ts";
@@ -99,9 +99,20 @@ export async function issueCommand(
     kind: "commandAsked",
     severity: "U",
     moduleId,
-    text: requestText(`${name} ${moduleId}${on}${discarding ? `, ${discarding}` : ""}`, request, loss),
+    text: requestText(
+      `${name} ${moduleId}${on}${discarding ? `, ${discarding}` : ""}`,
+      request,
+      loss,
+    ),
     actor,
-    data: { operation: id, command: kind, name, node: target ?? null, ...whyData(why), ...lossData(loss) },
+    data: {
+      operation: id,
+      command: kind,
+      name,
+      node: target ?? null,
+      ...whyData(why),
+      ...lossData(loss),
+    },
     dedupeKey: `asked/${id}`,
   });
   return created;

@@ -239,7 +239,10 @@ async function changedSecrets(target: DraftTarget, files: ModuleFiles): Promise<
   return given.filter(([name, value]) => stored.get(name) !== value).map(([name]) => name);
 }
 
-async function changesOf(target: DraftTarget, archive: Uint8Array): Promise<Pick<DraftValidation, "changes" | "added">> {
+async function changesOf(
+  target: DraftTarget,
+  archive: Uint8Array,
+): Promise<Pick<DraftValidation, "changes" | "added">> {
   const { cp, validateModule, cluster, moduleId } = target;
   const active = cluster.modules.find(({ id }) => id === moduleId);
   const from = active === undefined ? null : await storedConfig(cp, validateModule, active.sha256);

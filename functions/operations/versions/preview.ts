@@ -17,7 +17,9 @@ const resourcesOf = (config: ModuleConfig): readonly Resource[] => [
   ...(config.mode === "mirror" ? (config.rfs?.replicated ?? []) : []).map(
     ({ dir }) => ({ kind: "directory", text: `replicated directory ${dir}` }) as const,
   ),
-  ...virtualAddressesOf(config).map(({ addr }) => ({ kind: "vip", text: `virtual IP ${addr}` }) as const),
+  ...virtualAddressesOf(config).map(
+    ({ addr }) => ({ kind: "vip", text: `virtual IP ${addr}` }) as const,
+  ),
   ...config.service.ports.map((port) => ({ kind: "port", text: `service port ${port}` }) as const),
 ];
 
@@ -58,7 +60,13 @@ export function previewOf(
   const title = `${active.id}: version ${from === to ? from : `${from} -> ${to}`}`;
   const dataFrom = addsPath(differences) ? primary : null;
   const aside = `an added path gets the files of ${dataFrom}, unless you name the other node. Differing files are set aside: see mirrorfarm replication aside ls ${active.id}`;
-  const lines = [title, ...differences.map(differenceLine), ...notes, ...(dataFrom === null ? [] : [aside]), ...steps];
+  const lines = [
+    title,
+    ...differences.map(differenceLine),
+    ...notes,
+    ...(dataFrom === null ? [] : [aside]),
+    ...steps,
+  ];
   const summary = lines.map((line) => line.slice(0, 900));
   return {
     from,

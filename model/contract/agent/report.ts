@@ -20,7 +20,7 @@ import {
   Word,
 } from "../common.ts";
 import { PreflightFinding } from "../diagnostics/preflight.ts";
-import { RepositoryFacts, BACKUP_RUNS_MAX, BackupFacts } from "../jobs/backups.ts";
+import { BACKUP_RUNS_MAX, BackupFacts, RepositoryFacts } from "../jobs/backups.ts";
 import { PatchRun } from "../jobs/patching.ts";
 import { EarlierTemplate } from "../jobs/upgrades.ts";
 import { RehearsalFacts } from "../protect/standby.ts";

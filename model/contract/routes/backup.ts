@@ -10,7 +10,6 @@ import {
 } from "../jobs/backups.ts";
 import { EnableAnswer } from "../jobs/jobs.ts";
 import { ReceivedJob } from "../jobs/received-jobs.ts";
-import { PageQuery } from "../paging.ts";
 import { STARTS_JOB } from "./job.ts";
 import { declareRoute, Nothing } from "./route.ts";
 

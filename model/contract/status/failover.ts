@@ -1,7 +1,8 @@
 /** The timeline of a failover or switchover, as shown by the console and the CLI. */
-import { EventData } from "./events.ts";
+
 import * as z from "zod/mini";
 import { Count, Epoch, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
+import { EventData } from "./events.ts";
 
 const FailoverPhase = z.object({
   kind: z.enum(["detect", "decide", "start"]),

@@ -18,7 +18,15 @@ import { awaitsPrimaryStop, endBootStart, endJointCommand } from "./module-stop.
 import { becomeCandidate, becomePrimary } from "./promote.ts";
 import { promotionIntent } from "./promotion-intent.ts";
 import { isKeptFromLeading } from "./resync-source.ts";
-import { type NodeState, patch, patchDurable, report, reportRejoin, toWaiting, withRole } from "./state.ts";
+import {
+  type NodeState,
+  patch,
+  patchDurable,
+  report,
+  reportRejoin,
+  toWaiting,
+  withRole,
+} from "./state.ts";
 import { awaitsWatermarks, mayHaveStrayRequest } from "./watermark-facts.ts";
 import { raiseForStandingVote } from "./watermark-steps.ts";
 

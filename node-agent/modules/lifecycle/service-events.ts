@@ -71,7 +71,12 @@ function scriptEvent(event: ScriptEvent): ModuleEvent {
   const severity = exitCode === 0 ? "S" : "E";
   const result = event.error?.slice(script.length + 1) ?? `${event.outcome.kind} ${exitCode ?? ""}`;
   const text = `Script ${script} ended: ${result}`.trim();
-  return { kind: "scriptEnded", severity, text, data: { script, exitCode, ...whyData(result.trim()) } };
+  return {
+    kind: "scriptEnded",
+    severity,
+    text,
+    data: { script, exitCode, ...whyData(result.trim()) },
+  };
 }
 
 function addressEvent(

@@ -1,6 +1,5 @@
 /** Runs this node's backup schedules, which need no control plane, and the orders of backup jobs. */
 
-import { hasCause } from "./restic-error.ts";
 import { rmSync } from "node:fs";
 import { uptime } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
@@ -39,6 +38,7 @@ import { ModuleRestores } from "./module-restores.ts";
 import { LOG_REQUEST, LogRequest, PeerLogs } from "./peer-logs.ts";
 import { RepositoryReads } from "./repository-reads.ts";
 import { Restic } from "./restic.ts";
+import { hasCause } from "./restic-error.ts";
 import type { RestoreOrder } from "./restore-orders.ts";
 import { fetchOrder, swapOrder, targetOf, withKnownPaths } from "./restore-orders.ts";
 import { UnfinishedRestore } from "./unfinished-restore.ts";
@@ -194,7 +194,10 @@ export class NodeBackups implements NodeTask {
     });
   }
 
-  async #execute(order: BackupOrder, onProgress: (text: string) => void): Promise<string | Pick<BackupRun, "text" | "repository">> {
+  async #execute(
+    order: BackupOrder,
+    onProgress: (text: string) => void,
+  ): Promise<string | Pick<BackupRun, "text" | "repository">> {
     const { moduleId, action, from = order.settings?.repository } = order;
     const mirror = this.#mirror(moduleId);
     await mirror.started;

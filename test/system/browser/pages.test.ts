@@ -195,7 +195,9 @@ describe.skipIf(!HAS_CHROMIUM)(`the pages${SKIP_NOTE}`, () => {
       async interact({ page }) {
         const rows = page.getByRole("rowheader", { name: "resync" });
         await rows.first().waitFor();
-        expect(await rows.allInnerTexts()).toEqual(["The resync finished in 20 s (0 B sent, 0 B compared)."]);
+        expect(await rows.allInnerTexts()).toEqual([
+          "The resync finished in 20 s (0 B sent, 0 B compared).",
+        ]);
         await page.getByRole("button", { name: "Show the steps" }).click();
         await expect.poll(() => rows.count()).toBe(3);
       },

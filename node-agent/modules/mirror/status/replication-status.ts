@@ -66,7 +66,12 @@ function resyncSummary(resync: ResyncProgress | null): string {
 function resyncData(resync: ResyncProgress | null): Record<string, string | number | boolean> {
   if (resync?.comparison == null) return {};
   const { comparison, bytesSent, bytesChecked } = resync;
-  return { isFull: comparison.kind === "full", bytesSent, bytesChecked, ...whyData(comparison.why) };
+  return {
+    isFull: comparison.kind === "full",
+    bytesSent,
+    bytesChecked,
+    ...whyData(comparison.why),
+  };
 }
 
 const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1);

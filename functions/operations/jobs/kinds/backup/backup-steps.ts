@@ -34,7 +34,12 @@ export const lostNode = (node: string | undefined): Verdict =>
 /** After a restart, a node no longer reports the order, so it is sent again. */
 export function checkOrder({ view, step, run }: OrderContext): Verdict {
   if (run !== undefined && run.state !== "running")
-    return { kind: run.state, text: run.text, isSetAtRisk: run.isSetAtRisk, repository: run.repository };
+    return {
+      kind: run.state,
+      text: run.text,
+      isSetAtRisk: run.isSetAtRisk,
+      repository: run.repository,
+    };
   if (nodeOf(view, step.node)?.silent !== false) return lostNode(step.node);
   return run === undefined ? ACT : wait(run.text);
 }
