@@ -15,7 +15,10 @@ interface JobSelection {
   mayView(clusterId: string): boolean;
 }
 
-const isFleetJob = ({ kind }: Job): boolean => isFleetScope(JOB_KINDS[kind].scope(""));
+/** Not empty, because a cluster's scope such as `NAME@backups` would then look like a fleet scope. */
+const ANY_CLUSTER = "any";
+
+const isFleetJob = ({ kind }: Job): boolean => isFleetScope(JOB_KINDS[kind].scope(ANY_CLUSTER));
 
 /** A caller without a role in every cluster of a job learns nothing of the others. */
 function listed(job: Job, { clusterId, mayView }: JobSelection): ListedJob[] {
@@ -46,7 +49,7 @@ export async function listAllJobs(cp: ControlPlane, selection: JobSelection): Pr
   const { clusterId, isRunning, kinds = Object.keys(JOB_KINDS), subject, mayView } = selection;
   const all = Object.entries(JOB_KINDS)
     .filter(([name]) => kinds.includes(name))
-    .map(([, kind]) => kind.scope(clusterId ?? ""));
+    .map(([, kind]) => kind.scope(clusterId ?? ANY_CLUSTER));
   const stored = clusterId === undefined ? all.filter(isFleetScope) : all;
   const scopes = isRunning ? [] : [...new Set(stored)];
   // Markers lead to the running jobs of the scopes that are not read.
