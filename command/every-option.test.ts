@@ -288,11 +288,10 @@ const CASES: readonly Case[] = [
   ["upgrade --all --canary prod --no-wait", 0, "/v1/fleet?", "POST /v1/upgrades"],
   ["upgrade --cancel upgrade_1", 3, "upgrade upgrade_1 not found"],
   [
-    "rollout start --name shop --clusters prod --set port=81 --now",
-    4,
+    "rollout start --name shop --clusters prod --set port=81 --now --no-wait",
+    0,
     '"values":{"port":"81"}',
     '"ignoreWindows":true',
-    "does not support --set",
   ],
   ["rollout start --name shop --clusters prod --pending --no-wait", 0, '"pending":true'],
   ["job list", 0, "/v1/jobs?cluster=prod"],
