@@ -25,6 +25,7 @@ import { buildProgram, run } from "./command-tree.ts";
 import { EXIT } from "./shared/exit.ts";
 import type { RunPorts } from "./shared/session.ts";
 import { writeModuleFile } from "./testing/module-file.ts";
+import { THIS_RELEASE } from "./testing/this-release.ts";
 
 /** A command line, its exit status, and text expected in its requests or output. */
 type Case = readonly [line: string, status: number, ...expected: (string | RegExp)[]];
@@ -287,11 +288,10 @@ const CASES: readonly Case[] = [
   ["upgrade --all --canary prod --no-wait", 0, "/v1/fleet?", "POST /v1/upgrades"],
   ["upgrade --cancel upgrade_1", 3, "upgrade upgrade_1 not found"],
   [
-    "rollout start --name shop --clusters prod --set port=81 --now",
-    4,
+    "rollout start --name shop --clusters prod --set port=81 --now --no-wait",
+    0,
     '"values":{"port":"81"}',
     '"ignoreWindows":true',
-    "does not support --set",
   ],
   ["rollout start --name shop --clusters prod --pending --no-wait", 0, '"pending":true'],
   ["job list", 0, "/v1/jobs?cluster=prod"],
@@ -563,7 +563,6 @@ const STUBS: readonly (readonly [RegExp, (body: string) => unknown])[] = [
   [/^POST .*\/protections/, () => JOB],
   [/\/(rehearsal|sync)$/, () => ({ runId: "run_1", nodeId: "node2", state: "running", text: "" })],
   [/\/runs\//, () => ({ runId: "run_1", state: "failed", text: "shop did not start" })],
-  [/\/backup-jobs\?module=/, () => ({ jobs: [], next: null })],
   [/\/protection-plan$/, () => SHOP_PLAN],
   [/\/source(?:\?|$)/, () => ({ node: "node1", command: "line", isConnected: true })],
   [
@@ -590,6 +589,7 @@ async function record(request: IncomingMessage, response: ServerResponse): Promi
   const { method = "", url = "" } = request;
   const body = await buffer(request);
   transcript += `${method} ${url} ${body}\n`;
+  response.setHeaders(new Headers(THIS_RELEASE));
   const stub = STUBS.find(([pattern]) => pattern.test(`${method} ${url}`))?.[1];
   const canned = stub?.(String(body));
   if (canned)

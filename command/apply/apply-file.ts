@@ -5,7 +5,7 @@ import { shellWord } from "#model/shared/shell-word.ts";
 import { confirmDrops, type DropOptions } from "../module/module-change.ts";
 import { confirmQuestion } from "../shared/confirm.ts";
 import { forEachCluster } from "../shared/each-cluster.ts";
-import { CliError, EXIT } from "../shared/exit.ts";
+import { CliError, DIFFERENT_EXIT, EXIT } from "../shared/exit.ts";
 import { readInputFile } from "../shared/read-input-file.ts";
 import type { Session } from "../shared/session.ts";
 import { plain } from "../shared/terminal.ts";
@@ -18,7 +18,6 @@ import { changeText, counted, mistakesText, secretText, titleOf } from "./plan-t
 import { startRollouts } from "./start-rollouts.ts";
 
 /** The same as that of `module diff --exit-code`. */
-const DRIFT_EXIT = 10;
 const FILE_BYTES_MAX = 16 * 1_048_576;
 
 export interface ApplyOptions extends DropOptions {
@@ -37,13 +36,15 @@ async function readPlan(session: Session, file: string): Promise<Findings> {
   if (text === null)
     throw new CliError(EXIT.usage, `${file} has an unknown text encoding`, "save it as UTF-8");
   const fleet = parseFleet(text);
-  const refuse = (mistakes: readonly Mistake[]): never => {
+  const refuse = (mistakes: readonly Mistake[], status: number): never => {
     if (session.json) session.terminal.out(JSON.stringify({ mistakes }));
-    throw new CliError(EXIT.usage, mistakesText(isPiped ? "(standard input)" : file, mistakes));
+    throw new CliError(status, mistakesText(isPiped ? "(standard input)" : file, mistakes));
   };
-  if (!fleet.ok) return refuse(fleet.error);
+  if (!fleet.ok) return refuse(fleet.error, EXIT.usage);
   const findings = await planFleet(session, dirname(file), fleet.value);
-  return findings.mistakes.length === 0 ? findings : refuse(findings.mistakes);
+  const { mistakes } = findings;
+  if (mistakes.length === 0) return findings;
+  return refuse(mistakes, mistakes.some(({ isDenied }) => isDenied) ? EXIT.notAllowed : EXIT.usage);
 }
 
 /** Makes the changes, and records what becomes of each. */
@@ -174,7 +175,7 @@ export async function applyFile(
     if (changes.length === 0) return;
     if (dryRun) {
       terminal.err(`${counted(changes.length, "difference")}; nothing was changed`);
-      return session.setStatus(DRIFT_EXIT);
+      return session.setStatus(DIFFERENT_EXIT);
     }
     await requireConsent(session, changes, options);
     if (!yes && ready.length > 0)

@@ -14,6 +14,7 @@ import { retryDelayMs } from "./retry.ts";
 import { connectionTo, offerConnection } from "./tls-connection.ts";
 
 const RESPONSE_BYTES_MAX = 64 * 1_048_576;
+const SELF_SIGNED = ["DEPTH_ZERO_SELF_SIGNED_CERT", "SELF_SIGNED_CERT_IN_CHAIN"];
 
 /** Where requests go: a control plane, or an agent's unix socket. */
 export type Endpoint =
@@ -32,6 +33,8 @@ export type HttpRequest = {
   readonly body?: string | Uint8Array;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
+  /** Gets the server's own response, but not a gateway's error, before its status is evaluated. */
+  readonly onAnswer?: (response: HttpResponse) => Promise<void>;
 };
 
 /** Validates the response against `schema`. Throws on any failure. */
@@ -40,7 +43,11 @@ export async function callJson<T>(
   request: HttpRequest,
   schema: z.ZodMiniType<T>,
 ): Promise<T> {
-  const parsed = schema.safeParse(parseJson(String(await callBytes(endpoint, request))));
+  return parseResponse(endpoint, (await callHttp(endpoint, request)).body, schema);
+}
+
+export function parseResponse<T>(endpoint: Endpoint, body: Buffer, schema: z.ZodMiniType<T>): T {
+  const parsed = schema.safeParse(parseJson(String(body)));
   if (parsed.success) return parsed.data;
   throw new CliError(
     EXIT.failed,
@@ -54,11 +61,6 @@ export type HttpResponse = {
   readonly body: Buffer;
 };
 
-/** The body of a successful response. */
-export async function callBytes(endpoint: Endpoint, request: HttpRequest): Promise<Buffer> {
-  return (await callHttp(endpoint, request)).body;
-}
-
 /** Retries transient errors, and throws unless the final status is 2xx. */
 export async function callHttp(
   endpoint: Endpoint,
@@ -67,8 +69,12 @@ export async function callHttp(
 ): Promise<HttpResponse> {
   const response = await exchange(endpoint, request);
   const { status, body } = response;
-  if (status >= 200 && status < 300) return response;
+  if (status >= 200 && status < 300) {
+    await request.onAnswer?.(response);
+    return response;
+  }
   const error = ApiError.safeParse(parseJson(String(body)));
+  if (error.success) await request.onAnswer?.(response);
   const delayMs = retryDelayMs({
     method: request.method,
     path: request.path,
@@ -121,14 +127,14 @@ function exchange(
   const deadline = AbortSignal.timeout(request.timeoutMs);
   const signal =
     request.signal === undefined ? deadline : AbortSignal.any([deadline, request.signal]);
-  const onError = (cause: Error): void => {
+  const onError = (cause: NodeJS.ErrnoException): void => {
     const isTimeout =
       signal.reason instanceof DOMException && signal.reason.name === "TimeoutError";
     const isInterrupted = signal.aborted && !isTimeout;
-    const isAbsent = endpoint.kind === "socket" && cause.message.includes("ENOENT");
+    const isAbsent = endpoint.kind === "socket" && cause.code === "ENOENT";
     const failure = isAbsent ? "is not running on this host" : `is unreachable: ${cause.message}`;
     const reason = isTimeout ? "timed out" : failure;
-    const remedy = /self.signed/.test(cause.message)
+    const remedy = SELF_SIGNED.includes(cause.code ?? "")
       ? "run mirrorfarm login URL --ca FINGERPRINT, or set NODE_EXTRA_CA_CERTS to the CA certificate"
       : endpoint.kind === "http"
         ? "check the URL and network, or use --local on a node to reach its agent directly"

@@ -43,6 +43,9 @@ export const ERROR_STATUS = {
 
 export type ErrorCode = keyof typeof ERROR_STATUS;
 
+/** `schema`: a value violates the route's schema. `unconfirmed`: `confirm` overrides the refusal. */
+type ErrorCause = "schema" | "unconfirmed";
+
 const FIELDS_MAX = 60;
 const DETAILS_MAX = 60;
 
@@ -66,6 +69,8 @@ export const ApiError = z.object({
       z.maxLength(DETAILS_MAX),
     ),
   ),
+  /** Refines `code`: see {@link ErrorCause}. */
+  cause: z.optional(z.string().check(z.maxLength(40))),
   /** The values that caused the error. */
   fields: z.optional(z.array(FieldError).check(z.maxLength(FIELDS_MAX))),
 });
@@ -76,6 +81,7 @@ export interface ApiFailure {
   readonly code: ErrorCode;
   readonly message: string;
   readonly remedy?: string;
+  readonly cause?: ErrorCause;
   readonly serverTimeMs?: number;
   readonly details?: readonly string[];
   readonly fields?: readonly FieldError[];

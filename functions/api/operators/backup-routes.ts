@@ -11,8 +11,6 @@ import {
   settingsOf,
 } from "../../operations/backups/backup-settings.ts";
 import { readBackups } from "../../operations/backups/read-backups.ts";
-import { listJobs } from "../../operations/jobs/engine/job-store.ts";
-import { backupScope } from "../../operations/jobs/kinds/backup/backup.ts";
 import {
   type BackupCall,
   startBackup,
@@ -21,7 +19,6 @@ import {
 import { startRestore } from "../../operations/jobs/kinds/restore/start-restore.ts";
 import { changeClusterIfDifferent } from "../../state/change-cluster.ts";
 import { isSameRecord } from "../../state/collection.ts";
-import { newestFirst, pageOf } from "../../state/paging.ts";
 import { type ApiDeps, clusterVersion, findCluster, findModule } from "../http/api-deps.ts";
 import type { Caller } from "../http/caller.ts";
 import { line } from "../http/command-lines.ts";
@@ -199,17 +196,6 @@ const readingRoutes = (deps: ApiDeps): readonly Route[] => [
     async handle({ params: { c, m }, body, signal }) {
       const cluster = await findCluster(deps, c);
       return cluster.ok ? readBackups(deps.cp, cluster.value, m, body, signal) : cluster;
-    },
-  }),
-  route(backupApi.listJobs, {
-    summary: "Lists the backups, verifications and restores that users have started, newest first.",
-    async handle({ params: { c }, query: { module, ...page } }) {
-      const cluster = await findCluster(deps, c);
-      if (!cluster.ok) return cluster;
-      const jobs = await listJobs(deps.cp, backupScope(c));
-      const all = jobs.filter(({ subject }) => subject === (module ?? subject));
-      const { items, next } = pageOf(all, page, (job) => newestFirst(job.createdAtMs, job.id));
-      return ok({ jobs: items, next });
     },
   }),
 ];

@@ -4,19 +4,17 @@ import { hash } from "node:crypto";
 import type { Role } from "#model/contract/agent/commands.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import type { FleetRequest, Job, PatchRequest } from "#model/contract/jobs/jobs.ts";
-import type { PageQuery } from "#model/contract/paging.ts";
 import { FLEET_APIS, patchApi, rolloutApi, upgradeApi } from "#model/contract/routes/job.ts";
 import type { FleetKind } from "#model/jobs/job-text.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
 import { shellWord } from "#model/shared/shell-word.ts";
 import type { JobPlan } from "../../operations/jobs/engine/job-kind.ts";
-import { jobs, listJobs } from "../../operations/jobs/engine/job-store.ts";
+import { jobs } from "../../operations/jobs/engine/job-store.ts";
 import { advanceJob } from "../../operations/jobs/engine/run-jobs.ts";
 import { startJob } from "../../operations/jobs/engine/start-job.ts";
 import { PATCHES, patchPlan } from "../../operations/jobs/kinds/patch/patch.ts";
 import { ROLLOUTS, rolloutPlan } from "../../operations/jobs/kinds/rollout/rollout.ts";
 import { UPGRADES, upgradePlan } from "../../operations/jobs/kinds/upgrade/upgrade.ts";
-import { newestFirst, pageOf } from "../../state/paging.ts";
 import type { ApiDeps } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, type Caller, mayCall, type Route, route } from "../http/route.ts";
@@ -54,46 +52,14 @@ async function findJob(
   return err(failure("notFound", `${kind} ${id} not found`, "list them with mirrorfarm job"));
 }
 
-async function visiblePage(
-  { cp }: ApiDeps,
-  kind: FleetKind,
-  caller: Caller,
-  query: PageQuery,
-): Promise<ReturnType<typeof pageOf<Job>>> {
-  const all = await listJobs(cp, SCOPES[kind]);
-  const visible = all.filter((job) => !denial(caller, "viewer", clustersOf(job)));
-  return pageOf(visible, query, (job) => newestFirst(job.createdAtMs, job.id));
-}
-
 export const rolloutRoutes = (deps: ApiDeps): readonly Route[] => [
   startRoute(deps),
-  route(rolloutApi.list, {
-    summary: "Lists the rollouts visible to the caller, newest first.",
-    async handle({ caller, query }) {
-      const { items, next } = await visiblePage(deps, "rollout", caller, query);
-      return ok({ rollouts: items, next });
-    },
-  }),
   showRoute(deps, "rollout"),
   cancelRoute(deps, "rollout"),
   patchRoute(deps),
-  route(patchApi.list, {
-    summary: "Lists the patches visible to the caller, newest first.",
-    async handle({ caller, query }) {
-      const { items, next } = await visiblePage(deps, "patch", caller, query);
-      return ok({ patches: items, next });
-    },
-  }),
   showRoute(deps, "patch"),
   cancelRoute(deps, "patch"),
   upgradeRoute(deps),
-  route(upgradeApi.list, {
-    summary: "Lists the upgrades visible to the caller, newest first.",
-    async handle({ caller, query }) {
-      const { items, next } = await visiblePage(deps, "upgrade", caller, query);
-      return ok({ upgrades: items, next });
-    },
-  }),
   showRoute(deps, "upgrade"),
   cancelRoute(deps, "upgrade"),
 ];

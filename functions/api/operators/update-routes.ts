@@ -1,14 +1,7 @@
 import { updateApi } from "#model/contract/routes/job.ts";
-import { ok } from "#model/shared/result.ts";
-import { listJobs } from "../../operations/jobs/engine/job-store.ts";
 import { startJob } from "../../operations/jobs/engine/start-job.ts";
-import {
-  recordProgress,
-  updatePlan,
-  updateScope,
-} from "../../operations/jobs/kinds/update/update.ts";
-import { newestFirst, pageOf } from "../../state/paging.ts";
-import { type ApiDeps, findCluster } from "../http/api-deps.ts";
+import { recordProgress, updatePlan } from "../../operations/jobs/kinds/update/update.ts";
+import type { ApiDeps } from "../http/api-deps.ts";
 import { line } from "../http/command-lines.ts";
 import { actorOf, type Route, route } from "../http/route.ts";
 import { projectRoutes } from "./project-routes.ts";
@@ -39,16 +32,6 @@ export const updateRoutes = (deps: ApiDeps): readonly Route[] => [
     summary: "Reports that the caller of an update is still running, or has changed a VM.",
     change: null,
     handle: ({ params: { c, id }, body }) => recordProgress(deps, c, id, body),
-  }),
-  route(updateApi.list, {
-    summary: "Lists the updates of the cluster's VMs, newest first.",
-    async handle({ params: { c }, query }) {
-      const cluster = await findCluster(deps, c);
-      if (!cluster.ok) return cluster;
-      const all = await listJobs(deps.cp, updateScope(c));
-      const { items, next } = pageOf(all, query, (job) => newestFirst(job.createdAtMs, job.id));
-      return ok({ jobs: items, next });
-    },
   }),
   ...projectRoutes(deps),
 ];

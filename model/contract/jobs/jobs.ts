@@ -20,7 +20,7 @@ import {
 import { PreflightFinding } from "../diagnostics/preflight.ts";
 import { ProtectSettings } from "../protect/protect-job.ts";
 import { ManifestScope } from "../protect/standby.ts";
-import { RestoreSpec } from "./backups.ts";
+import { RepositoryFacts, RestoreSpec } from "./backups.ts";
 import { GrowthSettings } from "./growth.ts";
 import {
   MachinePatchSettings,
@@ -119,6 +119,8 @@ export const JobStep = z.object({
   lastPrimary: z.optional(NodeName),
   /** `swap`: the set of the previous files needs a source that nothing keeps. */
   isSetAtRisk: z.optional(z.boolean()),
+  /** In a job that enables backups. */
+  repository: z.optional(RepositoryFacts),
   /** The step has found a fault that does not make its job fail. */
   isWarning: z.optional(z.boolean()),
   /** `promote`: the history that began with the restored data. */
@@ -245,16 +247,6 @@ export const EnableAnswer = z.object({
 export type EnableAnswer = z.infer<typeof EnableAnswer>;
 
 /** All newest first. */
-export const JobList = z.object({ jobs: z.array(Job) });
-export const RolloutList = z.object({ rollouts: z.array(JobSummary) });
-export const PatchList = z.object({ patches: z.array(JobSummary) });
-export const UpgradeList = z.object({ upgrades: z.array(JobSummary) });
-
-export const JobQuery = z.object({
-  module: z.optional(ModuleName),
-  node: z.optional(NodeName),
-});
-
 /** With `dryRun`, a request is checked and planned but not started. */
 export const DrainRequest = z.object({ dryRun: z.optional(z.boolean()) });
 export const DrillRequest = z.extend(DrainRequest, {

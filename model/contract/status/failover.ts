@@ -1,6 +1,8 @@
 /** The timeline of a failover or switchover, as shown by the console and the CLI. */
+
 import * as z from "zod/mini";
 import { Count, Epoch, Id, ModuleName, NodeName, Sentence, UnixMs, Word } from "../common.ts";
+import { EventData } from "./events.ts";
 
 const FailoverPhase = z.object({
   kind: z.enum(["detect", "decide", "start"]),
@@ -15,6 +17,7 @@ const FailoverMark = z.object({
   node: z.nullable(NodeName),
   kind: Word,
   text: Sentence,
+  data: z.optional(EventData),
 });
 const FailoverSpan = z.object({
   fromMs: UnixMs,
@@ -54,7 +57,7 @@ export const FailoverPicture = z.object({
   serviceDownMs: z.nullable(Count),
   /** 0 if the new primary is known to have had every write that returned. Null: unknown. */
   writesAtRisk: z.nullable(Count),
-  /** Why `writesAtRisk` is unknown. Older control planes omit it, and mean a forced start. */
+  /** Why `writesAtRisk` is unknown. */
   riskReason: z.optional(Sentence),
   phases: z.array(FailoverPhase).check(z.maxLength(3)),
   marks: z.array(FailoverMark).check(z.maxLength(200)),

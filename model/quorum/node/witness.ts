@@ -17,6 +17,7 @@ import {
   patch,
   patchDurable,
   report,
+  reportRejoin,
   secondaryOf,
   toWaiting,
   withRole,
@@ -284,7 +285,7 @@ function onSetGrown(s: NodeState, recorded: readonly string[]): NodeState {
   if (s.role.kind !== "leading" || !isJoined) return s;
   const witness = { ...s.witness, leaseUntilMs: null };
   const known = patchDurable(patch(s, { witness }), { inSync, joining: null });
-  return report(known, "event", `in sync: ${inSync.join(", ")}`);
+  return reportRejoin(known, `in sync: ${inSync.join(", ")}`);
 }
 
 type Refused = Extract<VoteAnswer, { kind: "refused" }>;
